@@ -16,6 +16,9 @@ public interface IDataPlane : IDisposable
 {
     DataPlaneStatus Status { get; }
 
+    /// <summary>As in <see cref="Status"/>, which also lists all nodes and waits while a table is applied.</summary>
+    (bool Attached, string? Obstacle) Attachment => (Status.Attached, Status.Obstacle);
+
     /// <summary>The current addresses that <em>self</em> stands for in a service.</summary>
     ImmutableArray<System.Net.IPAddress> SelfAddresses { get; }
 

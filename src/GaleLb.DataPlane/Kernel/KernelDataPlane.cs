@@ -188,8 +188,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         get
         {
             ImmutableArray<InterfaceStatus> interfaces = _attachments.Status();
-            string? obstacle = _attachments.Obstacle(_redirectErrors);
-            if (obstacle is not null) obstacle += "; no packets reach the nodes; xdp_mode = \"auto\" forwards them in TC";
+            string? obstacle = Obstacle;
             string?[] failures =
                 [_moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _traceFailure, obstacle
                     ?? _redirectErrors?.Doubt];
@@ -209,6 +208,12 @@ public sealed partial class KernelDataPlane : IDataPlane
             }
         }
     }
+
+    public (bool Attached, string? Obstacle) Attachment => (_attachments.Status().All(i => i.Attached), Obstacle);
+
+    private string? Obstacle => _attachments.Obstacle(_redirectErrors) is { } obstacle
+        ? $"{obstacle}; no packets reach the nodes; xdp_mode = \"auto\" forwards them in TC"
+        : null;
 
     public ImmutableArray<IPAddress> SelfAddresses => _binding.SelfAddresses;
 
@@ -275,13 +280,10 @@ public sealed partial class KernelDataPlane : IDataPlane
 
     public ImmutableArray<string> ReadUnansweredNodes(TimeSpan silence)
     {
-        ForwardingTable? current;
-        lock (_gate)
-        {
-            if (_disposed) return [];
-            current = _table;
-        }
-
+        // The caller must not wait while a table is applied. It asks again soon.
+        if (!_gate.TryEnter()) return [];
+        ForwardingTable? current = _disposed ? null : _table;
+        _gate.Exit();
         return current is null ? [] : UnansweredNodes.Read(_silenceMemory, current, silence, MonotonicClock.Milliseconds(_time));
     }
 

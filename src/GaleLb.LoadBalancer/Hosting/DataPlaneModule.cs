@@ -29,8 +29,8 @@ internal sealed class DataPlaneModule(
     public string? Missing(BootstrapStatus bootstrap)
     {
         Readiness.Follow(Tables.View);
-        DataPlaneStatus forwarding = DataPlane.Status;
-        return Readiness.Missing(bootstrap, forwarding.Attached, forwarding.Obstacle);
+        (bool isAttached, string? obstacle) = DataPlane.Attachment;
+        return Readiness.Missing(bootstrap, isAttached, obstacle);
     }
 
     /// <summary>The options of [data_plane], bound to this machine.</summary>
