@@ -15,9 +15,6 @@ internal sealed class Applier : IDisposable
     /// <summary>The number of entries to apply before checking again for received snapshots and a stop.</summary>
     private const int PortionEntries = 32;
 
-    /// <summary>The longest time without a change of <see cref="Turns"/>.</summary>
-    private static readonly TimeSpan QuietMax = TimeSpan.FromMilliseconds(250);
-
     private readonly record struct Proposal(Term Term, TaskCompletionSource<ProposalResult> Completion);
 
     private readonly object _gate = new();
@@ -73,8 +70,18 @@ internal sealed class Applier : IDisposable
         }
     }
 
-    /// <summary>Increases at least four times per second while the thread runs.</summary>
-    public long Turns => Volatile.Read(ref _turns);
+    /// <summary>Increases while the thread runs. Each read wakes the thread, so that the next read finds more.</summary>
+    public long Turns
+    {
+        get
+        {
+            lock (_gate)
+            {
+                Monitor.Pulse(_gate);
+                return Volatile.Read(ref _turns);
+            }
+        }
+    }
 
     public void Start() => _thread.Start();
 
@@ -214,13 +221,13 @@ internal sealed class Applier : IDisposable
         }
     }
 
-    /// <summary>Waits for work, but not longer than <see cref="QuietMax"/>. Returns false if the replica is stopping.</summary>
+    /// <summary>Waits for work, or until <see cref="Turns"/> is read. Returns false if the replica is stopping.</summary>
     private bool Next(out LogIndex committed, out (Snapshot Snapshot, TaskCompletionSource<Task> Restored)? received)
     {
         lock (_gate)
         {
             if (!_stopping && _received is null && _committed <= Applied)
-                Monitor.Wait(_gate, QuietMax);
+                Monitor.Wait(_gate);
             (committed, received, _received) = (_committed, _received, null);
             return !_stopping;
         }

@@ -31,7 +31,7 @@ public interface IReplica : IAsyncDisposable
     /// </summary>
     TimeSpan? SinceConfirmed(Term term) => null;
 
-    /// <summary>A counter that grows several times a second while the engine works. The watchdog reads it.</summary>
+    /// <summary>A counter for the watchdog. While the engine works, it grows within a quarter of a second after each read.</summary>
     long Turns { get; }
 
     /// <summary>Completes with a message for the operator if the process must end.</summary>

@@ -20,7 +20,7 @@ internal sealed class FlowSweeper : IDisposable
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(5);
 
     /// <summary>How often it looks for other work between two passes.</summary>
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
 
     private readonly BpfProgram _program;
     private readonly BpfMap _counts;

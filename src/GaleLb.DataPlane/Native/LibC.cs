@@ -52,6 +52,15 @@ internal static unsafe partial class LibC
 
     [LibraryImport(Library, SetLastError = true)]
     public static partial int poll(PollFd* fds, nuint count, int timeoutMs);
+
+    [LibraryImport(Library, SetLastError = true)]
+    public static partial int eventfd(uint value, int flags);
+
+    [LibraryImport(Library)]
+    public static partial int eventfd_read(ThreadSignal fd, out ulong value);
+
+    [LibraryImport(Library)]
+    public static partial int eventfd_write(ThreadSignal fd, ulong value);
 }
 
 /// <summary>struct pollfd.</summary>

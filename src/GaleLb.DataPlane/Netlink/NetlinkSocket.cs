@@ -101,11 +101,12 @@ public sealed class NetlinkSocket : IDisposable
     /// Waits for notifications. Returns false if none arrived in time. If <paramref name="overrun"/> is true, notifications were lost, and
     /// the caller must read everything again.
     /// </summary>
-    public bool Wait(TimeSpan timeout, Receiver receive, out bool overrun)
+    /// <param name="interruption">Ends the wait early.</param>
+    public bool Wait(TimeSpan timeout, ThreadSignal interruption, Receiver receive, out bool overrun)
     {
         const int InterruptedOrOverrun = -1;
         overrun = false;
-        if (!Poll(timeout)) return false;
+        if (!Poll(timeout, interruption)) return false;
         int length = TryReceive();
         if (length == InterruptedOrOverrun)
         {
@@ -154,14 +155,14 @@ public sealed class NetlinkSocket : IDisposable
         fixed (byte* bytes = _buffer) return (int)LibC.recv(_handle, bytes, (nuint)_buffer.Length, 0);
     }
 
-    private unsafe bool Poll(TimeSpan timeout)
+    private bool Poll(TimeSpan timeout, ThreadSignal interruption)
     {
         bool held = false;
         try
         {
             _handle.DangerousAddRef(ref held);
-            PollFd poll = new() { Fd = (int)_handle.DangerousGetHandle(), Events = 1 };
-            return LibC.poll(&poll, 1, (int)timeout.TotalMilliseconds) > 0;
+            interruption.Wait((long)Math.Ceiling(timeout.TotalMilliseconds), (int)_handle.DangerousGetHandle(), out bool isReadable);
+            return isReadable;
         }
         finally
         {

@@ -15,7 +15,6 @@ public sealed class NextHopMonitor : IDisposable
 {
     public static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan UnresolvedInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan WaitSlice = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan HostInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The maximum number of notifications to read before processing them, in case they do not end.</summary>
@@ -33,7 +32,8 @@ public sealed class NextHopMonitor : IDisposable
     private readonly Thread _thread;
     private ImmutableArray<NodeRow> _taken = [];
     private Link _publicLink;
-    private readonly ManualResetEventSlim _stopping = new(false, spinCount: 0);
+    private readonly ThreadSignal _signal = new();
+    private volatile bool _isStopping;
     private volatile string? _failure;
 
     /// <summary>False while reading the interfaces and neighbours was interrupted, so that the table is incomplete.</summary>
@@ -124,13 +124,16 @@ public sealed class NextHopMonitor : IDisposable
     public void SetSources(NatSources sources)
     {
         lock (_gate) _table.SetSources(sources);
+        _signal.Set();
     }
 
     public void Dispose()
     {
-        _stopping.Set();
+        if (_isStopping) return;
+        _isStopping = true;
+        _signal.Set();
         if (_thread.IsAlive) _thread.Join();
-        _stopping.Dispose();
+        _signal.Dispose();
         _requests.Dispose();
         _notifications.Dispose();
     }
@@ -150,11 +153,12 @@ public sealed class NextHopMonitor : IDisposable
     private void Run()
     {
         long read = _time.GetTimestamp(), probed = read, hostChecked = read;
-        while (!_stopping.IsSet)
+        while (!_isStopping)
         {
             try
             {
-                bool heard = Hear(out bool overrun);
+                // Other periodic work is not more frequent, and shares this wake-up.
+                bool heard = Hear(HostInterval - _time.GetElapsedTime(hostChecked), out bool overrun);
                 NetworkSnapshot? network;
                 lock (_gate)
                 {
@@ -192,7 +196,7 @@ public sealed class NextHopMonitor : IDisposable
             {
                 _failure = $"changes of this machine's network cannot be read, retrying every second: {e.Message}";
                 lock (_gate) _whole = false;
-                _stopping.Wait(UnresolvedInterval);
+                if (!_isStopping) _signal.Wait((long)UnresolvedInterval.TotalMilliseconds);
             }
         }
     }
@@ -201,10 +205,11 @@ public sealed class NextHopMonitor : IDisposable
     /// Reads all pending notifications, so that they are processed together. This is also necessary after an overrun: the kernel reports it
     /// only once, and drops further notifications until the earlier ones are read.
     /// </summary>
-    private bool Hear(out bool overrun)
+    private bool Hear(TimeSpan timeout, out bool overrun)
     {
-        bool heard = _notifications.Wait(WaitSlice, Follow, out overrun);
-        for (int i = 0; heard && i < HeardMax && _notifications.Wait(TimeSpan.Zero, Follow, out bool another); i++) overrun |= another;
+        bool heard = _notifications.Wait(timeout, _signal, Follow, out overrun);
+        for (int i = 0; heard && i < HeardMax && _notifications.Wait(TimeSpan.Zero, _signal, Follow, out bool another); i++)
+            overrun |= another;
         return heard;
     }
 

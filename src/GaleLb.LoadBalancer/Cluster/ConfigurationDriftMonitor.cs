@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 internal sealed class ConfigurationDriftMonitor(
     ReplicaIdentity identity, FileSettings file, ClusterMachine machine, PeerHandshake introductions, PeerNetwork network,
     Func<bool> hearsLeader, IDataPlane dataPlane, TimeProvider time,
-    ILogger<ConfigurationDriftMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(200), time, log)
+    ILogger<ConfigurationDriftMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
     private string _lastLogged = "";
 

@@ -13,7 +13,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// </summary>
 internal sealed class TableDivergenceMonitor(
     Func<ReplicaStatus> status, Func<TableView> table, PeerNetwork network, TimeProvider time,
-    ILogger<TableDivergenceMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(200), time, log)
+    ILogger<TableDivergenceMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
     // A difference stays until a later comparison shows none. Tables can be compared only at equal indexes, which are rare in
     // a busy cluster.

@@ -64,7 +64,7 @@ internal sealed class AddressModule : IAsyncDisposable
             IsWitness = plane.Options.IsWitness,
             Heartbeats = Heartbeats,
         };
-        Heartbeats.Renewed = _holder.Wake;
+        Heartbeats.Renewed = _holder.Hasten;
         _holder.FollowState();
     }
 

@@ -15,32 +15,40 @@ internal sealed class EngineTime : BootTime
     private sealed class ThreadTimer : ITimer
     {
         private volatile bool _isOver;
+        private volatile int _interval;
 
         public ThreadTimer(TimerCallback callback, object? state, TimeSpan period)
         {
-            int interval = Math.Max(1, (int)period.TotalMilliseconds);
+            Change(period, period);
+            ThreadSignal pause = new();
             new Thread(Run) { IsBackground = true, Name = "consensus" }.Start();
 
             void Run()
             {
-                for (long due = RoundThread.Now + interval; !_isOver;)
+                for (long due = RoundThread.Now + _interval; !_isOver;)
                 {
                     long now = RoundThread.Now;
                     if (now < due)
                     {
-                        ThreadPause.For(due - now);
+                        pause.Wait(due - now);
                         continue;
                     }
 
                     callback(state);
                     // After a pause of this process, nothing is made up for.
-                    due = Math.Max(due + interval, now);
+                    due = Math.Max(due + _interval, now);
                 }
+
+                pause.Dispose();
             }
         }
 
-        public bool Change(TimeSpan dueTime, TimeSpan period) =>
-            throw new NotSupportedException("A timer with a thread of its own keeps its interval.");
+        /// <summary>Sets the time from the present call of the callback to the next one, and between later ones.</summary>
+        public bool Change(TimeSpan dueTime, TimeSpan period)
+        {
+            _interval = Math.Max(1, (int)period.TotalMilliseconds);
+            return true;
+        }
 
         /// <summary>Does not wait for the callback, which may be the caller.</summary>
         public void Dispose() => _isOver = true;

@@ -4,9 +4,7 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// Runs a task periodically until disposed. An unexpected error is logged, and the next round runs as usual. A round that takes
 /// longer than the interval delays the next one.
 /// </summary>
-/// <param name="interval">
-/// Rounded up to <see cref="RoundThread.Interval"/>, or to a multiple of <see cref="RoundThread.OtherInterval"/>.
-/// </param>
+/// <param name="interval">At least <see cref="RoundThread.Interval"/> is used.</param>
 internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogger log) : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
@@ -15,7 +13,11 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
     private readonly Lock _beginning = new();
     private volatile Task _round = Task.CompletedTask;
     private volatile bool _isWoken;
-    private long _due;
+
+    /// <summary>When <see cref="RoundThread"/> begins the next round, in milliseconds.</summary>
+    internal long Due { get; set; }
+
+    internal long IntervalMs { get; } = (long)Math.Max(interval.TotalMilliseconds, RoundThread.Interval.TotalMilliseconds);
 
     protected TimeProvider Time { get; } = time;
 
@@ -46,14 +48,14 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
         ThreadPool.UnsafeQueueUserWorkItem(static work => work.Begin(), this, preferLocal: false);
     }
 
-    /// <summary>Called by <see cref="RoundThread"/>.</summary>
-    /// <param name="now">In milliseconds.</param>
-    internal void Tick(long now)
+    /// <summary>
+    /// Like <see cref="Wake"/>, but on the thread of the rounds, whose other rounds move along. For events that recur with
+    /// <see cref="RoundThread.Interval"/>.
+    /// </summary>
+    public void Hasten()
     {
-        if (now < _due)
-            return;
-        _due = now + (long)interval.TotalMilliseconds;
-        Begin();
+        _isWoken = true;
+        RoundThread.For(interval).Hasten();
     }
 
     /// <summary>Runs one round now, also if it has not been started.</summary>
@@ -61,7 +63,7 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
 
     protected abstract ValueTask RoundAsync(CancellationToken stop);
 
-    private void Begin()
+    internal void Begin()
     {
         if (!_beginning.TryEnter())
             return;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using GaleLb.DataPlane.Native;
 
 namespace GaleLb.LoadBalancer.Hosting;
@@ -8,23 +9,24 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// Begins the rounds of all <see cref="PeriodicWork"/> of this process on two threads. With a timer for each, an idle process would wake
 /// three or more threads for every round.
 /// </summary>
-internal sealed class RoundThread
+[SuppressMessage("Design", "CA1001", Justification = "Both instances last as long as the process.")]
+internal sealed class RoundThread(string name)
 {
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The interval of work that is less frequent. It has its own thread, because it may wait for locks.</summary>
-    public static readonly TimeSpan OtherInterval = 2 * Interval;
+    /// <summary>How much later than usual the next <see cref="Hasten"/> may come, without a round of its own. In milliseconds.</summary>
+    private const long Slack = 5;
 
-    private static readonly RoundThread Frequent = new("rounds", Interval);
-    private static readonly RoundThread Others = new("other rounds", OtherInterval);
+    private static readonly RoundThread Frequent = new("rounds");
+
+    /// <summary>Work that is less frequent may wait for locks.</summary>
+    private static readonly RoundThread Others = new("other rounds");
 
     private readonly Lock _gate = new();
-    private readonly string _name;
-    private readonly long _interval;
+    private readonly ThreadSignal _signal = new();
     private ImmutableArray<PeriodicWork> _work = [];
     private bool _runs;
-
-    private RoundThread(string name, TimeSpan interval) => (_name, _interval) = (name, (long)interval.TotalMilliseconds);
+    private bool _isHastened;
 
     /// <summary>
     /// A monotonic time in milliseconds. That of Environment is up to 4 ms behind, so a thread that waits for it would often wake twice.
@@ -38,10 +40,11 @@ internal sealed class RoundThread
         lock (_gate)
         {
             _work = _work.Add(work);
+            _signal.Set();
             if (_runs)
                 return;
             _runs = true;
-            new Thread(Run) { IsBackground = true, Name = _name }.Start();
+            new Thread(Run) { IsBackground = true, Name = name }.Start();
         }
     }
 
@@ -51,15 +54,22 @@ internal sealed class RoundThread
             _work = _work.Remove(work);
     }
 
+    /// <summary>
+    /// Begins all rounds now, and counts the next ones from here. So work for an event that recurs with <see cref="Interval"/> needs no
+    /// wake-up of its own.
+    /// </summary>
+    public void Hasten()
+    {
+        Volatile.Write(ref _isHastened, true);
+        _signal.Set();
+    }
+
     private void Run()
     {
-        long next = Now;
+        // Rounds are due at multiples of their intervals from here, so that they share wake-ups.
+        long origin = Now;
         while (true)
         {
-            // After a pause of this process, rounds are not made up for.
-            next = Math.Max(next + _interval, Now);
-            for (long rest = next - Now; rest > 0; rest = next - Now)
-                ThreadPause.For(rest);
             ImmutableArray<PeriodicWork> work;
             lock (_gate)
             {
@@ -70,8 +80,21 @@ internal sealed class RoundThread
                     return;
                 }
             }
+            long now = Now, next = long.MaxValue;
+            bool isHastened = Interlocked.Exchange(ref _isHastened, false);
+            if (isHastened)
+                origin = now + (long)Interval.TotalMilliseconds + Slack;
             foreach (PeriodicWork one in work)
-                one.Tick(next);
+            {
+                if (isHastened || now >= one.Due)
+                {
+                    // After a pause of this process, rounds are not made up for.
+                    one.Due = now < origin ? origin : now + one.IntervalMs - ((now - origin) % one.IntervalMs);
+                    one.Begin();
+                }
+                next = Math.Min(next, one.Due);
+            }
+            _signal.Wait(next - Now);
         }
     }
 }

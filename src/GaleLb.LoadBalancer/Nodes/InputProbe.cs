@@ -65,7 +65,8 @@ internal sealed class InputProbe : PeriodicWork
         ValueTask<int> receiving = _far.ReceiveAsync(_byte.AsMemory(), stop);
         await _near.SendAsync(new byte[1], stop);
         await receiving;
-        for (int hop = 0; hop < Hops; hop++)
+        // In an empty queue, nothing waits.
+        for (int hop = 0; hop < Hops && ThreadPool.PendingWorkItemCount > 0; hop++)
             await Task.Yield();
         Volatile.Write(ref _last, new Measurement(sentAt, Time.GetElapsedTime(sentAt) <= PromptMax ? _interval() : TimeSpan.Zero));
     }

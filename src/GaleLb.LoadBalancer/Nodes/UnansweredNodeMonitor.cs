@@ -18,7 +18,7 @@ internal sealed class UnansweredNodeMonitor(
     IReplica replica, PeerNetwork network, SynchronizedHealthEvaluator health, Func<TimeSpan, ImmutableArray<string>> readUnanswered,
     ConnectionProbe probe,
     TimeProvider time, ILogger<UnansweredNodeMonitor> log)
-    : PeriodicWork(TimeSpan.FromMilliseconds(100), time, log)
+    : PeriodicWork(RoundThread.Interval, time, log)
 {
     /// <summary>Nodes in one message.</summary>
     private const int NodesMax = 64;
@@ -64,6 +64,8 @@ internal sealed class UnansweredNodeMonitor(
         string[] due = [.. silent.Where(IsDue).Take(NodesMax)];
         if (due.Length == 0)
             return;
+        // The thread of the rounds has other work to do.
+        await Task.Yield();
         ReplicaStatus status = replica.Status;
         try
         {

@@ -31,6 +31,33 @@ public sealed class PeriodicWorkTests
     }
 
     [Fact]
+    public async Task Start_BesideWorkWithALongInterval_RoundsRun()
+    {
+        await using Rounds rare = new(TimeSpan.FromHours(1), new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
+        await using Rounds work = new(2 * RoundThread.Interval, new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
+        rare.Start();
+        await rare.ReachedAsync(1).WaitAsync(Patience);
+
+        work.Start();
+
+        await work.ReachedAsync(3).WaitAsync(Patience);
+    }
+
+    [Fact]
+    public async Task Hasten_RoundIsNotDue_RunsNow()
+    {
+        await using Rounds work = new(TimeSpan.FromHours(1), new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
+        RoundThread rounds = new("hastened");
+        rounds.Add(work);
+        await work.ReachedAsync(1).WaitAsync(Patience);
+
+        rounds.Hasten();
+
+        await work.ReachedAsync(1).WaitAsync(Patience);
+        rounds.Remove(work);
+    }
+
+    [Fact]
     public async Task DisposeAsync_RoundRuns_CancelledAndWaitedFor()
     {
         bool ended = false;
