@@ -85,6 +85,8 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
     async Task<Result<PreVoteResult>> IRaftClusterMember.PreVoteAsync(
         long term, long lastLogIndex, long lastLogTerm, CancellationToken token)
     {
+        if (!await _replica.AwaitSilenceAsync(token).ConfigureAwait(false))
+            return new Result<PreVoteResult> { Term = term, Value = PreVoteResult.RejectedByLeader };
         if (!IsRemote && _replica is { MayCampaign: false } or { IsYielding: true })
         {
             // A single RejectedByLeader cancels the election. The others need not wait for more votes.
@@ -179,11 +181,9 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
     /// Sends a heartbeat to a member that has the whole log. Its answer continues no task, so that it wakes no other thread. Returns false
     /// if the member lacks entries or has not answered the last heartbeat: then it needs a round of DotNext.
     /// </summary>
-    /// <param name="interval">
-    /// A heartbeat that says nothing new is left out if the last one was sent within this time, in milliseconds.
-    /// </param>
+    /// <param name="isRegular">If not, the heartbeat is left out if the member knows what is committed.</param>
     /// <remarks>Not thread-safe.</remarks>
-    public bool TrySendHeartbeat(Term leading, LogIndex commit, long interval)
+    public bool TrySendHeartbeat(Term leading, LogIndex commit, bool isRegular)
     {
         if (_heartbeat is { IsAccepted: false } unanswered)
         {
@@ -196,10 +196,10 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
         // As in ReplicateAsync, compare the term after reading the log.
         if (_silent || _matchTerm != leading || Match != last || _replica.Term != leading)
             return false;
-        long sentAt = _replica.Now;
-        if (_heartbeat is { } earlier && earlier.Commit == commit && sentAt - earlier.SentAt < interval)
+        if (!isRegular && _heartbeat?.Commit == commit)
             return true;
-        Heartbeat heartbeat = new(commit, sentAt);
+        long sentAt = _replica.Now;
+        Heartbeat heartbeat = new(commit);
         _heartbeat = heartbeat;
         heartbeat.Call = _replica.Calls.Ask(new AppendRequest(_replica.Self, Member.Id, leading, last, lastTerm, [], commit), answer =>
         {
@@ -349,13 +349,11 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
 
     private sealed record Confirmation(Term Term, long SentAt);
 
-    private sealed class Heartbeat(LogIndex commit, long sentAt)
+    private sealed class Heartbeat(LogIndex commit)
     {
         private volatile bool _isAccepted;
 
         public LogIndex Commit => commit;
-
-        public long SentAt => sentAt;
 
         /// <summary>The number of the request.</summary>
         public ulong Call { get; set; }

@@ -5,11 +5,14 @@ namespace GaleLb.DotNext;
 /// <content>
 /// Heartbeats and the timer. An idle replica does all periodic work on the timer's thread, because waking another one costs more than the
 /// work. In a round of DotNext, several threads wake each other for each member. So an idle leader sends heartbeats itself, and begins a
-/// round only if a member lacks entries or does not answer. And a follower passes only some of its heartbeats to DotNext.
+/// round only if a member lacks entries or does not answer.
 /// </content>
 public sealed partial class DotNextReplica
 {
     private static readonly TimeSpan TickIntervalMax = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>A replica is idle if nothing has happened for this time.</summary>
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(1);
 
     /// <summary>From when a member has stored entries until it hears that they are committed. Others store them meanwhile.</summary>
     private static readonly TimeSpan CommitDelay = TimeSpan.FromMilliseconds(2);
@@ -19,12 +22,16 @@ public sealed partial class DotNextReplica
     private int _ticksPerHeartbeat;
     private int _ticks;
     private Task _round = Task.CompletedTask;
-    private volatile AcceptedHeartbeat? _accepted;
     private bool _isCommitDue;
+    private TimeSpan _tickInterval;
 
-    /// <summary>The last heartbeat that this replica has accepted with the help of DotNext.</summary>
-    /// <param name="At">Before DotNext got it, by <see cref="Now"/>. DotNext's election timer began then or later.</param>
-    private sealed record AcceptedHeartbeat(AppendRequest Request, AppendResponse Answer, long At);
+    /// <summary>Whether the timer leaves out every second tick.</summary>
+    private bool _isSlow;
+
+    /// <summary>The commit index at the last heartbeat, and when it last changed or a member needed a round, by <see cref="Now"/>.</summary>
+    private (LogIndex Commit, long At) _busy;
+
+    private TimeSpan TickInterval => _isSlow ? 2 * _tickInterval : _tickInterval;
 
     private void StartTicks()
     {
@@ -32,18 +39,42 @@ public sealed partial class DotNextReplica
         // Short compared with the election timeout, but not shorter: each tick wakes a thread, also of an idle replica.
         TimeSpan longest = TimeSpan.FromTicks(Math.Min(TickIntervalMax.Ticks, _options.ElectionTimeoutMin.Ticks / 4));
         _ticksPerHeartbeat = (int)Math.Ceiling(heartbeat / longest);
-        TimeSpan interval = heartbeat / _ticksPerHeartbeat;
-        _timer = _time.CreateTimer(static replica => ((DotNextReplica)replica!).Tick(), this, interval, interval);
+        _tickInterval = heartbeat / _ticksPerHeartbeat;
+        lock (_ticking)
+            _timer = _time.CreateTimer(static replica => ((DotNextReplica)replica!).Tick(), this, _tickInterval, _tickInterval);
     }
 
     private void Tick() => Exclusively(() =>
     {
         _timeout.Tick(Now);
-        if (_ticks++ % _ticksPerHeartbeat == 0 && !TrySendHeartbeats(isRegular: true) && _round.IsCompleted)
-            _round = BeginRoundAsync();
+        if (_ticks++ % _ticksPerHeartbeat == 0)
+            SendRegularHeartbeats();
+        FollowPace();
+        NoticeSilence(TickInterval);
         if (_tending.IsCompleted)
             _tending = TendAsync(isFirst: false);
     });
+
+    private void SendRegularHeartbeats()
+    {
+        bool isEnough = TrySendHeartbeats(isRegular: true);
+        if (!isEnough && _round.IsCompleted)
+            _round = BeginRoundAsync();
+        LogIndex commit = _applier.Committed;
+        if (!isEnough || commit != _busy.Commit)
+            _busy = (commit, Now);
+    }
+
+    /// <summary>Doubles the interval of the timer while nothing happens. For a leader, that is the interval of heartbeats too.</summary>
+    private void FollowPace()
+    {
+        long? idleSince = !_cluster.IsLeading ? Volatile.Read(ref _repeated)?.At : _options.SkipsIdleHeartbeats ? _busy.At : null;
+        bool isSlow = Now - idleSince >= IdleTime.TotalMilliseconds && 2 * _tickInterval <= _options.ElectionTimeoutMin / 3;
+        if (isSlow == _isSlow)
+            return;
+        _isSlow = isSlow;
+        _timer!.Change(TickInterval, TickInterval);
+    }
 
     /// <summary>
     /// Called when a member has stored entries. Tells the members soon what is committed, instead of with the next regular heartbeat. While
@@ -94,43 +125,16 @@ public sealed partial class DotNextReplica
         Term term = Term;
         if (leadership.IsCancellationRequested)
             return true;
-        if (SinceConfirmed(term) is { } ago)
-            _cluster.Confirmed(ago);
         LogIndex commit = _applier.Committed;
-        // One and a half intervals, so that the second heartbeat is never left out too.
-        long rest = !isRegular ? long.MaxValue
-            : _options.SkipsIdleHeartbeats ? (long)(1.5 * _options.Raft.HeartbeatTicks * _options.Tick.TotalMilliseconds) : 0;
         // Only a round can commit the rest.
         bool isEnough = commit >= _log.LastIndex;
         foreach (ClusterPeer peer in _cluster.Members)
         {
             if (peer.IsRemote && (isEnough || !isRegular))
-                isEnough &= peer.TrySendHeartbeat(term, commit, rest);
+                isEnough &= peer.TrySendHeartbeat(term, commit, isRegular);
         }
 
         return isEnough;
-    }
-
-    /// <summary>
-    /// Answers a heartbeat that equals the last one without DotNext, which would begin its election timer again on other threads. Returns
-    /// false if DotNext needs the heartbeat: its timer must not end while this replica hears a leader.
-    /// </summary>
-    private bool TryAnswerAgain(CalledMessage call, AppendRequest heartbeat)
-    {
-        if (_accepted is not { } last || !heartbeat.Entries.IsEmpty || last.Request with { Entries = heartbeat.Entries } != heartbeat
-            || Term != heartbeat.Term)
-        {
-            return false;
-        }
-
-        // Before the term is read again: if this replica votes meanwhile, either the term has changed, or the vote is withheld.
-        Volatile.Write(ref _heardAt, Now);
-        _cluster.Confirmed(TimeSpan.Zero);
-        // The time is read last, because this thread may have been paused.
-        if (Confirm(heartbeat.Term) != heartbeat.Term || Now - last.At >= _options.ElectionTimeoutMin.TotalMilliseconds / 2)
-            return false;
-        Calls.Answer(call, last.Answer);
-        return true;
     }
 
     private async Task BeginRoundAsync()

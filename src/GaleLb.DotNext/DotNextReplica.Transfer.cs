@@ -91,6 +91,7 @@ public sealed partial class DotNextReplica
     {
         lock (_gate)
             _succeeds = (Term, Now + (long)_options.ElectionTimeoutMax.TotalMilliseconds);
+        EndRepetition(mayCampaign: false);
         await _cluster.CampaignAsync(_stop.Token);
     }
 }

@@ -164,7 +164,7 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
         /// <summary>
         /// The time between two rounds without a reason, in election timeouts. <see cref="DotNextReplica"/> sends heartbeats itself.
         /// </summary>
-        public double HeartbeatThreshold => 10;
+        public double HeartbeatThreshold => 100;
 
         public ElectionTimeout ElectionTimeout { get; }
 

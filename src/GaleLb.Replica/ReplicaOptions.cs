@@ -47,7 +47,7 @@ public sealed record ReplicaOptions
     /// </summary>
     public bool LeaseReads { get; init; }
 
-    /// <summary>Whether the leader leaves out every second heartbeat to members that have everything and know what is committed.</summary>
+    /// <summary>Whether the leader leaves out every second heartbeat while nothing is written and all members answer.</summary>
     public bool SkipsIdleHeartbeats { get; init; }
 
     /// <summary>The maximum difference between the clock rates of two replicas, as a fraction.</summary>

@@ -24,15 +24,18 @@ public sealed class HeartbeatTests
     }
 
     [Fact]
-    public async Task Heartbeats_WithNothingNew_AreLeftOutEverySecondTime()
+    public async Task Heartbeats_OfAnIdleLeader_AreHalvedUntilTheNextWrite()
     {
         await using TestCluster cluster = await StartAsync(skips: true);
-
         await cluster.EventuallyAsync(
             "both followers get every second heartbeat", () => Beat() == 2 && Beat() == 0 && Beat() == 2 && Beat() == 0 ? "" : null);
+
+        await cluster.WriteAsync("two");
+
+        await cluster.EventuallyAsync("both followers get each heartbeat", () => Beat() == 2 && Beat() == 2 && Beat() == 2 ? "" : null);
     }
 
-    /// <summary>The test's time is too slow for a regular heartbeat. DotNext sends one of its own after 20 s.</summary>
+    /// <summary>The test's time is too slow for a regular heartbeat.</summary>
     [Fact]
     public async Task Followers_OfALeaderThatHasCommitted_ApplyTheEntryBeforeTheNextHeartbeat()
     {
