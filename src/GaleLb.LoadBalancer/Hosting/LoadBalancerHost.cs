@@ -209,6 +209,7 @@ internal sealed class LoadBalancerHost : IAsyncDisposable
             () => _plane.DataPlane.Status.Warnings, time, _logging.CreateLogger<DataPlaneWarningLogger>());
         await planeWatch.RunOnceAsync(CancellationToken.None);
         Start(planeWatch);
+        Start(new IdleCollector(time, _logging.CreateLogger<IdleCollector>()));
         _log.LogInformation(
             "gale-lb {Version}: replica {Member} at {Address}, REST on {Api}, nodes on port {NodePort}, data plane {Mode}",
             identity.Version,
