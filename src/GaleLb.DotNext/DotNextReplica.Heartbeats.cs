@@ -28,7 +28,7 @@ public sealed partial class DotNextReplica
     /// <summary>Whether the timer leaves out every second tick.</summary>
     private bool _isSlow;
 
-    /// <summary>The commit index at the last heartbeat, and when it last changed or a member needed a round, by <see cref="Now"/>.</summary>
+    /// <summary>The last commit index, and when it last changed or a member needed a round, by <see cref="Now"/>.</summary>
     private (LogIndex Commit, long At) _busy;
 
     private TimeSpan TickInterval => _isSlow ? 2 * _tickInterval : _tickInterval;

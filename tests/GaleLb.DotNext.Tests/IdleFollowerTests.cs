@@ -21,7 +21,7 @@ public sealed class IdleFollowerTests
         _votes.Should().BeEmpty();
     }
 
-    /// <summary>DotNext does not campaign after a pre-vote during which it has handled a request. That would cost another timeout.</summary>
+    /// <summary>DotNext does not campaign after a pre-vote during which it has handled a request. That costs another timeout.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -22,16 +22,16 @@ public sealed unsafe class ThreadSignal : SafeHandleMinusOneIsInvalid
     /// <summary>Ends the present wait, or the next one.</summary>
     public void Set() => _ = LibC.eventfd_write(this, 1);
 
-    /// <summary>Returns whether <see cref="Set"/> has ended the wait. A signal of the kernel may end it early too.</summary>
-    public bool Wait(long milliseconds) => Wait(milliseconds, socket: -1, out _);
+    /// <summary>Ends early after <see cref="Set"/>, or after a signal of the kernel.</summary>
+    public void Wait(long milliseconds) => _ = Wait(milliseconds, socket: -1);
 
-    /// <summary>Also ends when a socket can be read, or has an error.</summary>
-    internal bool Wait(long milliseconds, int socket, out bool isReadable)
+    /// <summary>Also ends when a socket can be read or has an error. Returns whether that is so.</summary>
+    internal bool Wait(long milliseconds, int socket)
     {
         PollFd* polled = stackalloc PollFd[] { new() { Fd = (int)handle, Events = Readable }, new() { Fd = socket, Events = Readable } };
         _ = LibC.poll(polled, 2, (int)Math.Clamp(milliseconds, 0, int.MaxValue));
-        isReadable = polled[1].ReturnedEvents != 0;
-        return polled[0].ReturnedEvents != 0 && LibC.eventfd_read(this, out _) == 0;
+        if (polled[0].ReturnedEvents != 0) _ = LibC.eventfd_read(this, out _);
+        return polled[1].ReturnedEvents != 0;
     }
 
     protected override bool ReleaseHandle() => LibC.close((int)handle) == 0;

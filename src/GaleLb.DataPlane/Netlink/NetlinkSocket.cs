@@ -161,8 +161,7 @@ public sealed class NetlinkSocket : IDisposable
         try
         {
             _handle.DangerousAddRef(ref held);
-            interruption.Wait((long)Math.Ceiling(timeout.TotalMilliseconds), (int)_handle.DangerousGetHandle(), out bool isReadable);
-            return isReadable;
+            return interruption.Wait((long)Math.Ceiling(timeout.TotalMilliseconds), (int)_handle.DangerousGetHandle());
         }
         finally
         {

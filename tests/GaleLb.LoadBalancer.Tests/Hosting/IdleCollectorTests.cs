@@ -16,7 +16,8 @@ public sealed class IdleCollectorTests
         await using IdleCollector collector = new(new ManualTime(), new ToldLogger<IdleCollector>());
         long allocated = 0;
 
-        IEnumerable<string> decided = kilobytes.Select(k => collector.Decide(allocated += k * Kilobyte, heap * Kilobyte)?.ToString() ?? "-");
+        IEnumerable<string> decided =
+            kilobytes.Select(k => collector.Decide(allocated += k * Kilobyte, heap * Kilobyte)?.ToString() ?? "-");
 
         string.Join(' ', decided).Should().Be(generations);
     }
