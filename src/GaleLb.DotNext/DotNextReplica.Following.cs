@@ -26,7 +26,7 @@ public sealed partial class DotNextReplica
     {
         if (Volatile.Read(ref _repeated) is not { } last || !heartbeat.Entries.IsEmpty
             || last.Request with { Entries = heartbeat.Entries } != heartbeat || Term != heartbeat.Term
-            || _cluster.Leader?.Member.Id != heartbeat.From)
+            || _cluster.Followed?.Member.Id != heartbeat.From)
         {
             return false;
         }

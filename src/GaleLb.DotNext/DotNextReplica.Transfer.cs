@@ -1,4 +1,3 @@
-using DotNext.Net.Cluster.Consensus.Raft;
 using GaleLb.Raft;
 
 namespace GaleLb.DotNext;
@@ -45,17 +44,18 @@ public sealed partial class DotNextReplica
                 await Task.Delay(_options.Tick, _time, cancellation);
         }
 
-        if (_cluster.IsLeading && !await YieldAsync(cancellation))
-            return false;
-        try
+        if (_cluster.IsLeading)
+            await YieldAsync(cancellation);
+        // If two candidates split the votes, the next election takes as long again.
+        long late = Now + (4 * (long)_options.ElectionTimeoutMax.TotalMilliseconds);
+        while (_cluster.Followed is null)
         {
-            // If two candidates split the votes, the next election takes as long again.
-            return (await _cluster.WaitForLeaderAsync(4 * _options.ElectionTimeoutMax, cancellation)).IsRemote;
+            if (_cluster.IsLeading || Now >= late || _stop.IsCancellationRequested)
+                return false;
+            await Task.Delay(_options.Tick, _time, cancellation);
         }
-        catch (Exception e) when (e is TimeoutException or LeaderOperationException)
-        {
-            return false;
-        }
+
+        return true;
     }
 
     /// <summary>
@@ -65,17 +65,15 @@ public sealed partial class DotNextReplica
     public void CampaignFirst() => _campaignsFirst = true;
 
     /// <summary>Gives up leadership. Until another replica leads, this one lets the others campaign twice before it does.</summary>
-    private async Task<bool> YieldAsync(CancellationToken cancellation)
+    private async Task YieldAsync(CancellationToken cancellation)
     {
-        if (!await _cluster.StepDownAsync(cancellation))
-            return false;
-        Volatile.Write(ref _yieldsUntil, Now + (2 * (long)_options.ElectionTimeoutMax.TotalMilliseconds));
-        return true;
+        if (await _cluster.StepDownAsync(cancellation))
+            Volatile.Write(ref _yieldsUntil, Now + (2 * (long)_options.ElectionTimeoutMax.TotalMilliseconds));
     }
 
     private async Task SucceedAsync(TimeoutNow request)
     {
-        if (request.Term != Term || !MayCampaign || _cluster.Leader?.Member.Id != request.From)
+        if (request.Term != Term || !MayCampaign || _cluster.Followed?.Member.Id != request.From)
             return;
         try
         {

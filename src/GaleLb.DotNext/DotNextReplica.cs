@@ -190,7 +190,7 @@ public sealed partial class DotNextReplica : IReplica
 
             if (_cluster.IsLeading)
                 return new ReadResult(await ConfirmLeadershipAsync(timeout.Token));
-            if (_cluster.Leader is not { IsRemote: true } leader || await leader.ReadIndexAsync(ReadToken, timeout.Token) is not { } index)
+            if (_cluster.Followed is not { } leader || await leader.ReadIndexAsync(ReadToken, timeout.Token) is not { } index)
                 return new ReadResult(null);
             await _applier.AppliedAsync(index, timeout.Token);
             return new ReadResult(index);
@@ -388,7 +388,7 @@ public sealed partial class DotNextReplica : IReplica
         : Unsuccessful(ProposalOutcome.Unknown);
 
     private ProposalResult Unsuccessful(ProposalOutcome outcome) =>
-        new(outcome, LogIndex.Zero, _cluster.Leader?.Member.Id ?? MemberId.None, default);
+        new(outcome, LogIndex.Zero, _cluster.IsLeading ? Self : _cluster.Followed?.Member.Id ?? MemberId.None, default);
 
     /// <summary>Whether an error is the normal result of a change of leader, a lost connection or a stop.</summary>
     private static bool IsPassing(Exception e) =>

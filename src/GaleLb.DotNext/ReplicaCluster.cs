@@ -55,6 +55,12 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
 
     public bool IsLeading => !LeadershipToken.IsCancellationRequested;
 
+    /// <summary>
+    /// The other member that leads, or null. Use this instead of <c>Leader</c>: if a round ends a leadership, DotNext names the former
+    /// leader until it hears the next one.
+    /// </summary>
+    public ClusterPeer? Followed => Leader is { IsRemote: true } leader ? leader : null;
+
     /// <summary>How long a candidate waits for votes.</summary>
     public static TimeSpan CandidacyTime(ReplicaOptions options) => CandidacyTimeouts * options.ElectionTimeoutMin;
 

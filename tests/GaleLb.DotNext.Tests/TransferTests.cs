@@ -62,4 +62,34 @@ public sealed class TransferTests
             await cluster.WriteAsync("more");
         }
     }
+
+    /// <summary>DotNext then still names the former leader as the leader.</summary>
+    [Fact]
+    public async Task TransferLeadershipAsync_TheLeaderLearnsTheNextTermFromAnAnswer_KnowsNoLeaderUntilItHearsTheSuccessor()
+    {
+        int unreachable = -1;
+        await using TestCluster cluster = new(3)
+        {
+            Configure = options => options with { Raft = new RaftOptions { ElectionTicks = 200 } },
+            Carry = (_, to, message, deliver) =>
+            {
+                if (to != Volatile.Read(ref unreachable) || message is CalledMessage { IsAnswer: true })
+                    deliver();
+            },
+        };
+        cluster.StartAll();
+        await cluster.WriteAsync("one");
+        TestCluster.Node leader = await cluster.LeaderAsync();
+        MemberId next = cluster.Running.First(n => n != leader).Replica.Self;
+        Volatile.Write(ref unreachable, leader.Number);
+
+        Task<bool> transfer = leader.Replica.TransferLeadershipAsync(next, CancellationToken.None);
+
+        await cluster.EventuallyAsync("the leader steps down", () => leader.Replica.IsLeading ? null : "");
+        leader.Replica.Status.Leader.Should().Be(MemberId.None);
+        (await leader.Replica.ProposeAsync("two"u8.ToArray(), CancellationToken.None)).Leader.Should().Be(MemberId.None);
+        Volatile.Write(ref unreachable, -1);
+        (await transfer).Should().BeTrue();
+        leader.Replica.Status.Leader.Should().Be(next);
+    }
 }
