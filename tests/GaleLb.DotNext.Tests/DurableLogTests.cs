@@ -55,6 +55,20 @@ public sealed class DurableLogTests : IDisposable
             .Should().Contain("9-");
     }
 
+    /// <summary>The replica has won the votes of a bootstrap, and given it up since.</summary>
+    [Fact]
+    public async Task TryAppend_FirstMembershipWithoutThisReplica_AppendsNothing()
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = Open(disk);
+        await log.WriteAsync(new HardState(new Term(1), log.Self));
+        log.Bootstrap(new Membership([new Member(new MemberId(2), "10.0.0.2:9090", MemberRole.Voter)]));
+
+        log.TryAppend(new Term(1), EntryKind.Empty, default).Should().BeNull();
+
+        log.LastIndex.Should().Be(LogIndex.Zero);
+    }
+
     [Fact]
     public void Replace_AfterAnOwnSnapshot_RemovesWhatTheReceivedOneCovers()
     {

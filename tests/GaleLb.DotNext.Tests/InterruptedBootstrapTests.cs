@@ -3,7 +3,7 @@ using GaleLb.Replica.Bootstrapping;
 
 namespace GaleLb.DotNext.Tests;
 
-/// <summary>The first leader has written the first entry, and nobody has received it.</summary>
+/// <summary>Replica 0 is the first leader. It has written the first entry, and nobody has received it.</summary>
 public sealed class InterruptedBootstrapTests
 {
     private readonly TaskCompletionSource _sent = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -46,11 +46,34 @@ public sealed class InterruptedBootstrapTests
         await introducing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
     }
 
-    private TestCluster Cluster() => new(3)
+    /// <summary>The others have begun a bootstrap without the first leader, and one of them stops.</summary>
+    [Fact]
+    public async Task Bootstrap_TheFirstLeaderReturnsDuringAnotherAttempt_IsElectedWithoutWaitingForItsEntries()
     {
-        Configure = options => options with { Bootstrap = new BootstrapOptions { Arrival = TimeSpan.FromMilliseconds(100) } },
-        Carry = (_, _, message, deliver) =>
+        await using TestCluster cluster = Cluster(arrival: TimeSpan.FromHours(1));
+        cluster.StartAll();
+        await _sent.Task;
+        await ((DotNextReplica)cluster.Running.First().Replica).Log.DurableAsync(new LogIndex(1));
+        await cluster.KillAsync(0, 1, 2);
+        TestCluster.Node second = cluster.Start(1);
+        cluster.Start(2);
+        await cluster.EventuallyAsync(
+            "another bootstrap begins", () => second.Replica.Status.Bootstrap.Reason == "bootstrap: waits for votes" ? "" : null);
+        await cluster.KillAsync(2);
+        Volatile.Write(ref _isLost, false);
+
+        cluster.Start(0);
+
+        await cluster.WriteAsync("one");
+    }
+
+    private TestCluster Cluster(TimeSpan? arrival = null) => new(3)
+    {
+        Configure = options => options with { Bootstrap = new BootstrapOptions { Arrival = arrival ?? TimeSpan.FromMilliseconds(100) } },
+        Carry = (from, _, message, deliver) =>
         {
+            if (from != 0 && !_sent.Task.IsCompleted && message is CalledMessage { Body: VoteRequest })
+                return;
             if (message is CalledMessage { Body: AppendRequest })
                 _sent.TrySetResult();
             if (!_sent.Task.IsCompleted || !Volatile.Read(ref _isLost))
