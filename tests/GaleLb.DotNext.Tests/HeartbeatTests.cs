@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using GaleLb.Raft;
 using GaleLb.Replica;
@@ -92,33 +91,43 @@ public sealed class HeartbeatTests
     {
         RaftOptions raft = new() { ElectionTicks = 100 };
         TimeSpan timeout = Tick * raft.ElectionTicks;
-        ConcurrentDictionary<int, long> heard = [];
+        Lock gate = new();
+        Dictionary<ulong, long> sentAt = [];
+        (int Follower, long Since, long Last) heard = (-1, 0, 0);
         TaskCompletionSource<TimeSpan> asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        int lost = -1;
         await using TestCluster cluster = new(3)
         {
             Configure = options => options with { Raft = raft },
             Randomness = new WithoutJitter(),
             Carry = (from, to, message, deliver) =>
             {
-                if (from == Volatile.Read(ref lost))
-                    return;
-                if (message is CalledMessage { IsAnswer: true, Body: AppendResponse })
-                    heard[from] = Stopwatch.GetTimestamp();
-                if (Volatile.Read(ref lost) >= 0 && message is CalledMessage { IsAnswer: false, Body: VoteRequest })
-                    asked.TrySetResult(Stopwatch.GetElapsedTime(heard[from]));
+                lock (gate)
+                {
+                    // All messages are lost once a follower has heard its leader for longer than DotNext's timer runs.
+                    if (Stopwatch.GetElapsedTime(heard.Since, heard.Last) > 1.4 * timeout)
+                    {
+                        if (from == heard.Follower && message is CalledMessage { Body: VoteRequest })
+                            asked.TrySetResult(Stopwatch.GetElapsedTime(heard.Last));
+                        return;
+                    }
+
+                    if (message is CalledMessage { Body: AppendRequest } request)
+                        sentAt[request.Call] = Stopwatch.GetTimestamp();
+                    if (from == (to + 1) % 3 && message is CalledMessage { Body: AppendResponse { Accepted: true } } answer)
+                    {
+                        // On a busy machine, a pause or another leader begins that time again.
+                        bool isSteady = from == heard.Follower && Stopwatch.GetElapsedTime(heard.Last) < timeout / 2;
+                        heard = (from, isSteady ? heard.Since : sentAt[answer.Call], sentAt[answer.Call]);
+                    }
+                }
+
                 deliver();
             },
         };
+
         cluster.StartAll();
-        await cluster.WriteAsync("one");
-        TestCluster.Node leader = await cluster.LeaderAsync();
 
-        // Between two heartbeats that DotNext sees.
-        await Task.Delay(1.4 * timeout);
-        Volatile.Write(ref lost, leader.Number);
-
-        (await asked.Task.WaitAsync(TimeSpan.FromSeconds(30))).Should().BeGreaterThan(0.99 * timeout);
+        (await asked.Task.WaitAsync(TimeSpan.FromMinutes(2))).Should().BeGreaterThan(0.99 * timeout);
     }
 
     private async Task<TestCluster> StartAsync(bool skips)

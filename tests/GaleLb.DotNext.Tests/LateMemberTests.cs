@@ -65,6 +65,8 @@ public sealed class LateMemberTests
         await cluster.WriteAsync("one");
         TestCluster.Node leader = await cluster.LeaderAsync();
         int doubtful = cluster.Running.First(n => n != leader).Number;
+        // The write was committed by a majority. The kept directory must have it too: without a log, a member knows no candidate.
+        await cluster.ReadAsync(doubtful);
         await cluster.StopAsync(doubtful);
         string kept = cluster.DirectoryOf(doubtful) + "-kept";
         Copy(cluster.DirectoryOf(doubtful), kept);
