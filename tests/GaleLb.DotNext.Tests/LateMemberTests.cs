@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using GaleLb.Raft;
 using GaleLb.Replica;
 
@@ -81,11 +80,7 @@ public sealed class LateMemberTests
         cluster.Cut(late, isCut: false);
         Directory.Delete(cluster.DirectoryOf(doubtful), recursive: true);
         Copy(kept, cluster.DirectoryOf(doubtful));
-        byte[] mark = new byte[16];
-        "GALEINC\n"u8.CopyTo(mark);
-        BinaryPrimitives.WriteUInt32LittleEndian(mark.AsSpan(8), 1);
-        mark[12] = (byte)LogLoss.Possible;
-        await File.WriteAllBytesAsync(Path.Combine(cluster.DirectoryOf(doubtful), "incomplete"), mark);
+        cluster.MarkInDoubt(doubtful);
         cluster.Start(complete);
         cluster.Start(doubtful);
         await doubted.Task.WaitAsync(TimeSpan.FromSeconds(30));

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -135,6 +136,16 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
             Volatile.Write(ref node.IsKilled.Value, true);
         foreach (int number in numbers)
             await StopAsync(number);
+    }
+
+    /// <summary>Records in the directory of a stopped replica that its log may have lost entries.</summary>
+    public void MarkInDoubt(int number)
+    {
+        byte[] mark = new byte[16];
+        "GALEINC\n"u8.CopyTo(mark);
+        BinaryPrimitives.WriteUInt32LittleEndian(mark.AsSpan(8), 1);
+        mark[12] = (byte)LogLoss.Possible;
+        File.WriteAllBytes(Path.Combine(DirectoryOf(number), "incomplete"), mark);
     }
 
     /// <summary>Disconnects a replica from all others, or connects it again.</summary>

@@ -97,6 +97,34 @@ public abstract partial class ReplicaContract
         await cluster.EventuallyAsync("it votes again", () => back.Replica.Status.Loss == LogLoss.None ? "" : null);
     }
 
+    /// <summary>As after a power failure of all machines. No leader can confirm the log of the one that is elected.</summary>
+    [Fact]
+    public async Task Logs_AllInDoubt_AreCompleteAfterAnElection()
+    {
+        await using TestCluster cluster = Create(3);
+        cluster.StartAll();
+        await cluster.WriteAsync("kept");
+        for (int number = 0; number < 3; number++)
+            await cluster.ReadAsync(number);
+        for (int number = 0; number < 3; number++)
+        {
+            await cluster.StopAsync(number);
+            cluster.MarkInDoubt(number);
+        }
+
+        cluster.StartAll();
+
+        await cluster.EventuallyAsync(
+            "all logs are complete", () => cluster.Running.All(n => n.Replica.Status.Loss == LogLoss.None) ? "" : null);
+        await cluster.WriteAsync("later");
+        foreach (TestCluster.Node node in cluster.Running)
+        {
+            (await cluster.ReadAsync(node.Number)).Should().Equal("kept", "later");
+            await cluster.EventuallyAsync(
+                "the mark is removed", () => File.Exists(Path.Combine(cluster.DirectoryOf(node.Number), "incomplete")) ? null : "");
+        }
+    }
+
     [Fact]
     public async Task ProposeAsync_LeadersDiskIsFull_AnotherReplicaLeadsUntilThereIsSpace()
     {
