@@ -10,7 +10,7 @@ public static class ApiEndpoints
 
     public static ApiEndpoint Ready { get; } = Text(
         "/readyz",
-        "This replica forwards packets and has applied everything that was committed when it started; 503 until then.");
+        "This replica forwards packets, has a complete log and has applied everything that was committed when it started; 503 until then.");
 
     public static ApiEndpoint Metrics { get; } = Text("/metrics", "Metrics in the Prometheus text format.");
 

@@ -130,7 +130,7 @@ internal sealed class AddressModule : IAsyncDisposable
             source => _canRoute ? _plane.DataPlane.HeldAddresses.Contains(source) : copier.Sources.Contains(GaleAddress.From(source))));
     }
 
-    /// <summary>As /readyz, and with a link to clients. Leases are renewed more often than that changes.</summary>
+    /// <summary>As /readyz, but it needs a link to clients and no vote. Leases are renewed more often than that changes.</summary>
     private bool IsReady()
     {
         if (_ready is { } last && _time.GetElapsedTime(last.At) < ReadinessInterval)

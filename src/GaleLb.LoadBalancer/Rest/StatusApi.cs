@@ -35,7 +35,11 @@ internal sealed class StatusApi(
 
     /// <summary>Why this replica is not ready for clients; null if it is.</summary>
     private string? Missing() =>
-        cluster.Settings.Refusal ?? plane.Missing(WaitingReason.Of(cluster)) ?? ControlPlaneTimeout();
+        cluster.Settings.Refusal ?? plane.Missing(WaitingReason.Of(cluster)) ?? ControlPlaneTimeout() ?? IncompleteLog();
+
+    /// <summary>Operators stop the next replica when this one is ready. The election that may follow needs the vote of this one.</summary>
+    private string? IncompleteLog() => cluster.Replica.Status.Loss == LogLoss.None
+        ? null : "this replica has no full vote yet: its log was damaged, and no leader has confirmed that it is complete again";
 
     /// <summary>Says that new connections are refused because of dead_man; null if not.</summary>
     private string? ControlPlaneTimeout() => cluster.Settings.Refusal is not null || plane.DataPlane.TakesNewFlows

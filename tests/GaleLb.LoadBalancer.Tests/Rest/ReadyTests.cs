@@ -30,6 +30,25 @@ public sealed class ReadyTests : IAsyncLifetime
         (await _api.GetAsync("status"))["warnings"].Should().Contain("dead_man");
     }
 
+    /// <summary>Operators stop the next replica when this one is ready. Without its vote, no leader could be elected then.</summary>
+    [Theory]
+    [InlineData(LogLoss.Possible)]
+    [InlineData(LogLoss.Certain)]
+    public async Task Ready_AfterDamageToTheLog_WaitsUntilItIsComplete(LogLoss loss)
+    {
+        _api.Replica.Loss = loss;
+        _api.Readiness.CaughtUp(LogIndex.Zero);
+        _api.Tables.Release();
+        _api.Tables.Reconcile().Should().BeTrue();
+
+        (await AskAsync()).Should().Be((HttpStatusCode.ServiceUnavailable, "0"));
+        using HttpResponseMessage ready = await _api.SendRawAsync("GET", "/readyz");
+        (await ready.Content.ReadAsStringAsync()).Should().Contain("its log was damaged");
+
+        _api.Replica.Loss = LogLoss.None;
+        (await AskAsync()).Should().Be((HttpStatusCode.OK, "1"));
+    }
+
     /// <summary>Three machines from one image have the same member id. To add them to a cluster would not help.</summary>
     [Fact]
     public async Task Ready_OnACopiedMachine_SaysWhichDirectoryToEmpty()

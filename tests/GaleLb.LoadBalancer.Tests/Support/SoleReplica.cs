@@ -43,12 +43,14 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
 
     public BootstrapStatus Bootstrap { get; set; } = new(false, "");
 
+    public LogLoss Loss { get; set; }
+
     /// <summary>Whether the target of a transfer becomes leader in time.</summary>
     public bool HandsOver { get; set; } = true;
 
     public ReplicaStatus Status => new(
         Id, Role, new Term(1), Role == RaftRole.Leader ? Id : Follows, new LogIndex(1), machine.AppliedIndex, machine.AppliedIndex,
-        machine.AppliedIndex, LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty: false, Bootstrap, Engine: Engine);
+        machine.AppliedIndex, LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty: false, Bootstrap, Loss, Engine);
 
     public bool IsLeading => Role == RaftRole.Leader;
 
