@@ -130,11 +130,10 @@ public sealed class FlowStreamTests : IAsyncLifetime
     }
 
     [Fact]
-    public void HasAll_UntilEveryOtherReplicaHasSentItsFlows_IsFalse()
+    public async Task HasAll_UntilEveryOtherReplicaHasSentItsFlows_IsFalse()
     {
-        Link(TakeAsync);
+        await LinkAsync(TakeAsync);
         _side.Meet(new Introduction { MemberId = First.Value, Address = "127.0.0.1:9", TakesFlows = true });
-        _side.Meet(_peer.Introduction);
         _receiver.HasAll.Should().BeFalse();
 
         FlowReceiver.FlowIntake one = _receiver.Begin(First), other = _receiver.Begin(Second);
@@ -149,9 +148,9 @@ public sealed class FlowStreamTests : IAsyncLifetime
     }
 
     [Fact]
-    public void HasAll_NobodyHasSentAnythingForSeconds_IsFalseUntilAPassIsComplete()
+    public async Task HasAll_NobodyHasSentAnythingForSeconds_IsFalseUntilAPassIsComplete()
     {
-        Link(TakeAsync);
+        await LinkAsync(TakeAsync);
         FlowReceiver.FlowIntake intake = _receiver.Begin(Second);
         intake.Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
         _receiver.HasAll.Should().BeTrue();
@@ -168,9 +167,9 @@ public sealed class FlowStreamTests : IAsyncLifetime
 
     /// <summary>For example because the replica has left the cluster, and its source address with it.</summary>
     [Fact]
-    public void Take_NobodyReportsASourceAddressAnyMore_ForgetsItsConnections()
+    public async Task Take_NobodyReportsASourceAddressAnyMore_ForgetsItsConnections()
     {
-        Link(null);
+        await LinkAsync(null);
         FlowReceiver.FlowIntake left = _receiver.Begin(First), other = _receiver.Begin(Second);
         left.Take(
             new FlowBatch
@@ -193,9 +192,9 @@ public sealed class FlowStreamTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Take_NoRoomAgainAfterThereWasSome_IsLoggedAgain()
+    public async Task Take_NoRoomAgainAfterThereWasSome_IsLoggedAgain()
     {
-        Link(null);
+        await LinkAsync(null);
         FlowReceiver.FlowIntake intake = _receiver.Begin(Second);
         foreach (int refused in (int[])[3, 2, 0, 1])
         {
@@ -209,9 +208,9 @@ public sealed class FlowStreamTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Take_MalformedMessages_AreRefusedWithTheReason()
+    public async Task Take_MalformedMessages_AreRefusedWithTheReason()
     {
-        Link(null);
+        await LinkAsync(null);
         FlowReceiver.FlowIntake intake = _receiver.Begin(First);
         intake.Invoking(i => i.Take(new FlowBatch())).Should().Throw<InvalidDataException>()
             .WithMessage("the first message of a stream does not begin with all flows");
@@ -233,15 +232,14 @@ public sealed class FlowStreamTests : IAsyncLifetime
 
     private async Task ConnectAsync(Func<IAsyncEnumerable<FlowBatch>, IServerStreamWriter<FlowsCopied>, Task>? copied)
     {
-        Link(copied);
+        await LinkAsync(copied);
         await _sender.RunOnceAsync(CancellationToken.None);
     }
 
-    private void Link(Func<IAsyncEnumerable<FlowBatch>, IServerStreamWriter<FlowsCopied>, Task>? copied)
+    private async Task LinkAsync(Func<IAsyncEnumerable<FlowBatch>, IServerStreamWriter<FlowsCopied>, Task>? copied)
     {
         _peer.Copied = copied;
-        _side = NodeSide.LinkedTo(_peer);
-        _side.Meet(_peer.Introduction);
+        _side = await NodeSide.LinkedToAsync(_peer);
         _receiver = new FlowReceiver(_there, _side.Network, _time, _log);
         _sender = new FlowSender(_here, _own, _side.Network, _senderTime, new ToldLogger<FlowSender>());
     }
@@ -254,7 +252,6 @@ public sealed class FlowStreamTests : IAsyncLifetime
             Task changed = _there.NextChange;
             if (condition())
                 return;
-            _side.Meet(_peer.Introduction); // the real handshake may refuse this double
             _senderTime.Advance(TimeSpan.FromMilliseconds(250)); // after a stream has ended, the next one begins that much later
             await _sender.RunOnceAsync(CancellationToken.None);
             await Task.WhenAny(changed, _sender.FlushAsync()).WaitAsync(TimeSpan.FromSeconds(30));

@@ -15,10 +15,9 @@ public sealed class LeaderHeartbeatsTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _leader = await PeerDouble.StartAsync(new MemberId(0x22));
-        _side = NodeSide.LinkedTo(_leader);
+        _side = await NodeSide.LinkedToAsync(_leader);
         _side.Replica.Role = RaftRole.Follower;
         _side.Replica.Follows = _leader.Id;
-        _side.Meet(_leader.Introduction);
     }
 
     public async Task DisposeAsync()

@@ -224,7 +224,7 @@ public sealed class LeaderLoopTests
     public async Task TakeOffice_AgesOfTheOthers_CountOnlyWhenAllTellThem(bool tells)
     {
         await using PeerDouble peer = await PeerDouble.StartAsync(Second);
-        await using NodeSide side = new(peers: peer);
+        await using NodeSide side = await NodeSide.LinkedToAsync(peer);
         await side.RunAsync(4, One, Two);
         side.Replica.Role = RaftRole.Follower;
         await side.RoundAsync();

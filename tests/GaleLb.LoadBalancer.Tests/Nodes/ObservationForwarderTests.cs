@@ -35,11 +35,9 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
                 await answers.WriteAsync(words);
             }
         };
-        _side = NodeSide.LinkedTo(_leader, _successor);
+        _side = await NodeSide.LinkedToAsync(_leader, _successor);
         _side.Replica.Role = RaftRole.Follower;
         _side.Replica.Follows = _leader.Id;
-        _side.Meet(_leader.Introduction);
-        _side.Meet(_successor.Introduction);
     }
 
     public async Task DisposeAsync()

@@ -24,11 +24,18 @@ namespace GaleLb.LoadBalancer.Tests.Support;
 /// </summary>
 internal sealed class NodeSide : IAsyncDisposable
 {
+    /// <summary>Never advances, so that no call has a deadline, and no introduction is repeated.</summary>
+    private readonly TimerTime _networkTime = new();
     private readonly DataPlaneModule _plane;
     private readonly ClusterModule _cluster;
     private readonly NodesModule _nodes;
 
-    public NodeSide(bool founded = true, string checksTimeout = "5s", string services = "", params PeerDouble[] peers)
+    public NodeSide(bool founded = true, string checksTimeout = "5s", string services = "")
+        : this(founded, checksTimeout, services, peers: [])
+    {
+    }
+
+    private NodeSide(bool founded, string checksTimeout, string services, PeerDouble[] peers)
     {
         Machine = new ClusterMachine(new LogClock(Time));
         Machine.Clock.Run(true);
@@ -37,8 +44,7 @@ internal sealed class NodeSide : IAsyncDisposable
         _plane = new DataPlaneModule(new MemoryDataPlane(options, Time), options, Machine, Time, NullLoggerFactory.Instance);
         ReplicaIdentity identity = new(
             IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address, .. peers.Select(p => p.Address)], "10.98.2.1:5555", "1.0");
-        // This clock never advances, so that the deadline of a call does not depend on the load of this machine.
-        PeerNetwork network = new(identity, new PeerDirectory(), tls: null, new TimerTime(), NullLogger<PeerNetwork>.Instance);
+        PeerNetwork network = new(identity, new PeerDirectory(), tls: null, _networkTime, NullLogger<PeerNetwork>.Instance);
         FileSettings file = new(SampleOptions.Of(checksTimeout: checksTimeout, services: services));
         _cluster = new ClusterModule(identity, file, Machine, Replica, network, _plane, Time, NullLoggerFactory.Instance)
         {
@@ -56,8 +62,22 @@ internal sealed class NodeSide : IAsyncDisposable
             Replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, File.Cluster)).IsOk.Should().BeTrue();
     }
 
-    /// <summary>Creates a replica whose cluster also contains the given replicas.</summary>
-    public static NodeSide LinkedTo(params PeerDouble[] peers) => new(peers: peers);
+    /// <summary>
+    /// Creates a replica whose cluster also contains the given replicas, and waits for their introductions. A late one would replace what a
+    /// test has stored.
+    /// </summary>
+    public static async Task<NodeSide> LinkedToAsync(params PeerDouble[] peers)
+    {
+        NodeSide side = new(founded: true, checksTimeout: "5s", services: "", peers);
+        // A link sets a timer after each attempt. On a busy machine, an attempt to connect can time out.
+        await side._networkTime.UntilAsync(() =>
+        {
+            foreach (PeerLink link in side.Network.Links)
+                link.Returned();
+            return peers.All(peer => side.Directory.Find(peer.Id) is not null);
+        }).WaitAsync(TimeSpan.FromMinutes(2));
+        return side;
+    }
 
     public TimerTime Time { get; } = new();
 

@@ -17,11 +17,9 @@ public sealed class ClusterTrafficTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         (_second, _third) = (await PeerDouble.StartAsync(new MemberId(0x22)), await PeerDouble.StartAsync(new MemberId(0x33)));
-        _side = NodeSide.LinkedTo(_second, _third);
+        _side = await NodeSide.LinkedToAsync(_second, _third);
         _side.Replica.Membership = new Membership(
             [new Member(SoleReplica.Id, SoleReplica.Address, MemberRole.Voter), Member(_second), Member(_third)]);
-        _side.Meet(_second.Introduction);
-        _side.Meet(_third.Introduction);
         _traffic = new ClusterTraffic(_side.Replica, _side.Network, _side.Traffic, _side.Time, NullLogger<ClusterTraffic>.Instance);
     }
 
