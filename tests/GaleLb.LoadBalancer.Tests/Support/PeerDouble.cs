@@ -71,12 +71,18 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
 
     public override async Task<ExchangeSummary> Exchange(IAsyncStreamReader<RaftFrame> frames, ServerCallContext context)
     {
-        await await Task.WhenAny(Exchanged(), ReadAsync());
+        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        Task exchanged = Exchanged(), reading = ReadAsync();
+        Task first = await Task.WhenAny(exchanged, reading);
+        // Kestrel reuses the objects of a stream. A read that outlasts this call would break the next one.
+        await ended.CancelAsync();
+        await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await first;
         return new ExchangeSummary();
 
         async Task ReadAsync()
         {
-            await foreach (RaftFrame _ in frames.ReadAllAsync(context.CancellationToken))
+            await foreach (RaftFrame _ in frames.ReadAllAsync(ended.Token))
             {
             }
         }
