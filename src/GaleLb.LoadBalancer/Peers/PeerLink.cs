@@ -47,6 +47,9 @@ internal sealed class PeerLink : IAsyncDisposable
     private volatile bool _isLost;
     private Task _exchanging = Task.CompletedTask;
 
+    /// <summary>False before the end of an exchange wakes the introductions. <see cref="_exchanging"/> completes only later.</summary>
+    private volatile bool _isExchanging;
+
     public PeerLink(string address, RpcChannelOptions options, PeerNetwork network, TimeProvider time)
     {
         _time = time;
@@ -125,7 +128,7 @@ internal sealed class PeerLink : IAsyncDisposable
         {
             try
             {
-                if (!_exchanging.IsCompleted && _network.SinceMet(Address) is { } since && since < RepetitionInterval - RepetitionLead)
+                if (_isExchanging && _network.SinceMet(Address) is { } since && since < RepetitionInterval - RepetitionLead)
                 {
                     delay = RepetitionInterval + RepetitionLead - since;
                 }
@@ -133,9 +136,9 @@ internal sealed class PeerLink : IAsyncDisposable
                 {
                     Introduction answer = await _network.IntroduceAsync(this, IntroductionTimeout, stop);
                     bool admitted = _network.Met(answer, Address);
-                    delay = _exchanging.IsCompleted ? IntroductionInterval : RepetitionInterval;
+                    delay = _isExchanging ? RepetitionInterval : IntroductionInterval;
                     _isLost = false;
-                    if (admitted && _exchanging.IsCompleted)
+                    if (admitted && !_isExchanging)
                         _exchanging = ExchangeAsync(new MemberId(answer.MemberId), stop);
                 }
             }
@@ -157,6 +160,7 @@ internal sealed class PeerLink : IAsyncDisposable
         using AsyncClientStreamingCall<RaftFrame, ExchangeSummary> call = Client.Exchange(_network.CallerHeader, cancellationToken: stop);
         try
         {
+            _isExchanging = true;
             _network.Connected(Address, true);
             using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
             _ = call.ResponseAsync.ContinueWith(
@@ -180,6 +184,7 @@ internal sealed class PeerLink : IAsyncDisposable
         finally
         {
             _network.Connected(Address, false);
+            _isExchanging = false;
             // The peer may have restarted. One that ends each exchange at once must wait, or this would repeat without a pause.
             if (_time.GetElapsedTime(begun) > IntroductionInterval)
                 Volatile.Read(ref _returned).TrySetResult();

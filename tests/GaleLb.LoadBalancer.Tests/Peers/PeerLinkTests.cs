@@ -63,8 +63,11 @@ public sealed class PeerLinkTests : IAsyncLifetime
             _network.Met(_peer.Introduction, dialled: null);
     }
 
-    [Fact]
-    public async Task Exchange_EndedByThePeer_IntroducesItselfAgain()
+    /// <summary>Also if the last introduction is so recent that an open exchange would need no other.</summary>
+    [Theory]
+    [InlineData(600)]
+    [InlineData(5_000)]
+    public async Task Exchange_EndedByThePeer_IntroducesItselfAgain(int afterMs)
     {
         TaskCompletionSource begun = new(), restart = new();
         _peer.Exchanged = () =>
@@ -76,7 +79,7 @@ public sealed class PeerLinkTests : IAsyncLifetime
         await IntroducedAsync();
         await begun.Task.WaitAsync(Patience);
 
-        _time.Advance(TimeSpan.FromSeconds(5));
+        _time.Advance(TimeSpan.FromMilliseconds(afterMs));
         restart.SetResult();
 
         await IntroducedAsync();
