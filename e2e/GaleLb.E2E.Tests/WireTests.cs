@@ -116,18 +116,18 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
     [RootFact]
     public Task DirectRequests_FromAClient_AreSharedAndAnsweredByTheNodesThemselves() => WireAsync(async () =>
     {
-        await using var direct = FrameCapture.Of(Topology.Client, _direct.Address);
-        await using var translated = FrameCapture.Of(Topology.Client, _translated.Address);
+        using var direct = FrameCapture.Of(Topology.Client, _direct.Address);
+        using var translated = FrameCapture.Of(Topology.Client, _translated.Address);
 
         var answers = await ClientRequests.ManyAsync(_direct, 200);
 
         answers.Should().OnlyContain(answer => answer.Failure == null);
         await ShouldBeSharedAsync(1, "direct", [.. answers.Select(answer => answer.Node!)]);
-        (await direct.StopAsync()).Should().BeEquivalentTo(
+        direct.ReadMacs().Should().BeEquivalentTo(
             await Task.WhenAll(_nodes.Select(node => Topology.PublicMacAsync(Topology.Node(node)))));
 
         (await ClientRequests.ManyAsync(_translated, 10)).Should().OnlyContain(answer => answer.Failure == null);
-        (await translated.StopAsync()).Should().BeEquivalentTo(
+        translated.ReadMacs().Should().BeEquivalentTo(
             [await Topology.PublicMacAsync(Topology.Replica(1))], "translated answers come back through the replica");
     });
 
@@ -231,13 +231,13 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
         foreach (var replica in Cluster.AllReplicas)
         {
             await Topology.RouteServicesAsync(replica, family);
-            await using var frames = FrameCapture.Of(Topology.Client, _tunnelled.Address);
+            using var frames = FrameCapture.Of(Topology.Client, _tunnelled.Address);
 
             var answers = await ClientRequests.ManyAsync(_tunnelled, 150);
 
             answers.Should().OnlyContain(answer => answer.Failure == null);
             await ShouldBeSharedAsync(replica, "tunnelled", [.. answers.Select(answer => answer.Node!)]);
-            (await frames.StopAsync()).Should().BeEquivalentTo(
+            frames.ReadMacs().Should().BeEquivalentTo(
                 await Task.WhenAll(_nodes.Select(node => Topology.PublicMacAsync(Topology.Node(node)))));
         }
     });

@@ -6,54 +6,41 @@ using System.Net.Sockets;
 namespace GaleLb.E2E.Tests.Harness;
 
 /// <summary>Records the source MAC addresses of frames that the client receives from a given IP address.</summary>
-public sealed class FrameCapture : IAsyncDisposable
+/// <remarks>The kernel keeps the frames until a test asks, so that the result does not depend on the speed of a reader.</remarks>
+public sealed class FrameCapture : IDisposable
 {
     private const int EthernetBytes = 14;
-    private readonly CancellationTokenSource _stop = new();
+    private const int SocketLevel = 1;
+
+    /// <summary>SO_RCVBUFFORCE, which is not limited by net.core.rmem_max.</summary>
+    private const int ForcedReceiveBuffer = 33;
+    private const int BufferBytes = 64 << 20;
     private readonly Socket _socket;
     private readonly byte[] _source;
     private readonly SortedSet<string> _macs = new(StringComparer.Ordinal);
-    private readonly Task _running;
 
     private FrameCapture(NetworkNamespace space, IPAddress source)
     {
         _socket = space.OpenCapture();
+        _socket.SetRawSocketOption(SocketLevel, ForcedReceiveBuffer, BitConverter.GetBytes(BufferBytes));
         _source = source.GetAddressBytes();
-        _running = Task.Run(RunAsync);
     }
 
     public static FrameCapture Of(NetworkNamespace space, IPAddress source) => new(space, source);
 
-    /// <summary>Ends the capture and returns the MAC addresses, for example "00:11:22:aa:bb:cc".</summary>
-    public async Task<ImmutableArray<string>> StopAsync()
+    /// <summary>Returns the MAC addresses of all frames so far, for example "00:11:22:aa:bb:cc".</summary>
+    public ImmutableArray<string> ReadMacs()
     {
-        await _stop.CancelAsync();
-        await _running;
+        var frame = new byte[65536];
+        while (_socket.Poll(TimeSpan.Zero, SelectMode.SelectRead))
+        {
+            Take(frame.AsSpan(0, _socket.Receive(frame)));
+        }
+
         return [.. _macs];
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await StopAsync();
-        _socket.Dispose();
-        _stop.Dispose();
-    }
-
-    private async Task RunAsync()
-    {
-        var frame = new byte[65536];
-        try
-        {
-            while (true)
-            {
-                Take(frame.AsSpan(0, await _socket.ReceiveAsync(frame, _stop.Token)));
-            }
-        }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-        {
-            return;
-        }
-    }
+    public void Dispose() => _socket.Dispose();
 
     private void Take(ReadOnlySpan<byte> frame)
     {
