@@ -131,6 +131,21 @@ internal sealed class Applier : IDisposable
         }
     }
 
+    /// <summary>Whether a proposal of an earlier term still waits.</summary>
+    public bool HasProposals(Term before)
+    {
+        lock (_gate)
+        {
+            foreach (Proposal proposal in _proposals.Values)
+            {
+                if (proposal.Term < before)
+                    return true;
+            }
+
+            return false;
+        }
+    }
+
     /// <summary>
     /// Completes the proposals of earlier terms as unknown, because it did not become clear in time whether the next leader keeps them.
     /// </summary>
