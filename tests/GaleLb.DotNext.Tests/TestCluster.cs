@@ -177,14 +177,15 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
         }
     }
 
-    /// <summary>Repeats a change of members until the leader's log has it, because leaders may change meanwhile.</summary>
+    /// <summary>Repeats a change of members until it is committed, because leaders may change meanwhile.</summary>
     public async Task ChangeAsync(Func<Membership, bool> isDue, Func<Membership, Membership> change) =>
         await EventuallyAsync("the members change", async () =>
         {
             Node leader = await LeaderAsync();
             if (isDue(leader.Replica.Status.Membership))
                 await leader.Replica.ChangeMembershipAsync(change, CancellationToken.None).WaitAsync(Patience);
-            return isDue(leader.Replica.Status.Membership) ? null : "";
+            ReplicaStatus status = leader.Replica.Status;
+            return isDue(status.Membership) || status.CommitIndex < status.LastIndex ? null : "";
         });
 
     /// <summary>Returns the result of a linearizable read through one replica.</summary>
@@ -211,9 +212,18 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
             if (await Task.WhenAny(next, Task.Delay(100)) == next)
                 quietSince = Environment.TickCount64;
             else if (Environment.TickCount64 - quietSince > Patience.TotalMilliseconds)
-                throw new TimeoutException($"Nothing has happened for {Patience.TotalSeconds} s while waiting until {what}.");
+                throw new TimeoutException($"Nothing has happened for {Patience.TotalSeconds} s while waiting until {what}.{this}");
         }
     }
+
+    /// <summary>One line for each running replica, for the message of a test that fails.</summary>
+    public override string ToString() => string.Concat(Running.Select(node =>
+    {
+        ReplicaStatus s = node.Replica.Status;
+        return $"\n{node.Number} ({s.Self}): {s.Role} in term {s.Term}, leader {s.Leader}, last {s.LastIndex}, committed {s.CommitIndex}, "
+            + $"members {string.Join(' ', s.Membership.Members.Select(m => m.Role))}, loss {s.Loss}"
+            + (node.Replica.Fatal.IsCompletedSuccessfully ? $", failed: {node.Replica.Fatal.Result}" : "");
+    }));
 
     public async ValueTask DisposeAsync()
     {
