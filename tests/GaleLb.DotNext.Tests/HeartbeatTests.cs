@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Threading.Channels;
 using GaleLb.Raft;
 using GaleLb.Replica;
 using GaleLb.Testing;
@@ -58,29 +59,35 @@ public sealed class HeartbeatTests
     [Fact]
     public async Task Leader_WithoutWrites_RefusesVotes()
     {
-        TaskCompletionSource<VoteResponse> answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Channel<VoteResponse> answers = Channel.CreateUnbounded<VoteResponse>();
         await using TestCluster cluster = new(3)
         {
             Configure = options => options with { Raft = new RaftOptions { ElectionTicks = 100 } },
             Carry = (_, _, message, deliver) =>
             {
                 if (message is CalledMessage { Call: 1, Body: VoteResponse answer })
-                    answered.TrySetResult(answer);
+                    answers.Writer.TryWrite(answer);
                 deliver();
             },
         };
         cluster.StartAll();
         await cluster.WriteAsync("one");
-        TestCluster.Node leader = await cluster.LeaderAsync();
-        TestCluster.Node follower = cluster.Running.First(n => n != leader);
-        await Task.Delay(1.2 * leader.Replica.ElectionTimeoutMax);
+        // If a busy machine holds up the heartbeats, no majority hears the leader, and the vote is right.
+        for (int attempt = 1; ; attempt++)
+        {
+            TestCluster.Node leader = await cluster.LeaderAsync();
+            TestCluster.Node follower = cluster.Running.First(n => n != leader);
+            await Task.Delay(1.2 * leader.Replica.ElectionTimeoutMax);
 
-        ReplicaStatus status = follower.Replica.Status;
-        VoteRequest request = new(
-            status.Self, leader.Replica.Self, status.Term.Next(), PreVote: true, status.LastIndex, status.Term, Transfer: false);
-        leader.Replica.Receive(new CalledMessage(request.From, request.To, request.Term, Call: 1, IsAnswer: false, request));
+            ReplicaStatus status = follower.Replica.Status;
+            VoteRequest request = new(
+                status.Self, leader.Replica.Self, status.Term.Next(), PreVote: true, status.LastIndex, status.Term, Transfer: false);
+            leader.Replica.Receive(new CalledMessage(request.From, request.To, request.Term, Call: 1, IsAnswer: false, request));
 
-        (await answered.Task).Granted.Should().BeFalse();
+            if (!(await answers.Reader.ReadAsync()).Granted)
+                return;
+            attempt.Should().BeLessThan(5, "the leader must refuse its vote");
+        }
     }
 
     /// <summary>

@@ -62,34 +62,11 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
     /// <param name="wrap">Wraps the real disk in one that fails or hangs.</param>
     public Node Start(int number, Func<IDisk, IDisk>? wrap = null)
     {
-        ReplicaOptions options = Configure(new ReplicaOptions
-        {
-            Address = Addresses[number],
-            Addresses = Addresses[..count],
-            Snapshots = snapshots ?? new SnapshotPolicy(),
-            Store = new StoreOptions { SetDamageAside = count > 1 },
-        });
-        RecordingMachine machine = CreateMachine();
-        StrongBox<bool> isKilled = new();
-        IDisk disk = new HookedDisk(OpenDisk?.Invoke(number) ?? FileDisk.Open(DirectoryOf(number)))
-        {
-            Before = operation =>
-            {
-                if (Volatile.Read(ref isKilled.Value))
-                    throw new SimulatedCrashException();
-            },
-        };
-        disk = wrap?.Invoke(disk) ?? disk;
-        IReplica replica = Engine == ConsensusKind.DotNext
-            ? DotNextReplica.Open(options, disk, machine, time ?? TimeProvider.System, Randomness)
-            : RaftReplica.Open(options, disk, machine, time ?? TimeProvider.System, Randomness);
-        Node node = new(number, replica, machine, new AwaitableObserver(_any)) { IsKilled = isKilled };
-        ImmutableInterlocked.Update(ref _running, running => running.SetItem(number, node));
-        replica.Start(new Wire(this, number, isKilled), node.Observer);
+        Node node = StartUnknown(number, wrap);
         foreach (Node other in Running.Where(other => other != node))
         {
             other.Replica.Introduced(Introduction(node));
-            replica.Introduced(Introduction(other));
+            node.Replica.Introduced(Introduction(other));
         }
 
         return node;
@@ -115,10 +92,12 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
             Introduce(static (_, _) => true);
     }
 
+    /// <summary>They meet only when all run. On a busy machine, the first ones would bootstrap a cluster without the last.</summary>
     public void StartAll()
     {
         for (int number = 0; number < count; number++)
-            Start(number);
+            StartUnknown(number, wrap: null);
+        Introduce(static (_, _) => true);
     }
 
     public async Task StopAsync(int number)
@@ -230,6 +209,36 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
         foreach (Node node in Running)
             await StopAsync(node.Number);
         Directory.Delete(_root, recursive: true);
+    }
+
+    /// <summary>Starts a replica without introducing it.</summary>
+    private Node StartUnknown(int number, Func<IDisk, IDisk>? wrap)
+    {
+        ReplicaOptions options = Configure(new ReplicaOptions
+        {
+            Address = Addresses[number],
+            Addresses = Addresses[..count],
+            Snapshots = snapshots ?? new SnapshotPolicy(),
+            Store = new StoreOptions { SetDamageAside = count > 1 },
+        });
+        RecordingMachine machine = CreateMachine();
+        StrongBox<bool> isKilled = new();
+        IDisk disk = new HookedDisk(OpenDisk?.Invoke(number) ?? FileDisk.Open(DirectoryOf(number)))
+        {
+            Before = operation =>
+            {
+                if (Volatile.Read(ref isKilled.Value))
+                    throw new SimulatedCrashException();
+            },
+        };
+        disk = wrap?.Invoke(disk) ?? disk;
+        IReplica replica = Engine == ConsensusKind.DotNext
+            ? DotNextReplica.Open(options, disk, machine, time ?? TimeProvider.System, Randomness)
+            : RaftReplica.Open(options, disk, machine, time ?? TimeProvider.System, Randomness);
+        Node node = new(number, replica, machine, new AwaitableObserver(_any)) { IsKilled = isKilled };
+        ImmutableInterlocked.Update(ref _running, running => running.SetItem(number, node));
+        replica.Start(new Wire(this, number, isKilled), node.Observer);
+        return node;
     }
 
     private bool IsCut(int number)

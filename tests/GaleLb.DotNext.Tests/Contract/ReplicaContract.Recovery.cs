@@ -83,6 +83,8 @@ public abstract partial class ReplicaContract
         cluster.StartAll();
         for (int i = 0; i < 5; i++)
             await cluster.WriteAsync($"{i}");
+        // Damage to the last record would look like a write that was interrupted.
+        await cluster.ReadAsync(0);
         await cluster.StopAsync(0);
         string segment = Directory.GetFiles(cluster.DirectoryOf(0), "wal-*").Order(StringComparer.Ordinal).First();
         byte[] bytes = await File.ReadAllBytesAsync(segment);
