@@ -107,11 +107,12 @@ internal sealed class FlowSender(
     private static List<FlowRecord> ReadLeft(IFlowCopier copier, ImmutableHashSet<GaleAddress> sources)
     {
         List<FlowRecord> left = [], found = [];
-        uint now = copier.NowMs;
         for (int set = 0; set < copier.Sets && left.Count < LeftMax; set += SetsAtOnce)
         {
             found.Clear();
             copier.ReadSets(set, SetsAtOnce, sources, found);
+            // After the flows: the kernel opens more meanwhile, and a negative age would count as a large one.
+            uint now = copier.NowMs;
             left.AddRange(found.Where(f => now - f.Flow.CreatedMs < LeftTime.TotalMilliseconds));
         }
         return left;

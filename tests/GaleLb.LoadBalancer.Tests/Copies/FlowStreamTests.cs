@@ -19,6 +19,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
 {
     private static readonly MemberId First = new(0x11), Second = new(0x22);
     private static readonly GaleAddress Source = GaleAddress.From(IPAddress.Parse("10.98.2.50"));
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private readonly Table _here = new() { Sources = [Source] }, _there = new();
     private readonly ManualTime _time = new();
     private ImmutableHashSet<GaleAddress> _own = [];
@@ -28,6 +29,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
     private readonly ToldLogger<FlowReceiver> _log = new();
     private FlowReceiver _receiver = null!;
     private FlowSender _sender = null!;
+    private bool _hasStreamFailed;
 
     public async Task InitializeAsync() => _peer = await PeerDouble.StartAsync(Second);
 
@@ -86,13 +88,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
     public async Task Stream_Interrupted_BeginsWithEverythingAgain()
     {
         _here.Put([1, 2, 3]);
-        int streams = 0;
-        await ConnectAsync(async (batches, answers) =>
-        {
-            if (++streams == 1)
-                throw new RpcException(new Status(StatusCode.Unavailable, "gone"));
-            await TakeAsync(batches, answers);
-        });
+        await ConnectAsync(FailOnce());
 
         await UntilAsync(() => _there.Numbers.Count == 3);
     }
@@ -103,13 +99,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
     {
         _here.Put([1, 2, 3]);
         (_here.Sources, _own) = ([], [Source]);
-        int streams = 0;
-        await ConnectAsync(async (batches, answers) =>
-        {
-            if (++streams == 1)
-                throw new RpcException(new Status(StatusCode.Unavailable, "gone"));
-            await TakeAsync(batches, answers);
-        });
+        await ConnectAsync(FailOnce());
 
         await UntilAsync(() => _there.Numbers.Count == 3);
 
@@ -230,6 +220,19 @@ public sealed class FlowStreamTests : IAsyncLifetime
         }
     }
 
+    /// <summary>Returns a handler that fails the first stream.</summary>
+    private Func<IAsyncEnumerable<FlowBatch>, IServerStreamWriter<FlowsCopied>, Task> FailOnce()
+    {
+        int streams = 0;
+        return (batches, answers) =>
+        {
+            if (++streams > 1)
+                return TakeAsync(batches, answers);
+            Volatile.Write(ref _hasStreamFailed, true);
+            throw new RpcException(new Status(StatusCode.Unavailable, "gone"));
+        };
+    }
+
     private async Task ConnectAsync(Func<IAsyncEnumerable<FlowBatch>, IServerStreamWriter<FlowsCopied>, Task>? copied)
     {
         await LinkAsync(copied);
@@ -247,14 +250,18 @@ public sealed class FlowStreamTests : IAsyncLifetime
     /// <summary>Runs the sender again whenever the other replica has got something, or a stream has ended.</summary>
     private async Task UntilAsync(Func<bool> condition)
     {
+        using CancellationTokenSource late = new(Patience);
         while (true)
         {
+            late.Token.ThrowIfCancellationRequested();
             Task changed = _there.NextChange;
             if (condition())
                 return;
-            _senderTime.Advance(TimeSpan.FromMilliseconds(250)); // after a stream has ended, the next one begins that much later
+            // The next stream begins that much later. If time passed in each round, the speed of this loop would decide what expires.
+            if (Interlocked.Exchange(ref _hasStreamFailed, false))
+                _senderTime.Advance(TimeSpan.FromMilliseconds(250));
             await _sender.RunOnceAsync(CancellationToken.None);
-            await Task.WhenAny(changed, _sender.FlushAsync()).WaitAsync(TimeSpan.FromSeconds(30));
+            await Task.WhenAny(changed, _sender.FlushAsync()).WaitAsync(late.Token);
             await Task.Yield();
         }
     }
@@ -266,6 +273,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
         private readonly ConcurrentDictionary<int, ushort> _flows = [];
         private TaskCompletionSource _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private int _number;
+        private uint _now;
 
         /// <summary>Completes when another replica's flows were inserted or deleted.</summary>
         public Task NextChange => Volatile.Read(ref _next).Task;
@@ -274,7 +282,8 @@ public sealed class FlowStreamTests : IAsyncLifetime
 
         public int Sets => 30_000;
 
-        public uint NowMs => (uint)Environment.TickCount64;
+        /// <summary>Later at each read, so that a flow is younger than the time that was read before it.</summary>
+        public uint NowMs => Interlocked.Increment(ref _now);
 
         public int Reads { get; private set; }
 
