@@ -58,6 +58,9 @@ internal sealed class PeerNetwork(
     /// <summary>Called when another member has continued on another consensus engine. Set before the start.</summary>
     public Action Moved { get; set; } = static () => { };
 
+    /// <summary>The time for connecting, and between pings. A ping has twice as long. These follow the real clock.</summary>
+    public TimeSpan ConnectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>Opens the links. Called once, after the consensus engine has started.</summary>
     public void Start(MemberId self, PeerHandshake introductions, Action<PeerIntroduction> introduced)
     {
@@ -280,9 +283,9 @@ internal sealed class PeerNetwork(
             Port = endpoint.Port,
             SourceAddress = identity.Endpoint.Address,
             Tls = tls,
-            ConnectTimeout = TimeSpan.FromSeconds(1),
-            KeepAliveInterval = TimeSpan.FromSeconds(1),
-            KeepAliveTimeout = TimeSpan.FromSeconds(2),
+            ConnectTimeout = ConnectionTimeout,
+            KeepAliveInterval = ConnectionTimeout,
+            KeepAliveTimeout = 2 * ConnectionTimeout,
             MessageBytesMax = ReplicaIdentity.PeerMessageBytesMax,
         }, this, time);
     }

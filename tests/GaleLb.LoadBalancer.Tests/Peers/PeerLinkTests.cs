@@ -29,7 +29,10 @@ public sealed class PeerLinkTests : IAsyncLifetime
         _peer = await PeerDouble.StartAsync(new MemberId(0x22));
         _peer.Introduced = () => _introductions.Release();
         ReplicaIdentity identity = new(IPEndPoint.Parse(Own), [Own], "10.98.2.1:5555", "1.0");
-        _network = new PeerNetwork(identity, new PeerDirectory(), tls: null, _time, NullLogger<PeerNetwork>.Instance);
+        _network = new PeerNetwork(identity, new PeerDirectory(), tls: null, _time, NullLogger<PeerNetwork>.Instance)
+        {
+            ConnectionTimeout = Patience,
+        };
         ClusterMachine machine = new(new LogClock(_time));
         SoleReplica replica = new(machine) { Membership = Membership.Empty };
         _network.Start(

@@ -24,6 +24,9 @@ namespace GaleLb.LoadBalancer.Tests.Support;
 /// </summary>
 internal sealed class NodeSide : IAsyncDisposable
 {
+    /// <summary>Long enough for a very busy machine.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
     /// <summary>Never advances, so that no call has a deadline, and no introduction is repeated.</summary>
     private readonly TimerTime _networkTime = new();
     private readonly DataPlaneModule _plane;
@@ -44,7 +47,10 @@ internal sealed class NodeSide : IAsyncDisposable
         _plane = new DataPlaneModule(new MemoryDataPlane(options, Time), options, Machine, Time, NullLoggerFactory.Instance);
         ReplicaIdentity identity = new(
             IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address, .. peers.Select(p => p.Address)], "10.98.2.1:5555", "1.0");
-        PeerNetwork network = new(identity, new PeerDirectory(), tls: null, _networkTime, NullLogger<PeerNetwork>.Instance);
+        PeerNetwork network = new(identity, new PeerDirectory(), tls: null, _networkTime, NullLogger<PeerNetwork>.Instance)
+        {
+            ConnectionTimeout = Patience,
+        };
         FileSettings file = new(SampleOptions.Of(checksTimeout: checksTimeout, services: services));
         _cluster = new ClusterModule(identity, file, Machine, Replica, network, _plane, Time, NullLoggerFactory.Instance)
         {
@@ -69,13 +75,8 @@ internal sealed class NodeSide : IAsyncDisposable
     public static async Task<NodeSide> LinkedToAsync(params PeerDouble[] peers)
     {
         NodeSide side = new(founded: true, checksTimeout: "5s", services: "", peers);
-        // A link sets a timer after each attempt. On a busy machine, an attempt to connect can time out.
-        await side._networkTime.UntilAsync(() =>
-        {
-            foreach (PeerLink link in side.Network.Links)
-                link.Returned();
-            return peers.All(peer => side.Directory.Find(peer.Id) is not null);
-        }).WaitAsync(TimeSpan.FromMinutes(2));
+        // A link sets a timer after each introduction.
+        await side._networkTime.UntilAsync(() => peers.All(peer => side.Directory.Find(peer.Id) is not null)).WaitAsync(Patience);
         return side;
     }
 
