@@ -23,6 +23,7 @@ public sealed class RandomHistoryTests
     [InlineData(4, ClusterState.StateVersionMax)]
     [InlineData(5, ClusterState.StateVersionMax)]
     [InlineData(6, ClusterState.StateVersionMax)]
+    [InlineData(7, 6)]
     public void Apply_AnyHistory_KeepsTheInvariants(int seed, uint version)
     {
         Random random = new(seed);

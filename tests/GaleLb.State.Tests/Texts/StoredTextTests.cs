@@ -10,7 +10,7 @@ namespace GaleLb.State.Tests.Texts;
 /// <summary>Replicas of different releases must store the same bytes, although newer ones show corrected sentences.</summary>
 public sealed class StoredTextTests
 {
-    /// <summary>The digests up to version 5 are those of release 587cd7c. A corrected sentence must not change any of them.</summary>
+    /// <summary>The digests are those of releases 587cd7c and, for version 6, 1058177e. No change may alter any of them.</summary>
     [Theory]
     [InlineData(1, "7485e2ef45798af6bdd2e608410ecf635146ddc89b616051412e4c5752c3627d")]
     [InlineData(2, "199dcf2aaf42aaba230cf1ad70a6795f6c679def18086f51cf33e10d592747a2")]
