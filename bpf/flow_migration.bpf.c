@@ -6,7 +6,7 @@
  */
 #include <linux/bpf.h>
 #include <bpf/bpf_helpers.h>
-#include "galelb_restore.h"
+#include "flows/restore.h"
 
 const volatile struct gale_options options SEC(".rodata.options") = {};
 

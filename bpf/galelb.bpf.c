@@ -6,11 +6,11 @@
 #include <linux/bpf.h>
 #include <linux/pkt_cls.h>
 #include <bpf/bpf_helpers.h>
-#include "galelb_layout.h"
-#include "galelb_maps.h"
-#include "galelb_private.h"
-#include "galelb_public.h"
-#include "galelb_sweep.h"
+#include "maps/layout.h"
+#include "maps/maps.h"
+#include "sides/private.h"
+#include "sides/public.h"
+#include "flows/sweep.h"
 
 const volatile struct gale_options options SEC(".rodata.options") = {};
 

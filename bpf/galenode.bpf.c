@@ -2,8 +2,8 @@
 /* The object that a node loads, for services forwarded by L3. */
 #include <linux/bpf.h>
 #include <bpf/bpf_helpers.h>
-#include "galenode_layout.h"
-#include "galenode_unwrap.h"
+#include "node/node_layout.h"
+#include "node/unwrap.h"
 
 /* Brings into BTF the enums that no map or program names, so that user space can compare its own. */
 struct galenode_enums {

@@ -7,7 +7,7 @@
 #include <linux/tcp.h>
 #include <bpf/bpf_endian.h>
 #include <bpf/bpf_helpers.h>
-#include "galelb_layout.h"
+#include "maps/layout.h"
 
 struct floor_key {
 	__be32 source, destination;

@@ -7,7 +7,7 @@
 #include <bpf/libbpf.h>
 #include <stdint.h>
 #include "cell.h"
-#include "galelb_layout.h"
+#include "maps/layout.h"
 
 enum packet_kind { TCP4, SYN4, UDP4, TCP6, SYN6, UDP6 };
 

@@ -4,7 +4,7 @@ using GaleLb.DataPlane.Native;
 namespace GaleLb.DataPlane.Flows;
 
 /// <summary>
-/// Expires the nodes of UDP flows in L2 and L3 (bpf/galelb_flow_nodes.h). UDP has no end of a connection, so idle flows are
+/// Expires the nodes of UDP flows in L2 and L3 (bpf/flows/flow_nodes.h). UDP has no end of a connection, so idle flows are
 /// removed; their next packet follows the ring again.
 /// </summary>
 /// <param name="map">The map datagram_nodes.</param>

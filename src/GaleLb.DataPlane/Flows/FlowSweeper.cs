@@ -13,7 +13,7 @@ internal sealed class FlowSweeper : IDisposable
     public static readonly TimeSpan WalkTime = TimeSpan.FromSeconds(5);
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(6);
 
-    /// <summary>Less than UNATTENDED_MS in bpf/galelb_sweep.h: from then on, packets would look for expired flows themselves.</summary>
+    /// <summary>Less than UNATTENDED_MS in bpf/flows/sweep.h: from then on, packets would look for expired flows themselves.</summary>
     public static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(20);
     private const int StepSize = 4096;
     private const int SlotBits = 5;

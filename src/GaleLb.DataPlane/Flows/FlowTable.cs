@@ -7,7 +7,7 @@ using GaleLb.DataPlane.Native;
 
 namespace GaleLb.DataPlane.Flows;
 
-/// <summary>Reads the kernel's flow table through mapped memory. Mirrors bpf/galelb_flow_slot.h. Can be read from any thread.</summary>
+/// <summary>Reads the kernel's flow table through mapped memory. Mirrors bpf/flows/flow_slot.h. Can be read from any thread.</summary>
 /// <param name="memory">Maps the memory of a map by name. The table disposes of it.</param>
 /// <param name="seed">The seed in the map config.</param>
 internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) : IDisposable

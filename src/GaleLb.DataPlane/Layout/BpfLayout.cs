@@ -150,7 +150,7 @@ public partial record struct GaleFlowKey
     [FieldOffset(36)] public byte Protocol;
 }
 
-/// <summary>Value of flow_table (ARRAY): a bucket, half a page. The key of a client's packet selects the bucket, with flow_seed and flow_sets of config: see galelb_flow_slot.h.</summary>
+/// <summary>Value of flow_table (ARRAY): a bucket, half a page. The key of a client's packet selects the bucket, with flow_seed and flow_sets of config: see flows/flow_slot.h.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 2048)]
 public partial struct GaleFlowSet
 {
@@ -478,7 +478,7 @@ public enum GaleFlowDirection : byte
     Reverse = 1,
 }
 
-/// <summary>Whether a connection begins with a PROXY protocol header for the node (galelb_proxy.h), and how far that is.</summary>
+/// <summary>Whether a connection begins with a PROXY protocol header for the node (forwarding/proxy.h), and how far that is.</summary>
 [Flags]
 public enum GaleFlowProxy : byte
 {

@@ -24,7 +24,7 @@ public static class RingModel
     }
 
     /// <summary>
-    /// Returns the hash that finds an L2 or L3 flow among the flows with a known node (bpf/galelb_flow_nodes.h). It covers both addresses
+    /// Returns the hash that finds an L2 or L3 flow among the flows with a known node (bpf/flows/flow_nodes.h). It covers both addresses
     /// and ports.
     /// </summary>
     public static ulong FlowHash(IPEndPoint source, IPEndPoint destination, byte protocol, uint seed)

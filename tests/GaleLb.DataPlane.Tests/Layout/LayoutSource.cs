@@ -50,7 +50,8 @@ internal sealed partial class LayoutSource
         using BpfObject replica = GaleObject.OpenTraced(PublicHook.Xdp), move = GaleObject.OpenMove(), copies = GaleObject.OpenCopies();
         using BpfObject node = GaleNodeObject.Open();
         LayoutSource source = new(
-            string.Concat(Directory.GetFiles(sources, "*.h").Concat(Directory.GetFiles(sources, "*.c")).Select(File.ReadAllText)));
+            string.Concat(Directory.GetFiles(sources, "*.h", SearchOption.AllDirectories).Concat(Directory.GetFiles(sources, "*.c"))
+                .Select(File.ReadAllText)));
         return source.Write([replica.Btf, move.Btf, copies.Btf, node.Btf]);
     }
 

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* Changes of flows. They apply to the flow that was found last. */
+#ifndef GALELB_CONNTRACK_H
+#define GALELB_CONNTRACK_H
+
+#include "flows/flow_change.h"
+
+/* Returns the key of packets of the other direction. */
+static __always_inline void flow_turn(const struct gale_flow *flow, __u8 protocol, struct gale_flow_key *other)
+{
+	other->source = flow->destination;
+	other->destination = flow->source;
+	other->source_port = flow->destination_port;
+	other->destination_port = flow->source_port;
+	other->protocol = protocol;
+	other->zero[0] = 0;
+	other->zero[1] = 0;
+	other->zero[2] = 0;
+}
+
+/*
+ * The differences by which a rewrite changes checksums, in ones complement; key and flow hold addresses and ports in the same order. The
+ * sums are the kernel's own helper's, which would be called twice.
+ */
+static __always_inline void flow_set_diffs(const struct gale_flow_key *key, struct gale_flow *flow)
+{
+	__u64 addresses = 0, ports;
+
+#pragma clang loop unroll(full)
+	for (int word = 0; word < 4; word++)
+		addresses += (__u64)flow->source.word[word] + flow->destination.word[word] + (__u32)~key->source.word[word] +
+			     (__u32)~key->destination.word[word];
+	addresses = (addresses & 0xffffffff) + (addresses >> 32);
+	flow->address_csum_diff = addresses + (addresses >> 32);
+	ports = (__u64)((__u32)flow->source_port + flow->destination_port) + (__u32) ~((__u32)key->source_port + key->destination_port);
+	flow->port_csum_diff = ports + (ports >> 32);
+}
+
+static __always_inline int flow_is_stale(const struct gale_flow *flow, __u32 now_ms)
+{
+	return (__u32)(now_ms - flow->last_seen_ms) >= LAST_SEEN_GRAIN_MS;
+}
+
+/* A packet of a confirmed entry. */
+static __always_inline void flow_touch(int slot, const struct gale_flow *flow, __u32 now_ms)
+{
+	if (unlikely(flow_is_stale(flow, now_ms)))
+		flow_note_seen(slot, now_ms);
+}
+
+static __always_inline int flow_is_half_open(const struct gale_flow *flow)
+{
+	return state_is_half_open(flow->state);
+}
+
+/* Whether both sides have closed the flow, or the node has reset it. A reset from the client may be forged, and its node may ignore it. */
+static __always_inline int flow_is_over(const struct gale_flow *flow)
+{
+	return flow->state == GALE_FLOW_TIME_WAIT || (flow->state == GALE_FLOW_CLOSED && flow->fin_client && flow->fin_node);
+}
+
+/* Records FIN and RST of an established flow. */
+static __noinline int flow_track_close(struct gale_flow *flow, __u8 tcp_flags)
+{
+	__u32 how;
+
+	if (!flow)
+		return 0;
+	if (tcp_flags & TCP_RST)
+		how = flow->direction & GALE_FLOW_REVERSE ? CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN : CLOSE_RESET;
+	else
+		how = flow->direction & GALE_FLOW_REVERSE ? CLOSE_NODE_FIN : CLOSE_CLIENT_FIN;
+	flow_change(FLOW_CLOSE, how, 0);
+	return 0;
+}
+
+/* Closes the flow of a removed node, whatever its state. */
+static __always_inline void flow_give_up(struct gale_flow *flow)
+{
+	flow_track_close(flow, TCP_RST);
+}
+
+/* Confirms the half-open flow that was found last. 0, or -1 if it has just lost its port or slot. */
+static __always_inline int flow_settle(__u8 state, __u32 now_ms)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+
+	if (!order)
+		return -1;
+	if (is_explaining())
+		return 0;
+	/* The port first: from then on no other flow takes it. */
+	return port_set(order, GALE_PORT_HELD) || flow_change(FLOW_ADVANCE, state, now_ms) ? -1 : 0;
+}
+
+#endif

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* Changes flows and the marks of their source ports. */
+#ifndef GALELB_FLOW_CHANGE_H
+#define GALELB_FLOW_CHANGE_H
+
+#include "flows/flow_table.h"
+
+static __always_inline enum gale_port_mark port_mark(__u8 state)
+{
+	return state_is_half_open(state) ? GALE_PORT_HALF_OPEN : state_may_lose_port(state) ? GALE_PORT_ENDED : GALE_PORT_HELD;
+}
+
+/* Replaces a word of flow_ports, unless it has changed. Before 5.12, BPF has no instruction for that. */
+static __always_inline int port_replace(__u32 place, __u64 expected, __u64 next)
+{
+	struct flow_lock *lock = flow_lock(place >> 3);
+	__u64 *word = bpf_map_lookup_elem(&flow_ports, &place);
+	int changed;
+
+	if (!lock || !word)
+		return -EINVAL;
+	bpf_spin_lock(&lock->lock);
+	changed = *(volatile __u64 *)word != expected;
+	if (!changed)
+		*(volatile __u64 *)word = next;
+	bpf_spin_unlock(&lock->lock);
+	return changed ? -EEXIST : 0;
+}
+
+/* Whether a new flow may take the port of a flow that is not half-open. */
+static __always_inline int port_is_over(const struct gale_config *settings, __u64 word, __u32 place, __u32 now_ms, __u32 claim)
+{
+	__u32 slot_number = word, number = slot_number >> SLOT_BITS;
+	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+	struct gale_flow_slot *slot;
+
+	if (!set)
+		return 0;
+	slot = slot_at(set, slot_number);
+	if (!slot->protocol || slot->port_place != place)
+		return 1; /* another flow has that slot */
+	if (slot_is_half_closed(slot, now_ms, settings->timeout_ms[GALE_FLOW_FIN]))
+		return 1;
+	if (claim == CLAIM_OWN)
+		return slot->state == GALE_FLOW_TIME_WAIT || slot->state == GALE_FLOW_CLOSED;
+	return slot->state == GALE_FLOW_TIME_WAIT && (__s32)(now_ms - slot->last_seen_ms) >= LAST_WORDS_MS;
+}
+
+/*
+ * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's place in the order,
+ * or -EEXIST. If it was that of a flow in TIME_WAIT, fin_node of the new flow says so.
+ */
+__attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
+{
+	struct flow_order *order = flow_order(order_place);
+	struct gale_config *settings = config_lookup();
+	__u64 *word, found, expected = 0, spare = 0;
+	__u32 place, free = 0, mark, spare_place = 0;
+	struct port_places places;
+	int has_free = 0;
+
+	if (!settings || !order)
+		return -EINVAL;
+	port_places(settings, &order->other_key, &places);
+#pragma clang loop unroll(disable)
+	for (int n = 0; n < PORT_PLACES; n++) {
+		place = port_place(&places, n);
+		word = bpf_map_lookup_elem(&flow_ports, &place);
+		if (!word)
+			return -EINVAL;
+		found = *(volatile __u64 *)word;
+		mark = found >> PORT_MARK_SHIFT;
+		if (port_has_tag(found, places.tag)) {
+			if (claim == CLAIM_FREE)
+				return -EEXIST;
+			if (mark != GALE_PORT_HALF_OPEN) {
+				if (!port_is_over(settings, found, place, order->flow.last_seen_ms, claim))
+					return -EEXIST;
+				if (mark == GALE_PORT_ENDED && order->flow.state == GALE_FLOW_SYN_SENT)
+					order->flow.fin_node |= PORT_INHERITED;
+			}
+			has_free = 1;
+			free = place;
+			expected = found;
+			break;
+		}
+		if (!found && !has_free) {
+			has_free = 1;
+			free = place;
+		}
+		/* If the flow that ended was evicted, nothing else frees its place. */
+		if (mark == GALE_PORT_HALF_OPEN || (mark == GALE_PORT_ENDED && !has_free && !spare && claim != CLAIM_FREE &&
+						    port_is_over(settings, found, place, order->flow.last_seen_ms, CLAIM_TAKEN))) {
+			spare = found;
+			spare_place = place;
+		}
+	}
+	if (!has_free) {
+		if (claim == CLAIM_FREE || !spare)
+			return -EEXIST;
+		free = spare_place;
+		expected = spare;
+	}
+	order->port_place = free;
+	return port_replace(free, expected, order->slot | places.tag | (__u64)port_mark(order->flow.state) << PORT_MARK_SHIFT);
+}
+
+/* Sets the mark of the port of the flow that was found last, or frees it. -EEXIST if another flow has the port. */
+static __always_inline int port_set(const struct flow_order *order, enum gale_port_mark mark)
+{
+	__u32 place = order->port_place, slot = order->slot;
+	struct flow_lock *lock = flow_lock(place >> 3);
+	__u64 *word = bpf_map_lookup_elem(&flow_ports, &place), found;
+	int error = 0;
+
+	if (!lock || !word)
+		return -EINVAL;
+	bpf_spin_lock(&lock->lock);
+	found = *(volatile __u64 *)word;
+	if (!found || (__u32)found != slot)
+		error = -EEXIST;
+	else
+		*(volatile __u64 *)word = mark ? (found & (1ull << PORT_MARK_SHIFT) - 1) | (__u64)mark << PORT_MARK_SHIFT : 0;
+	bpf_spin_unlock(&lock->lock);
+	return error;
+}
+
+enum flow_change {
+	FLOW_ADVANCE = 0, /* sets the state (and FLOW_ANSWERED) and the time of a half-open flow; a confirmed one stays as it is */
+	FLOW_CLOSE = 1,	  /* value: enum flow_close */
+	FLOW_DELETE = 2,
+	FLOW_EXPIRE = 3,   /* deletes it if it has been idle for longer than value, in ms */
+	FLOW_REOPEN = 4,   /* sets a closed one to established again */
+	FLOW_WITHDRAW = 5, /* deletes it if its SYN has not been answered */
+	FLOW_REPLACE = 6,  /* keeps it for packets of the node, and its port from others, but the client opens another one */
+	FLOW_PROXY = 7,	   /* value: enum gale_flow_proxy */
+};
+
+enum { FLOW_ANSWERED = 1 << 8 }; /* beside GALE_FLOW_UDP_ONE_WAY */
+
+enum flow_close {
+	CLOSE_CLIENT_FIN = 1,
+	CLOSE_NODE_FIN = 2,
+	CLOSE_RESET = 4, /* with both FINs: reset by the node, so that it is certainly over */
+};
+
+static __always_inline void slot_close(struct gale_flow_slot *slot, __u32 how)
+{
+	if (how & CLOSE_CLIENT_FIN)
+		slot->fin_client = 1;
+	if (how & CLOSE_NODE_FIN)
+		slot->fin_node = 1;
+	if (slot->state == GALE_FLOW_TIME_WAIT)
+		return;
+	if (how & CLOSE_RESET)
+		slot->state = GALE_FLOW_CLOSED;
+	else if (slot->state != GALE_FLOW_CLOSED)
+		slot->state = slot->fin_client && slot->fin_node ? GALE_FLOW_TIME_WAIT : GALE_FLOW_FIN;
+}
+
+/* The body of flow_change. */
+__attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change, __u32 value, __u32 now_ms)
+{
+	struct flow_order *order = flow_order(order_place);
+	struct gale_config *settings = config_lookup();
+	enum gale_port_mark mark = GALE_PORT_FREE;
+	__u32 number, slot_number, *changes, before, after, node_index;
+	struct gale_flow_slot *slot;
+	struct gale_flow_set *set;
+	struct flow_lock *lock;
+	int error = 0, marks = 0;
+
+	if (!order || !settings)
+		return -EINVAL;
+	slot_number = order->slot;
+	number = slot_number >> SLOT_BITS;
+	lock = flow_lock(number);
+	set = bpf_map_lookup_elem(&flow_table, &number);
+	if (!lock || !set)
+		return -EINVAL;
+	changes = options.copy_flows ? bpf_map_lookup_elem(&flow_changes, &number) : NULL;
+
+	slot = slot_at(set, slot_number);
+	bpf_spin_lock(&lock->lock);
+	before = slot->state;
+	node_index = slot->node_index;
+	if (slot->version != order->version) {
+		error = -ENOENT;
+	} else if (change == FLOW_WITHDRAW && slot->state != GALE_FLOW_SYN_SENT) {
+		error = -EEXIST;
+	} else if (change == FLOW_ADVANCE) {
+		if (state_is_half_open(slot->state)) {
+			slot->state = value;
+			slot->fin_node = value >> 8;
+			slot->last_seen_ms = now_ms;
+			*mark_at(set->rank, slot_number) = flow_rank(slot->state, now_ms);
+		}
+	} else if (change == FLOW_REOPEN) {
+		slot->state = GALE_FLOW_ESTABLISHED;
+		slot->fin_client = 0;
+		slot->fin_node = 0;
+		slot->last_seen_ms = now_ms;
+	} else if (change == FLOW_REPLACE) {
+		slot->traits |= GALE_FLOW_REPLACED;
+		*mark_at(set->tag, slot_number) = TAG_REPLACED;
+	} else if (change == FLOW_PROXY) {
+		slot->proxy = value;
+	} else if (change == FLOW_CLOSE) {
+		slot_close(slot, value);
+		*mark_at(set->rank, slot_number) = flow_rank(slot->state, slot->last_seen_ms);
+		mark = port_mark(slot->state);
+		marks = 1;
+	} else if (change == FLOW_DELETE || change == FLOW_WITHDRAW || ms_since(slot->last_seen_ms, now_ms) > value) {
+		*mark_at(set->tag, slot_number) = 0;
+		slot->protocol = 0;
+		barrier();
+		*(volatile __u32 *)&slot->version += 2;
+		marks = 1;
+	} else {
+		error = -ENOENT;
+	}
+	if (changes && !error && slot->protocol && (!state_is_half_open(slot->state) || slot->state == GALE_FLOW_SYN_RECEIVED)) {
+		slot->copied = 0;
+		*changes |= 1u << (slot_number & SLOT_MASK);
+	}
+	after = slot->protocol ? slot->state : GALE_FLOW_NONE;
+	bpf_spin_unlock(&lock->lock);
+	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && !error && before != after)
+		limit_count(node_index, slot_number, before, after);
+	if (marks)
+		port_set(order, mark);
+	return error;
+}
+
+/* Changes the flow that was found last for this order. 0, or -ENOENT if it does not exist any more or must stay. */
+static __always_inline int flow_change_from(__u32 order_place, __u32 change, __u32 value, __u32 now_ms)
+{
+	return is_explaining() ? 0 : flow_change_order(order_place, change, value, now_ms);
+}
+
+static __always_inline int flow_change(__u32 change, __u32 value, __u32 now_ms)
+{
+	return flow_change_from(FLOW_ORDER_PACKET, change, value, now_ms);
+}
+
+/*
+ * Updates the time of a confirmed flow. From its first packet on, a copy is this replica's own flow. If the slot was just given to another
+ * flow, that one is updated, which is harmless.
+ */
+static __noinline int flow_note_seen(__u32 slot, __u32 now_ms)
+{
+	__u32 number = slot >> SLOT_BITS;
+	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+
+	if (!set || is_explaining())
+		return 0;
+	slot_at(set, slot)->last_seen_ms = now_ms;
+	if (options.copy_flows)
+		slot_at(set, slot)->copied = 0;
+	return 0;
+}
+
+#endif

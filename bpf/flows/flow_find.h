@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* Finds flows, by the packets of clients and of nodes. */
+#ifndef GALELB_FLOW_FIND_H
+#define GALELB_FLOW_FIND_H
+
+#include "flows/flow_slot.h"
+
+/* Finds the flow of a client's packet, by the requested key. Returns its slot, or -1 if there is none or it is being replaced right now. */
+__attribute__((noinline)) int flow_find_order(__u32 order_place)
+{
+	struct flow_order *order = flow_order(order_place);
+	struct gale_config *settings = config_lookup();
+	struct gale_flow_set *set;
+	struct flow_place place;
+	__u32 index;
+	__u64 equal;
+
+	if (!settings || !order)
+		return -1;
+	flow_place(settings, &order->key, &place);
+	set = bpf_map_lookup_elem(&flow_table, &place.set);
+	if (!set)
+		return -1;
+	/* Most flows are in the slot that their hash prefers. Then this reads one cache line. */
+	index = place.preferred;
+	if (likely(slot_read(slot_at(set, index), place.set << SLOT_BITS | index, order, GALE_FLOW_FORWARD)))
+		return place.set << SLOT_BITS | index;
+	/* Most others are in the slot beside it, which the processor reads from memory at the same time as the tags. */
+	(void)*(const volatile __u8 *)&slot_at(set, index ^ 1)->protocol;
+	equal = tags_equal(set, place.pattern);
+#pragma clang loop unroll(disable)
+	for (int n = 0; n < CANDIDATES_MAX && equal; n++) {
+		index = tags_lowest(equal);
+		if (likely(slot_read(slot_at(set, index), place.set << SLOT_BITS | index, order, GALE_FLOW_FORWARD)))
+			return place.set << SLOT_BITS | index;
+		equal &= equal - 1;
+	}
+	return -1;
+}
+
+/* Finds the flow for a client's packet with flow_find_order. */
+static __always_inline int flow_find(struct flow_order *order, const struct gale_flow_key *key)
+{
+	order->key = *key;
+	return flow_find_order(FLOW_ORDER_PACKET);
+}
+
+/* The places of a source port in flow_ports. Flows that choose their port need one; others may find the first ones taken. */
+enum { PORT_PLACES = 6, PORT_SHIFT = 8, PORT_TAG_SHIFT = 32, PORT_MARK_SHIFT = 48 };
+
+struct port_places {
+	__u64 hash; /* of all but the port */
+	__u32 port;
+	__u32 mask;
+	__u64 tag; /* in its position */
+};
+
+/* key: that of a node's packet. Its destination port is the source port. */
+static __always_inline void port_places(const struct gale_config *settings, const struct gale_flow_key *key, struct port_places *places)
+{
+	places->hash = flow_hash(key, settings->flow_seed, (__u64)key->protocol << 32 | key->source_port);
+	places->port = bpf_ntohs(key->destination_port);
+	places->mask = (1u << (settings->flow_port_bits & 31)) - 1;
+	/* Multiplied, because two ports in the same place would otherwise often have the same tag. */
+	places->tag = ((places->hash >> 44 ^ places->port * 0x9e37) & 0xffff) << PORT_TAG_SHIFT;
+}
+
+static __always_inline __u32 port_place(const struct port_places *places, __u32 number)
+{
+	return (places->hash >> (number * PORT_SHIFT)) + places->port & places->mask;
+}
+
+static __always_inline int port_has_tag(__u64 word, __u64 tag)
+{
+	return word && (word & 0xffffull << PORT_TAG_SHIFT) == tag;
+}
+
+/* Finds the flow of a node's packet, by the requested key. Returns its slot or -1, like flow_find_order. */
+__attribute__((noinline)) int flow_find_reverse_order(__u32 order_place)
+{
+	struct flow_order *order = flow_order(order_place);
+	struct gale_config *settings = config_lookup();
+	struct port_places places;
+	struct gale_flow_set *set;
+	__u32 place, number;
+	__u64 *word;
+
+	if (!settings || !order)
+		return -1;
+	port_places(settings, &order->key, &places);
+#pragma clang loop unroll(disable)
+	for (int n = 0; n < PORT_PLACES; n++) {
+		place = port_place(&places, n);
+		word = bpf_map_lookup_elem(&flow_ports, &place);
+		if (!word)
+			return -1;
+		if (!port_has_tag(*word, places.tag))
+			continue;
+		place = *word;
+		number = place >> SLOT_BITS;
+		set = bpf_map_lookup_elem(&flow_table, &number);
+		if (set && slot_read(slot_at(set, place), place, order, GALE_FLOW_REVERSE))
+			return place;
+	}
+	return -1;
+}
+
+static __always_inline int flow_find_reverse(struct flow_order *order, const struct gale_flow_key *key)
+{
+	order->key = *key;
+	return flow_find_reverse_order(FLOW_ORDER_PACKET);
+}
+
+/* Whether the flow that was found last still has its source port. Confirmed flows always do. */
+static __always_inline int flow_has_port(const struct flow_order *order)
+{
+	__u32 place = order->port_place;
+	__u64 *word = bpf_map_lookup_elem(&flow_ports, &place);
+
+	return word && *word && (__u32)*word == order->slot;
+}
+
+#endif

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * L2 and L3: stores the node of each flow that this replica forwards, so that flows keep their node when the ring changes. Each flow is one
+ * word in a bucket of eight words (one cache line), which its hash selects. Usually the first word that is read is the right one. New flows
+ * replace finished ones and flows with only one packet, otherwise one that has been idle since the last replacement. So a flood replaces
+ * its own entries: SYNs replace no other flow, and other forged packets one flow per full bucket. UDP flows have no end and may be numerous
+ * and short. They have a table of their own, so that they take no space from TCP, and user space removes those idle for timeouts.udp.
+ */
+#ifndef GALELB_FLOW_NODES_H
+#define GALELB_FLOW_NODES_H
+
+#include "flows/flow_open.h"
+#include "packets/host.h"
+#include "services/ring.h"
+#include "flows/silence.h"
+
+/* The low half of a word; the high half is of the flow's hash. */
+enum {
+	KNOWN_NODE = 0x3fff,	   /* its index */
+	KNOWN_HALF_OPEN = 1 << 14, /* three states; 0: the place is free */
+	KNOWN_ENDING = 2 << 14,
+	KNOWN_SETTLED = 3 << 14,
+	KNOWN_STATE = 3 << 14,
+	KNOWN_SPOKE = 1 << 16,	 /* since room was last looked for */
+	KNOWN_GENERATION = 17,	 /* shift of as much of the node's as there is room for */
+	KNOWN_CURRENT = 0x1ffff, /* all but that */
+};
+
+_Static_assert(GALE_NODES_MAX == KNOWN_NODE + 1, "a node's index fits");
+
+enum { NODE_IS_HOST = -2 };
+
+/* The priority with which a word is replaced. */
+enum known_room { ROOM_NONE = 0, ROOM_SILENT = 1, ROOM_LOOSE = 2, ROOM_FREE = 3 };
+
+static __always_inline enum known_room known_room(__u64 known)
+{
+	switch (known & KNOWN_STATE) {
+	case 0: return ROOM_FREE;
+	case KNOWN_SETTLED: return known & KNOWN_SPOKE ? ROOM_NONE : ROOM_SILENT;
+	default: return ROOM_LOOSE;
+	}
+}
+
+/* Returns a node in the format of a word, or 0 if it does not accept the packet. */
+static __always_inline __u32 known_mark(int node_index, const struct packet *packet)
+{
+	struct gale_node *node = node_index < 0 ? NULL : node_lookup(node_index);
+
+	if (!node || !node_takes(node, node->generation, packet))
+		return 0;
+	return node->generation << KNOWN_GENERATION | KNOWN_SPOKE | node_index;
+}
+
+static __always_inline __u32 known_state(const struct packet *packet, __u64 known)
+{
+	/*
+	 * A SYN on an existing connection may be forged. Its node asks the client (RFC 5961, 4), whose reset closes the connection if it is
+	 * over.
+	 */
+	if (is_syn(packet) && (known & KNOWN_STATE) != KNOWN_SETTLED)
+		return KNOWN_HALF_OPEN;
+	if (packet->tcp_flags & (TCP_FIN | TCP_RST) || (known & KNOWN_STATE) == KNOWN_ENDING)
+		return KNOWN_ENDING;
+	return KNOWN_SETTLED;
+}
+
+/* Notes SYNs, and whether their clients got answers: a client that has no connection sends only SYNs. */
+static __always_inline void known_note_answer(struct packet *packet, const struct gale_service *service, __u64 known, __u32 state,
+					      int current)
+{
+	if (packet->key.protocol != IPPROTO_TCP)
+		return;
+	if (state == KNOWN_HALF_OPEN)
+		silence_note_syn(packet, current);
+	else if (state == KNOWN_SETTLED && (known & KNOWN_STATE) == KNOWN_HALF_OPEN && packet->tcp_flags & TCP_ACK)
+		silence_end(current, service->service_id);
+}
+
+static __always_inline struct flow_node_set *flow_node_set(const struct packet *packet, __u64 hash)
+{
+	__u32 index = hash % FLOW_NODE_SETS;
+
+	return packet->key.protocol == IPPROTO_UDP ? bpf_map_lookup_elem(&datagram_nodes, &index)
+						   : bpf_map_lookup_elem(&flow_nodes, &index);
+}
+
+/*
+ * Like flow_node, for packets that may change the stored state. hash is that of the flow. Packet and service are in flow_openings. A global
+ * function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
+{
+	__u32 first = hash >> 16, place = first, state, mark;
+	struct flow_opening *opening = flow_opening();
+	enum known_room room = ROOM_NONE;
+	struct gale_service *service;
+	struct flow_node_set *set;
+	struct packet *packet;
+	__u64 known = 0, word;
+
+	if (!opening)
+		return current;
+	packet = &opening->packet;
+	service = &opening->service;
+	set = flow_node_set(packet, hash);
+	if (!set)
+		return current;
+	for (int i = 0; i < FLOW_NODE_WAYS; i++) {
+		word = set->known[(first + i) % FLOW_NODE_WAYS];
+		if (word >> 32 == hash >> 32 && word & KNOWN_STATE) {
+			known = word;
+			place = first + i;
+			break;
+		}
+		if (known_room(word) > room) {
+			room = known_room(word);
+			place = first + i;
+		}
+	}
+	state = known_state(packet, known);
+	if (known && state != KNOWN_HALF_OPEN) {
+		mark = known_mark(known & KNOWN_NODE, packet);
+		if (mark && mark >> KNOWN_GENERATION == (__u32)known >> KNOWN_GENERATION)
+			current = known & KNOWN_NODE;
+	} else if (state == KNOWN_HALF_OPEN && !(packet->traits & PACKET_QUOTED) && current >= 0) {
+		current =
+		    syn_node(service->ring, service->service_id, hash >> 32, known ? (__u32)known & KNOWN_NODE : NODE_UNKNOWN, current);
+	}
+	mark = known_mark(current, packet);
+	if (!mark || packet->traits & (PACKET_QUOTED | PACKET_FRAGMENT_LATER) || is_explaining())
+		return current;
+	known_note_answer(packet, service, known, state, current);
+	if (!known) {
+		if (state == KNOWN_ENDING || (state == KNOWN_HALF_OPEN && room < ROOM_LOOSE))
+			return current;
+		for (int i = 0; i < FLOW_NODE_WAYS && room == ROOM_NONE; i++)
+			set->known[i] &= ~(__u64)KNOWN_SPOKE;
+		state = KNOWN_HALF_OPEN; /* until its next packet, because a single packet of any kind may be forged */
+	}
+	word = hash >> 32 << 32 | mark | state;
+	if (word != known)
+		set->known[place % FLOW_NODE_WAYS] = word;
+	return current;
+}
+
+/*
+ * Returns the node of a packet, -1, or NODE_IS_HOST. hash selects the bucket, current is the node in the ring. The packet may be one that an
+ * ICMP error quotes.
+ */
+static __always_inline int flow_node(struct public_md *ctx, struct packet *packet, struct gale_service *service, __u32 hash, int current)
+{
+	/* Combine the ports with the 32 bits into 64, instead of mixing them, to keep the number of possible values. */
+	__u64 own = hash_word(hash, (__u64)packet->key.source_port << 48 | (__u64)packet->key.destination_port << 32);
+	struct flow_opening *opening;
+	struct flow_node_set *set;
+	__u64 known;
+
+	/* That hash is the same whichever service address the client calls. */
+	if (service->hash == GALE_HASH_SOURCE)
+		own = hash_address(own, &packet->key.destination);
+	set = flow_node_set(packet, own);
+	if (!set)
+		return current;
+	known = set->known[(own >> 16) % FLOW_NODE_WAYS];
+	if (likely(known >> 32 == own >> 32 && (known & KNOWN_CURRENT) == (__u32)(KNOWN_SPOKE | KNOWN_SETTLED | current) &&
+		   !(packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST))))
+		return current;
+	if (is_for_host(ctx, packet, service))
+		return NODE_IS_HOST;
+	opening = flow_opening();
+	if (!opening)
+		return current;
+	opening->packet = *packet;
+	opening->service = *service;
+	return flow_node_changing(own, current);
+}
+
+#endif

@@ -1,0 +1,310 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* The slow path of L4: packets of clients without a flow, or with a half-open one. */
+#ifndef GALELB_FLOW_OPEN_H
+#define GALELB_FLOW_OPEN_H
+
+#include "flows/conntrack.h"
+#include "services/node.h"
+#include "services/ring.h"
+#include "services/service.h"
+#include "flows/silence.h"
+#include "flows/source.h"
+#include "packets/stats.h"
+#include "flows/sweep.h"
+
+static __always_inline int is_syn(const struct packet *packet)
+{
+	return (packet->tcp_flags & (TCP_SYN | TCP_ACK | TCP_FIN | TCP_RST)) == TCP_SYN;
+}
+
+/* Later fragments open no flow. The first one did, or was dropped. */
+static __always_inline int is_opening(const struct packet *packet)
+{
+	return packet->key.protocol == IPPROTO_UDP ? !(packet->traits & PACKET_FRAGMENT_LATER) : is_syn(packet);
+}
+
+static __always_inline int dead_man_has_struck(const struct gale_config *settings)
+{
+	return settings->flags & GALE_CONFIG_DEAD_MAN && deadline_has_passed(&dead_man);
+}
+
+enum { FAMILY_TRIES_MAX = 64 }; /* with one node in ten of the packet's IP version, one new flow in a thousand finds none */
+
+/*
+ * Returns the node in the ring for a hash, or -1. NAT does not translate between IPv4 and IPv6. If a service has nodes of both, the search
+ * skips nodes of the other version. A global function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int ring_choose(__u32 ring_number, __u32 hash, __u32 ipv6)
+{
+	struct gale_node *node;
+	int node_index = -1;
+
+#pragma clang loop unroll(disable)
+	for (int try = 0; try < FAMILY_TRIES_MAX; try++) {
+		node_index = ring_lookup(ring_number, ring_slot(hash));
+		node = node_index < 0 ? NULL : node_lookup(node_index);
+		if (likely(!node || address_is_ipv4(&node->address) == !ipv6))
+			break;
+		hash = hash_word(hash, try) >> 32;
+	}
+	return node_index;
+}
+
+/* Returns the node in the ring for a packet, or -1. */
+static __always_inline int choose_node(const struct packet *packet, const struct gale_service *service, const struct gale_config *settings)
+{
+	return ring_choose(service->ring, hash_flow(&packet->key, service->hash, settings->hash_seed), packet->traits & PACKET_IPV6);
+}
+
+/*
+ * Whether a datagram has a service as its source. Its response would come back here as a new request, in an endless loop. The kernel would
+ * drop such packets, but it does not see these.
+ */
+static __always_inline int is_from_service(const struct packet *packet)
+{
+	return packet->key.protocol == IPPROTO_UDP && service_find(&packet->key.source, packet->key.source_port, IPPROTO_UDP);
+}
+
+/* Creates a flow for the client's first packet in flow_openings. 0 with flow filled in, or the reason why not. */
+static __always_inline int flow_create(struct flow_opening *opening, struct packet *packet, struct gale_service *service,
+				       struct gale_flow *flow)
+{
+	struct gale_config *settings = config_lookup();
+	struct gale_node *node;
+	int node_index, reason;
+
+	if (!settings || !packet || !service || !flow)
+		return GALE_DROP_NO_NODES;
+	if (dead_man_has_struck(settings))
+		return GALE_DROP_DEAD_MAN;
+	if (is_from_service(packet))
+		return GALE_DROP_MALFORMED;
+	node_index = packet->key.protocol == IPPROTO_TCP || opening->moves ? opening->node_index : choose_node(packet, service, settings);
+	if (node_index < 0)
+		return GALE_DROP_NO_NODES;
+	node = node_lookup(node_index);
+	if (!node || (node->flags & (GALE_NODE_VALID | GALE_NODE_REFUSE)) != GALE_NODE_VALID)
+		return GALE_DROP_NODE_INVALID;
+	/* Services are not configured to translate between IPv4 and IPv6. */
+	if (address_is_ipv4(&node->address) != !(packet->traits & PACKET_IPV6))
+		return GALE_DROP_FAMILY;
+
+	__builtin_memset(flow, 0, sizeof(*flow));
+	flow->destination = node->address;
+	flow->destination_port = service_port_at(service, node, packet->key.destination_port);
+	flow->node_generation = node->generation;
+	flow->node_index = node_index;
+	flow->service_id = service->service_id;
+	flow->last_seen_ms = clock_ms();
+	flow->created_ms = flow->last_seen_ms;
+	flow->state = packet->key.protocol == IPPROTO_TCP ? GALE_FLOW_SYN_SENT : GALE_FLOW_UDP_ONE_WAY;
+	flow->direction = service->flags & GALE_SERVICE_PROXY ? GALE_PROXY_HEADER : 0;
+	if (unlikely(settings->flags & GALE_CONFIG_LIMITS)) {
+		/* Until the flow itself is counted. Otherwise several processors could take the last place. */
+		limit_hold(node_index, 1);
+		if (node_is_full(node_index, !is_explaining())) {
+			limit_hold(node_index, -1);
+			return GALE_DROP_NODE_FULL;
+		}
+	}
+	if (unlikely(opening->moves) && packet->key.protocol == IPPROTO_TCP)
+		flow->fin_node = opening->moves << SYN_MOVES;
+	reason = settings->flags & GALE_CONFIG_NO_SOURCE_NAT ? source_keep() : source_choose();
+	if (unlikely(settings->flags & GALE_CONFIG_LIMITS))
+		limit_hold(node_index, -1);
+	if (!reason)
+		count_connection(service->service_id, node_index);
+	if (!reason && packet->key.protocol == IPPROTO_TCP)
+		silence_note_syn(packet, node_index);
+	return reason;
+}
+
+/*
+ * Chooses the node for a SYN before the flow is looked up. Most SYNs open a flow, and the processor then reads the ring and the flow table
+ * at the same time.
+ */
+static __always_inline void choose_ahead(const struct packet *packet, const struct gale_service *service)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+
+	if (opening && settings)
+		opening->node_index = choose_node(packet, service, settings);
+}
+
+/* Makes flow_create take this node, instead of the one in the ring. moves: how many nodes have not answered. */
+static __always_inline void open_at(struct flow_opening *opening, int node_index, __u32 moves)
+{
+	opening->node_index = node_index;
+	opening->moves = moves < SYN_MOVES_MAX ? moves : SYN_MOVES_MAX;
+}
+
+/* Whether the service has another port on the flow's node by now. */
+static __always_inline int port_has_changed(const struct packet *packet, const struct gale_service *service, const struct gale_flow *flow)
+{
+	struct gale_node *node = node_lookup(flow->node_index);
+
+	return node && flow->destination_port != service_port_at(service, node, packet->key.destination_port);
+}
+
+/*
+ * Whether the repeated SYN in flow_openings, which no node has answered, leaves its node: it follows the current ring, or goes to a node that
+ * answers. A global function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int syn_has_successor(void)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+	struct gale_flow *flow;
+	int successor;
+	__u32 moves;
+
+	if (!opening || !settings)
+		return 0;
+	flow = &opening->flow;
+	moves = flow->fin_node >> SYN_MOVES;
+	if (port_has_changed(&opening->packet, &opening->service, flow) ||
+	    (!moves && choose_node(&opening->packet, &opening->service, settings) != flow->node_index))
+		return 1;
+	successor = syn_successor(&opening->packet, &opening->service, settings, flow, clock_ms());
+	if (successor < 0)
+		return 0;
+	open_at(opening, successor, moves + 1);
+	return 1;
+}
+
+/*
+ * Whether a flow without any response moves to another node. UDP senders such as syslog or StatsD may never get a response, and their node
+ * may keep related data. So they stay until the node has left the ring, or the service has another port there.
+ */
+static __always_inline int has_successor(const struct packet *packet, const struct gale_service *service,
+					 const struct gale_config *settings, const struct gale_flow *flow)
+{
+	if (packet->key.protocol == IPPROTO_TCP)
+		return packet->tcp_flags & TCP_SYN && flow->state == GALE_FLOW_SYN_SENT && syn_has_successor();
+	return !flow->fin_node && is_opening(packet) &&
+	       (ring_lacks(service->ring, flow->node_index) || port_has_changed(packet, service, flow)) &&
+	       choose_node(packet, service, settings) >= 0;
+}
+
+/*
+ * Handles a client's packet for a half-open flow. 0 with flow updated, a reason to refuse, or -1 if its port is another's or a new flow
+ * must replace it.
+ */
+static __noinline int flow_continue(struct packet *packet, struct gale_service *service, struct gale_flow *flow)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_config *settings = config_lookup();
+	struct gale_node *node;
+	__u32 now_ms;
+
+	if (!settings || !order)
+		return GALE_DROP_NO_NODES;
+	now_ms = clock_ms();
+	if (!flow_has_port(order) || ms_since(flow->last_seen_ms, now_ms) >= flow_timeout_ms(settings, flow))
+		return -1;
+	node = node_lookup(flow->node_index);
+	if (!node || !node_takes(node, flow->node_generation, packet)) {
+		flow_change(FLOW_DELETE, 0, 0);
+		return is_opening(packet) ? -1 : GALE_DROP_NODE_REFUSED;
+	}
+	if (packet->tcp_flags & TCP_RST) {
+		/*
+		 * Before any SYN/ACK, this reset answers a node that still has the port in TIME_WAIT from a flow that this replica has
+		 * forgotten. The node then frees the port, and the client's next SYN uses it again.
+		 */
+		if (flow->state != GALE_FLOW_SYN_SENT)
+			flow_change(FLOW_DELETE, 0, 0);
+		return 0;
+	}
+	if (has_successor(packet, service, settings, flow)) {
+		/* If the node answers a SYN at this moment, the one that changes the flow first decides. */
+		if (flow_change(packet->key.protocol == IPPROTO_TCP ? FLOW_WITHDRAW : FLOW_DELETE, 0, 0) == -EEXIST)
+			return 0;
+		return -1;
+	}
+	if (packet->key.protocol == IPPROTO_UDP && flow->fin_node) {
+		flow_settle(GALE_FLOW_UDP, now_ms);
+		return 0;
+	}
+	if (packet->key.protocol == IPPROTO_UDP || packet->tcp_flags & TCP_SYN) {
+		if (flow_is_stale(flow, now_ms))
+			flow_change(FLOW_ADVANCE, flow->state | flow->fin_node << 8, now_ms);
+		return 0;
+	}
+	/* A node ignores a reset without an acknowledgement. A forged packet could block a port for hours. */
+	if (flow->state != GALE_FLOW_SYN_RECEIVED || !(packet->tcp_flags & TCP_ACK))
+		return GALE_DROP_NO_FLOW;
+	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && node_lets_wait(flow->node_index))
+		return GALE_DROP_NODE_FULL;
+	if (flow_settle(GALE_FLOW_ESTABLISHED, now_ms))
+		return GALE_DROP_TABLE_FULL;
+	if (packet->tcp_flags & TCP_FIN)
+		flow_track_close(flow, packet->tcp_flags);
+	return 0;
+}
+
+/*
+ * The body of flow_open. A global function, for the reason given at flow_reserve_order: opening flows is most of the program, and is
+ * reached on many paths.
+ */
+__attribute__((noinline)) int flow_open_order(void)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+	int result, other;
+
+	if (!opening || !settings)
+		return GALE_DROP_NO_FLOW;
+	if (opening->half_open) {
+		result = flow_continue(&opening->packet, &opening->service, &opening->flow);
+		if (result >= 0)
+			return result;
+	}
+	if (!is_opening(&opening->packet))
+		return GALE_DROP_NO_FLOW;
+#pragma clang loop unroll(disable)
+	for (int try = 0; try < 3; try++) {
+		result = flow_create(opening, &opening->packet, &opening->service, &opening->flow);
+		if (likely(result != GALE_DROP_UNRESOLVED && result != GALE_DROP_NODE_FULL))
+			break;
+		if (result == GALE_DROP_NODE_FULL)
+			other = ring_choose_free(opening->service.ring,
+						 hash_flow(&opening->packet.key, opening->service.hash, settings->hash_seed),
+						 opening->packet.traits & PACKET_IPV6);
+		else /* The node's machine does not answer ARP. */
+			other = choose_other(&opening->packet.key, &opening->service, settings, opening->flow.node_index);
+		if (other < 0)
+			break;
+		open_at(opening, other & (OTHER_DOUBTFUL - 1), 1);
+	}
+	if (result)
+		count_refused(opening->service.service_id);
+	return result;
+}
+
+/*
+ * Handles a client's packet without an established flow. If half_open is set, flow is its half-open one. 0 with flow filled in, or the
+ * reason why not.
+ */
+static __always_inline int flow_open(const struct packet *packet, const struct gale_service *service, struct gale_flow *flow, int half_open)
+{
+	struct flow_opening *opening = flow_opening();
+	int reason;
+
+	if (!opening)
+		return GALE_DROP_NO_FLOW;
+	opening->packet = *packet;
+	opening->service = *service;
+	opening->half_open = half_open;
+	opening->moves = 0;
+	if (half_open)
+		opening->flow = *flow;
+	reason = flow_open_order();
+	if (unlikely(is_unattended(opening->flow.created_ms)))
+		sweep_unattended(); /* not from there: there is too little stack left */
+	*flow = opening->flow;
+	return reason;
+}
+
+#endif

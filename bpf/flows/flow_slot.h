@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* Where the flow table keeps the flow of a key, and how its slots are read. */
+#ifndef GALELB_FLOW_SLOT_H
+#define GALELB_FLOW_SLOT_H
+
+#include <linux/errno.h>
+#include "maps/clock.h"
+#include "services/limit.h"
+#include "maps/maps.h"
+#include "services/node.h"
+#include "packets/packet.h"
+#include "services/ring.h"
+#include "packets/trace.h"
+
+#define barrier() asm volatile("" ::: "memory")
+
+/* Four tags in a word: the lowest and the highest bit of each. */
+#define TAG_LOW 0x0001000100010001ull
+#define TAG_HIGH 0x8000800080008000ull
+
+enum {
+	TAG_WORDS = (GALE_FLOW_SLOTS + 2) / 4,
+	SLOT_BITS = 5,
+	SLOT_MASK = (1 << SLOT_BITS) - 1,
+	RANK_GIVES_WAY = 0x8000,
+	RANK_AGE_MASK = 0x7fff,
+	RANK_SHIFT = 5,	    /* from milliseconds */
+	CANDIDATES_MAX = 4, /* compared slots with the same tag: a bucket has a fifth one once in 10^14 */
+	TAG_REPLACED = 1,   /* of flows with GALE_FLOW_REPLACED */
+};
+
+/* The position of a key. */
+struct flow_place {
+	__u64 pattern; /* its tag, four times */
+	__u32 set;
+	__u32 preferred; /* its slot, if that was free */
+};
+
+/* Hashes the addresses of the key and the last word, in two chains that the processor computes in parallel. */
+static __always_inline __u64 flow_hash(const struct gale_flow_key *key, __u32 seed, __u64 last)
+{
+	const __u64 *words = (const __u64 *)key;
+	__u64 a = hash_word(hash_word(seed, words[0]), words[2]);
+	__u64 b = hash_word(hash_word(~(__u64)seed, words[1]), words[3]);
+
+	return hash_word(hash_word(a, b), last);
+}
+
+static __always_inline void flow_place(const struct gale_config *settings, const struct gale_flow_key *key, struct flow_place *place)
+{
+	__u64 hash = flow_hash(key, settings->flow_seed, ((const __u64 *)key)[4]);
+	__u64 tag = hash & 0xffff;
+
+	place->pattern = (tag > TAG_REPLACED ? tag : TAG_REPLACED + 1) * TAG_LOW;
+	place->set = ((hash >> 32) * settings->flow_sets) >> 32;
+	place->preferred = (((__u32)hash >> 16) * GALE_FLOW_SLOTS) >> 16;
+}
+
+typedef __u64 __attribute__((may_alias)) tag_word_t;
+
+/*
+ * Which of the set's tags equal the pattern's: bit 16 * n + word for tag n of a word. The lowest bit is right, those above it may be set
+ * for others too. Without branches, and without a slot's number being known to the verifier, which would go on from here once for each.
+ */
+static __always_inline __u64 tags_equal(const struct gale_flow_set *set, __u64 pattern)
+{
+	const tag_word_t *words = (const tag_word_t *)set->tag;
+	__u64 equal = 0;
+
+#pragma clang loop unroll(full)
+	for (int word = 0; word < TAG_WORDS; word++) {
+		__u64 difference = words[word] ^ pattern;
+		__u64 zero = (difference - TAG_LOW) & ~difference & TAG_HIGH;
+
+		equal |= zero >> (15 - word);
+	}
+	return equal & ~((1ull << 16 * 2 | 1ull << 16 * 3) << (TAG_WORDS - 1)); /* the tags that have no slot */
+}
+
+/* The slot of the lowest bit. How many bits are below it is counted, for want of an instruction that tells. */
+static __always_inline __u32 tags_lowest(__u64 equal)
+{
+	__u64 below = (equal & -equal) - 1;
+	__u32 bit;
+
+	below -= below >> 1 & 0x5555555555555555ull;
+	below = (below & 0x3333333333333333ull) + (below >> 2 & 0x3333333333333333ull);
+	below = (below + (below >> 4)) & 0x0f0f0f0f0f0f0f0full;
+	bit = (below * 0x0101010101010101ull) >> 56;
+	return ((bit & 15) << 2 | bit >> 4) & SLOT_MASK;
+}
+
+/*
+ * Returns the address of a slot. Tags and ranks follow the last slot, so every number of five bits stays within the bucket, as the verifier
+ * requires. Older verifiers need to see the mask, which the compiler would remove as needless.
+ */
+static __always_inline struct gale_flow_slot *slot_at(struct gale_flow_set *set, __u64 index)
+{
+	asm volatile("" : "+r"(index));
+	return (struct gale_flow_slot *)set + (index & SLOT_MASK);
+}
+
+/* A slot's tag or rank. */
+static __always_inline __u16 *mark_at(__u16 *marks, __u64 index)
+{
+	asm volatile("" : "+r"(index));
+	return marks + (index & SLOT_MASK);
+}
+
+/*
+ * An answered UDP flow is kept as long as a confirmed one, and a half-closed connection as long as an open one, unless others need their
+ * slots.
+ */
+static __always_inline __u32 flow_timeout_ms(const struct gale_config *settings, const struct gale_flow *flow)
+{
+	__u64 state = flow->state;
+
+	if (state == GALE_FLOW_UDP_ONE_WAY && flow->fin_node)
+		state = GALE_FLOW_UDP;
+	else if (state == GALE_FLOW_FIN)
+		state = GALE_FLOW_ESTABLISHED;
+
+	asm volatile("" : "+r"(state)); /* otherwise older verifiers do not recognize that the checked number is the one that is used */
+	return state < GALE_FLOW_STATES ? settings->timeout_ms[state] : 0;
+}
+
+static __always_inline int state_is_half_open(__u8 state)
+{
+	return state <= GALE_FLOW_SYN_RECEIVED || state == GALE_FLOW_UDP_ONE_WAY;
+}
+
+/* Whether others may take the source port and slots of a flow if none are free: it is half-open, or both sides have closed it. */
+static __always_inline int state_gives_way(__u8 state)
+{
+	return state_is_half_open(state) || state == GALE_FLOW_TIME_WAIT;
+}
+
+/* Whether others may take the port of a flow in this state if none are free. The flow then exists on, so its packets must check the port. */
+static __always_inline int state_may_lose_port(__u8 state)
+{
+	return state == GALE_FLOW_FIN || state == GALE_FLOW_TIME_WAIT;
+}
+
+static __always_inline struct flow_order *flow_order(__u32 order_place)
+{
+	return bpf_map_lookup_elem(&flow_orders, &order_place);
+}
+
+/* Addresses of IPv4 are mapped: ::ffff:a.b.c.d. */
+static __always_inline void address_set(struct gale_address *address, __be32 last)
+{
+	address->word[0] = 0;
+	address->word[1] = 0;
+	address->word[2] = bpf_htonl(0xffff);
+	address->word[3] = last;
+}
+
+enum flow_end { END_CLIENT = 0, END_SERVICE = 1, END_NODE = 2, END_SOURCE = 3 };
+
+static __always_inline struct gale_flow_addresses *flow_addresses_of(__u32 slot)
+{
+	__u32 number = slot >> SLOT_BITS;
+
+	return bpf_map_lookup_elem(&flow_addresses, &number);
+}
+
+/* Where the first sequence number of the flow's client is; see gale_proxy_starts. */
+static __always_inline __u32 *proxy_start(__u64 slot)
+{
+	__u32 number = slot >> SLOT_BITS;
+	struct gale_proxy_starts *starts = bpf_map_lookup_elem(&proxy_starts, &number);
+
+	asm volatile("" : "+r"(slot));
+	return starts ? starts->first + (slot & SLOT_MASK) : NULL;
+}
+
+/* The first words of one end of an IPv6 flow. */
+static __always_inline __be32 *address_high(struct gale_flow_addresses *addresses, __u64 slot, enum flow_end end)
+{
+	asm volatile("" : "+r"(slot));
+	return addresses->high[slot & SLOT_MASK][end];
+}
+
+static __always_inline int address_high_equals(const __be32 *high, const struct gale_address *address)
+{
+	return !((high[0] ^ address->word[0]) | (high[1] ^ address->word[1]) | (high[2] ^ address->word[2]));
+}
+
+/* Whether a slot has the flow with this key of a client's packet, or with GALE_FLOW_REVERSE of a node's packet. */
+static __always_inline int slot_has(const struct gale_flow_slot *slot, __u32 number, const struct gale_flow_key *key,
+				    enum gale_flow_direction direction)
+{
+	int reverse = direction == GALE_FLOW_REVERSE, ipv6 = !address_is_ipv4(&key->source);
+	__u8 traits = reverse ? slot->traits & GALE_FLOW_IPV6 : slot->traits;
+	const __be32 *ends = reverse ? &slot->node : &slot->client;
+	const __be16 *ports = reverse ? &slot->node_port : &slot->client_port;
+	struct gale_flow_addresses *addresses;
+
+	if ((ends[0] ^ key->source.word[3]) | (ends[1] ^ key->destination.word[3]) | (ports[0] ^ key->source_port) |
+	    (ports[1] ^ key->destination_port) | (slot->protocol ^ key->protocol) | (traits ^ ipv6))
+		return 0;
+	if (likely(!ipv6))
+		return 1;
+	addresses = flow_addresses_of(number);
+	return addresses && address_high_equals(address_high(addresses, number, reverse ? END_NODE : END_CLIENT), &key->source) &&
+	       address_high_equals(address_high(addresses, number, reverse ? END_SOURCE : END_SERVICE), &key->destination);
+}
+
+/* Fills in what packets of one direction become. Without addresses, those of an IPv6 flow stay incomplete. */
+static __always_inline void slot_copy(const struct gale_flow_slot *slot, struct gale_flow_addresses *addresses, __u32 number,
+				      enum gale_flow_direction direction, struct gale_flow *flow)
+{
+	int reverse = direction == GALE_FLOW_REVERSE;
+	__u32 inverse = reverse ? ~0u : 0;
+
+	flow->source_port = reverse ? slot->service_port : slot->source_port;
+	flow->destination_port = reverse ? slot->client_port : slot->node_port;
+	flow->node_generation = slot->node_generation;
+	flow->node_index = slot->node_index;
+	flow->service_id = slot->service_id;
+	flow->last_seen_ms = slot->last_seen_ms;
+	flow->created_ms = slot->created_ms;
+	flow->state = slot->state;
+	flow->direction = direction | slot->proxy;
+	flow->fin_client = slot->fin_client;
+	flow->fin_node = slot->fin_node;
+	flow->address_csum_diff = slot->address_csum_diff ^ inverse;
+	flow->port_csum_diff = slot->port_csum_diff ^ inverse;
+	address_set(&flow->source, reverse ? slot->service : slot->source);
+	address_set(&flow->destination, reverse ? slot->client : slot->node);
+	if (unlikely(slot->traits & GALE_FLOW_IPV6 && addresses)) {
+		__builtin_memcpy(&flow->source, address_high(addresses, number, reverse ? END_SERVICE : END_SOURCE), 12);
+		__builtin_memcpy(&flow->destination, address_high(addresses, number, reverse ? END_CLIENT : END_NODE), 12);
+	}
+}
+
+/* Fills in the key of a client's packets. */
+static __always_inline void slot_copy_key(const struct gale_flow_slot *slot, struct gale_flow_addresses *addresses, __u32 number,
+					  struct gale_flow_key *key)
+{
+	address_set(&key->source, slot->client);
+	address_set(&key->destination, slot->service);
+	if (slot->traits & GALE_FLOW_IPV6) {
+		__builtin_memcpy(&key->source, address_high(addresses, number, END_CLIENT), 12);
+		__builtin_memcpy(&key->destination, address_high(addresses, number, END_SERVICE), 12);
+	}
+	key->source_port = slot->client_port;
+	key->destination_port = slot->service_port;
+	key->protocol = slot->protocol;
+	key->zero[0] = 0;
+	key->zero[1] = 0;
+	key->zero[2] = 0;
+}
+
+/* Copies the flow of a slot into found, if it has the requested key and is not being replaced right now. */
+static __always_inline int slot_read(const struct gale_flow_slot *slot, __u32 number, struct flow_order *order,
+				     enum gale_flow_direction direction)
+{
+	__u32 version = *(const volatile __u32 *)&slot->version;
+
+	barrier();
+	if (!slot_has(slot, number, &order->key, direction))
+		return 0;
+	slot_copy(slot, unlikely(slot->traits & GALE_FLOW_IPV6) ? flow_addresses_of(number) : NULL, number, direction, &order->found);
+	order->port_place = slot->port_place;
+	barrier();
+	order->slot = number;
+	order->version = version;
+	return !(version & 1) && version == *(const volatile __u32 *)&slot->version;
+}
+
+#endif

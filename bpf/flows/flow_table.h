@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * The flow table. A flow is one cache line with both directions, in a bucket (struct gale_flow_set) that its client's key selects.
+ * Packets of nodes find it through flow_ports, which has a word for each source port in use towards a node. New flows take these ports
+ * in order, so the words are in the cache. Random pages of a large table are not, and reading one costs more than all instructions
+ * together.
+ *
+ * Writers of a bucket or of a word take a lock. Readers take none: the version of a slot shows whether a copy is consistent. This relies
+ * on ordered stores and loads, as on x86. A half-open flow may lose its slot or its port to another flow, so it is valid only while its
+ * port names its slot.
+ */
+#ifndef GALELB_FLOW_TABLE_H
+#define GALELB_FLOW_TABLE_H
+
+#include "flows/flow_find.h"
+
+/* Returns the slot of a client's key, or -1. Requires the bucket's lock. */
+static __always_inline int set_find(struct gale_flow_set *set, struct gale_flow_addresses *addresses, const struct gale_flow_key *key,
+				    __u64 pattern)
+{
+	__u64 equal = tags_equal(set, pattern);
+	int ipv6 = !address_is_ipv4(&key->source);
+	struct gale_flow_slot *slot;
+	__u32 index;
+
+#pragma clang loop unroll(disable)
+	for (int n = 0; n < CANDIDATES_MAX && equal; n++) {
+		index = tags_lowest(equal);
+		slot = slot_at(set, index);
+		barrier(); /* the key read again: kept in registers it would take stack, of which there is little */
+		if (!((slot->client ^ key->source.word[3]) | (slot->service ^ key->destination.word[3]) |
+		      (slot->client_port ^ key->source_port) | (slot->service_port ^ key->destination_port) |
+		      (slot->protocol ^ key->protocol) | (slot->traits ^ ipv6)) &&
+		    (!ipv6 || (address_high_equals(address_high(addresses, index, END_CLIENT), &key->source) &&
+			       address_high_equals(address_high(addresses, index, END_SERVICE), &key->destination))))
+			return index;
+		equal &= equal - 1;
+	}
+	return -1;
+}
+
+/* Returns a free slot, if possible the preferred one or its neighbor, or -1 if the bucket is full. */
+static __always_inline int set_free(struct gale_flow_set *set, __u32 preferred)
+{
+	__u64 free;
+
+	if (likely(!*mark_at(set->tag, preferred)))
+		return preferred;
+	if (!*mark_at(set->tag, preferred ^ 1))
+		return preferred ^ 1;
+	free = tags_equal(set, 0);
+	return free ? (int)tags_lowest(free) : -1;
+}
+
+/*
+ * Selects the flow to evict from a full bucket: the evictable one that has been idle for longest. -1 if there is none. Among equally old
+ * ones, mix decides, which depends on the key. Without branches, since the verifier would follow the square of their number of paths.
+ */
+static __always_inline int set_oldest(const struct gale_flow_set *set, __u32 now, __u32 mix)
+{
+	__u64 oldest = 0, age, rank;
+
+	mix &= SLOT_MASK;
+#pragma clang loop unroll(disable)
+	for (__u32 index = 0; index < GALE_FLOW_SLOTS; index++) {
+		rank = set->rank[index];
+		age = (((now - rank) & RANK_AGE_MASK) + 1) << SLOT_BITS | (index ^ mix);
+		age *= rank >> 15;				   /* confirmed flows are not evicted */
+		oldest += (age - oldest) * ((oldest - age) >> 63); /* if it is older: the difference is negative */
+	}
+	return oldest ? (int)((oldest ^ mix) & SLOT_MASK) : -1;
+}
+
+/* Whether one side has closed the flow, and both have been silent for the timeout of GALE_FLOW_FIN. 0 or 1, without branches. */
+static __always_inline __u64 slot_is_half_closed(const struct gale_flow_slot *slot, __u32 now_ms, __u32 silence_ms)
+{
+	__u64 is_other = slot->state ^ GALE_FLOW_FIN;
+	__s64 excess = (__s64)(__s32)(now_ms - slot->last_seen_ms) - silence_ms;
+	__u64 both = ((is_other - 1) & ~(__u64)excess) >> 63;
+
+	asm volatile("" : "+r"(both)); /* otherwise the compiler makes branches of it */
+	return both;
+}
+
+/* Selects a half-closed flow to evict from a bucket without evictable ones, or -1. Without branches, like set_oldest. */
+static __always_inline int set_half_closed(struct gale_flow_set *set, __u32 now_ms, __u32 silence_ms)
+{
+	__u64 found = 0;
+
+#pragma clang loop unroll(disable)
+	for (__u32 index = 0; index < GALE_FLOW_SLOTS; index++)
+		found += (index + 1 - found) * slot_is_half_closed(slot_at(set, index), now_ms, silence_ms);
+	return (int)found - 1;
+}
+
+static __always_inline __u16 flow_rank(__u8 state, __u32 last_seen_ms)
+{
+	return state_gives_way(state) ? RANK_GIVES_WAY | (last_seen_ms >> RANK_SHIFT & RANK_AGE_MASK) : 0;
+}
+
+/* fin_node in SYN_SENT: what is known of the source port. */
+enum flow_port {
+	PORT_FREE = 0,
+	PORT_DISPUTED = 1,  /* the node has another connection there */
+	PORT_INHERITED = 2, /* of a flow that both sides had ended: the node may have it in TIME_WAIT still */
+};
+
+/* The other bits of fin_node in SYN_SENT: what became of the SYN. */
+enum flow_syn {
+	SYN_REFUSED = 4, /* the node refused it */
+	SYN_SPOKE = 8,	 /* the node sent something else */
+	SYN_MOVES = 4,	 /* shift of how many nodes had it before this one */
+	SYN_MOVES_MAX = 15,
+};
+
+/* When a new flow may take a source port that another flow has. */
+enum flow_claim {
+	CLAIM_FREE = 0,	 /* never */
+	CLAIM_TAKEN = 1, /* if that flow is half-open, has been in TIME_WAIT for LAST_WORDS_MS, or half-closed and silent for long */
+	CLAIM_OWN = 2,	 /* if that flow is half-open or closed: it belonged to the same client, or is older */
+};
+
+enum {
+	/* After its FIN, a node may retransmit lost segments for this long: three times the minimum timeout of Linux. */
+	LAST_WORDS_MS = 2000 + LAST_SEEN_GRAIN_MS,
+};
+
+static __always_inline struct flow_lock *flow_lock(__u32 number)
+{
+	number %= FLOW_LOCKS;
+	return bpf_map_lookup_elem(&flow_locks, &number);
+}
+
+/*
+ * Takes a slot for the requested key: that of a flow with the same key, a free one, that of the oldest half-open flow, or that of a
+ * half-closed one. Until flow_write or flow_discard, the slot belongs to the caller. Returns 0 with the slot in the order, -EEXIST if
+ * another processor just opens this flow, or -ENOSPC if no flow of the bucket gives way. These are global functions, so that the verifier
+ * checks them once instead of on each path that leads here. Their arguments are in flow_orders, because kernels before 5.13 allow no
+ * pointers to them.
+ */
+__attribute__((noinline)) int flow_reserve_order(__u32 order_place)
+{
+	struct flow_order *order = flow_order(order_place);
+	struct gale_config *settings = config_lookup();
+	struct gale_flow_addresses *addresses;
+	struct gale_flow_slot *slot;
+	struct gale_flow_key *key;
+	struct gale_flow_set *set;
+	struct flow_place place;
+	struct flow_lock *lock;
+	int index, result = 0;
+	__u32 evicted = GALE_FLOW_NONE, evicted_node = 0;
+
+	if (!settings || !order)
+		return -EINVAL;
+	key = &order->key;
+	flow_place(settings, key, &place);
+	lock = flow_lock(place.set);
+	set = bpf_map_lookup_elem(&flow_table, &place.set);
+	addresses = bpf_map_lookup_elem(&flow_addresses, &place.set);
+	if (!lock || !set || !addresses)
+		return -EINVAL;
+
+	bpf_spin_lock(&lock->lock);
+	index = set_find(set, addresses, key, place.pattern);
+	if (index < 0)
+		index = set_free(set, place.preferred);
+	if (index < 0)
+		index = set_oldest(set, order->flow.last_seen_ms >> RANK_SHIFT, place.pattern);
+	if (index < 0)
+		index = set_half_closed(set, order->flow.last_seen_ms, settings->timeout_ms[GALE_FLOW_FIN]);
+	slot = slot_at(set, index);
+	if (index < 0) {
+		result = -ENOSPC;
+	} else if (slot->version & 1) {
+		result = -EEXIST;
+	} else {
+		order->slot = place.set << SLOT_BITS | (index & SLOT_MASK);
+		if (slot->protocol) {
+			evicted = slot->state;
+			evicted_node = slot->node_index;
+		}
+		*(volatile __u32 *)&slot->version += 1;
+		barrier();
+		slot->client = key->source.word[3];
+		slot->service = key->destination.word[3];
+		slot->client_port = key->source_port;
+		slot->service_port = key->destination_port;
+		slot->protocol = key->protocol;
+		slot->traits = !address_is_ipv4(&key->source);
+		if (slot->traits) {
+			__builtin_memcpy(address_high(addresses, index, END_CLIENT), &key->source, 12);
+			__builtin_memcpy(address_high(addresses, index, END_SERVICE), &key->destination, 12);
+		}
+		*mark_at(set->rank, index) = 0;
+		*mark_at(set->tag, index) = place.pattern;
+	}
+	bpf_spin_unlock(&lock->lock);
+	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && evicted != GALE_FLOW_NONE)
+		limit_count(evicted_node, order->slot, evicted, GALE_FLOW_NONE);
+	return result;
+}
+
+/* Fills the reserved slot with the flow of the order, from the client to the node. */
+static __always_inline void flow_write(struct flow_order *order)
+{
+	__u32 slot_number = order->slot, number = slot_number >> SLOT_BITS;
+	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+	struct gale_flow *flow = &order->flow;
+	struct gale_flow_addresses *addresses;
+	struct gale_flow_slot *slot;
+
+	if (!set)
+		return;
+	slot = slot_at(set, slot_number);
+	slot->node = flow->destination.word[3];
+	slot->source = flow->source.word[3];
+	slot->node_port = flow->destination_port;
+	slot->source_port = flow->source_port;
+	slot->state = flow->state;
+	slot->fin_client = flow->fin_client;
+	slot->fin_node = flow->fin_node;
+	slot->node_generation = flow->node_generation;
+	slot->node_index = flow->node_index;
+	slot->service_id = flow->service_id;
+	slot->last_seen_ms = flow->last_seen_ms;
+	slot->created_ms = flow->created_ms;
+	slot->proxy = flow->direction & ~GALE_FLOW_REVERSE;
+	slot->copied = order->copied;
+	slot->port_place = order->port_place;
+	slot->address_csum_diff = flow->address_csum_diff;
+	slot->port_csum_diff = flow->port_csum_diff;
+	if (slot->traits & GALE_FLOW_IPV6) {
+		addresses = flow_addresses_of(slot_number);
+		if (addresses) {
+			__builtin_memcpy(address_high(addresses, slot_number, END_NODE), &flow->destination, 12);
+			__builtin_memcpy(address_high(addresses, slot_number, END_SOURCE), &flow->source, 12);
+		}
+	}
+	barrier();
+	order->version = slot->version + 1;
+	*(volatile __u32 *)&slot->version = order->version;
+	*mark_at(set->rank, slot_number) = flow_rank(flow->state, flow->last_seen_ms);
+}
+
+/* Frees the reserved slot. */
+static __always_inline void flow_discard(struct flow_order *order)
+{
+	__u32 slot_number = order->slot, number = slot_number >> SLOT_BITS;
+	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+
+	if (!set)
+		return;
+	slot_at(set, slot_number)->protocol = 0;
+	barrier();
+	*(volatile __u32 *)&slot_at(set, slot_number)->version += 1;
+	*mark_at(set->tag, slot_number) = 0;
+}
+
+#endif

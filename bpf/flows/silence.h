@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * Nodes that do not answer SYNs. When a client repeats a SYN that its node has not answered or has refused, the SYN goes to another node of
+ * the service. node_silence has what was seen of each node. It is written for SYNs and their answers only, and at most once in
+ * SILENCE_GRAIN_MS while the node answers.
+ */
+#ifndef GALELB_SILENCE_H
+#define GALELB_SILENCE_H
+
+#include "maps/clock.h"
+#include "flows/conntrack.h"
+#include "maps/maps.h"
+#include "services/node.h"
+#include "packets/packet.h"
+#include "services/ring.h"
+#include "services/service.h"
+#include "flows/source.h"
+#include "packets/trace.h"
+
+enum {
+	SILENCE_GRAIN_MS = 32,
+	SILENCE_PAUSE_MS = 4000, /* older SYNs say nothing about a node: clients repeat theirs after 1, 2 and 4 s */
+	SYN_REPEAT_MS = 500,	 /* clients repeat a SYN after 1 s. What comes sooner is a duplicate */
+	SYN_SPOKE_MS = 2000,	 /* the node has answered something else, and the repeated SYN may suit it */
+	SYN_NODES_MAX = 3,	 /* the client is told of the third refusal */
+	DEAD_MS = 900,		 /* L2 and L3: a node has not answered for so long, and */
+	DEAD_FLOWS = 4,		 /* at least about so many clients */
+	OTHER_TRIES_MAX = 32,
+	OTHER_DOUBTFUL = 1 << 16, /* the node does not answer either */
+	FREE_TRIES_MAX = 128,	  /* with one node of 20 that is not full, one SYN in 700 does not find it */
+	FREE_TRIES_SAME = 32,	  /* then others in each second, so that the repeated SYN finds it */
+	NODE_UNKNOWN = 0xffff,
+};
+
+_Static_assert(GALE_NODES_MAX <= NODE_UNKNOWN, "a node's index fits");
+
+/* The IP version of the nodes that may take a packet. */
+enum node_family { FAMILY_IPV4 = 0, FAMILY_IPV6 = 1, FAMILY_ANY = 2 };
+
+static __always_inline struct gale_silence *silence_lookup(__u32 node_index)
+{
+	return bpf_map_lookup_elem(&node_silence, &node_index);
+}
+
+/*
+ * Notes a SYN that goes to a node, unless the node has just answered another one. client and flow: a bit each. Global functions, for the
+ * reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int silence_begin(__u32 node_index, __u32 client, __u32 flow)
+{
+	struct gale_silence *silence = silence_lookup(node_index);
+	__u32 now_ms = clock_ms();
+
+	if (!silence || is_explaining() || ms_since(silence->answered_ms, now_ms) < SILENCE_GRAIN_MS)
+		return 0;
+	if (!silence->clients || ms_since(silence->asked_ms, now_ms) >= SILENCE_PAUSE_MS) {
+		silence->since_ms = now_ms;
+		silence->asked_ms = now_ms;
+		silence->flows = flow;
+		silence->clients = client;
+		return 0;
+	}
+	if (!(silence->flows & flow))
+		silence->flows |= flow;
+	if (!(silence->clients & client))
+		silence->clients |= client;
+	if (ms_since(silence->asked_ms, now_ms) >= SILENCE_GRAIN_MS)
+		silence->asked_ms = now_ms;
+	return 0;
+}
+
+static __always_inline void silence_note_syn(const struct packet *packet, __u32 node_index)
+{
+	__u64 hash = hash_address(0, &packet->key.source);
+
+	silence_begin(node_index, 1u << (hash >> 59), 1u << (hash_word(hash, packet->key.source_port) >> 59));
+}
+
+/* Notes that a node has accepted a connection to a service. */
+__attribute__((noinline)) int silence_end(__u32 node_index, __u32 service_id)
+{
+	struct gale_silence *silence = silence_lookup(node_index);
+	__u32 now_ms = clock_ms();
+
+	if (!silence || is_explaining())
+		return 0;
+	if (silence->clients)
+		silence->clients = 0;
+	if (silence->refused_service == service_id + 1)
+		silence->refused_service = 0;
+	if (ms_since(silence->answered_ms, now_ms) >= SILENCE_GRAIN_MS)
+		silence->answered_ms = now_ms;
+	return 0;
+}
+
+/*
+ * Whether a node has left SYNs unanswered for so long, and nobody's was answered since. Without ms_since, whose registers ring_choose_other
+ * would have to save: a SYN from a moment ahead only makes another node the first choice.
+ */
+static __always_inline int is_silent(const struct gale_silence *silence, __u32 now_ms, __u32 for_ms)
+{
+	return silence->clients && (__u32)(now_ms - silence->since_ms) >= for_ms && (__u32)(now_ms - silence->asked_ms) < SILENCE_PAUSE_MS;
+}
+
+static __always_inline int is_refusing(const struct gale_silence *silence, __u32 now_ms, __u32 service_id)
+{
+	return silence->refused_service == service_id + 1 && (__u32)(now_ms - silence->refused_ms) < SILENCE_PAUSE_MS;
+}
+
+/*
+ * Returns a node of a ring other than the avoided one, or -1. Adds OTHER_DOUBTFUL if all that were found have not answered lately. A global
+ * function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, __u32 avoided, __u32 service_id, __u32 family)
+{
+	struct gale_silence *silence;
+	struct gale_node *node;
+	__u32 now_ms = clock_ms();
+	int node_index, doubtful = -1;
+
+#pragma clang loop unroll(disable)
+	for (int try = 0; try < OTHER_TRIES_MAX; try++) {
+		hash = hash_word(hash, try) >> 32;
+		node_index = ring_lookup(ring_number, ring_slot(hash));
+		if (node_index < 0)
+			return -1;
+		if (node_index == avoided)
+			continue;
+		node = bpf_map_lookup_elem(&nodes, &node_index);
+		silence = silence_lookup(node_index);
+		if (!node || !silence || (node->flags & (GALE_NODE_VALID | GALE_NODE_REFUSE)) != GALE_NODE_VALID ||
+		    !next_hop_lookup(node_index))
+			continue;
+		if (family != FAMILY_ANY && address_is_ipv4(&node->address) != (family == FAMILY_IPV4))
+			continue;
+		if (!is_silent(silence, now_ms, SYN_REPEAT_MS) && !is_refusing(silence, now_ms, service_id))
+			return node_index;
+		doubtful = node_index | OTHER_DOUBTFUL;
+	}
+	return doubtful;
+}
+
+/* The same for a client's packet to a service with NAT. */
+static __always_inline int choose_other(const struct gale_flow_key *key, const struct gale_service *service,
+					const struct gale_config *settings, __u32 avoided)
+{
+	return ring_choose_other(service->ring, hash_flow(key, service->hash, settings->hash_seed), avoided, service->service_id,
+				 address_is_ipv4(&key->source) ? FAMILY_IPV4 : FAMILY_IPV6);
+}
+
+/* Whether a node has room for a new flow, and whether it answers. Global functions, for the reason given at flow_reserve_order. */
+enum node_room { ROOM_NO = 0, ROOM_BUT_SILENT = 1, ROOM_YES = 2 };
+
+__attribute__((noinline)) int node_room(__u32 node_index, __u32 ipv6)
+{
+	struct gale_silence *silence = silence_lookup(node_index);
+	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
+
+	if (!node || !silence || address_is_ipv4(&node->address) == !!ipv6 || !next_hop_lookup(node_index) || node_is_full(node_index, 0))
+		return ROOM_NO;
+	return is_silent(silence, clock_ms(), SYN_REPEAT_MS) ? ROOM_BUT_SILENT : ROOM_YES;
+}
+
+/* Returns a node for a new flow whose own node is full, or -1 if no other was found. */
+__attribute__((noinline)) int ring_choose_free(__u32 ring_number, __u32 hash, __u32 ipv6)
+{
+	__u32 second = clock_ms() >> 10;
+	int node_index, room, silent = -1;
+
+#pragma clang loop unroll(disable)
+	for (int try = 0; try < FREE_TRIES_MAX; try++) {
+		hash = hash_word(hash, try < FREE_TRIES_SAME ? try : second) >> 32;
+		node_index = ring_lookup(ring_number, ring_slot(hash));
+		room = node_index < 0 ? ROOM_NO : node_room(node_index, ipv6);
+		if (room == ROOM_YES)
+			return node_index;
+		if (room != ROOM_NO)
+			silent = node_index;
+	}
+	return silent;
+}
+
+/*
+ * Returns where a repeated SYN goes that no node has answered, or -1 to leave it with its node. If that node answers others, the SYN or its
+ * answer was lost. Then the SYN goes to no doubtful node, and with hash = "source" to no other node at all.
+ */
+static __always_inline int syn_successor(const struct packet *packet, const struct gale_service *service,
+					 const struct gale_config *settings, const struct gale_flow *flow, __u32 now_ms)
+{
+	__u32 repeat_ms = flow->fin_node & (SYN_SPOKE | PORT_DISPUTED) ? SYN_SPOKE_MS : SYN_REPEAT_MS;
+	struct gale_silence *silence;
+	int other, answers = 0;
+
+	if (!(flow->fin_node & SYN_REFUSED)) {
+		if (ms_since(flow->created_ms, now_ms) < repeat_ms)
+			return -1;
+		silence = silence_lookup(flow->node_index);
+		answers = silence && silence->answered_ms && (__s32)(silence->answered_ms - flow->created_ms) >= 0;
+		if (service->hash == GALE_HASH_SOURCE && answers)
+			return -1;
+	}
+	other = choose_other(&packet->key, service, settings, flow->node_index);
+	return other < 0 || (answers && other & OTHER_DOUBTFUL) ? -1 : other & (OTHER_DOUBTFUL - 1);
+}
+
+/*
+ * Returns the node for a SYN in L2 and L3, where replies do not pass this replica. It sees only whether clients go on to use their
+ * connections. If a living node's answer was lost, the repeated SYN must reach the same node, which repeats its answer too: with half a
+ * connection to each of two nodes, the client would be reset. So the SYN goes elsewhere only if the node has answered none of several
+ * clients, or does not answer ARP. current is the node in the ring. known_node got the flow's last SYN, or is NODE_UNKNOWN.
+ */
+__attribute__((noinline)) int syn_node(__u32 ring_number, __u32 service_id, __u32 hash, __u32 known_node, __u32 current)
+{
+	int other, is_resolved = !!next_hop_lookup(current);
+	struct gale_silence *silence;
+	__u32 now_ms = clock_ms();
+
+	silence = silence_lookup(current);
+	if (!silence)
+		return current;
+	if (is_resolved) {
+		if (known_node == NODE_UNKNOWN || !is_silent(silence, now_ms, DEAD_MS) || __builtin_popcount(silence->flows) < DEAD_FLOWS)
+			return current;
+		/* It has moved already. But known_node may also be that of an earlier connection, and have left the ring. */
+		silence = silence_lookup(known_node);
+		if (known_node != current && silence && !is_silent(silence, now_ms, SYN_REPEAT_MS) && next_hop_lookup(known_node) &&
+		    !ring_lacks(ring_number, known_node))
+			return known_node;
+	}
+	other = ring_choose_other(ring_number, hash, current, service_id, FAMILY_ANY);
+	return other < 0 || (is_resolved && other & OTHER_DOUBTFUL) ? current : other & (OTHER_DOUBTFUL - 1);
+}
+
+/*
+ * The body of syn_is_retried. key is that of the client's packets, in flow_openings. A global function, for the reason given at
+ * flow_reserve_order.
+ */
+__attribute__((noinline)) int syn_is_retried_order(void)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+	struct gale_silence *silence;
+	struct gale_service *service;
+	struct gale_flow_key *key;
+	struct gale_flow *flow;
+	int other;
+
+	if (!opening || !settings)
+		return 0;
+	key = &opening->packet.key;
+	flow = &opening->flow;
+	silence = silence_lookup(flow->node_index);
+	if (silence && !is_explaining()) {
+		silence->refused_ms = clock_ms();
+		silence->refused_service = flow->service_id + 1;
+	}
+	service = service_find(&key->destination, key->destination_port, key->protocol);
+	if (!service || flow->fin_node >> SYN_MOVES >= SYN_NODES_MAX - 1)
+		return 0;
+	other = choose_other(key, service, settings, flow->node_index);
+	return other >= 0 && !(other & OTHER_DOUBTFUL);
+}
+
+/*
+ * Handles a node's refusal of a SYN: a reset, or an ICMP error. key is that of the node's packets. Returns whether to drop the refusal,
+ * because the client's next SYN can go to another node. If the nodes that are left refuse as well, the client is told at once.
+ */
+static __always_inline int syn_is_retried(struct gale_flow_key *key, const struct gale_flow *flow)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_flow_key *other_key;
+
+	if (!opening || flow->state != GALE_FLOW_SYN_SENT)
+		return 0;
+	other_key = &opening->packet.key;
+	flow_turn(flow, key->protocol, other_key);
+	opening->flow = *flow;
+	if (!syn_is_retried_order())
+		return 0;
+	flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_REFUSED) << 8, clock_ms());
+	return 1;
+}
+
+#endif

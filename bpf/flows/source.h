@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * The source address and port that a node sees. (source address, port, node address, node port) must be unique among all flows, including
+ * half-open and closed ones; flow_ports ensures that. Each node has a cursor over all ports of all source addresses. So the next port is
+ * the one that was freed longest ago; if the following ones are in use, the cursor jumps.
+ */
+#ifndef GALELB_SOURCE_H
+#define GALELB_SOURCE_H
+
+#include "flows/conntrack.h"
+#include "services/lease.h"
+#include "services/node.h"
+
+enum {
+	SOURCE_TRIES_MAX = 64,
+	SOURCE_TRIES_FREE = 4, /* ports after the cursor, if they are free */
+	SOURCE_TRIES_NEXT = 8, /* then the same ports also if their flows are half-open or over; then random ones */
+};
+
+/*
+ * Shared data of the functions that open a flow: the packet, its service and the flow. They are global functions, so that the verifier
+ * checks them once instead of on each path that leads to them, and kernels before 5.13 allow no pointers in their arguments. Only the
+ * programs use this map.
+ */
+struct flow_opening {
+	struct packet packet;
+	struct gale_service service;
+	struct gale_flow flow;
+	__u32 half_open;
+	__u32 moves;	/* how many nodes have not answered */
+	int node_index; /* the node that gets the packet now. Datagrams without moves follow the ring */
+};
+
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, struct flow_opening);
+} flow_openings SEC(".maps");
+
+static __always_inline struct flow_opening *flow_opening(void)
+{
+	__u32 zero = 0;
+
+	return bpf_map_lookup_elem(&flow_openings, &zero);
+}
+
+/* Returns the source address at an index of the list for an IP version, or the address of the hop, if it has one. */
+static __always_inline void source_address(const struct gale_config *settings, const struct gale_next_hop *hop, int ipv4, __u32 index,
+					   struct gale_address *address)
+{
+	if (!address_is_zero(&hop->source_address)) {
+		*address = hop->source_address;
+		return;
+	}
+	index &= GALE_SOURCES_MAX - 1;
+	*address = ipv4 ? settings->source_v4[index] : settings->source_v6[index];
+}
+
+static __always_inline __u32 source_count(const struct gale_config *settings, const struct gale_next_hop *hop, int ipv4)
+{
+	if (!address_is_zero(&hop->source_address))
+		return 1;
+	return ipv4 ? settings->source_v4_count : settings->source_v6_count;
+}
+
+/*
+ * Whether the destination is one of our NAT addresses and ports, so that the packet may belong to a flow. Other replicas, whose connections
+ * this one continues, may use other ports.
+ */
+static __always_inline int is_nat_destination(const struct gale_config *settings, const struct gale_flow_key *key, int ipv6)
+{
+	__u32 port = bpf_ntohs(key->destination_port);
+	const struct gale_address *sources = settings->source_v4;
+	__u32 count = settings->source_v4_count;
+
+	if (ipv6) {
+		sources = settings->source_v6;
+		count = settings->source_v6_count;
+	}
+	if (port < settings->port_first || port > settings->port_last)
+		count = 0;
+#pragma clang loop unroll(disable)
+	for (__u32 index = 0; index < GALE_SOURCES_MAX; index++) {
+		if (index >= count)
+			break;
+		if (address_equal(&sources[index], &key->destination))
+			return 1;
+	}
+	return unlikely(settings->flags & GALE_CONFIG_LEASES) && lease_is_source(&key->destination);
+}
+
+/* Claims the source port of the new flow in order. 0, or -EEXIST if it is taken. */
+static __always_inline int source_claim(struct flow_order *order, __u32 claim)
+{
+	flow_turn(&order->flow, order->key.protocol, &order->other_key);
+	return is_explaining() ? 0 : port_claim_order(FLOW_ORDER_PACKET, claim);
+}
+
+/* Completes the new flow in order, and copies it to the opening. */
+static __always_inline int source_finish(struct flow_order *order, struct flow_opening *opening)
+{
+	struct gale_config *settings = config_lookup();
+
+	flow_set_diffs(&order->key, &order->flow);
+	if (!is_explaining()) {
+		flow_write(order);
+		if (unlikely(settings && settings->flags & GALE_CONFIG_LIMITS))
+			limit_count(order->flow.node_index, order->slot, GALE_FLOW_NONE, order->flow.state);
+	}
+	opening->flow = order->flow;
+	return 0;
+}
+
+/* Reserves a slot for the flow of the opening. 0, or the reason why not. */
+static __always_inline int source_begin(struct flow_order *order, const struct flow_opening *opening)
+{
+	int error;
+
+	order->key = opening->packet.key;
+	order->flow = opening->flow;
+	error = is_explaining() ? 0 : flow_reserve_order(FLOW_ORDER_PACKET);
+	if (likely(!error))
+		return 0;
+	/* A client must not get a reset because its SYN arrived twice at the same time. */
+	return error == -ENOSPC ? GALE_DROP_TABLE_FULL : GALE_DROP_REWRITE;
+}
+
+/*
+ * Claims the port at cursor, among the ports of all source addresses, for the new flow in flow_orders. 0, -EEXIST if it is taken, or the
+ * reason to refuse the address. A global function, so that the verifier checks it once instead of for each try.
+ */
+__attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
+{
+	struct gale_config *settings = config_lookup();
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_next_hop *hop;
+	__u32 ports;
+	int reason;
+
+	if (!settings || !order)
+		return GALE_DROP_NO_SOURCE;
+	hop = next_hop_lookup(order->flow.node_index);
+	if (!hop)
+		return GALE_DROP_UNRESOLVED;
+	ports = (__u32)settings->port_last - settings->port_first + 1;
+	source_address(settings, hop, address_is_ipv4(&order->flow.destination), cursor / ports, &order->flow.source);
+	order->flow.source_port = bpf_htons(settings->port_first + cursor % ports);
+	reason = unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&order->flow.source) : 0;
+	return reason ? reason : source_claim(order, claim);
+}
+
+/*
+ * Chooses the source address and port of the new flow, which already has its destination, and inserts it. 0, or the reason why not.
+ */
+__attribute__((noinline)) int source_choose(void)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	__u32 node_index, candidates, cursor, start;
+	struct gale_next_hop *hop;
+	__u32 *stored;
+	int reason, refusal = GALE_DROP_PORTS;
+
+	if (!settings || !opening || !order)
+		return GALE_DROP_NO_SOURCE;
+	node_index = opening->flow.node_index;
+	hop = next_hop_lookup(node_index);
+	if (!hop)
+		return GALE_DROP_UNRESOLVED;
+	stored = bpf_map_lookup_elem(&source_cursors, &node_index);
+	candidates = ((__u32)settings->port_last - settings->port_first + 1) *
+		     source_count(settings, hop, address_is_ipv4(&opening->flow.destination));
+	if (!stored || settings->port_last < settings->port_first || !candidates)
+		return GALE_DROP_NO_SOURCE;
+	reason = source_begin(order, opening);
+	if (reason)
+		return reason;
+	/* After a first start, the node may still have ports of an earlier process in TIME_WAIT. */
+	start = *stored ? *stored : bpf_get_prandom_u32();
+
+#pragma clang loop unroll(disable)
+	for (int try = 1; try <= SOURCE_TRIES_MAX; try++) {
+		/* Long-lived flows that were opened together use adjacent ports, so the cursor must jump over them. */
+		cursor = try <= SOURCE_TRIES_FREE ? start +
+		try : try
+			<= SOURCE_TRIES_NEXT ? start + try - SOURCE_TRIES_FREE : bpf_get_prandom_u32();
+		cursor %= candidates;
+		reason = source_try(cursor, try > SOURCE_TRIES_FREE ? CLAIM_TAKEN : CLAIM_FREE);
+		if (reason > 0)
+			refusal = reason;
+		if (reason)
+			continue;
+		if (!is_explaining())
+			*stored = cursor ? cursor : candidates;
+		return source_finish(order, opening);
+	}
+	if (is_explaining())
+		return refusal;
+	*stored = (start + SOURCE_TRIES_MAX) % candidates + candidates;
+	flow_discard(order);
+	return refusal;
+}
+
+/* source_nat = "off": uses the client's own address and port. */
+__attribute__((noinline)) int source_keep(void)
+{
+	struct flow_opening *opening = flow_opening();
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	int reason;
+
+	if (!opening || !order)
+		return GALE_DROP_NO_SOURCE;
+	if (!next_hop_lookup(opening->flow.node_index))
+		return GALE_DROP_UNRESOLVED;
+	reason = source_begin(order, opening);
+	if (reason)
+		return reason;
+	order->flow.source = opening->packet.key.source;
+	order->flow.source_port = opening->packet.key.source_port;
+	if (!source_claim(order, CLAIM_OWN))
+		return source_finish(order, opening);
+	flow_discard(order);
+	return GALE_DROP_PORTS;
+}
+
+#endif

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * Removes expired flows. User space runs gale_sweep through BPF_PROG_TEST_RUN; it is not attached. If nobody does so, for example
+ * between the end of a process and the next start, each packet that opens a flow checks some entries. Otherwise ports and slots would
+ * run out.
+ */
+#ifndef GALELB_SWEEP_H
+#define GALELB_SWEEP_H
+
+#include "flows/conntrack.h"
+#include "services/service.h"
+
+enum {
+	SWEEP_OF_USER = 0,
+	SWEEP_OF_PACKETS = 1,
+	UNATTENDED_MS = 30000, /* time without a run of gale_sweep, which normally runs every few seconds */
+	REST_MS = 5000,	       /* between two passes, since in a flood each packet opens a flow */
+	SETS_AN_OPENING = 4,
+};
+
+static __always_inline int set_is_empty(const struct gale_flow_set *set)
+{
+	const tag_word_t *words = (const tag_word_t *)set->tag;
+	__u64 all = 0;
+
+#pragma clang loop unroll(full)
+	for (int word = 0; word < TAG_WORDS; word++)
+		all |= words[word];
+	return !all;
+}
+
+/* Whether the service of the flow in a slot was removed. */
+static __always_inline int slot_is_removed(const struct gale_flow_slot *slot, __u32 slot_number, struct flow_order *order)
+{
+	struct gale_flow_addresses *addresses = flow_addresses_of(slot_number);
+	struct gale_flow_key *key = &order->key;
+
+	if (!addresses)
+		return 0;
+	slot_copy_key(slot, addresses, slot_number, key);
+	return !service_find(&key->destination, key->destination_port, key->protocol);
+}
+
+/* Counts the flow in a slot for its node, unless that node is gone and another one has its index. */
+static __always_inline void sweep_count(const struct gale_flow_slot *slot)
+{
+	__u32 node_index = slot->node_index;
+	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
+	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
+
+	if (limit && node && node->generation == slot->node_generation)
+		__sync_fetch_and_add(&limit->swept, connections_of(slot->state));
+}
+
+/* Checks the flow in a slot. A global function, for the reason given at flow_reserve_order. */
+__attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
+{
+	__u32 order_place = walk == SWEEP_OF_USER ? FLOW_ORDER_SWEEP : FLOW_ORDER_UNATTENDED, number = slot_number >> SLOT_BITS;
+	struct flow_order *order = flow_order(order_place);
+	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
+	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+	struct gale_config *settings = config_lookup();
+	struct gale_flow_slot *slot;
+	__u32 now_ms, timeout_ms;
+	int is_half_open, has_port, is_removed = 0;
+
+	if (!counts || !order || !set || !settings || !*mark_at(set->tag, slot_number))
+		return 0;
+	slot = slot_at(set, slot_number);
+	order->slot = slot_number;
+	order->version = *(volatile __u32 *)&slot->version;
+	barrier();
+	if (order->version & 1)
+		return 0;
+	order->port_place = slot->port_place;
+	order->found.state = slot->state;
+	order->found.fin_node = slot->fin_node;
+	is_half_open = flow_is_half_open(&order->found);
+	now_ms = clock_ms();
+	timeout_ms = flow_timeout_ms(settings, &order->found);
+	if (unlikely(settings->flags & GALE_CONFIG_REMOVED) && slot_is_removed(slot, slot_number, order)) {
+		is_removed = 1;
+		if (timeout_ms > settings->timeout_ms[GALE_FLOW_FIN])
+			timeout_ms = settings->timeout_ms[GALE_FLOW_FIN];
+	}
+	if (ms_since(slot->last_seen_ms, now_ms) > timeout_ms) {
+		has_port = flow_has_port(order);
+		if (!flow_change_from(order_place, FLOW_EXPIRE, timeout_ms, now_ms)) {
+			*(has_port ? &counts->expired : &counts->orphans) += 1;
+			return 0;
+		}
+	}
+	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && walk == SWEEP_OF_USER)
+		sweep_count(slot);
+	counts->removed += is_removed;
+	if (is_half_open)
+		counts->half_open++;
+	else
+		counts->flows++;
+	return 0;
+}
+
+/* Checks the next slot for user space. Empty buckets are skipped at once. */
+static __always_inline void sweep_next(void)
+{
+	__u32 walk = SWEEP_OF_USER, packets = SWEEP_OF_PACKETS, number, index;
+	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
+	struct gale_sweep *unattended = bpf_map_lookup_elem(&sweep, &packets);
+	struct gale_flow_set *set;
+
+	if (!counts || !unattended)
+		return;
+	unattended->attended_ms = clock_ms();
+	number = counts->next >> SLOT_BITS;
+	index = counts->next & SLOT_MASK;
+	set = bpf_map_lookup_elem(&flow_table, &number);
+	if (!set)
+		return;
+	if (!index && set_is_empty(set)) {
+		counts->next += 1 << SLOT_BITS;
+		return;
+	}
+	counts->next++;
+	sweep_slot(number << SLOT_BITS | index, SWEEP_OF_USER);
+}
+
+/* Whether the last sweep was long ago. Called for each new flow, with the current time. */
+static __always_inline int is_unattended(__u32 now_ms)
+{
+	__u32 walk = SWEEP_OF_PACKETS;
+	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
+
+	return counts && (__s32)(now_ms - counts->attended_ms) >= UNATTENDED_MS;
+}
+
+/* Checks some entries, called for a packet that opens a flow. */
+__attribute__((noinline)) int sweep_unattended(void)
+{
+	__u32 walk = SWEEP_OF_PACKETS, number;
+	struct gale_config *settings = config_lookup();
+	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
+	struct gale_flow_set *set;
+
+	if (!settings || !counts || is_explaining())
+		return 0;
+#pragma clang loop unroll(disable)
+	for (int n = 0; n < SETS_AN_OPENING; n++) {
+		/* If several processors do this at the same time, they may skip a bucket or check one twice. */
+		number = counts->next;
+		if (number >= settings->flow_sets) {
+			counts->next = 0;
+			counts->attended_ms = clock_ms() - UNATTENDED_MS + REST_MS;
+			return 0;
+		}
+		counts->next = number + 1;
+		set = bpf_map_lookup_elem(&flow_table, &number);
+		if (!set || set_is_empty(set))
+			continue;
+#pragma clang loop unroll(disable)
+		for (__u32 index = 0; index < GALE_FLOW_SLOTS; index++)
+			sweep_slot(number << SLOT_BITS | index, SWEEP_OF_PACKETS);
+	}
+	return 0;
+}
+
+#endif

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * L2 and L3, with direct server return. The ring alone determines the node of a new flow, so all replicas choose the same one, and the node
+ * answers the client directly. Flows that this replica forwards keep their node when the ring changes (flows/flow_nodes.h). Flows that it
+ * does not know follow the ring, as on the other replicas.
+ */
+#ifndef GALELB_DSR_H
+#define GALELB_DSR_H
+
+#include "forwarding/encap.h"
+#include "flows/flow_nodes.h"
+#include "flows/flow_open.h"
+#include "forwarding/refuse.h"
+#include "forwarding/rewrite.h"
+
+/*
+ * Forwards a packet. choosing has the addresses and ports that determine the node: the same packet, or the one that an ICMP error quotes.
+ */
+static __always_inline int public_stateless(struct public_md *ctx, struct packet *packet, struct packet *choosing,
+					    struct gale_service *service, __u32 reason)
+{
+	struct gale_config *settings = config_lookup();
+	__u32 hash, overhead = 0;
+	struct gale_next_hop *hop;
+	struct gale_node *node;
+	int node_index;
+
+	if (!settings)
+		return refuse(ctx, packet, GALE_DROP_NO_NODES);
+	/* Before flow_node: a SYN that is dropped here must not move its flow to another node. */
+	if (unlikely(packet->ttl <= 1 && service->forwarding == GALE_FORWARD_L3))
+		return refuse(ctx, packet, GALE_DROP_TTL);
+	if (unlikely(settings->flags & GALE_CONFIG_DEAD_MAN) && choosing->key.protocol == IPPROTO_TCP && is_opening(choosing) &&
+	    dead_man_has_struck(settings))
+		return refuse(ctx, packet, GALE_DROP_DEAD_MAN);
+	hash = hash_flow(&choosing->key, service->hash, settings->hash_seed);
+	node_index = flow_node(ctx, choosing, service, hash, ring_lookup(service->ring, ring_slot(hash)));
+	if (unlikely(node_index == NODE_IS_HOST))
+		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+	if (node_index < 0)
+		return refuse(ctx, packet, GALE_DROP_NO_NODES);
+	node = node_lookup(node_index);
+	if (!node || !(node->flags & GALE_NODE_VALID))
+		return refuse(ctx, packet, GALE_DROP_NODE_INVALID);
+	if (node->flags & GALE_NODE_REFUSE)
+		return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
+	hop = next_hop_lookup(node_index);
+	/* Only the MAC address of an L2 packet determines its node. */
+	if (unlikely(!hop || (service->forwarding == GALE_FORWARD_L2 && next_hop_is_headerless(hop))))
+		return refuse(ctx, packet, GALE_DROP_UNRESOLVED);
+	if (service->forwarding == GALE_FORWARD_L3)
+		overhead = address_is_ipv4(&node->address) ? sizeof(struct iphdr) : sizeof(struct ipv6hdr);
+	if (unlikely(public_leaving_length(ctx, packet) + overhead > hop->mtu)) {
+		packet->mtu = hop->mtu - overhead;
+		return refuse(ctx, packet, GALE_DROP_TOO_BIG);
+	}
+	if (choosing->key.protocol == IPPROTO_TCP && is_opening(choosing) && reason != GALE_FORWARDED_ICMP)
+		count_connection(service->service_id, node_index);
+	count_to_node(service->service_id, node_index, public_segments(ctx), packet->ip_length);
+	if (service->forwarding == GALE_FORWARD_L3) {
+		if (public_encapsulate(ctx, packet, settings, node, hop, hash))
+			return refuse(ctx, packet, GALE_DROP_REWRITE);
+		count_reason(reason, packet->ip_length);
+		return bpf_redirect(hop->ifindex, 0);
+	}
+	if (public_send_framed(ctx, packet, hop))
+		return refuse(ctx, packet, GALE_DROP_REWRITE);
+	count_reason(reason, packet->ip_length);
+	return bpf_redirect(hop->ifindex, 0);
+}
+
+#endif

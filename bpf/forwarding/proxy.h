@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * PROXY protocol, version 2: a node learns the client's address from a header before the client's data.
+ *
+ * The client's first acknowledgement carries the header, because in some protocols the server speaks first. From then on, the client's
+ * sequence numbers are higher for the node by the length of the header.
+ *
+ * A segment with the header has no other data. If the client's segment had some, the client repeats it. If the node does not acknowledge
+ * the header, the client's next segment carries it again.
+ */
+#ifndef GALELB_PROXY_H
+#define GALELB_PROXY_H
+
+#include "flows/conntrack.h"
+#include "packets/hook.h"
+#include "packets/options.h"
+#include "packets/reply.h"
+
+enum {
+	PROXY_SIGNATURE_1 = 0x0d0a0d0a,
+	PROXY_SIGNATURE_2 = 0x000d0a51,
+	PROXY_SIGNATURE_3 = 0x5549540a,
+	PROXY_TCP_IPV4 = 0x2111000c, /* version 2, addresses of a client, TCP over IPv4, and how many bytes follow */
+	PROXY_TCP_IPV6 = 0x21210024,
+	PROXY_SEGMENT_WORDS = (60 + PROXY_LENGTH_IPV6) / 4, /* with all TCP options */
+	TCP_PSH = 0x08,
+	TCP_OPTION_SACK = 5,
+	SACK_WORDS_MAX = 8,
+};
+
+/* Writes the header of the client with this key. 0, or -1. */
+static __always_inline int proxy_write_header(__be32 *to, const void *end, const struct gale_flow_key *key)
+{
+	if ((void *)to + PROXY_LENGTH_IPV4 > end)
+		return -1;
+	to[0] = bpf_htonl(PROXY_SIGNATURE_1);
+	to[1] = bpf_htonl(PROXY_SIGNATURE_2);
+	to[2] = bpf_htonl(PROXY_SIGNATURE_3);
+	if (address_is_ipv4(&key->source)) {
+		to[3] = bpf_htonl(PROXY_TCP_IPV4);
+		to[4] = key->source.word[3];
+		to[5] = key->destination.word[3];
+		__builtin_memcpy(to + 6, &key->source_port, 4);
+		return 0;
+	}
+	if ((void *)to + PROXY_LENGTH_IPV6 > end)
+		return -1;
+	to[3] = bpf_htonl(PROXY_TCP_IPV6);
+	__builtin_memcpy(to + 4, &key->source, 32);
+	__builtin_memcpy(to + 12, &key->source_port, 4);
+	return 0;
+}
+
+/* Sums a TCP segment without pseudo header. Its length is a multiple of 4. */
+static __always_inline __u64 proxy_segment_sum(const __u32 *segment, const void *end, __u32 length)
+{
+	__u64 sum = 0;
+
+#pragma clang loop unroll(disable)
+	for (__u32 n = 0; n < PROXY_SEGMENT_WORDS; n++) {
+		if (n * 4 >= length || (const void *)(segment + n + 1) > end)
+			break;
+		sum += segment[n];
+	}
+	return sum;
+}
+
+/*
+ * Replaces the payload of a client's segment, whose flow was found last, by its header, or by nothing if length is 0. Returns the IP length,
+ * or -1.
+ */
+static __noinline int proxy_replace_payload(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 length)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	__u32 *start = order ? proxy_start(order->slot) : NULL;
+	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end, *l3;
+	__u32 tcp_length, ip_length, sum;
+	struct tcphdr *tcp;
+	int is_partial;
+
+	l3_offset &= HEADER_OFFSET_MASK;
+	l4_offset &= HEADER_OFFSET_MASK;
+	tcp = data + l4_offset;
+	if (!start || (void *)(tcp + 1) > end)
+		return -1;
+	tcp_length = tcp->doff * 4;
+	if (public_resize(ctx, l4_offset + tcp_length, length))
+		return -1;
+	is_partial = public_is_half_summed(ctx, l4_offset + offsetof(struct tcphdr, urg_ptr));
+	data = (void *)(long)ctx->data;
+	end = (void *)(long)ctx->data_end;
+	tcp = data + l4_offset;
+	if (is_partial < 0 || (void *)(tcp + 1) > end)
+		return -1;
+	tcp->urg_ptr = 0;
+	if (length) {
+		tcp->seq = bpf_htonl(*start);
+		((__u8 *)tcp)[TCP_FLAGS_OFFSET] = TCP_PSH | TCP_ACK;
+		if (proxy_write_header((void *)tcp + tcp_length, end, &order->key))
+			return -1;
+	}
+	tcp->check = 0;
+	sum = pseudo_sum(&order->key, tcp_length + length, IPPROTO_TCP, 0);
+	if (is_partial)
+		tcp->check = csum_fold(sum);
+	else
+		tcp->check = ~csum_fold(sum + proxy_segment_sum((void *)tcp, end, tcp_length + length));
+
+	ip_length = l4_offset - l3_offset + tcp_length + length;
+	l3 = data + l3_offset;
+	if (address_is_ipv4(&order->key.source)) {
+		struct iphdr *ip = l3;
+		__be16 old;
+
+		if ((void *)(ip + 1) > end)
+			return -1;
+		old = ip->tot_len;
+		ip->tot_len = bpf_htons(ip_length);
+		ip->check = csum_update(ip->check, (__u64)ip->tot_len + (__u16)~old);
+	} else {
+		struct ipv6hdr *ip = l3;
+
+		if ((void *)(ip + 1) > end)
+			return -1;
+		ip->payload_len = bpf_htons(ip_length - sizeof(*ip));
+	}
+	return ip_length;
+}
+
+/*
+ * Prepares a client's segment for a node that gets a header. Its flow was found last. proxy: enum gale_flow_proxy. Returns the segment's IP
+ * length, or -1. A global function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int proxy_to_node(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 ip_length, __u32 proxy)
+{
+	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct tcphdr *tcp = data + (l4_offset & HEADER_OFFSET_MASK);
+	__be32 old;
+	__u8 flags;
+
+	if (!order || (void *)(tcp + 1) > end)
+		return -1;
+	flags = ((__u8 *)tcp)[TCP_FLAGS_OFFSET];
+	/* Data of a SYN (TCP Fast Open) would come before the header. */
+	if (flags & TCP_SYN)
+		return ip_length > l4_offset - l3_offset + tcp->doff * 4 ? proxy_replace_payload(ctx, l3_offset, l4_offset, 0) : ip_length;
+	if (!(proxy & (GALE_PROXY_SENT | GALE_PROXY_TAKEN))) {
+		if (flags & TCP_RST)
+			return ip_length;
+		flow_change(FLOW_PROXY, GALE_PROXY_HEADER | GALE_PROXY_SENT, 0);
+		return proxy_replace_payload(ctx, l3_offset, l4_offset, proxy_length(&order->key));
+	}
+	old = tcp->seq;
+	tcp->seq = bpf_htonl(bpf_ntohl(old) + proxy_length(&order->key));
+	return public_l4_csum_update(ctx, l4_offset + offsetof(struct tcphdr, check), csum_word_diff(old, tcp->seq)) ? -1 : ip_length;
+}
+
+/* Prepares a client's packet for a node that gets a header. 0, or the reason to drop it. */
+static __always_inline int public_proxy(struct public_md *ctx, struct packet *packet, const struct gale_flow *flow)
+{
+	int ip_length;
+
+	if (packet->traits & PACKET_FRAGMENT_LATER)
+		return 0;
+	/* The header cannot replace a part of a segment. */
+	if (packet->traits & PACKET_FRAGMENT_FIRST && !(flow->direction & GALE_PROXY_SENT))
+		return GALE_DROP_FRAGMENT;
+	ip_length = proxy_to_node(ctx, packet->l3_offset, packet->l4_offset, packet->ip_length, flow->direction);
+	if (ip_length < 0)
+		return GALE_DROP_REWRITE;
+	packet->ip_length = ip_length;
+	return 0;
+}
+
+/* Lowers the numbers in a SACK option. Returns by how much the sum of the segment changes. */
+static __always_inline __u32 proxy_translate_sack(struct tcphdr *tcp, void *end, __u32 length)
+{
+	int found = option_find(tcp + 1, end, tcp->doff * 4 - sizeof(*tcp), TCP_OPTION_SACK, TCP_OPTION_SACK);
+	__u32 option_length;
+	__u64 sum = 0;
+	__u8 *option;
+	__be32 *word, old;
+
+	if (found < 0)
+		return 0;
+	option = (void *)(tcp + 1) + (found & OPTION_OFFSET_MASK);
+	if ((void *)(option + 2) > end)
+		return 0;
+	option_length = option[1];
+	if (found + option_length > tcp->doff * 4 - sizeof(*tcp))
+		return 0;
+#pragma clang loop unroll(disable)
+	for (__u32 n = 0; n < SACK_WORDS_MAX; n++) {
+		word = (void *)(option + 2) + n * sizeof(*word);
+		if (2 + (n + 1) * sizeof(*word) > option_length || (void *)(word + 1) > end)
+			break;
+		old = *word;
+		*word = bpf_htonl(bpf_ntohl(old) - length);
+		sum += csum_word_diff(old, *word);
+	}
+	sum = csum_fold(sum);
+	/* At an odd place, each byte counts for the other half of a word. */
+	return found & 1 ? (__u16)(sum << 8 | sum >> 8) : sum;
+}
+
+/*
+ * Translates a node's segment for the client. Its flow was found last. proxy and state are those before the segment. 0, or -1. A global
+ * function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_offset, __u32 proxy, __u32 state)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	__u32 *start = order ? proxy_start(order->slot) : NULL;
+	__u32 length, next, acknowledged, diff;
+	void *data, *end;
+	struct tcphdr *tcp;
+	__be32 old;
+	__u8 flags;
+
+	l4_offset &= HEADER_OFFSET_MASK;
+	data = (void *)(long)skb->data;
+	end = (void *)(long)skb->data_end;
+	tcp = data + l4_offset;
+	if (!start || (void *)(tcp + 1) > end)
+		return -1;
+	flags = ((__u8 *)tcp)[TCP_FLAGS_OFFSET];
+	if (!(flags & TCP_ACK) || (state == GALE_FLOW_SYN_SENT && !(flags & TCP_SYN)))
+		return 0;
+	if ((void *)tcp + tcp->doff * 4 > end) {
+		if (skb_pull(skb, l4_offset + tcp->doff * 4))
+			return -1;
+		data = (void *)(long)skb->data;
+		end = (void *)(long)skb->data_end;
+		tcp = data + l4_offset;
+		if ((void *)(tcp + 1) > end)
+			return -1;
+	}
+	old = tcp->ack_seq;
+	acknowledged = bpf_ntohl(old);
+	proxy &= GALE_PROXY_SENT | GALE_PROXY_TAKEN;
+	if (flags & TCP_SYN) {
+		/* A repeated one may be late. One with another number belongs to a new connection. */
+		if (acknowledged == *start && proxy & GALE_PROXY_TAKEN)
+			return 0;
+		if (!is_explaining())
+			*start = acknowledged;
+		if (proxy)
+			flow_change(FLOW_PROXY, GALE_PROXY_HEADER, 0);
+		return 0;
+	}
+	length = proxy_length(&order->key);
+	next = proxy & GALE_PROXY_TAKEN || (__s32)(acknowledged - *start) >= (__s32)length ? GALE_PROXY_SENT | GALE_PROXY_TAKEN : 0;
+	if (unlikely(next != proxy))
+		flow_change(FLOW_PROXY, GALE_PROXY_HEADER | next, 0);
+	if (next)
+		acknowledged -= length;
+	else if ((__s32)(acknowledged - *start) > 0)
+		acknowledged = *start;
+	tcp->ack_seq = bpf_htonl(acknowledged);
+	diff = csum_fold((__u64)csum_word_diff(old, tcp->ack_seq) + proxy_translate_sack(tcp, end, length));
+	return bpf_l4_csum_replace(skb, l4_offset + offsetof(struct tcphdr, check), 0, diff, 0);
+}
+
+#endif

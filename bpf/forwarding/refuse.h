@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* Refuses a client's packet. It is counted and, depending on the configuration, answered: TCP with a reset, UDP with port unreachable. */
+#ifndef GALELB_REFUSE_H
+#define GALELB_REFUSE_H
+
+#include "packets/hook.h"
+#include "forwarding/icmp_send.h"
+#include "services/node.h"
+#include "packets/reset.h"
+#include "flows/source.h"
+#include "packets/stats.h"
+
+/* Returns the configured policy for a reason: enum gale_refusal. */
+static __always_inline __u8 refusal_policy(__u32 reason)
+{
+	struct gale_config *settings = config_lookup();
+
+	if (!settings)
+		return GALE_REFUSE_DROP;
+	switch (reason) {
+	case GALE_DROP_FAMILY:
+	case GALE_DROP_NO_NODES: return settings->on_no_nodes;
+	case GALE_DROP_NODE_REFUSED: return settings->on_node_failure;
+	case GALE_DROP_NO_FLOW: return settings->flags & GALE_CONFIG_MOVING ? GALE_REFUSE_DROP : settings->on_no_flow;
+	case GALE_DROP_TABLE_FULL:
+	case GALE_DROP_PORTS:
+	case GALE_DROP_DEAD_MAN: return GALE_REFUSE_RESET; /* a client that gets an answer tries another replica at once */
+	default: return GALE_REFUSE_DROP;
+	}
+}
+
+/*
+ * The packet is larger than the MTU of its next hop. The sender is told the MTU, also if IPv4 would allow routers to fragment, which this
+ * replica does not do: senders then use smaller packets. Errors are never answered with errors (RFC 1122, 3.2.2).
+ */
+static __always_inline int refuse_too_big(struct public_md *ctx, struct packet *packet)
+{
+	int verdict = -1;
+
+	if (!(packet->traits & PACKET_FRAGMENT_LATER) && (packet->key.protocol == IPPROTO_TCP || packet->key.protocol == IPPROTO_UDP))
+		verdict = public_send_icmp_error(ctx, packet, packet->mtu);
+	count_reason(verdict < 0 ? GALE_DROP_TOO_BIG : GALE_ANSWERED_TOO_BIG, packet->ip_length);
+	return verdict < 0 ? PUBLIC_DROP : verdict;
+}
+
+/* Refuses the packet in flow_openings. A global function, so that the verifier checks it once instead of for each reason and state. */
+__attribute__((noinline)) int refuse_opening(struct public_md *ctx, __u32 reason)
+{
+	struct flow_opening *opening = flow_opening();
+	struct packet *packet;
+	int verdict = -1;
+
+	if (!opening)
+		return PUBLIC_DROP;
+	packet = &opening->packet;
+	if (reason == GALE_DROP_TOO_BIG)
+		return refuse_too_big(ctx, packet);
+	count_reason(reason, packet->ip_length);
+	if (packet->traits & PACKET_FRAGMENT_LATER || refusal_policy(reason) == GALE_REFUSE_DROP)
+		return PUBLIC_DROP;
+	if (packet->key.protocol == IPPROTO_TCP) {
+		verdict = public_send_reset(ctx, packet);
+		if (verdict >= 0)
+			count_reason(GALE_RESET_SENT, 0);
+	} else if (packet->key.protocol == IPPROTO_UDP) {
+		verdict = public_send_icmp_error(ctx, packet, 0);
+		if (verdict >= 0)
+			count_reason(GALE_UNREACHABLE_SENT, 0);
+	}
+	return verdict < 0 ? PUBLIC_DROP : verdict;
+}
+
+static __noinline int refuse(struct public_md *ctx, struct packet *packet, __u32 reason)
+{
+	struct flow_opening *opening = flow_opening();
+
+	if (!packet || !opening)
+		return PUBLIC_DROP;
+	opening->packet = *packet;
+	return refuse_opening(ctx, reason);
+}
+
+#endif

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * Connections of services that were removed. Both ends must learn of it, but a packet reaches only one of them. A sender repeats data and a
+ * FIN until they are acknowledged. So the first such packet goes on as a reset, and its repetition is answered with a reset.
+ */
+#ifndef GALELB_REMOVED_H
+#define GALELB_REMOVED_H
+
+#include "flows/conntrack.h"
+#include "flows/flow_open.h"
+#include "packets/hook.h"
+#include "forwarding/proxy.h"
+#include "forwarding/refuse.h"
+#include "forwarding/rewrite.h"
+#include "services/service.h"
+
+enum { TCP_FLAGS_WORD_OFFSET = 12, TCP_DATA_OFFSET_MASK = 0xf000 };
+
+static __always_inline __be16 flags_of_reset(__be16 word)
+{
+	return (word & bpf_htons(TCP_DATA_OFFSET_MASK | TCP_ACK)) | bpf_htons(TCP_RST);
+}
+
+/* Makes a packet a reset, which keeps its sequence number. 0, or -1. */
+maybe_unused static __always_inline int xdp_make_reset(struct xdp_md *ctx, const struct packet *packet)
+{
+	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
+	struct tcphdr *tcp = data + (packet->l4_offset & HEADER_OFFSET_MASK);
+	__be16 *word = (void *)tcp + TCP_FLAGS_WORD_OFFSET, old;
+
+	if ((void *)(tcp + 1) > end)
+		return -1;
+	old = *word;
+	*word = flags_of_reset(old);
+	tcp->check = csum_update(tcp->check, (__u64)*word + (__u16)~old);
+	return 0;
+}
+
+static __always_inline int skb_make_reset(struct __sk_buff *skb, const struct packet *packet)
+{
+	void *data = (void *)(long)skb->data, *end = (void *)(long)skb->data_end;
+	__u32 l4_offset = packet->l4_offset & HEADER_OFFSET_MASK;
+	struct tcphdr *tcp = data + l4_offset;
+	__be16 old, new;
+
+	if ((void *)(tcp + 1) > end)
+		return -1;
+	old = *(__be16 *)((void *)tcp + TCP_FLAGS_WORD_OFFSET);
+	new = flags_of_reset(old);
+	if (bpf_skb_store_bytes(skb, l4_offset + TCP_FLAGS_WORD_OFFSET, &new, sizeof(new), 0))
+		return -1;
+	return bpf_l4_csum_replace(skb, l4_offset + offsetof(struct tcphdr, check), old, new, sizeof(new));
+}
+
+/* Whether a packet of a removed service's connection tells the other end, instead of being refused. */
+static __always_inline int is_for_other_end(const struct packet *packet, const struct gale_flow *flow)
+{
+	__u32 headers = packet->l4_offset - packet->l3_offset + packet->tcp_data_offset;
+
+	if (packet->tcp_flags & TCP_RST)
+		return 1;
+	return flow->state != GALE_FLOW_CLOSED && refusal_policy(GALE_DROP_NODE_REFUSED) == GALE_REFUSE_RESET &&
+	       (packet->tcp_flags & TCP_FIN || packet->ip_length > headers);
+}
+
+/* A client's packet for no service, while there are connections of removed ones. */
+static __noinline int public_removed(struct public_md *ctx, struct packet *packet)
+{
+	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_next_hop *hop;
+	struct gale_flow *flow;
+	int goes_on;
+
+	if (!packet || !order || is_malformed(packet, public_length(ctx, packet, data + (packet->l3_offset & HEADER_OFFSET_MASK), end)) ||
+	    flow_find(order, &packet->key) < 0)
+		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+	flow = &order->found;
+	if (is_opening(packet) || packet->key.protocol != IPPROTO_TCP || !flow_has_port(order)) {
+		flow_change(FLOW_DELETE, 0, 0);
+		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+	}
+	hop = next_hop_lookup(flow->node_index);
+	goes_on = hop && packet->ttl > 1 && public_leaving_length(ctx, packet) <= hop->mtu && is_for_other_end(packet, flow);
+	flow_give_up(flow);
+	if (!goes_on || !hop)
+		return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
+	if (public_make_reset(ctx, packet) || (unlikely(flow->direction) && public_proxy(ctx, packet, flow)) ||
+	    public_rewrite(ctx, packet, flow, (void *)(long)ctx->data + (packet->l3_offset & HEADER_OFFSET_MASK),
+			   (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK)) ||
+	    public_send_framed(ctx, packet, hop))
+		return public_exit(packet, GALE_DROP_REWRITE, PUBLIC_DROP);
+	count_reason(GALE_FORWARDED_L4, packet->ip_length);
+	return bpf_redirect(hop->ifindex, 0);
+}
+
+/* The same for a node's packet, whose flow was found. Returns the reason to refuse it, or 0 to let it go on. */
+static __noinline int private_removed(struct __sk_buff *skb, struct packet *packet)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_flow *flow;
+
+	if (!packet || !order)
+		return 0;
+	flow = &order->found;
+	if (service_find(&flow->source, flow->source_port, packet->key.protocol))
+		return 0;
+	if (packet->key.protocol != IPPROTO_TCP) {
+		flow_change(FLOW_DELETE, 0, 0);
+		return GALE_DROP_NODE_REFUSED;
+	}
+	if (!is_for_other_end(packet, flow)) {
+		flow_give_up(flow);
+		return GALE_DROP_NODE_REFUSED;
+	}
+	if (skb_make_reset(skb, packet))
+		return GALE_DROP_REWRITE;
+	packet->tcp_flags = TCP_RST;
+	return 0;
+}
+
+#endif

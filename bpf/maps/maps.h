@@ -1,0 +1,347 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* The maps. User space sets the sizes of flow_table and flow_ports, and of the others by bucket, before load. */
+#ifndef GALELB_MAPS_H
+#define GALELB_MAPS_H
+
+#include <linux/bpf.h>
+#include <bpf/bpf_helpers.h>
+#include "maps/layout.h"
+
+/* Not preallocated: a replaced element stays valid until its readers are done, so no reader sees a mixture. */
+struct {
+	__uint(type, BPF_MAP_TYPE_HASH);
+	__uint(max_entries, GALE_SERVICES_MAX);
+	__uint(map_flags, BPF_F_NO_PREALLOC);
+	__type(key, struct gale_service_key);
+	__type(value, struct gale_service);
+} services SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_LPM_TRIE);
+	__uint(max_entries, GALE_RANGES_MAX);
+	__uint(map_flags, BPF_F_NO_PREALLOC);
+	__type(key, struct gale_range_key);
+	__type(value, __be16);
+} service_ranges SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY_OF_MAPS);
+	__uint(max_entries, GALE_RINGS_MAX);
+	__type(key, __u32);
+	/* The shape of a ring; user space creates the maps themselves. */
+	__array(
+	    values, struct {
+		    __uint(type, BPF_MAP_TYPE_ARRAY);
+		    __uint(max_entries, 1);
+		    __uint(map_flags, BPF_F_MMAPABLE);
+		    __uint(key_size, sizeof(__u32));
+		    __uint(value_size, sizeof(struct gale_ring));
+	    });
+} rings SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, GALE_RINGS_MAX);
+	__type(key, __u32);
+	__type(value, struct gale_ring_absent);
+} ring_absent SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, GALE_NODES_MAX);
+	__type(key, __u32);
+	__type(value, struct gale_node);
+} nodes SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, GALE_NODES_MAX);
+	__type(key, __u32);
+	__type(value, struct gale_next_hop);
+} next_hops SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, GALE_NODES_MAX);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct gale_silence);
+} node_silence SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, GALE_NODES_MAX);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct gale_node_limit);
+} node_limits SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct gale_flow_set);
+} flow_table SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct gale_flow_addresses);
+} flow_addresses SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, __u64);
+} flow_ports SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct gale_proxy_starts);
+} proxy_starts SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, __u32);
+} flow_changes SEC(".maps");
+
+/* Each lock is for many buckets and words of flow_ports, because locks cannot be in memory that user space maps. One per cache line. */
+enum { FLOW_LOCKS = 1024 };
+
+struct flow_lock {
+	struct bpf_spin_lock lock;
+	__u32 zero[15];
+};
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, FLOW_LOCKS);
+	__type(key, __u32);
+	__type(value, struct flow_lock);
+} flow_locks SEC(".maps");
+
+/*
+ * Arguments and results of the functions that read and write flows. These are global functions, so that the verifier checks them once
+ * instead of on each path that leads to them, and kernels before 5.13 allow no pointers in their arguments. Only the programs use this map.
+ */
+struct flow_order {
+	struct gale_flow_key key;
+	struct gale_flow_key other_key;
+	struct gale_flow flow; /* to be inserted */
+	struct gale_flow found;
+	__u32 slot;    /* of found, or reserved for flow */
+	__u32 version; /* of that slot */
+	__u32 port_place;
+	__u32 copied;	   /* of flow; see gale_flow_slot */
+	__u32 proxy_start; /* of flow; see gale_proxy_starts */
+};
+
+/*
+ * Each has its own, because a packet may arrive while user space runs gale_sweep, and a packet that sweeps itself still needs the flow that it
+ * has found.
+ */
+enum flow_order_place {
+	FLOW_ORDER_PACKET = 0,
+	FLOW_ORDER_SWEEP = 1,
+	FLOW_ORDER_UNATTENDED = 2,
+	FLOW_ORDERS = 3,
+};
+
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, FLOW_ORDERS);
+	__type(key, __u32);
+	__type(value, struct flow_order);
+} flow_orders SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 2);
+	__type(key, __u32);
+	__type(value, struct gale_sweep);
+} sweep SEC(".maps");
+
+struct fragment_key {
+	struct gale_address source;
+	struct gale_address destination;
+	__be32 id; /* IPv4: in the first two bytes */
+	__u8 protocol;
+	__u8 zero[3];
+};
+
+struct fragment {
+	__be16 source_port;
+	__be16 destination_port;
+	__u32 new_id;
+};
+
+/* Ports of fragmented datagrams, and the last id that was assigned. Only the programs use these maps. */
+struct {
+	__uint(type, BPF_MAP_TYPE_LRU_HASH);
+	__uint(max_entries, 8192);
+	__type(key, struct fragment_key);
+	__type(value, struct fragment);
+} fragments SEC(".maps");
+
+struct datagram_id {
+	struct bpf_spin_lock lock;
+	__u32 last;
+};
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, struct datagram_id);
+} datagram_ids SEC(".maps");
+
+/* L2 and L3: the nodes of TCP and of UDP flows (flows/flow_nodes.h). User space removes idle UDP flows. */
+enum { FLOW_NODE_SETS = 1 << 16, FLOW_NODE_WAYS = 8 };
+
+struct flow_node_set {
+	__u64 known[FLOW_NODE_WAYS];
+};
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, FLOW_NODE_SETS);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct flow_node_set);
+} flow_nodes SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, FLOW_NODE_SETS);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct flow_node_set);
+} datagram_nodes SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, GALE_NODES_MAX);
+	__type(key, __u32);
+	__type(value, __u32);
+} source_cursors SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, struct gale_control_ports);
+} control_ports SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_LPM_TRIE);
+	__uint(max_entries, GALE_BLOCKS_MAX);
+	__uint(map_flags, BPF_F_NO_PREALLOC);
+	__type(key, struct gale_block_key);
+	__type(value, __u32);
+} blocks SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, GALE_BLOCKS_MAX);
+	__type(key, __u32);
+	__type(value, struct gale_counter);
+} block_stats SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_LPM_TRIE);
+	__uint(max_entries, GALE_ALLOWED_MAX);
+	__uint(map_flags, BPF_F_NO_PREALLOC);
+	__type(key, struct gale_allowed_key);
+	__type(value, __u32);
+} allowed_clients SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, __u64);
+} dead_man SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, __u64);
+} forward_until SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, struct gale_config);
+} config SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, __u64);
+} public_mac SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, GALE_STATS_MAX);
+	__type(key, __u32);
+	__type(value, struct gale_counter);
+} stats SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, GALE_STATS_MAX);
+	__type(key, __u32);
+	__type(value, struct gale_counter);
+} more_stats SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, GALE_NODES_MAX);
+	__type(key, __u32);
+	__type(value, struct gale_traffic);
+} node_stats SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, GALE_SERVICES_MAX);
+	__type(key, __u32);
+	__type(value, struct gale_traffic);
+} service_stats SEC(".maps");
+
+#ifdef GALE_TRACED
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, struct gale_trace_filter);
+} trace_filter SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, struct gale_trace_scratch);
+} trace_scratch SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_RINGBUF);
+	__uint(max_entries, 1 << 20);
+} traces SEC(".maps");
+
+#endif
+
+#endif

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * Leases of service addresses that move between replicas. While this replica has no lease for such an address, it must not answer for it:
+ * ARP requests and neighbour solicitations do not reach the kernel, and no new flow is opened. Packets of existing flows are not checked.
+ */
+#ifndef GALELB_LEASE_H
+#define GALELB_LEASE_H
+
+#include "packets/hook.h"
+#include "maps/maps.h"
+#include "services/node.h"
+#include "packets/packet.h"
+
+enum { GALE_LEASES_MAX = 4096 };
+
+enum gale_lease_flag {
+	GALE_LEASE_KEEP = 1,	/* after its end the lease goes on until another machine claims the address */
+	GALE_LEASE_SOURCE = 2,	/* a NAT source address, on the private interface. Others than its replica only continue connections */
+	GALE_LEASE_ROUTED = 4,	/* clients come by routes. Without a lease, SYNs are dropped, since repeated ones reach another replica */
+	GALE_LEASE_LEAVING = 8, /* being handed over: this replica does not answer for it, but serves packets that still arrive */
+};
+
+/* Value of address_leases (HASH by address). It has every address that moves, also while another replica holds it. */
+struct gale_lease {
+	__u64 until_ns;	  /* CLOCK_BOOTTIME, which includes the time while the machine is suspended. 0: not held */
+	__u64 claimed_ns; /* when another machine last announced the address; 0: never since the value was written */
+	__u32 flags;	  /* enum gale_lease_flag */
+	__u32 zero;
+};
+
+_Static_assert(sizeof(struct gale_lease) == 24, "gale_lease");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_HASH);
+	__uint(max_entries, GALE_LEASES_MAX);
+	__uint(map_flags, BPF_F_NO_PREALLOC);
+	__type(key, struct gale_address);
+	__type(value, struct gale_lease);
+} address_leases SEC(".maps");
+
+enum {
+	ARP_REQUEST = 1,
+	ICMPV6_NEIGHBOUR_SOLICITATION = 135,
+	ICMPV6_NEIGHBOUR_ADVERTISEMENT = 136,
+};
+
+/* ARP for IPv4, with the ethertype before it. Addresses are aligned to 2 bytes only. */
+struct arp_packet {
+	__be16 ethertype;
+	__be16 hardware;
+	__be16 protocol;
+	__u8 hardware_length;
+	__u8 protocol_length;
+	__be16 operation;
+	__u16 sender_mac[3];
+	__u16 sender[2];
+	__u16 target_mac[3];
+	__u16 target[2];
+};
+
+struct neighbour_message {
+	__u8 type;
+	__u8 code;
+	__sum16 check;
+	__be32 flags;
+	struct in6_addr target;
+};
+
+/* Whether nodes may answer to an address, because some replica opens connections from it. */
+static __noinline int lease_is_source(const struct gale_address *address)
+{
+	struct gale_lease *lease;
+
+	if (!address)
+		return 0;
+	lease = bpf_map_lookup_elem(&address_leases, address);
+	return lease && lease->flags & GALE_LEASE_SOURCE;
+}
+
+static __always_inline int lease_is_over(const struct gale_lease *lease)
+{
+	if (bpf_ktime_get_boot_ns() <= lease->until_ns)
+		return 0;
+	return !lease->until_ns || lease->claimed_ns || !(lease->flags & GALE_LEASE_KEEP);
+}
+
+/* Whether this replica must not tell anybody that it has the address. */
+static __always_inline int lease_is_silent(const struct gale_lease *lease)
+{
+	return lease->flags & GALE_LEASE_LEAVING || lease_is_over(lease);
+}
+
+/* Whether a client's packet must not open a flow, because its destination may be another replica's by now. */
+static __noinline int lease_refuses(const struct packet *packet)
+{
+	struct gale_lease *lease;
+
+	if (!packet)
+		return 0;
+	lease = bpf_map_lookup_elem(&address_leases, &packet->key.destination);
+	return lease && lease_is_over(lease);
+}
+
+/* The reason why no flow may be opened from this NAT source address, or 0. Another replica may have it, and use the same ports. */
+static __noinline int lease_refuses_source(const struct gale_address *source)
+{
+	struct gale_lease *lease;
+
+	if (!source)
+		return 0;
+	lease = bpf_map_lookup_elem(&address_leases, source);
+	if (!lease || !lease_is_over(lease))
+		return 0;
+	return lease->flags & GALE_LEASE_ROUTED ? GALE_DROP_NO_SOURCE : GALE_DROP_DEAD_MAN;
+}
+
+static __always_inline void lease_note_claim(const struct gale_address *address, const __u16 *mac)
+{
+	struct gale_lease *lease = bpf_map_lookup_elem(&address_leases, address);
+	__u32 zero = 0;
+	__u64 *own;
+
+	if (!lease)
+		return;
+	own = bpf_map_lookup_elem(&public_mac, &zero);
+	if (own && *own != ((__u64)mac[0] | (__u64)mac[1] << 16 | (__u64)mac[2] << 32))
+		lease->claimed_ns = bpf_ktime_get_boot_ns();
+}
+
+/* Whether the kernel must not see a packet that is not IP and begins at l3_offset: an ARP request for an address that is not held. */
+static __always_inline int arp_is_fenced(void *data, void *end, __u32 l3_offset)
+{
+	struct arp_packet *arp = data + ((l3_offset - sizeof(__be16)) & HEADER_OFFSET_MASK);
+	struct gale_address address;
+	struct gale_lease *lease;
+
+	if ((void *)(arp + 1) > end || arp->ethertype != bpf_htons(ETH_P_ARP) || arp->protocol != bpf_htons(ETH_P_IP) ||
+	    arp->hardware_length != 6 || arp->protocol_length != 4)
+		return 0;
+	address_from_ipv4(&address, arp->sender[0] | (__u32)arp->sender[1] << 16);
+	lease_note_claim(&address, arp->sender_mac);
+	/* A request for the sender's own address announces it. The kernel needs it to find the new holder, and does not answer. */
+	if (arp->operation != bpf_htons(ARP_REQUEST) || (arp->sender[0] == arp->target[0] && arp->sender[1] == arp->target[1]))
+		return 0;
+	address.word[3] = arp->target[0] | (__u32)arp->target[1] << 16;
+	lease = bpf_map_lookup_elem(&address_leases, &address);
+	return lease && lease_is_silent(lease);
+}
+
+/* The same for an ICMPv6 message. */
+static __always_inline int neighbour_is_fenced(void *data, void *end, __u32 l4_offset)
+{
+	struct neighbour_message *message = data + (l4_offset & HEADER_OFFSET_MASK);
+	struct ethhdr *eth = data;
+	struct gale_address address;
+	struct gale_lease *lease;
+
+	/* Hides from the compiler that the second check implies the first, which the verifier needs. */
+	asm volatile("" : "+r"(eth));
+	if ((void *)(eth + 1) > end || (void *)(message + 1) > end)
+		return 0;
+	address_from_ipv6(&address, &message->target);
+	if (message->type == ICMPV6_NEIGHBOUR_ADVERTISEMENT)
+		lease_note_claim(&address, (const __u16 *)eth->h_source);
+	if (message->type != ICMPV6_NEIGHBOUR_SOLICITATION)
+		return 0;
+	lease = bpf_map_lookup_elem(&address_leases, &address);
+	return lease && lease_is_silent(lease);
+}
+
+/* Functions of their own, because both sides rarely get such packets. The context's type differs between them. */
+#define LEASE_FENCE(name, context, is_fenced) \
+	static __noinline int name(context *ctx, __u32 offset) \
+	{ \
+		return is_fenced((void *)(long)ctx->data, (void *)(long)ctx->data_end, offset); \
+	}
+
+LEASE_FENCE(lease_fences_arp, struct public_md, arp_is_fenced)
+LEASE_FENCE(lease_fences_neighbour, struct public_md, neighbour_is_fenced)
+LEASE_FENCE(lease_fences_private_arp, struct __sk_buff, arp_is_fenced)
+LEASE_FENCE(lease_fences_private_neighbour, struct __sk_buff, neighbour_is_fenced)
+
+/* For a packet that no service can have: whether it asks for an address that this replica does not hold. */
+static __always_inline int lease_fences(struct public_md *ctx, const struct packet *packet, int protocol)
+{
+	struct gale_config *settings = config_lookup();
+
+	if (likely(!settings || !(settings->flags & GALE_CONFIG_LEASES)))
+		return 0;
+	if (protocol < 0)
+		return lease_fences_arp(ctx, packet->l3_offset);
+	return packet->traits & PACKET_IPV6 && protocol == IPPROTO_ICMPV6 && lease_fences_neighbour(ctx, packet->l4_offset);
+}
+
+/* The same on the private side, for NAT source addresses. */
+static __always_inline int lease_fences_private(struct __sk_buff *skb, const struct packet *packet, int protocol)
+{
+	struct gale_config *settings = config_lookup();
+
+	if (likely(!settings || !(settings->flags & GALE_CONFIG_LEASES)) || options.private_headerless)
+		return 0;
+	if (protocol < 0)
+		return lease_fences_private_arp(skb, packet->l3_offset);
+	return packet->traits & PACKET_IPV6 && protocol == IPPROTO_ICMPV6 && lease_fences_private_neighbour(skb, packet->l4_offset);
+}
+
+#endif

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * max_connections of nodes. Packets count flows when they open, confirm or end one. gale_sweep counts all of them in each pass, so errors do
+ * not last. Only while some node has a limit.
+ */
+#ifndef GALELB_LIMIT_H
+#define GALELB_LIMIT_H
+
+#include "maps/clock.h"
+#include "maps/maps.h"
+#include "packets/trace.h"
+
+enum {
+	HANDSHAKES_MS = 900, /* less than clients wait before they repeat a SYN */
+	STATES_CONFIRMED = 1 << GALE_FLOW_ESTABLISHED | 1 << GALE_FLOW_FIN | 1 << GALE_FLOW_UDP,
+	STATES_HANDSHAKE = 1 << GALE_FLOW_SYN_SENT | 1 << GALE_FLOW_SYN_RECEIVED,
+};
+
+/* What a flow in a state adds to the counts of its node. */
+static __always_inline __u64 connections_of(__u32 state)
+{
+	return (__u64)(STATES_CONFIRMED >> state & 1) << 32 | (STATES_HANDSHAKE >> state & 1);
+}
+
+/*
+ * Counts a flow that has changed its state. If gale_sweep has already passed its slot, also for the present pass. A global function, for the
+ * reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int limit_count(__u32 node_index, __u32 slot, __u32 before, __u32 after)
+{
+	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
+	__u64 change = connections_of(after) - connections_of(before);
+	__u32 walk = 0;
+	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
+
+	if (!limit || !counts || !change)
+		return 0;
+	__sync_fetch_and_add(&limit->connections, change);
+	if ((__u64)slot + 1 < counts->next)
+		__sync_fetch_and_add(&limit->swept, change);
+	return 0;
+}
+
+/* Adds TCP handshakes to the count of a node. */
+static __always_inline void limit_hold(__u32 node_index, __s64 handshakes)
+{
+	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
+
+	if (limit && !is_explaining())
+		__sync_fetch_and_add(&limit->connections, handshakes);
+}
+
+/* How many more confirmed flows the node may have. handshakes is less than 0 for a moment if they began before any node had a limit. */
+static __always_inline __s64 limit_free(const struct gale_node_limit *limit, __s64 *handshakes)
+{
+	__s64 connections = *(volatile __u64 *)&limit->connections;
+
+	*handshakes = (__s32)connections;
+	return (__s64)limit->limit - ((connections - *handshakes) >> 32);
+}
+
+/*
+ * Whether a node has as many connections as it may have, apart from the caller's own handshakes. Handshakes count, so that many clients at
+ * once do not exceed the limit. If they take the last places for longer than a handshake needs, they are a flood of SYNs, and only confirmed
+ * flows count.
+ */
+__attribute__((noinline)) int node_is_full(__u32 node_index, __u32 own)
+{
+	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
+	__s64 handshakes, free;
+
+	if (!limit || !limit->limit)
+		return 0;
+	free = limit_free(limit, &handshakes);
+	if (free <= 0)
+		return 1;
+	if (handshakes - own < free) {
+		if (limit->crowded_ms && !is_explaining())
+			limit->crowded_ms = 0;
+		return 0;
+	}
+	if (limit->crowded_ms)
+		return ms_since(limit->crowded_ms, clock_ms()) < HANDSHAKES_MS;
+	if (!is_explaining())
+		limit->crowded_ms = clock_ms() | 1;
+	return 1;
+}
+
+/* Whether a client must wait with its connection: during a flood of SYNs, more handshakes begin than the node has places. */
+__attribute__((noinline)) int node_lets_wait(__u32 node_index)
+{
+	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
+	__s64 handshakes;
+
+	return limit && limit->limit && limit->crowded_ms && limit_free(limit, &handshakes) <= 0 &&
+	       ms_since(limit->crowded_ms, clock_ms()) >= HANDSHAKES_MS;
+}
+
+#endif

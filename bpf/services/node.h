@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* Nodes and their next hops. */
+#ifndef GALELB_NODE_H
+#define GALELB_NODE_H
+
+#include "maps/maps.h"
+#include "packets/packet.h"
+#include "packets/trace.h"
+
+static __always_inline struct gale_node *node_lookup(__u32 node_index)
+{
+	trace_node(node_index);
+	return bpf_map_lookup_elem(&nodes, &node_index);
+}
+
+/* Whether existing flows to this generation of the node continue. */
+static __always_inline int node_accepts(const struct gale_node *node, __u32 generation)
+{
+	return node->generation == generation && (node->flags & (GALE_NODE_VALID | GALE_NODE_REFUSE)) == GALE_NODE_VALID;
+}
+
+/*
+ * The same for a client's packet. UDP flows leave a node that is about to stop, because they have no end. Fragmented datagrams stay
+ * complete, and errors about its responses still reach it.
+ */
+static __always_inline int node_takes(const struct gale_node *node, __u32 generation, const struct packet *packet)
+{
+	if (unlikely(node->flags & GALE_NODE_LEAVING) && packet->key.protocol == IPPROTO_UDP &&
+	    !(packet->traits & (PACKET_FRAGMENT_LATER | PACKET_QUOTED)))
+		return 0;
+	return node_accepts(node, generation);
+}
+
+static __always_inline struct gale_next_hop *next_hop_lookup(__u32 node_index)
+{
+	struct gale_next_hop *hop = bpf_map_lookup_elem(&next_hops, &node_index);
+
+	return hop && hop->state == GALE_HOP_RESOLVED ? hop : NULL;
+}
+
+/* Whether the way leads over an interface without Ethernet headers (WireGuard, TUN), which takes a packet by its IP addresses alone. */
+static __always_inline int next_hop_is_headerless(const struct gale_next_hop *hop)
+{
+	const __u16 *mac = (const __u16 *)hop->destination_mac;
+
+	return !(mac[0] | mac[1] | mac[2]);
+}
+
+static __always_inline struct gale_config *config_lookup(void)
+{
+	__u32 zero = 0;
+
+	return bpf_map_lookup_elem(&config, &zero);
+}
+
+#endif

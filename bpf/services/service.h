@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* Finds the service of a packet. */
+#ifndef GALELB_SERVICE_H
+#define GALELB_SERVICE_H
+
+#include "maps/maps.h"
+#include "services/node.h"
+#include "packets/packet.h"
+#include "packets/trace.h"
+
+static __always_inline int is_control_port(__u8 protocol, __be16 port)
+{
+	struct gale_control_ports *ports;
+	__u32 number = bpf_ntohs(port), zero = 0;
+	__u64 word;
+
+	ports = bpf_map_lookup_elem(&control_ports, &zero);
+	if (!ports)
+		return 0;
+	word = protocol == IPPROTO_TCP ? ports->tcp[number >> 6] : ports->udp[number >> 6];
+	return (word >> (number & 63)) & 1;
+}
+
+/* Of a map that holds one time on the kernel's monotonic clock. */
+static __always_inline int deadline_has_passed(void *map)
+{
+	__u32 zero = 0;
+	__u64 *deadline = bpf_map_lookup_elem(map, &zero);
+
+	return deadline && bpf_ktime_get_ns() > *deadline;
+}
+
+/* Whether gale-lb was stopped longer ago than on_exit allows. Its programs then pass every packet, as if they had been detached. */
+static __always_inline int has_stopped(const struct gale_config *settings)
+{
+	return unlikely(settings->flags & GALE_CONFIG_STOPPED) && deadline_has_passed(&forward_until);
+}
+
+/* The service whose range of ports has this place. */
+static __noinline struct gale_service *range_find(const struct gale_address *address, __be16 port, __u8 protocol)
+{
+	struct gale_service_key key;
+	struct gale_range_key range;
+	__be16 *first;
+
+	if (!address)
+		return NULL;
+	range.prefix_length = 8 * (sizeof(range) - offsetof(struct gale_range_key, address));
+	range.address = *address;
+	range.protocol = protocol;
+	range.zero = 0;
+	range.port = port;
+	first = bpf_map_lookup_elem(&service_ranges, &range);
+	if (!first)
+		return NULL;
+	key.address = *address;
+	key.port = *first;
+	key.protocol = protocol;
+	key.range = 1;
+	return bpf_map_lookup_elem(&services, &key);
+}
+
+static __always_inline struct gale_service *service_find(const struct gale_address *address, __be16 port, __u8 protocol)
+{
+	struct gale_service *service;
+	struct gale_config *settings;
+	struct gale_service_key key;
+
+	key.address = *address;
+	key.port = port;
+	key.protocol = protocol;
+	key.range = 0;
+	service = bpf_map_lookup_elem(&services, &key);
+	if (likely(service))
+		return service;
+	settings = config_lookup();
+	return unlikely(settings && settings->flags & GALE_CONFIG_RANGES) ? range_find(address, port, protocol) : NULL;
+}
+
+static __always_inline struct gale_service *service_lookup(const struct gale_flow_key *packet)
+{
+	struct gale_service *service = service_find(&packet->destination, packet->destination_port, packet->protocol);
+
+	if (likely(service))
+		trace_service(service->service_id);
+	return service;
+}
+
+/* Returns the port of the node for a client's destination port. */
+static __always_inline __be16 service_port_at(const struct gale_service *service, const struct gale_node *node, __be16 port)
+{
+	if (service->flags & GALE_SERVICE_RANGE)
+		return bpf_htons(bpf_ntohs(port) + bpf_ntohs(service->target_port));
+	return node->port && !(service->flags & GALE_SERVICE_TARGET_PORT) ? node->port : service->target_port;
+}
+
+/* Marks a packet of a blocked client. It is dropped only if it is for a service: the host's other traffic goes on. */
+static __always_inline void mark_blocked(struct packet *packet)
+{
+	struct gale_block_key key;
+	__u32 *place, *around;
+
+	key.prefix_length = 128;
+	key.address = packet->key.source;
+	place = bpf_map_lookup_elem(&blocks, &key);
+	if (!place)
+		return;
+	/* IPv4 addresses are mapped into IPv6. An IPv6 range that contains all of them, such as ::/0, must match only IPv6 addresses. */
+	if (!(packet->traits & PACKET_IPV6)) {
+		key.address.word[2] = bpf_htonl(0x0000fffe);
+		around = bpf_map_lookup_elem(&blocks, &key);
+		if (around && *around == *place)
+			return;
+	}
+	packet->traits |= PACKET_BLOCKED;
+	packet->block = *place;
+}
+
+/* Whether a service with GALE_SERVICE_ALLOW is for this client. */
+static __noinline int is_allowed(const struct packet *packet, __u32 service_id)
+{
+	struct gale_allowed_key key;
+
+	if (!packet)
+		return 0;
+	key.prefix_length = 8 * (sizeof(key) - offsetof(struct gale_allowed_key, service_id));
+	key.service_id = service_id;
+	key.version = packet->traits & PACKET_IPV6 ? 6 : 4;
+	key.address = packet->key.source;
+	return bpf_map_lookup_elem(&allowed_clients, &key) != NULL;
+}
+
+#endif

@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* The private side: packets of nodes, in TC at ingress. The kernel may have merged several segments (GRO). */
+#ifndef GALELB_PRIVATE_H
+#define GALELB_PRIVATE_H
+
+#include <linux/pkt_cls.h>
+#include "flows/conntrack.h"
+#include "packets/csum.h"
+#include "packets/fragment.h"
+#include "services/lease.h"
+#include "services/node.h"
+#include "packets/packet.h"
+#include "packets/trace.h"
+#include "sides/private_icmp.h"
+#include "packets/options.h"
+#include "sides/private_refuse.h"
+#include "forwarding/proxy.h"
+#include "forwarding/removed.h"
+#include "forwarding/rewrite.h"
+#include "services/service.h"
+#include "flows/silence.h"
+#include "packets/stats.h"
+
+/*
+ * The node answers a SYN unexpectedly, because it has another connection at this source port. Either this replica has forgotten that
+ * connection, or it belongs to the host and netfilter translates it. The kernel knows which. It resets the former, and the client's next
+ * SYN opens a flow at the same port. It passes on the latter, and after the next such answer the client's SYN gets another port. If the
+ * node has the port in TIME_WAIT, the client's reset frees it. Returns whether the packet is for the kernel.
+ *
+ * While flows are being moved here, it may be another client's connection, which nobody must reset. Then this flow gives up its port. A
+ * Linux client that gets the node's acknowledgement repeats its SYN at once, and a random port follows. Data is dropped: it is for the
+ * other client.
+ */
+static __always_inline int is_disputed(const struct packet *packet, struct gale_flow *flow, __u32 now_ms)
+{
+	struct gale_config *settings = config_lookup();
+	__u32 node_index = flow->node_index;
+	__u32 *cursor;
+
+	if (flow->state != GALE_FLOW_SYN_SENT || !settings)
+		return 0;
+	if (flow->fin_node & PORT_INHERITED || settings->flags & GALE_CONFIG_NO_SOURCE_NAT) {
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_SPOKE) << 8, now_ms);
+		return 0;
+	}
+	if (settings->flags & GALE_CONFIG_MOVING) {
+		flow_change(FLOW_DELETE, 0, 0);
+		cursor = bpf_map_lookup_elem(&source_cursors, &node_index);
+		if (cursor && !is_explaining())
+			*cursor = 0;
+		return packet->ip_length > length_before_data(packet);
+	}
+	if (flow->fin_node & PORT_DISPUTED)
+		flow_change(FLOW_DELETE, 0, 0);
+	else
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | PORT_DISPUTED) << 8, now_ms);
+	return 1;
+}
+
+/* The node resets a half-open flow. Returns the reason to drop the reset, or 0 to send it to the client. */
+static __always_inline int flow_refuse(struct gale_flow_key *key, struct gale_flow *flow)
+{
+	if (syn_is_retried(key, flow))
+		return GALE_DROP_NODE_REFUSED;
+	flow_change(FLOW_DELETE, 0, 0);
+	return 0;
+}
+
+/* The node accepts a connection. -1 if the client's SYN went to another node at this moment: the kernel then resets this one. */
+static __always_inline int flow_accept(struct gale_flow *flow, __u32 now_ms)
+{
+	if (flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_RECEIVED, now_ms))
+		return -1;
+	silence_end(flow->node_index, flow->service_id);
+	return 0;
+}
+
+/* A node's packet for a half-open flow. 0 with flow updated, -1 if the packet does not belong to it, or a reason to refuse. */
+static __noinline int flow_answer(struct packet *packet, struct gale_flow *flow)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_node *node;
+	__u32 now_ms;
+
+	if (!packet || !flow || !order || !flow_has_port(order))
+		return -1;
+	node = node_lookup(flow->node_index);
+	if (!node || !node_accepts(node, flow->node_generation)) {
+		flow_change(FLOW_DELETE, 0, 0);
+		return GALE_DROP_NODE_REFUSED;
+	}
+	now_ms = clock_ms();
+	/*
+	 * Many UDP flows have only one request and one response, such as DNS. They stay half-open, so that others can take their ports. The
+	 * next datagram in either direction confirms the flow, but not a later fragment of the same one. If there is no room for a removed
+	 * entry, the flow stays half-open.
+	 */
+	if (packet->key.protocol == IPPROTO_UDP && flow->fin_node && !(packet->traits & PACKET_FRAGMENT_LATER))
+		flow_settle(GALE_FLOW_UDP, now_ms);
+	else if (packet->key.protocol == IPPROTO_UDP)
+		flow_change(FLOW_ADVANCE, GALE_FLOW_UDP_ONE_WAY | FLOW_ANSWERED, now_ms);
+	else if (packet->tcp_flags & TCP_RST)
+		return flow_refuse(&packet->key, flow);
+	else if ((packet->tcp_flags & (TCP_SYN | TCP_ACK)) == (TCP_SYN | TCP_ACK))
+		return flow_accept(flow, now_ms);
+	else if (flow->state == GALE_FLOW_SYN_RECEIVED && packet->tcp_flags & TCP_ACK)
+		/* The client's acknowledgement went through another replica, because the service address has moved there. */
+		flow_settle(GALE_FLOW_ESTABLISHED, now_ms);
+	else if (is_disputed(packet, flow, now_ms))
+		return -1;
+	return 0;
+}
+
+/*
+ * A node's packet for an established flow whose node was removed, or that closes or reopens. 0, the reason to refuse, or -1. After a
+ * connection is over, a new one of the same client gets another source port. So a SYN/ACK at the old port is for the host.
+ */
+static __noinline int flow_update_state_reverse(struct packet *packet, struct gale_flow *flow, __u32 refused)
+{
+	if (!packet || !flow)
+		return GALE_DROP_NAT_UNKNOWN;
+	if (packet->tcp_flags & TCP_SYN && flow_is_over(flow)) {
+		flow_change(FLOW_DELETE, 0, 0);
+		return -1;
+	}
+	if (refused) {
+		flow_give_up(flow);
+		return GALE_DROP_NODE_REFUSED;
+	}
+	if (packet->tcp_flags & (TCP_FIN | TCP_RST)) {
+		flow_track_close(flow, packet->tcp_flags);
+	} else if (flow->state == GALE_FLOW_CLOSED && packet->tcp_flags & TCP_ACK) {
+		/* The client had reset the connection and opened a new one at the same port. */
+		flow_change(FLOW_REOPEN, 0, clock_ms());
+		count_connection(flow->service_id, flow->node_index);
+	}
+	return 0;
+}
+
+/*
+ * Whether a packet without a flow can belong to one that is not in the new table yet. Without source NAT, that is every segment to a client: the
+ * kernel would send it there from the node's address.
+ */
+static __always_inline int may_have_flow(struct packet *packet, int ours)
+{
+	return ours || (packet->key.protocol == IPPROTO_TCP && !is_control_port(IPPROTO_TCP, packet->key.destination_port));
+}
+
+static __always_inline int private_l4(struct __sk_buff *skb, struct packet *packet)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_config *settings = config_lookup();
+	struct gale_flow own, *flow;
+	struct gale_node *node;
+	int reason = 0, refused, ours, slot;
+	__u32 bytes;
+
+	if (!settings || !order || has_stopped(settings))
+		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	/* Without source NAT, this is the client's port, which can be any. */
+	if (unlikely(is_control_port(packet->key.protocol, packet->key.destination_port)) && !(settings->flags & GALE_CONFIG_NO_SOURCE_NAT))
+		return private_exit(packet, GALE_PASS_CONTROL, TC_ACT_OK);
+	ours = is_nat_destination(settings, &packet->key, packet->traits & PACKET_IPV6);
+	if (!ours && !(settings->flags & GALE_CONFIG_NO_SOURCE_NAT))
+		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	if (unlikely(is_malformed(packet, skb->len - packet->l3_offset)))
+		return ours ? private_exit(packet, GALE_DROP_MALFORMED, TC_ACT_SHOT) : private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+
+	slot = flow_find_reverse(order, &packet->key);
+	flow = &order->found;
+	if (unlikely(settings->flags & GALE_CONFIG_REMOVED) && slot >= 0) {
+		reason = private_removed(skb, packet);
+		if (reason)
+			return private_refuse(skb, packet, reason);
+	}
+	if (likely(slot >= 0 && !flow_is_half_open(flow))) {
+		node = node_lookup(flow->node_index);
+		refused = !node || !node_accepts(node, flow->node_generation);
+		if (unlikely(refused || packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST)))
+			reason = flow_update_state_reverse(packet, flow, refused);
+		if (likely(!reason))
+			flow_touch(slot, flow, clock_ms());
+	} else {
+		own = *flow;
+		flow = &own;
+		reason = slot >= 0 && flow_is_half_open(flow) ? flow_answer(packet, flow) : -1;
+	}
+	if (unlikely(reason > 0))
+		return private_refuse(skb, packet, reason);
+	/* Pass it to the kernel: the host may have a socket there, or netfilter a translation. Otherwise the kernel refuses it. */
+	if (unlikely(reason < 0))
+		return settings->flags & GALE_CONFIG_MOVING && may_have_flow(packet, ours)
+			   ? private_exit(packet, GALE_DROP_NAT_UNKNOWN, TC_ACT_SHOT)
+			   : private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	if (unlikely(packet->traits & PACKET_FRAGMENT_FIRST) && fragment_remember(packet))
+		return private_exit(packet, GALE_DROP_FRAGMENT, TC_ACT_SHOT);
+	if (unlikely(packet->ttl <= 1))
+		return private_exit(packet, GALE_DROP_TTL, TC_ACT_SHOT);
+	if (unlikely(skb_leaving_length(skb, packet) > settings->public_mtu))
+		return private_refuse_too_big(skb, packet, settings->public_mtu);
+	/* Errors quote the packet as it came. */
+	if (unlikely(packet->tcp_flags & TCP_SYN) && settings->flags & GALE_CONFIG_CLAMP_MSS) {
+		struct gale_next_hop *hop = next_hop_lookup(flow->node_index);
+
+		if (hop)
+			skb_clamp_mss(skb, packet->l4_offset, packet->tcp_data_offset, mss_for(packet, hop->mtu));
+	}
+	if (unlikely(flow->direction != GALE_FLOW_REVERSE) && !(packet->traits & PACKET_FRAGMENT_LATER) &&
+	    proxy_to_client(skb, packet->l4_offset, flow->direction, flow->state))
+		return private_exit(packet, GALE_DROP_REWRITE, TC_ACT_SHOT);
+	bytes = skb->len - packet->l3_offset;
+	if (skb_rewrite(skb, packet, flow, NULL, NULL) || skb_make_frame(skb, packet))
+		return private_exit(packet, GALE_DROP_REWRITE, TC_ACT_SHOT);
+
+	count_from_node(flow->service_id, flow->node_index, skb_segments(skb), bytes);
+	count_reason(GALE_RETURNED_L4, bytes);
+	return bpf_redirect_neigh(settings->public_ifindex, NULL, 0, 0);
+}
+
+static __always_inline int private_packet(struct __sk_buff *skb)
+{
+	void *end, *cursor, *l3;
+	struct packet packet;
+	int protocol, reason;
+
+	/*
+	 * Always 0, but hidden from the verifier. If the interface has no Ethernet headers, Linux 5.10 would use a known 0 for IPv6 packets
+	 * too, and remove the branches that they take in private_icmp.
+	 */
+	packet.traits = skb->len >> 31;
+	packet.ip_length = 0;
+	if (unlikely(skb_pull_headers(skb, options.private_headerless)))
+		return private_exit(&packet, GALE_PASS_UNPARSED, TC_ACT_OK);
+	cursor = (void *)(long)skb->data;
+	end = (void *)(long)skb->data_end;
+	protocol = parse_headers(&cursor, &l3, end, &packet, options.private_headerless);
+	if (protocol < 0) {
+		if (lease_fences_private(skb, &packet, protocol))
+			return private_exit(&packet, GALE_DROP_DEAD_MAN, TC_ACT_SHOT);
+		return private_exit(&packet, GALE_PASS_UNPARSED, TC_ACT_OK);
+	}
+	if (unlikely(protocol != IPPROTO_TCP && protocol != IPPROTO_UDP)) {
+		if (lease_fences_private(skb, &packet, protocol))
+			return private_exit(&packet, GALE_DROP_DEAD_MAN, TC_ACT_SHOT);
+		if (protocol == (packet.traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP))
+			return private_icmp(skb, &packet);
+		return private_exit(&packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	}
+	reason = parse_transport(cursor, end, &packet);
+	if (unlikely(reason))
+		return private_exit(&packet, reason, TC_ACT_OK);
+	return private_l4(skb, &packet);
+}
+
+#endif

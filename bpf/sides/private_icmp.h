@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* ICMP errors on the private side. They are about packets to a node, and go to the client that sent them. */
+#ifndef GALELB_PRIVATE_ICMP_H
+#define GALELB_PRIVATE_ICMP_H
+
+#include <linux/pkt_cls.h>
+#include "packets/icmp.h"
+#include "services/node.h"
+#include "sides/public_icmp.h"
+#include "flows/silence.h"
+#include "packets/stats.h"
+
+static __always_inline int private_exit(const struct packet *packet, __u32 reason, int verdict)
+{
+	count_reason(reason, packet->ip_length);
+	return verdict;
+}
+
+/*
+ * The packet's own checksums change with the data that they cover. So a checksum over the whole packet (CHECKSUM_COMPLETE) stays valid,
+ * except for the hop limit. ICMP never has a partial checksum.
+ */
+static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
+{
+	struct gale_config *settings = config_lookup();
+	struct icmp_header *icmp;
+	struct packet quoted;
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_flow *flow;
+	void *data, *end;
+	__u64 diff = 0;
+	int nobody;
+
+	if (!settings || !packet || !order)
+		return TC_ACT_OK;
+	if (has_stopped(settings))
+		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	if (packet->traits & (PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER) || skb_pull(skb, ICMP_PULL_LENGTH))
+		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	data = (void *)(long)skb->data;
+	end = (void *)(long)skb->data_end;
+	icmp = data + (packet->l4_offset & HEADER_OFFSET_MASK);
+	quoted.traits = packet->traits & PACKET_IPV6;
+	if ((void *)(icmp + 1) > end || !icmp_is_whole(packet) || !icmp_is_error(packet, icmp->type) ||
+	    packet->ip_length > skb->len - packet->l3_offset || parse_quote(data, end, packet, &quoted) ||
+	    !address_equal(&quoted.key.destination, &packet->key.destination))
+		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	flow = &order->found;
+	if (find_quoted(order, &quoted, GALE_FLOW_REVERSE))
+		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	if (packet->ttl <= 1)
+		return private_exit(packet, GALE_DROP_TTL, TC_ACT_SHOT);
+	if (quoted.key.protocol == IPPROTO_TCP && icmp_is_unreachable(packet, icmp) && syn_is_retried(&quoted.key, flow))
+		return private_exit(packet, GALE_DROP_NODE_REFUSED, TC_ACT_SHOT);
+	nobody = quoted.key.protocol == IPPROTO_UDP && icmp_is_port_unreachable(packet, icmp) &&
+		 address_equal(&packet->key.source, &quoted.key.source);
+	if (translate_quote(data, end, &quoted, flow, &diff) || translate_error(data, end, packet, flow, diff) ||
+	    skb_make_frame(skb, packet))
+		return private_exit(packet, GALE_DROP_REWRITE, TC_ACT_SHOT);
+	/*
+	 * The node reports that nobody listens. Remove the flow, so that the client's next packets follow the ring instead of staying there
+	 * forever.
+	 */
+	if (nobody)
+		flow_change(FLOW_DELETE, 0, 0);
+	if (packet->traits & PACKET_IPV6)
+		bpf_csum_update(skb, csum_hop_limit_diff());
+	count_reason(GALE_RETURNED_ICMP, packet->ip_length);
+	return bpf_redirect_neigh(settings->public_ifindex, NULL, 0, 0);
+}
+
+#endif

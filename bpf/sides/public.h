@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* The public side: clients' packets. */
+#ifndef GALELB_PUBLIC_H
+#define GALELB_PUBLIC_H
+
+#include "flows/flow_open.h"
+#include "packets/fragment.h"
+#include "packets/host.h"
+#include "services/lease.h"
+#include "packets/options.h"
+#include "forwarding/proxy.h"
+#include "sides/public_icmp.h"
+#include "forwarding/refuse.h"
+#include "forwarding/removed.h"
+#include "forwarding/rewrite.h"
+#include "services/service.h"
+#include "forwarding/dsr.h"
+
+/*
+ * Updates the state of an established flow with the client's packet. 0: forward it. -1: remove the flow and open a new one. Otherwise the
+ * reason to refuse.
+ */
+static __noinline int flow_update_state(struct packet *packet, struct gale_flow *flow, struct gale_service *service, __u32 refused)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_config *settings = config_lookup();
+
+	if (!packet || !flow || !settings || !order)
+		return GALE_DROP_NO_FLOW;
+	/*
+	 * If only the client has reset the flow, its node must answer the SYN: only the node knows whether the connection is over. Not if
+	 * the ring has another node by now.
+	 */
+	if (is_opening(packet) && (refused || flow_is_over(flow) ||
+				   (flow->state == GALE_FLOW_CLOSED && choose_node(packet, service, settings) != flow->node_index))) {
+		/*
+		 * The node may still send packets, and keep the port in TIME_WAIT. Without source NAT, the new flow needs the same port.
+		 */
+		flow_change(settings->flags & GALE_CONFIG_NO_SOURCE_NAT ? FLOW_DELETE : FLOW_REPLACE, 0, 0);
+		return packet->key.protocol == IPPROTO_TCP || refused ? -1 : 0;
+	}
+	/* Another flow may use the source port by now. A late segment must not affect it. */
+	if (state_may_lose_port(flow->state) && !flow_has_port(order))
+		return GALE_DROP_NO_FLOW;
+	if (refused) {
+		if (packet->key.protocol == IPPROTO_TCP)
+			flow_give_up(flow);
+		return GALE_DROP_NODE_REFUSED;
+	}
+	if (packet->tcp_flags & (TCP_FIN | TCP_RST))
+		flow_track_close(flow, packet->tcp_flags);
+	return 0;
+}
+
+/*
+ * Whether a datagram of a half-open flow only needs forwarding. If a node never answers, that is true for all but one datagram per second.
+ * Otherwise flow_open decides, which takes much longer.
+ */
+static __noinline int flow_goes_one_way(struct packet *packet, struct gale_flow *flow)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_node *node;
+
+	if (!packet || !flow || !order || flow->state != GALE_FLOW_UDP_ONE_WAY || flow->fin_node || flow_is_stale(flow, clock_ms()))
+		return 0;
+	node = node_lookup(flow->node_index);
+	return node && node_takes(node, flow->node_generation, packet) && flow_has_port(order);
+}
+
+/* Whether a packet with the requested key belongs to a flow as a node's. A global function, for the reason given at flow_reserve_order. */
+__attribute__((noinline)) int is_response_order(void)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_config *settings = config_lookup();
+
+	return order && settings && is_nat_destination(settings, &order->key, !address_is_ipv4(&order->key.destination)) &&
+	       flow_find_reverse_order(FLOW_ORDER_PACKET) >= 0;
+}
+
+/*
+ * Whether the packet is a node's. With one interface for both sides, responses of nodes arrive here first, and their port may belong to a
+ * service too.
+ */
+static __always_inline int is_response(const struct packet *packet)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+
+	if (!order)
+		return 0;
+	order->key = packet->key;
+	return is_response_order();
+}
+
+/* Dropped, not reset: the client's next attempt finds the replica that holds the address. */
+static __always_inline int is_fenced(const struct packet *packet)
+{
+	struct gale_config *settings = config_lookup();
+
+	return unlikely(settings && settings->flags & GALE_CONFIG_LEASES) && is_opening(packet) && lease_refuses(packet);
+}
+
+/* The MSS in a SYN limits the segments that the node sends, so it must fit the route to the clients. */
+static __always_inline void clamp_opening(struct public_md *ctx, struct packet *packet)
+{
+	struct gale_config *settings = config_lookup();
+
+	if (packet->key.protocol == IPPROTO_TCP && settings && settings->flags & GALE_CONFIG_CLAMP_MSS)
+		public_clamp_mss(ctx, packet->l4_offset, packet->tcp_data_offset, mss_for(packet, settings->public_mtu));
+}
+
+/* The end of public_l4 for a flow whose node gets a PROXY protocol header. A function of its own, so that others pay nothing for it. */
+static __noinline int public_l4_proxy(struct public_md *ctx, struct packet *packet, struct gale_flow *flow)
+{
+	struct gale_next_hop *hop;
+	int reason;
+
+	if (!packet || !flow)
+		return PUBLIC_DROP;
+	hop = next_hop_lookup(flow->node_index);
+	reason = hop ? public_proxy(ctx, packet, flow) : GALE_DROP_UNRESOLVED;
+	if (reason || !hop)
+		return refuse(ctx, packet, reason);
+	if (public_rewrite(ctx, packet, flow, (void *)(long)ctx->data + (packet->l3_offset & HEADER_OFFSET_MASK),
+			   (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK)))
+		return refuse(ctx, packet, GALE_DROP_REWRITE);
+	count_to_node(flow->service_id, flow->node_index, public_segments(ctx), packet->ip_length);
+	count_reason(GALE_FORWARDED_L4, packet->ip_length);
+	return public_send_framed(ctx, packet, hop) ? PUBLIC_DROP : bpf_redirect(hop->ifindex, 0);
+}
+
+/* Finds or opens the flow of a client's packet for a service with NAT. 0 with the flow in flow_orders, or -1 with the packet's verdict. */
+static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *packet, struct gale_service *service,
+					  struct flow_order *order, int *verdict)
+{
+	struct gale_flow *flow = &order->found;
+	int slot, confirmed, refused, reason = 0;
+	struct gale_node *node;
+
+	if (unlikely(is_syn(packet)))
+		choose_ahead(packet, service);
+	slot = flow_find(order, &packet->key);
+	if (unlikely(slot < 0) && (is_response(packet) || is_for_host(ctx, packet, service))) {
+		*verdict = public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+		return -1;
+	}
+	if (unlikely(packet->ttl <= 1)) {
+		*verdict = refuse(ctx, packet, GALE_DROP_TTL);
+		return -1;
+	}
+	confirmed = slot >= 0 && !flow_is_half_open(flow);
+	if (likely(confirmed)) {
+		node = node_lookup(flow->node_index);
+		refused = !node || !node_takes(node, flow->node_generation, packet);
+		if (unlikely(refused || state_may_lose_port(flow->state) || packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST)))
+			reason = flow_update_state(packet, flow, service, refused);
+		if (likely(!reason))
+			flow_touch(slot, flow, clock_ms());
+	}
+	if (unlikely(!confirmed || reason < 0) && !(!confirmed && slot >= 0 && flow_goes_one_way(packet, flow))) {
+		if (is_fenced(packet)) {
+			*verdict = public_exit(packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
+			return -1;
+		}
+		reason = flow_open(packet, service, flow, !confirmed && slot >= 0);
+	}
+	if (likely(!reason))
+		return 0;
+	*verdict = refuse(ctx, packet, reason);
+	return -1;
+}
+
+/*
+ * Whether a segment belongs to an open connection and needs nothing of its service, so that the look-up of the service can be left out.
+ * Responses of nodes to the ports of source NAT may come here too, and have no such flow. Most datagrams have none either.
+ */
+static __always_inline int has_open_flow(struct public_md *ctx, struct packet *packet, const struct gale_config *settings,
+					 struct flow_order *order, void *l3, void *l4, void *end)
+{
+	__u32 port = bpf_ntohs(packet->key.destination_port);
+	struct gale_flow *flow;
+	struct gale_node *node;
+	int slot;
+
+	if ((settings->flags & (GALE_CONFIG_FLOWS_FIRST | GALE_CONFIG_REMOVED)) != GALE_CONFIG_FLOWS_FIRST ||
+	    packet->key.protocol != IPPROTO_TCP || (port >= settings->port_first && port <= settings->port_last) ||
+	    packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST) || packet->ttl <= 1 ||
+	    packet->traits & (PACKET_BLOCKED | PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER | PACKET_OPTIONS) ||
+	    public_is_for_tc(packet, l4, end, settings->public_mtu) || is_malformed(packet, public_length(ctx, packet, l3, end)))
+		return 0;
+	slot = flow_find(order, &packet->key);
+	flow = &order->found;
+	if (slot < 0 || flow->state != GALE_FLOW_ESTABLISHED)
+		return 0;
+	node = node_lookup(flow->node_index);
+	if (!node || !node_takes(node, flow->node_generation, packet))
+		return 0;
+	trace_service(flow->service_id);
+	flow_touch(slot, flow, clock_ms());
+	return 1;
+}
+
+/* Forwards a client's packet by the flow in flow_orders. l3 and l4 point to its headers. */
+static __always_inline int public_l4(struct public_md *ctx, struct packet *packet, struct flow_order *order, void *l3, void *l4)
+{
+	struct gale_flow *flow = &order->found;
+	__u32 node_index = flow->node_index;
+	struct gale_next_hop *hop = next_hop_lookup(node_index);
+
+	if (unlikely(!hop))
+		return refuse(ctx, packet, GALE_DROP_UNRESOLVED);
+	if (unlikely(public_leaving_length(ctx, packet) > hop->mtu)) {
+		packet->mtu = hop->mtu;
+		return refuse(ctx, packet, GALE_DROP_TOO_BIG);
+	}
+	/* Errors quote the packet as it came. */
+	if (unlikely(packet->tcp_flags & TCP_SYN))
+		clamp_opening(ctx, packet);
+
+	if (unlikely(flow->direction))
+		return public_l4_proxy(ctx, packet, flow);
+	if (public_rewrite(ctx, packet, flow, l3, l4))
+		return refuse(ctx, packet, GALE_DROP_REWRITE);
+	count_to_node(flow->service_id, node_index, public_segments(ctx), packet->ip_length);
+	count_reason(GALE_FORWARDED_L4, packet->ip_length);
+
+	if (public_send_framed(ctx, packet, hop))
+		return PUBLIC_DROP;
+	return bpf_redirect(hop->ifindex, 0);
+}
+
+/* Handles rare cases: IPv4 options, and first fragments. 0, or the reason to refuse. */
+static __noinline int attend_unusual(struct public_md *ctx, struct packet *packet)
+{
+	__u32 options;
+
+	if (!packet)
+		return GALE_DROP_MALFORMED;
+	options = packet->l3_offset + sizeof(struct iphdr);
+	if (packet->traits & PACKET_OPTIONS && !(packet->traits & PACKET_IPV6) &&
+	    has_source_route(ctx, options, packet->l4_offset - options))
+		return GALE_DROP_OPTIONS;
+	if (packet->traits & PACKET_FRAGMENT_FIRST && fragment_remember(packet))
+		return GALE_DROP_FRAGMENT;
+	return 0;
+}
+
+static __always_inline int public_packet(struct public_md *ctx)
+{
+	void *data, *end, *cursor, *l3;
+	struct gale_service *service;
+	struct gale_config *settings;
+	struct flow_order *order;
+	struct packet packet;
+	int protocol, reason, verdict;
+	__u32 zero = 0;
+	__u64 *mac;
+
+	packet.traits = public_traits(ctx);
+	packet.ip_length = 0;
+	packet.block = 0;
+	if (unlikely(public_pull_headers(ctx)))
+		return public_exit(&packet, GALE_PASS_UNPARSED, PUBLIC_PASS);
+	data = (void *)(long)ctx->data;
+	end = (void *)(long)ctx->data_end;
+	cursor = data;
+	protocol = parse_headers(&cursor, &l3, end, &packet, 0);
+	if (protocol < 0) {
+		if (lease_fences(ctx, &packet, protocol))
+			return public_exit(&packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
+		return public_exit(&packet, GALE_PASS_UNPARSED, PUBLIC_PASS);
+	}
+	mac = bpf_map_lookup_elem(&public_mac, &zero);
+	if (unlikely(mac && !public_is_for(ctx, data, *mac))) {
+		if (lease_fences(ctx, &packet, protocol))
+			return public_exit(&packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
+		return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+	}
+	settings = config_lookup();
+	if (unlikely(!settings || has_stopped(settings)))
+		return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+	if (unlikely(settings->flags & GALE_CONFIG_BLOCKS))
+		mark_blocked(&packet);
+	if (unlikely(protocol != IPPROTO_TCP && protocol != IPPROTO_UDP)) {
+		if (lease_fences(ctx, &packet, protocol))
+			return public_exit(&packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
+		if (protocol == (packet.traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP))
+			return public_icmp(ctx, &packet);
+		return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+	}
+	reason = parse_transport(cursor, end, &packet);
+	if (unlikely(reason))
+		return public_exit(&packet, reason, PUBLIC_PASS);
+
+	if (unlikely(is_control_port(protocol, packet.key.destination_port)))
+		return public_exit(&packet, GALE_PASS_CONTROL, PUBLIC_PASS);
+	order = flow_order(FLOW_ORDER_PACKET);
+	if (unlikely(!order))
+		return public_exit(&packet, GALE_DROP_NO_FLOW, PUBLIC_DROP);
+	if (!has_open_flow(ctx, &packet, settings, order, l3, cursor, end)) {
+		service = service_lookup(&packet.key);
+		if (!service)
+			return unlikely(settings->flags & GALE_CONFIG_REMOVED) ? public_removed(ctx, &packet)
+									       : public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+		if (unlikely(packet.traits & PACKET_BLOCKED)) {
+			if (is_for_host(ctx, &packet, service))
+				return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+			count_blocked(packet.block, packet.ip_length);
+			return PUBLIC_DROP;
+		}
+		if (unlikely(service->flags & GALE_SERVICE_ALLOW) && !is_allowed(&packet, service->service_id)) {
+			if (is_response(&packet) || is_for_host(ctx, &packet, service))
+				return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+			return public_exit(&packet, GALE_DROP_NOT_ALLOWED, PUBLIC_DROP);
+		}
+		if (unlikely(public_is_for_tc(&packet, cursor, end, settings->public_mtu)))
+			return PUBLIC_PASS;
+		if (unlikely(is_malformed(&packet, public_length(ctx, &packet, l3, end))))
+			return refuse(ctx, &packet, GALE_DROP_MALFORMED);
+		if (unlikely(packet.traits & (PACKET_FRAGMENT_FIRST | PACKET_OPTIONS))) {
+			reason = attend_unusual(ctx, &packet);
+			if (reason)
+				return refuse(ctx, &packet, reason);
+		}
+		if (service->forwarding != GALE_FORWARD_L4)
+			return public_stateless(ctx, &packet, &packet, service,
+						service->forwarding == GALE_FORWARD_L3 ? GALE_FORWARDED_L3 : GALE_FORWARDED_L2);
+		if (public_l4_flow(ctx, &packet, service, order, &verdict))
+			return verdict;
+	}
+	return public_l4(ctx, &packet, order, l3, cursor);
+}
+
+#endif
