@@ -36,10 +36,13 @@ usage: ./build.sh VERB [arguments]
                                 over cards, by QEMU
   bench NAME [--quick] [--json FILE]
                                 a benchmark; --quick: only to see that it works
-  sim [--seeds N] [--seed S]    the deterministic simulator
+  sim [--seeds N] [--seed S]    the deterministic simulator of address leases; sim --help lists all options
   soak [MINUTES] [SEED]         real processes to which something happens all the time, beside connections that are held; needs root
   upgrade [COMMIT]              a rolling upgrade from a release (43fe317), which it builds, under load; needs root
-  fuzz NAME [--count N]         a fuzzer: packets [--packets N] [--seed S] [--hook xdp|tc]; needs root
+  fuzz packets [--packets N] [--seed S] [--hook xdp|tc]
+                                damaged packets through the packet programs; needs root
+  fuzz consensus [--seeds N] [--seed S] [--prove-plants]
+                                replicas on the consensus engine under random faults of network, machines and disks
   fmt [--check]                 format C# and C, or only say what is not formatted
   clean                         remove what was built, and namespaces and pins that a killed run left behind
 USAGE
@@ -719,10 +722,10 @@ verb_demo() {
 }
 
 verb_sim() {
-	step "simulator" build-sim dotnet build tests/GaleLb.Simulation -c Release -v quiet
+	step "simulator" build-sim dotnet build tests/GaleLb.State.Tests -c Release -v quiet
 	# Whoever repeats a run needs the code it ran: a seed means nothing without it.
 	GALE_COMMIT=$(git describe --always --dirty 2>/dev/null || true) \
-		spawn dotnet tests/GaleLb.Simulation/bin/Release/net10.0/GaleLb.Simulation.dll "$@"
+		spawn dotnet tests/GaleLb.State.Tests/bin/Release/net10.0/GaleLb.State.Tests.dll "$@"
 }
 
 # A benchmark NAME is bench/NAME/run.sh, a fuzzer NAME is tests/fuzz/NAME.sh; each takes the rest of the arguments.

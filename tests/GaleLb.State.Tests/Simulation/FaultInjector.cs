@@ -1,0 +1,86 @@
+namespace GaleLb.State.Tests.Simulation;
+
+/// <summary>Causes the faults of one run.</summary>
+internal sealed class FaultInjector
+{
+    private readonly World _world;
+    private readonly int _intervalMax;
+
+    /// <summary>Draws some kinds of faults, because a cluster seldom gets far with all of them.</summary>
+    public FaultInjector(World world, FaultKinds without)
+    {
+        _world = world;
+        _intervalMax = world.Pick([300, 900, 2000]);
+        foreach (FaultKinds kind in FaultKindNames.All)
+            Kinds |= world.Random.Next(3) == 0 ? FaultKinds.None : kind & ~without;
+    }
+
+    public FaultKinds Kinds { get; }
+
+    /// <summary>Draws the speed of a clock in percent. Leases allow a difference of a tenth.</summary>
+    public int ClockRate() => _world.Pick([100, 105, 110]) is var rate && Kinds.HasFlag(FaultKinds.Clocks) ? rate : 100;
+
+    /// <summary>Draws how long a message takes; null if it is lost.</summary>
+    public TimeSpan? MessageDelay() =>
+        Happens(FaultKinds.Loss, oneIn: 30) ? null : _world.Between(0, Happens(FaultKinds.LongDelays, oneIn: 60) ? 900 : 5);
+
+    /// <summary>Draws the time between a leader's decision and its entry.</summary>
+    public TimeSpan ProposalDelay() => Happens(FaultKinds.LateProposals, oneIn: 2) ? _world.Between(0, 3000) : TimeSpan.Zero;
+
+    /// <summary>Causes a fault every now and then.</summary>
+    public void Run() => _world.After(_world.Between(20, _intervalMax), () =>
+    {
+        FaultKinds kind = _world.Pick(
+        [
+            FaultKinds.Partitions, FaultKinds.Crashes, FaultKinds.Pauses, FaultKinds.Transfers, FaultKinds.Successions,
+            FaultKinds.Membership,
+        ]);
+        if (Kinds.HasFlag(kind))
+            Cause(kind, DrawVictim(), _world.Between(50, 1500));
+        Run();
+    });
+
+    private void Cause(FaultKinds kind, Machine victim, TimeSpan duration)
+    {
+        _world.Trace?.Invoke($"fault: {kind.Name()}, {victim.Name}, {duration.TotalMilliseconds:F0} ms");
+        switch (kind)
+        {
+            case FaultKinds.Partitions:
+                victim.CutUntil = _world.Now + duration;
+                break;
+            case FaultKinds.Pauses:
+                victim.PausedUntil = _world.Now + duration;
+                break;
+            case FaultKinds.Crashes:
+                victim.Replica = null;
+                _world.After(_world.Pick([TimeSpan.Zero, duration]), victim.Start);
+                break;
+            case FaultKinds.Transfers:
+                Transfer(TimeSpan.Zero, _world.Pick(_world.Machines));
+                break;
+            case FaultKinds.Successions:
+                // The victim cannot ask the new leader, which later loses its leadership for a moment.
+                victim.CutUntil = _world.Now + duration;
+                Machine successor = _world.Pick(_world.Machines);
+                TimeSpan later = _world.Between(500, 1500);
+                Transfer(TimeSpan.Zero, successor);
+                Transfer(later, _world.Pick(_world.Machines));
+                Transfer(later + _world.Between(20, 600), successor);
+                break;
+            case FaultKinds.Membership:
+                for (int changes = _world.Pick([1, 2, 3]); changes > 0; changes--)
+                    _world.After(_world.Between(0, 200), () => _world.Leader?.Replica?.ChangeRole(_world.Pick(_world.Machines).Id));
+                break;
+            default:
+                throw new ArgumentOutOfRangeException(nameof(kind), kind, "This kind of fault is no event.");
+        }
+    }
+
+    private void Transfer(TimeSpan delay, Machine to) => _world.After(delay, to, replica => replica.Campaign());
+
+    /// <summary>Prefers the leader and holders of addresses.</summary>
+    private Machine DrawVictim() => _world.Pick(
+        [.. _world.Machines, .. _world.Machines.Where(m => m.Kernel.UsesAny), .. _world.Machines.Where(m => m == _world.Leader)]);
+
+    private bool Happens(FaultKinds kind, int oneIn) => _world.Random.Next(oneIn) == 0 && Kinds.HasFlag(kind);
+}

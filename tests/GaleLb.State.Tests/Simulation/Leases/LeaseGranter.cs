@@ -1,0 +1,106 @@
+using GaleLb.Raft;
+using GaleLb.State.Addresses;
+using GaleLb.State.Commands;
+
+namespace GaleLb.State.Tests.Simulation.Leases;
+
+/// <summary>Calls the production <see cref="AddressLeases"/> as <c>AddressLeader</c> of gale-lb does, but with callbacks.</summary>
+internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBug bug)
+{
+    /// <summary>Two heartbeats.</summary>
+    private static readonly TimeSpan ConfirmedBeforeMax = AddressLeases.Interval * 2;
+
+    private readonly AddressLeases _leases = new();
+
+    /// <summary>The last term in which a read barrier has succeeded.</summary>
+    private Term _confirmedTerm;
+    private TimeSpan _decidesAt;
+
+    private TimeSpan Now => bug == LeaseBug.ReassignEarly ? replica.Clock * 2 : replica.Clock;
+
+    private Term? LeadingTerm => replica.Leadership is var (term, leader) && leader == replica.Self ? term : null;
+
+    /// <summary>Answers a request in one of the ways of gale-lb, or not at all.</summary>
+    public void Receive(LeaseRequest request, Action<LeaseAnswer> reply)
+    {
+        TimeSpan receivedAt = Now;
+        if (!request.Returned.IsEmpty || random.Next(4) == 0)
+        {
+            AnswerAfterBarrier(request, reply);
+            return;
+        }
+
+        // The answer leaves with the next heartbeat.
+        replica.After(AddressLeases.Interval * random.NextDouble(), () =>
+        {
+            if (AnswerAtOnce(request, receivedAt, ConfirmedBeforeMax) is { } answer)
+                reply(answer);
+            else
+                AnswerAfterBarrier(request, reply);
+        });
+    }
+
+    private void AnswerAfterBarrier(LeaseRequest request, Action<LeaseAnswer> reply)
+    {
+        if (LeadingTerm is not { } term)
+            return;
+        TimeSpan calledAt = Now;
+        if (_leases.Term is not { } known || known < term)
+            _leases.BecomeLeader(term, calledAt);
+        bool isAnswered = false;
+        void Passed()
+        {
+            if (isAnswered || LeadingTerm != term)
+                return;
+            (isAnswered, _confirmedTerm) = (true, term);
+            if (Answer(term, request, Now) is { } answer)
+                reply(answer);
+        }
+
+        if (bug == LeaseBug.GrantWithoutBarrier && _confirmedTerm == term)
+            replica.After(TimeSpan.Zero, Passed);
+        else
+            replica.ReadBarrier(Passed);
+        if (request.From != replica.Self)
+            return;
+
+        // If the barrier is late, the leader gives itself a shorter lease from what a quorum has confirmed before.
+        replica.After(ConfirmedBeforeMax, () =>
+        {
+            if (!isAnswered && AnswerAtOnce(request, calledAt, AddressLeases.Duration) is { } answer)
+            {
+                isAnswered = true;
+                reply(answer);
+            }
+        });
+    }
+
+    private LeaseAnswer? AnswerAtOnce(LeaseRequest request, TimeSpan receivedAt, TimeSpan confirmedBeforeMax)
+    {
+        // Read before the engine is asked, so that the confirmation does not seem later than it was.
+        TimeSpan now = Now;
+        if (replica.SinceConfirmed(_confirmedTerm) is not { } since)
+            return null;
+        TimeSpan before = receivedAt - (now - since);
+        return before <= confirmedBeforeMax && Answer(_confirmedTerm, request, receivedAt) is { } answer
+            ? answer with { ConfirmedBefore = before > TimeSpan.Zero ? before : TimeSpan.Zero }
+            : null;
+    }
+
+    private LeaseAnswer? Answer(Term term, LeaseRequest request, TimeSpan receivedAt)
+    {
+        if (bug == LeaseBug.ForgetEarlierLeaders)
+            request = request with { Term = term, SinceEarlierLeader = TimeSpan.FromMinutes(1) };
+        ClusterState state = replica.State;
+        LeaseAnswer? answer = _leases.Answer(term, state, request, receivedAt);
+        if (answer is null || Now < _decidesAt)
+            return answer;
+        foreach (AssignAddress decided in _leases.Decide(state, () => replica.Members, Now))
+        {
+            _decidesAt = Now + AddressLeases.Interval;
+            replica.Propose(decided);
+        }
+
+        return answer;
+    }
+}

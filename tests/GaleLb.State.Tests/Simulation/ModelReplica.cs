@@ -1,0 +1,204 @@
+using GaleLb.Raft;
+using GaleLb.State.Addresses;
+using GaleLb.State.Commands;
+using GaleLb.State.Tests.Simulation.Leases;
+
+namespace GaleLb.State.Tests.Simulation;
+
+/// <summary>
+/// One process of a replica, with the least of Raft that keeps the promises of <see cref="ILeaseReplica"/>: terms, votes, and rounds that a
+/// quorum answers. Each heartbeat carries the whole log. A leader steps down only when it hears of a later term.
+/// </summary>
+internal sealed class ModelReplica : ILeaseReplica
+{
+    private readonly World _world;
+    private readonly Machine _machine;
+    private readonly LeaseGranter _granter;
+    private MemberId _leader;
+    private TimeSpan _campaignsAt;
+
+    /// <summary>When the newest round began that a quorum has answered in this leadership.</summary>
+    private TimeSpan? _quorumAt;
+
+    /// <summary>The last leader that this replica confirmed, when it did, and when it confirmed the one before.</summary>
+    private (Term Term, TimeSpan At, TimeSpan EarlierAt) _confirmed;
+
+    public ModelReplica(World world, Machine machine)
+    {
+        (_world, _machine) = (world, machine);
+        _granter = new LeaseGranter(this, world.Random, world.Bug);
+        // An earlier process may have confirmed leaders until now.
+        _confirmed = (machine.Term, Clock, Clock);
+    }
+
+    public MemberId Self => _machine.Id;
+
+    public TimeSpan Clock => _machine.Clock;
+
+    public (Term Term, MemberId Leader) Leadership => (Term, _leader);
+
+    public bool Leads => _leader == Self;
+
+    public Membership Members => _machine.Log.Members;
+
+    /// <summary>The committed state. A new process has none until it hears a leader.</summary>
+    public ClusterState State { get; private set; } = ClusterState.Empty;
+
+    private Term Term => _machine.Term;
+
+    public void Start()
+    {
+        DelayCampaign();
+        After(TimeSpan.Zero, Tick);
+        After(TimeSpan.Zero, new LeaseHolder(this, _machine.Kernel, _world.Random, _world.Bug).Run);
+    }
+
+    public TimeSpan? SinceLeaderBefore(Term term) => Clock - (_confirmed.Term < term ? _confirmed.At : _confirmed.EarlierAt);
+
+    public TimeSpan? SinceConfirmed(Term term)
+    {
+        if (!Leads || Term != term)
+            return null;
+        Confirm();
+        return Clock - _quorumAt;
+    }
+
+    public void ReadBarrier(Action passed) => Round(passed);
+
+    public void Propose(Command command) => After(_world.Faults.ProposalDelay(), () =>
+    {
+        if (_world.Bug == LeaseBug.DecideInAnyTerm && command is AssignAddress assign)
+            command = assign with { Term = Term };
+        if (Leads)
+            Append(_machine.Log.Append(Term, command), command);
+    });
+
+    /// <summary>Makes a voter a learner, or a learner a voter. A leader changes one member at a time, and never itself.</summary>
+    public void ChangeRole(MemberId id)
+    {
+        if (!Leads || id == Self || State.AppliedIndex != _machine.Log.Index)
+            return;
+        Member member = Members.Find(id)! with { Role = Members.IsVoter(id) ? MemberRole.Learner : MemberRole.Voter };
+        Append(_machine.Log.Append(Term, Members.With(member)), $"replica {id.Value} is a {member.Role}");
+    }
+
+    public void Call(MemberId leader, LeaseRequest request, Action<LeaseAnswer> answered) => Send(
+        _world.Find(leader), callee => callee._granter.Receive(request, answer => callee.Reply(this, () => answered(answer))));
+
+    public void After(TimeSpan delay, Action action) => _world.After(delay * 100 / _machine.Rate, _machine, running =>
+    {
+        if (running == this)
+            action();
+    });
+
+    /// <summary>Begins an election. Voters do not wait for their leader to fail, so this is also a transfer of leadership.</summary>
+    public void Campaign()
+    {
+        DelayCampaign();
+        if (!Members.IsVoter(Self))
+            return;
+        Follow(Term.Next(), MemberId.None);
+        (Term term, ModelEntry log) = (Term, _machine.Log);
+        AskQuorum(voter => voter.Vote(term, log), () =>
+        {
+            (_leader, _quorumAt) = (Self, null);
+            Append(_machine.Log.Append(term, Members), "it leads");
+        });
+    }
+
+    private void Tick()
+    {
+        if (Leads)
+            Round();
+        else if (Clock >= _campaignsAt)
+            Campaign();
+        After(AddressLeases.Interval, Tick);
+    }
+
+    private void Append(ModelEntry entry, object what)
+    {
+        _world.Trace?.Invoke($"{_machine.Name} appends entry {entry.Index} in term {Term}: {what}");
+        _machine.Log = entry;
+        Round();
+    }
+
+    /// <summary>Sends the log to all members. It is committed when a quorum has answered, since it ends in this term.</summary>
+    private void Round(Action? confirmed = null)
+    {
+        (Term term, ModelEntry log, ClusterState committed, TimeSpan sentAt) = (Term, _machine.Log, State, Clock);
+        Confirm();
+        AskQuorum(follower => follower.Hear(Self, term, log, committed), () =>
+        {
+            Commit(log.State);
+            _quorumAt = _quorumAt > sentAt ? _quorumAt : sentAt;
+            confirmed?.Invoke();
+        });
+    }
+
+    /// <summary>Asks all others, and calls back when a quorum with this replica has agreed within the present term.</summary>
+    private void AskQuorum(Func<ModelReplica, bool> agrees, Action agreed)
+    {
+        Term term = Term;
+        HashSet<MemberId> answered = [];
+        bool isDone = false;
+        void Count(MemberId member)
+        {
+            answered.Add(member);
+            if (isDone || Term != term || Members.Voters.Count(answered.Contains) < Members.Quorum)
+                return;
+            isDone = true;
+            agreed();
+        }
+
+        After(TimeSpan.Zero, () => Count(Self));
+        foreach (Machine other in _world.Machines.Where(m => m != _machine))
+        {
+            Send(other, asked =>
+            {
+                if (agrees(asked))
+                    asked.Reply(this, () => Count(other.Id));
+            });
+        }
+    }
+
+    private bool Vote(Term term, ModelEntry log)
+    {
+        if (term <= Term)
+            return false;
+        Follow(term, MemberId.None);
+        if (_machine.Log.IsNewerThan(log))
+            return false;
+        DelayCampaign();
+        return true;
+    }
+
+    private bool Hear(MemberId leader, Term term, ModelEntry log, ClusterState committed)
+    {
+        if (term < Term)
+            return false;
+        Follow(term, leader);
+        DelayCampaign();
+        Confirm();
+        if (log.IsNewerThan(_machine.Log))
+            _machine.Log = log;
+        Commit(committed);
+        return true;
+    }
+
+    private void Follow(Term term, MemberId leader) => (_machine.Term, _leader) = (term, leader);
+
+    private void Confirm() => _confirmed = (Term, Clock, _confirmed.Term == Term ? _confirmed.EarlierAt : _confirmed.At);
+
+    private void Commit(ClusterState state) => State = state.AppliedIndex > State.AppliedIndex ? state : State;
+
+    private void DelayCampaign() => _campaignsAt = Clock + _world.Between(300, 600);
+
+    private void Send(Machine to, Action<ModelReplica> receive) => _world.Send(_machine, to, receive);
+
+    /// <summary>Only the process that has asked gets an answer.</summary>
+    private void Reply(ModelReplica caller, Action receive) => Send(caller._machine, running =>
+    {
+        if (running == caller)
+            receive();
+    });
+}
