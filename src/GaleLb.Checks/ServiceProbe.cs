@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using GaleLb.Executable;
 using GaleLb.State.Services;
 
 namespace GaleLb.Checks;
@@ -124,21 +125,29 @@ public static class ServiceProbe
     private static async Task<SslStream> EncryptAsync(ServiceCheck check, string host, NetworkStream plain, CancellationToken timeout)
     {
         SslStream secure = new(plain);
-        SslClientAuthenticationOptions options = new() { TargetHost = host };
-        if (!check.Verify)
+        SslClientAuthenticationOptions options = new()
         {
-#pragma warning disable CA5359 // The operator has turned verification off, or a node checks itself.
-            options.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
-#pragma warning restore CA5359
-            // .NET looks for the issuer anyway. Without this, it reads all authorities of the system for that, a fifth of the check's work.
-            options.CertificateChainPolicy = new X509ChainPolicy
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                DisableCertificateDownloads = true,
-            };
-        }
+            TargetHost = host,
+            CertificateChainPolicy = check.Verify ? OfflineChainPolicy.TrustingTheSystem() : OfflineChainPolicy.TrustingNobody(),
+            // Verification is off if the operator says so, or if a node checks itself.
+            RemoteCertificateValidationCallback = (_, _, chain, errors) =>
+                !check.Verify || errors == SslPolicyErrors.None ? true : throw new AuthenticationException(Describe(host, chain, errors)),
+        };
         await secure.AuthenticateAsClientAsync(options, timeout);
         return secure;
+    }
+
+    private static string Describe(string host, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
+            return "the server sent no certificate";
+        if (!errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
+            return $"the server's certificate is not valid for {host}";
+        X509ChainStatusFlags faults = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, one) => all | one.Status);
+        return faults.HasFlag(X509ChainStatusFlags.PartialChain)
+            ? $"the issuer {Quote(chain.ChainElements[^1].Certificate.Issuer)} is unknown; expected a server that sends its intermediate "
+            + "certificates, and an authority that this machine trusts"
+            : $"the server's certificate is not accepted: {faults}";
     }
 
     /// <summary>Reads until the answer is complete, the server has closed the connection, or the answer is too long.</summary>

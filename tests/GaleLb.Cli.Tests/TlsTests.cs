@@ -72,6 +72,21 @@ public sealed class TlsTests : IDisposable
         run.Error.Should().Contain("--ca FILE");
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Status_CertificatesWithAnUnknownIssuer_FetchesNothing(bool withCa)
+    {
+        using CertificatesWithUrls urls = new(withIntermediate: false);
+        string[] ca = withCa ? ["--ca", urls.RootPath] : [];
+
+        GalectlRun run = await GalectlRun.OfAsync(
+            ["--api", $"https://{urls.Serve("{}")}", .. ca, "--cert", urls.CertificatePath, "--key", urls.KeyPath, "status"]);
+
+        run.Error.Should().Contain("the server's certificate is not signed by");
+        urls.Fetches.Should().Be(0);
+    }
+
     [Fact]
     public async Task Status_ReplicaWithAnotherName_SaysSo()
     {

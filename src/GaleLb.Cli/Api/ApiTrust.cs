@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using GaleLb.Executable;
 
 namespace GaleLb.Cli.Api;
 
@@ -24,22 +25,13 @@ internal static class ApiTrust
 
         SslClientAuthenticationOptions options = new()
         {
+            CertificateChainPolicy = ca is null
+                ? OfflineChainPolicy.TrustingTheSystem()
+                : OfflineChainPolicy.Trusting(Use("--ca", ca, () => ReadAll(ca))),
             RemoteCertificateValidationCallback = (sender, shown, chain, errors) =>
                 errors == SslPolicyErrors.None ? true : throw new AuthenticationException(Describe(ca, shown, chain, errors)),
         };
-        if (ca is not null)
-        {
-            X509ChainPolicy policy = new()
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
-                DisableCertificateDownloads = true,
-            };
-            policy.CustomTrustStore.AddRange(Use("--ca", ca, () => ReadAll(ca)));
-            policy.ApplicationPolicy.Add(ServerUsage);
-            options.CertificateChainPolicy = policy;
-        }
-
+        options.CertificateChainPolicy.ApplicationPolicy.Add(ServerUsage);
         if (certificate is not null && key is not null)
         {
             X509Certificate2Collection others = Use("--cert", certificate, () => ReadAll(certificate));

@@ -29,8 +29,10 @@ internal sealed class HttpServiceCheck(Uri target, ImmutableArray<IPAddress> own
         bool expectsHeader = proxyPorts.Any(ports => ports.Contains(target.Port));
         try
         {
+            // A lookup that has begun ignores the token.
+            IPAddress[] addresses = await Dns.GetHostAddressesAsync(target.DnsSafeHost, cancellationToken).WaitAsync(cancellationToken);
             // A name can have several addresses, as localhost has, and the service may listen on one of them.
-            foreach (IPAddress address in await Dns.GetHostAddressesAsync(target.DnsSafeHost, cancellationToken))
+            foreach (IPAddress address in addresses)
             {
                 CheckResult result = await ServiceProbe.RunAsync(
                     _check, new IPEndPoint(address, target.Port), own, expectsHeader, cancellationToken);

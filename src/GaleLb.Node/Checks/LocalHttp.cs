@@ -1,3 +1,5 @@
+using GaleLb.Executable;
+
 namespace GaleLb.Node.Checks;
 
 /// <summary>Sends GET requests to the node's own service, each over a new connection and without following redirects.</summary>
@@ -12,7 +14,11 @@ internal sealed class LocalHttp(Uri target) : IDisposable
         // An old connection may work where a new one would not be accepted.
         PooledConnectionLifetime = TimeSpan.Zero,
 #pragma warning disable CA5359 // The node checks whether its own service answers. The certificate is for the service's public names.
-        SslOptions = { RemoteCertificateValidationCallback = static (_, _, _, _) => true },
+        SslOptions =
+        {
+            CertificateChainPolicy = OfflineChainPolicy.TrustingNobody(),
+            RemoteCertificateValidationCallback = static (_, _, _, _) => true,
+        },
 #pragma warning restore CA5359
     });
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using GaleLb.Executable;
 using GaleLb.Rpc.Security;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -56,6 +57,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
         ClientCertificateContext = tls.CertificateContext,
         EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
         ApplicationProtocols = [SslApplicationProtocol.Http2],
+        CertificateChainPolicy = OfflineChainPolicy.TrustingNobody(),
         RemoteCertificateValidationCallback = tls.ValidateServer,
     };
 
@@ -101,10 +103,12 @@ public sealed class RpcChannel : ChannelBase, IDisposable
 
     private async Task<Socket> ConnectSocketAsync(DnsEndPoint target, CancellationToken cancellationToken)
     {
+        // A lookup that has begun ignores the token.
         IPAddress[] addresses = IPAddress.TryParse(_options.Host, out IPAddress? literal)
             ? [literal]
             : await Dns.GetHostAddressesAsync(
-                _options.Host, _options.SourceAddress?.AddressFamily ?? AddressFamily.Unspecified, cancellationToken);
+                _options.Host, _options.SourceAddress?.AddressFamily ?? AddressFamily.Unspecified, cancellationToken)
+                .WaitAsync(cancellationToken);
         Exception? failure = null;
         foreach (IPAddress address in addresses)
         {

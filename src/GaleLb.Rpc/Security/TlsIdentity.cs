@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using GaleLb.Executable;
 
 namespace GaleLb.Rpc.Security;
 
@@ -89,11 +90,7 @@ public sealed class TlsIdentity
     private (string? Fault, X509Certificate2 First) Check(
         X509Certificate2 leaf, IEnumerable<X509Certificate2> offered, DateTimeOffset now, params Oid[] usages)
     {
-        using X509Chain chain = new();
-        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        chain.ChainPolicy.CustomTrustStore.AddRange(_material.Roots);
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
-        chain.ChainPolicy.DisableCertificateDownloads = true;
+        using X509Chain chain = new() { ChainPolicy = OfflineChainPolicy.Trusting(_material.Roots) };
         chain.ChainPolicy.VerificationTime = now.UtcDateTime;
         foreach (Oid usage in usages)
             chain.ChainPolicy.ApplicationPolicy.Add(usage);
@@ -131,6 +128,7 @@ public sealed class TlsIdentity
         });
         X509Certificate2 leaf = Use(_keyPath, () => X509Certificate2.CreateFromPemFile(_certificatePath, _keyPath));
         chain.RemoveAt(0);
+        // Unless it is offline, the context downloads missing issuers, and OCSP responses for stapling.
         return new Material(roots, SslStreamCertificateContext.Create(leaf, chain, offline: true));
     }
 

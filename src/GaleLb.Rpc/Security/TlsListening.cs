@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
+using GaleLb.Executable;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -62,6 +63,7 @@ public static class TlsListening
             ClientCertificateRequired = true,
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
             ApplicationProtocols = [protocol],
+            CertificateChainPolicy = OfflineChainPolicy.TrustingNobody(),
             RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
             {
                 string? fault = certificate is not null ? tls.CheckClient(certificate, chain) : required ? "none" : null;

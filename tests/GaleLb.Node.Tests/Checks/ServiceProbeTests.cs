@@ -56,6 +56,23 @@ public sealed class ServiceProbeTests : IDisposable
         (await served).Should().StartWith($"GET /up?deep HTTP/1.1\r\nHost: app.example:{Target.Port}\r\n");
     }
 
+    [Theory]
+    [InlineData(true, false, "the issuer \"CN=intermediate\" is unknown")]
+    [InlineData(true, true, "the issuer \"CN=root\" is unknown")]
+    [InlineData(false, false, "")]
+    public async Task Run_HttpsWithAnUnknownIssuer_FetchesNothing(bool verify, bool withIntermediate, string detail)
+    {
+        using CertificatesWithUrls urls = new(withIntermediate);
+        IPEndPoint server = urls.Serve("up");
+
+        CheckResult result = await ServiceProbe.RunAsync(
+            new ServiceCheck { Type = CheckType.Https, Verify = verify }, server, [], expectsHeader: false, CancellationToken.None);
+
+        urls.Fetches.Should().Be(0);
+        result.Outcome.Should().Be(verify ? CheckOutcome.Failed : CheckOutcome.Passed);
+        result.Detail.Should().Match(verify ? $"{server}: {detail}; *" : "*");
+    }
+
     /// <summary>A server that is told of the connection may log an error, and refuse the address after some of them.</summary>
     [Fact]
     public async Task Run_NothingToSendOrExpect_EndsBeforeTheServerSeesIt()
@@ -84,12 +101,14 @@ public sealed class ServiceProbeTests : IDisposable
         result.Outcome.Should().Be(CheckOutcome.Failed);
     }
 
-    [Fact]
-    public async Task Run_NoAnswerToTheRequest_HasReachedTheMachine()
+    [Theory]
+    [InlineData(CheckType.Http)]
+    [InlineData(CheckType.Https)]
+    public async Task Run_NoAnswerToTheRequest_EndsAtTheTimeoutAndHasReachedTheMachine(CheckType type)
     {
         using CancellationTokenSource timeout = new();
         Task<CheckResult> check = ServiceProbe.RunAsync(
-            new ServiceCheck { Type = CheckType.Http }, Target, [], expectsHeader: false, timeout.Token);
+            new ServiceCheck { Type = type }, Target, [], expectsHeader: false, timeout.Token);
         using Socket accepted = await _server.AcceptSocketAsync();
         await accepted.ReceiveAsync(new byte[1]);
 

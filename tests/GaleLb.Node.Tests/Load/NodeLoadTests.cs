@@ -72,6 +72,16 @@ public sealed class NodeLoadTests
         await served;
     }
 
+    [Fact]
+    public async Task Measure_HttpsWithAnUnknownIssuer_FetchesNothing()
+    {
+        using CertificatesWithUrls urls = new(withIntermediate: false);
+
+        (await MeasureAsync(new NodeLoadOptions { Http = new Uri($"https://{urls.Serve("42")}/load") })).Should().Be(42);
+
+        urls.Fetches.Should().Be(0);
+    }
+
     private static async Task<uint> MeasureAsync(NodeLoadOptions options)
     {
         using NodeLoad source = new(options);
