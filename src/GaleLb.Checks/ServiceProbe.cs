@@ -17,34 +17,25 @@ public static class ServiceProbe
     /// <summary>An answer that does not contain the expected text by then is wrong.</summary>
     private const int AnswerBytesMax = 16 * 1024;
 
-    /// <summary>TCP_QUICKACK of Linux.</summary>
-    private const int QuickAck = 12;
-
     /// <param name="own">
     /// On a node: addresses that this machine should have, and perhaps others too. They are also the source, so that no other machine
     /// answers in its place: the kernel refuses to connect from an address that is missing here.
     /// </param>
-    /// <param name="expectsHeader">Whether the server expects a PROXY protocol header.</param>
+    /// <param name="expectsHeader">Whether the server expects a PROXY protocol header. A check that only connects sends none.</param>
     /// <param name="timeout">Ends the check. Never throws because of it.</param>
     public static async Task<CheckResult> RunAsync(
         ServiceCheck check, IPEndPoint target, ImmutableArray<IPAddress> own, bool expectsHeader, CancellationToken timeout)
     {
         bool isConnected = false;
-        // Closing with a reset leaves no connection in TIME_WAIT.
-        using Socket socket = new(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
-        {
-            NoDelay = true,
-            LingerState = new LingerOption(true, 0),
-        };
+        bool onlyConnects = check is { Type: CheckType.Tcp, Send: "", Expect: "" };
+        using Socket socket = onlyConnects ? ProbeSocket.CreateUnseen(target.AddressFamily) : ProbeSocket.Create(target.AddressFamily);
         try
         {
             if (own.Contains(target.Address))
                 socket.Bind(new IPEndPoint(target.Address, 0));
-            // The reset then comes instead of the last packet of the handshake, and the server does not see the connection. After many that
-            // end without a login, MariaDB refuses all connections from an address, which with L4 is that of the clients too.
-            if (check is { Type: CheckType.Tcp, Send: "", Expect: "" })
-                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, QuickAck, BitConverter.GetBytes(0));
             await socket.ConnectAsync(target, timeout);
+            if (onlyConnects)
+                return CheckResult.Passed;
             isConnected = true;
             if (expectsHeader)
             {
@@ -53,12 +44,9 @@ public static class ServiceProbe
                 await socket.SendAsync(ProxyHeader.Local, timeout);
             }
 
-            return check switch
-            {
-                { Type: not CheckType.Tcp } => await RequestAsync(check, target, socket, timeout),
-                { Send: "", Expect: "" } => CheckResult.Passed,
-                _ => await TalkAsync(check, target, socket, timeout),
-            };
+            return check.Type == CheckType.Tcp
+                ? await TalkAsync(check, target, socket, timeout)
+                : await RequestAsync(check, target, socket, timeout);
         }
         catch (SocketException error)
         {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using GaleLb.Checks;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 
@@ -70,18 +71,14 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, TimeProvider 
         return
         [
             .. served.Where(s => s.Protocol == Protocol.Tcp)
-                .Select(s => new Target(new IPEndPoint(node.Address, s.PortAt(node, s.Port)), aliveIfRefused, s.ProxyProtocol))
+                .Select(s => new Target(new IPEndPoint(node.Address, s.PortAt(node, s.Port)), aliveIfRefused))
                 .Distinct().Take(EndpointsMax),
         ];
     }
 
     private async Task<bool> AnswersAsync(Target target, CancellationToken stop)
     {
-        // Closing with a reset leaves no connection in TIME_WAIT.
-        using Socket socket = new(target.Endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
-        {
-            LingerState = new LingerOption(true, 0),
-        };
+        using Socket socket = ProbeSocket.CreateUnseen(target.Endpoint.AddressFamily);
         Task connecting = socket.ConnectAsync(target.Endpoint, stop).AsTask();
         await Task.WhenAny(connecting, Task.Delay(Timeout, time, stop));
         // If this process was delayed, the answer may have arrived in time all the same.
@@ -95,13 +92,6 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, TimeProvider 
         try
         {
             await connecting;
-            // Without it, the server logs an error. A reset after it can end Postfix's smtpd.
-            if (target.ExpectsHeader)
-            {
-                socket.LingerState = new LingerOption(false, 0);
-                socket.Send(ProxyHeader.Local.Span, SocketFlags.None, out _);
-            }
-
             return true;
         }
         catch (SocketException error)
@@ -110,5 +100,5 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, TimeProvider 
         }
     }
 
-    private readonly record struct Target(IPEndPoint Endpoint, bool AliveIfRefused, bool ExpectsHeader);
+    private readonly record struct Target(IPEndPoint Endpoint, bool AliveIfRefused);
 }

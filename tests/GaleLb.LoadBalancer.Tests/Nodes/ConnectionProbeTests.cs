@@ -61,19 +61,27 @@ public sealed class ConnectionProbeTests : IDisposable
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Should().BeEquivalentTo("refusing");
     }
 
-    /// <summary>Without it, the server logs an error.</summary>
-    [Fact]
-    public async Task FindAnswering_ServiceWithProxyProtocol_SendsTheHeader()
+    /// <summary>MariaDB blocks an address after many connections without a login.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task FindAnswering_ListeningServer_DoesNotSeeTheConnection(bool proxyProtocol)
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"));
-        ConnectionProbe probe = new(() => table with { Services = [table.Services[0] with { ProxyProtocol = true }] }, TimeProvider.System);
+        ConnectionProbe probe = new(
+            () => table with { Services = [table.Services[0] with { ProxyProtocol = proxyProtocol }] }, TimeProvider.System);
+        int unseen = 0;
 
-        (await probe.FindAnsweringAsync(["listening"], CancellationToken.None)).Should().BeEquivalentTo("listening");
+        for (int n = 0; n < 20; n++)
+        {
+            (await probe.FindAnsweringAsync(["listening"], CancellationToken.None)).Should().BeEquivalentTo("listening");
+            if (_listener.Pending())
+                (await _listener.AcceptSocketAsync()).Dispose();
+            else
+                unseen++;
+        }
 
-        using Socket accepted = await _listener.AcceptSocketAsync();
-        byte[] begin = new byte[64];
-        begin[..await accepted.ReceiveAsync(begin)].Should().Equal(ProxyHeader.Local.ToArray());
-        (await accepted.ReceiveAsync(begin)).Should().Be(0, "the connection is not reset");
+        unseen.Should().BePositive("the kernel completes the handshake only if the probe takes 200 ms, as on a busy machine");
     }
 
     private ForwardingTable Table(ForwardingMode mode, params (string Name, string Address)[] nodes) => TableOf(Port, mode, nodes);

@@ -25,7 +25,6 @@ public sealed class NodeCheckerTests : IDisposable
     public void Dispose() => _server.Dispose();
 
     [Theory]
-    [InlineData(CheckType.Tcp, Header)]
     [InlineData(CheckType.Http, Header + Get)]
     [InlineData(CheckType.Https, Header + TlsHandshake)]
     public Task Round_ServiceWithProxyProtocol_BeginsWithTheHeader(CheckType type, string begin) =>
@@ -34,12 +33,12 @@ public sealed class NodeCheckerTests : IDisposable
     [Fact]
     public Task Round_OtherPortOfARangeWithProxyProtocol_BeginsWithTheHeader() =>
         CheckAsync(
-            Header,
+            Header + Get,
             Service("web", (ushort)(Port - 1)) with
             {
                 LastPort = Port,
                 ProxyProtocol = true,
-                HealthCheck = new ServiceCheck { Port = Port },
+                HealthCheck = new ServiceCheck { Port = Port, Send = "GET" },
             });
 
     [Fact]

@@ -150,7 +150,8 @@ public sealed class ServiceChecksTests : IDisposable
     {
         PortRange port = new((ushort)Open.Port, (ushort)Open.Port);
         HttpServiceCheck http = new(new Uri($"http://{Open}/"), [], [port]);
-        Task<ServiceReport> check = CheckAsync(isHttp ? http : new PortServiceCheck([new PortTarget("", Open)], [], [port]));
+        PortServiceCheck tcp = new([new PortTarget("", Open) { Check = new ServiceCheck { Send = "PING" } }], [], [port]);
+        Task<ServiceReport> check = CheckAsync(isHttp ? http : tcp);
 
         using Socket accepted = await _open.AcceptSocketAsync();
         byte[] begin = new byte[16];

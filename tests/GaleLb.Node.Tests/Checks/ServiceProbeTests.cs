@@ -74,13 +74,16 @@ public sealed class ServiceProbeTests : IDisposable
     }
 
     /// <summary>A server that is told of the connection may log an error, and refuse the address after some of them.</summary>
-    [Fact]
-    public async Task Run_NothingToSendOrExpect_EndsBeforeTheServerSeesIt()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Run_NothingToSendOrExpect_EndsBeforeTheServerSeesIt(bool expectsHeader)
     {
         int unseen = 0;
         for (int n = 0; n < 20; n++)
         {
-            (await RunAsync(ServiceCheck.Default)).Outcome.Should().Be(CheckOutcome.Passed);
+            (await ServiceProbe.RunAsync(ServiceCheck.Default, Target, [], expectsHeader, CancellationToken.None))
+                .Should().Be(CheckResult.Passed);
             if (_server.Pending())
                 (await _server.AcceptSocketAsync()).Dispose();
             else
