@@ -21,7 +21,7 @@ public sealed class FuzzTests
         {
             "[", "]", "[[", "]]", "{", "}", "=", ".", ",", "\"", "'", "\"\"\"", "'''", "\\", "\\u", "\\U0011", "\\x", "#", "\n", "\r",
                 "\r\n", "\t",
-            "0", "-", "+", "_", "e", "0x", "inf", "nan", "true", "1979-05-27", "T", "07:32", "Z", ":", "é", "\uFEFF", "\0", "a.b = 1\n",
+            "0", "-", "+", "_", "e", "0x", "inf", "nan", "true", "2031-08-19", "T", "07:32", "Z", ":", "é", "\uFEFF", "\0", "a.b = 1\n",
             "[a]\n", "[[a]]\n",
         }.Select(Encoding.UTF8.GetBytes),
         [0xFF], [0xC3], [0xED, 0xA0, 0x80],
@@ -30,7 +30,7 @@ public sealed class FuzzTests
     [Fact]
     public void TomlReader_MutatedDocuments_ThrowNothingButTomlException()
     {
-        byte[][] documents = [.. TomlSuite.Documents("valid").Select(f => File.ReadAllBytes(TomlSuite.PathOf(f)))];
+        byte[][] documents = [.. TomlSamples.All.Select(Encoding.UTF8.GetBytes)];
         ForEachMutation(documents, document =>
         {
             try

@@ -4,7 +4,7 @@ using GaleLb.Configuration.Toml;
 
 namespace GaleLb.Configuration.Tests.Toml;
 
-/// <summary>Tests the rules of the specification that the included part of the public test suite does not cover.</summary>
+/// <summary>Tests the values of valid documents, and the position and message of each kind of error.</summary>
 public sealed class TomlRuleTests
 {
     /// <summary>A valid document, and its values as plain JSON.</summary>
@@ -16,7 +16,7 @@ public sealed class TomlRuleTests
     [InlineData("\t a\t=\t1\t#\tc", """{"a":1}""")]
     [InlineData("# é \U0001F600\n", "{}")]
     [InlineData("1234 = 'a'\n-_ = 'b'", """{"1234":"a","-_":"b"}""")]
-    [InlineData("3.14159 = 'pi'", """{"3":{"14159":"pi"}}""")]
+    [InlineData("10.20 = 'x'", """{"10":{"20":"x"}}""")]
     [InlineData("'a.b' . \"c d\" .e = 1", """{"a.b":{"c d":{"e":1}}}""")]
     [InlineData("\"\" = 1\n[x]\n'' = 2", """{"":1,"x":{"":2}}""")]
     [InlineData("\"\\u00e9\" = 1\n\"e\\u0301\" = 2", "{\"é\":1,\"e\u0301\":2}")]
@@ -39,7 +39,7 @@ public sealed class TomlRuleTests
     [InlineData("a = 9223372036854775807\nb = -9223372036854775808", """{"a":9223372036854775807,"b":-9223372036854775808}""")]
     [InlineData(
         "a = 0x7FFF_ffff_FFFF_ffff\nb = 0o777777777777777777777\nc = 0b1", """{"a":9223372036854775807,"b":9223372036854775807,"c":1}""")]
-    [InlineData("a = 0x00\nb = 0o007\nc = 0xdead_BEEF", """{"a":0,"b":7,"c":3735928559}""")]
+    [InlineData("a = 0x00\nb = 0o007\nc = 0xab_CD", """{"a":0,"b":7,"c":43981}""")]
     [InlineData(
         "a = 1e06\nb = 1E+2\nc = -2E-2\nd = 6.5e1_0\ne = 0e0\nf = -0.0",
         """{"a":1000000.0,"b":100.0,"c":-0.02,"d":65000000000.0,"e":0.0,"f":-0.0}""")]
@@ -60,7 +60,7 @@ public sealed class TomlRuleTests
     [InlineData("a = '''x\r\ny'''", """{"a":"x\r\ny"}""")]
     [InlineData("a = '''\nx\\\n'y''''", """{"a":"x\\\n'y'"}""")]
     [InlineData("a = true\nb = false\ntrue = 1\ninf = 2\nnan.x = 3", """{"a":true,"b":false,"true":1,"inf":2,"nan":{"x":3}}""")]
-    [InlineData("2001-02-08 = 1", """{"2001-02-08":1}""")]
+    [InlineData("2031-08-19 = 1", """{"2031-08-19":1}""")]
     [InlineData("a = {\nb = 1\n}", """{"a":{"b":1}}""")]
     [InlineData("a = {b = 1,}", """{"a":{"b":1}}""")]
     [InlineData("a = { # c\n # d\n b = 1 # e\n , # f\r\n c.d = 2, # g\n}", """{"a":{"b":1,"c":{"d":2}}}""")]
@@ -78,13 +78,23 @@ public sealed class TomlRuleTests
 
     /// <summary>No configuration key accepts such a value, but the error message names its type.</summary>
     [Theory]
-    [InlineData("1979-05-27T07:32:00Z", "a date-time")]
-    [InlineData("1979-05-27t00:32:00.5-07:00", "a date-time")]
-    [InlineData("1979-05-27 07:32", "a local date-time")]
-    [InlineData("1979-05-27 # at 07:32", "a date")]
+    [InlineData("2031-08-19T07:32:00Z", "a date-time")]
+    [InlineData("2031-08-19t00:32:00.5-07:00", "a date-time")]
+    [InlineData("2031-08-19 07:32", "a local date-time")]
+    [InlineData("2031-08-19 # at 07:32", "a date")]
     [InlineData("07:32:00", "a time")]
     public void Read_DateOrTime_KnowsItsType(string written, string expected) =>
         TomlReader.Read(Encoding.UTF8.GetBytes($"a = {written}")).Entries[0].Value.TypeName.Should().Be(expected);
+
+    [Theory]
+    [InlineData("+inf", "inf")]
+    [InlineData("-inf", "-inf")]
+    [InlineData("-nan", "nan")]
+    [InlineData("2_5e-2", "0.25")]
+    [InlineData("2031-08-19", "2031-08-19")]
+    [InlineData("2031-08-19 14:05:09", "2031-08-19T14:05:09")]
+    public void Read_ValueThatNoKeyAccepts_HasATextForMessages(string written, string expected) =>
+        TomlReader.Read(Encoding.UTF8.GetBytes($"a = {written}")).Entries[0].Value.Display.Should().Be(expected);
 
     /// <summary>Invalid documents, the position of the error, and a part of the message.</summary>
     [Theory]
@@ -104,6 +114,18 @@ public sealed class TomlRuleTests
     [InlineData("'''a''' = 1", "1:3", "expected = after the key")]
     [InlineData("a = 1\na = 2", "2:1", "a: already defined on line 1")]
     [InlineData("a = 1\n'a' = 2", "2:1", "a: already defined on line 1")]
+    [InlineData("ip = 1\n\"\\u0069p\" = 2", "2:1", "ip: already defined on line 1")]
+    [InlineData("'' = 1\n\"\" = 2", "2:1", "\"\": already defined on line 1")]
+    [InlineData("['my pool']\n[ \"my pool\" ]", "2:3", "\"my pool\": already defined on line 1 as a table")]
+    [InlineData("[[nodes]]\nip = 1\n[[nodes]]\nip = 2\nip = 3", "5:1", "nodes.ip: already defined on line 4")]
+    [InlineData("[[nodes]]\n[nodes.tls]\n[nodes.tls]", "3:8", "nodes.tls: already defined on line 2 as a table")]
+    [InlineData("[pool.web]\n[pool]\n[pool]", "3:2", "pool: already defined")]
+    [InlineData("[pool.web.tls]\n[pool]\nweb.port = 1\n[pool.web]", "4:7", "pool.web: already defined")]
+    [InlineData("nodes = [{ip = 1}, {ip = 2, ip = 3}]", "1:29", "nodes.ip: already defined on line 1")]
+    [InlineData("check = {tls = {on = true}}\n[check.tls.more]", "2:2", "check: is an inline table (line 1)")]
+    [InlineData("port = 80\n[[port.more]]", "2:3", "port: is an integer (line 1); expected a table")]
+    [InlineData("port = 80\n[[port]]", "2:3", "port: already defined on line 1 as an integer; [[ ]] cannot add to it")]
+    [InlineData("\"my\\ pool\" = 1", "1:1", "a backslash stands before white space")]
     [InlineData("a = 1\na.b = 2", "2:1", "a: already defined on line 1 as an integer; a dotted key cannot add to it")]
     [InlineData("a.b = 1\na = 2", "2:1", "a: already defined on line 1")]
     [InlineData("a.b = 1\n[a]", "2:2", "a: already defined on line 1 as a table")]
@@ -190,7 +212,7 @@ public sealed class TomlRuleTests
     [InlineData("a = '''x''", "1:5", "expected a quotation mark before the end of the file")]
     [InlineData("a = \"\"\"x\"\"\"\"\"\"", "1:14", "expected the end of the line")]
     [InlineData("a = ''''''''''''", "1:13", "expected the end of the line")]
-    [InlineData("a = 1979-05-27  07:32:00", "1:17", "expected the end of the line")]
+    [InlineData("a = 2031-08-19  07:32:00", "1:17", "expected the end of the line")]
     [InlineData("\uFEFF\uFEFFa = 1", "1:1", "expected a key")]
     [InlineData("a = 1\n\uFEFFb = 2", "2:1", "expected a key")]
     [InlineData("[a]\nb = 1\nc = 2\n[a.b]", "4:4", "a.b: already defined on line 2 as an integer")]
@@ -209,15 +231,43 @@ public sealed class TomlRuleTests
         refusal.Message.Should().Contain(words).And.NotContain("\n");
     }
 
+    /// <summary>Tries each control character and each byte above 127 in place of the @.</summary>
+    [Theory]
+    [InlineData("@port = 80")]
+    [InlineData("port = 80@ ")]
+    [InlineData("port = 80 # web@ only")]
+    [InlineData("\"po@rt\" = 80")]
+    [InlineData("['po@ol']")]
+    [InlineData("name = \"w@eb\"")]
+    [InlineData("name = 'w@eb'")]
+    [InlineData("name = \"\"\"w@eb\"\"\"")]
+    [InlineData("name = '''w@eb'''")]
+    [InlineData("ports = [80,@ 443]")]
+    public void Read_ByteThatIsNoText_IsRefusedAtItsPlace(string line)
+    {
+        byte[] document = Encoding.UTF8.GetBytes($"first = 1\n{line}\n");
+        int at = Array.IndexOf(document, (byte)'@');
+        foreach (int value in Enumerable.Range(0, 256).Where(value => value is (< ' ' and not '\t' and not '\n') or >= 0x7F))
+        {
+            document[at] = (byte)value;
+
+            Action read = () => TomlReader.Read(document);
+
+            TomlException refusal = read.Should().Throw<TomlException>().Which;
+            refusal.Position.Should().Be(new TomlPosition(2, line.IndexOf('@', StringComparison.Ordinal) + 1));
+            refusal.Detail.Should().Contain(value == '\r' ? "carriage return" : value > 0x7F ? $"0x{value:X2}" : $"U+{value:X4}");
+        }
+    }
+
     public static TheoryData<string> NoValues =>
     [
         "01", "-01", "00", "0_0", "1__0", "1_", "_1", "+", "++1", "+-1", "9223372036854775808", "-9223372036854775809",
         "0xFFFFFFFFFFFFFFFFF", "0o1000000000000000000000", "0x", "0x_1", "0x1_", "0x1__2", "0o8", "0b2", "0xg", "+0x1", "0X1", "0x1.5",
         "1.", ".1", "-.1", "1.e1", "1._1", "1_.1", "1.1_", "01.5", "1e", "1e_1", "1e1.5", "1.2.3", "Inf", "+NaN", "infinity", "truer",
-        "hello", "é", "5s", "1979-05-27T", "1979-5-27", "1979-05-271", "1979-05-27X07:32:00", "1979-05-27T07:32:00+0700",
-        "1979-05-27T07:32:00+24:00", "1979-05-27T07:32:00+07:60", "1979-05-27T07:32:00Z1", "1979-05-27T07:32:00.",
-        "1979-05-27T07:32:00.Z", "1979-05-27T24:00:00", "1979-05-27T07:60:00", "1979-05-27T07:32:61", "1979-00-27", "1979-13-27",
-        "1979-05-00", "1979-04-31", "2023-02-29", "1900-02-29", "07:32:00Z", "7:32:00", "07:3:00", "07:32:00.", "12345-01-01",
+        "hello", "é", "5s", "2031-08-19T", "2031-5-27", "2031-08-191", "2031-08-19X07:32:00", "2031-08-19T07:32:00+0700",
+        "2031-08-19T07:32:00+24:00", "2031-08-19T07:32:00+07:60", "2031-08-19T07:32:00Z1", "2031-08-19T07:32:00.",
+        "2031-08-19T07:32:00.Z", "2031-08-19T24:00:00", "2031-08-19T07:60:00", "2031-08-19T07:32:61", "2031-00-27", "2031-13-27",
+        "2031-05-00", "2031-04-31", "2023-02-29", "1900-02-29", "07:32:00Z", "7:32:00", "07:3:00", "07:32:00.", "12345-01-01",
         "10.0.0.1", "/var/lib", "$HOME", "“eth0”", "yes",
     ];
 
