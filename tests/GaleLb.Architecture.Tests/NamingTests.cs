@@ -4,12 +4,11 @@ namespace GaleLb.Architecture.Tests;
 
 public sealed partial class NamingTests
 {
-    public static TheoryData<string> SourceFiles => [.. Repository.Files("src", "*.cs")];
-
-    [Theory]
-    [MemberData(nameof(SourceFiles))]
-    public void TypeNames_InEachSourceFile_SayWhatTheTypeIs(string path) =>
-        Vague(Repository.Read(path)).Should().BeEmpty();
+    [Fact]
+    public void TypeNames_InAllSources_SayWhatTheTypeIs() =>
+        Repository.Files("src", "*.cs").Should().NotBeEmpty().And.Subject
+            .SelectMany(path => Vague(Repository.Read(path)).Select(name => $"{path}: {name}"))
+            .Should().BeEmpty();
 
     [Theory]
     [InlineData("public sealed class NodeManager", "NodeManager")]
