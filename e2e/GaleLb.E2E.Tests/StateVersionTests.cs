@@ -67,6 +67,23 @@ public sealed class StateVersionTests : BareReplicaTests
         await AgreeAsync(Newest);
     }
 
+    [RootFact]
+    public async Task Bootstrap_TwoOfThreeReplicas_HasTheNewestVersionAndAnOlderThirdJoinsOnceItIsUpgraded()
+    {
+        await Replicas.RestartAsync(1, []);
+        await Replicas.RestartAsync(2, []);
+        await Eventually.HoldsAsync("two replicas have the newest state version", async () =>
+            (await Replicas.Api(2).GetAsync("/api/v1/state")).GetProperty("state_version").GetUInt32() == Newest);
+
+        await Replicas.RestartAsync(3, [], OfTheOlderRelease);
+        await Eventually.HoldsAsync("lb-1 refuses the older release", async () =>
+            (await Replicas.Api(1).RefusedAsync()).TryGetValue(BareReplicas.Address(3), out var refusal)
+            && refusal.GetProperty("reason").GetString()!.Contains($"state has version {Newest}", StringComparison.Ordinal));
+
+        await Replicas.RestartAsync(3, []);
+        await AgreeAsync(Newest);
+    }
+
     private async Task OrderThroughEachAsync()
     {
         foreach (var replica in Cluster.AllReplicas)

@@ -33,20 +33,30 @@ internal static class StateVersions
     /// <summary>
     /// The highest version that all members support; null if it is not higher than the current one, or if a member is unknown.
     /// </summary>
-    public static uint? Due(ClusterState state, uint ownMax, Membership membership, MemberId self, PeerDirectory directory)
+    /// <remarks>
+    /// A placeholder member may remain for weeks, so nobody waits for it. If its replica comes later and does not support the version, it
+    /// is refused until it is upgraded.
+    /// </remarks>
+    /// <param name="running">
+    /// The running replicas of the configured list. One that is about to replace a placeholder is no member yet, but counts like one.
+    /// </param>
+    public static uint? Due(
+        ClusterState state, uint ownMax, Membership membership, MemberId self, PeerDirectory directory, IEnumerable<PeerRecord> running)
     {
+        if (state.StateVersion >= ownMax)
+            return null;
         uint common = ownMax;
-        foreach (Member member in membership.Members)
+        foreach (Member member in membership.Members.Where(member => member.Id != self && !member.Vacant))
         {
-            if (member.Id == self)
-                continue;
-            // If the first file needs a higher version, do not wait for members that have not joined yet. They are refused until they
-            // support it.
-            if (member.Vacant && state.IsBootstrapIncomplete)
-                continue;
-            if (member.Vacant || directory.Find(member.Id)?.Introduction is not { } introduction)
+            if (directory.Find(member.Id)?.Introduction is not { } introduction)
                 return null;
             common = Math.Min(common, introduction.StateVersionMax);
+        }
+
+        foreach (PeerRecord peer in running)
+        {
+            if (peer is { Refusal: null, Introduction: { } introduction })
+                common = Math.Min(common, introduction.StateVersionMax);
         }
 
         return common > state.StateVersion ? common : null;

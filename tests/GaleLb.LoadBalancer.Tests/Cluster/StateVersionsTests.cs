@@ -3,8 +3,6 @@ using GaleLb.LoadBalancer.Peers;
 using GaleLb.Raft;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
-using GaleLb.State.Commands;
-using GaleLb.State.Rules;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Cluster;
@@ -15,6 +13,8 @@ public sealed class StateVersionsTests
     private static readonly Member Two = new(new MemberId(0x22), "10.98.2.2:9090", MemberRole.Voter);
     private static readonly Member Three = new(new MemberId(0x33), "10.98.2.3:9090", MemberRole.Learner);
     private static readonly Membership All = new([new Member(One, "10.98.2.1:9090", MemberRole.Voter), Two, Three]);
+    private static readonly Membership WithPlaceholder =
+        All.Without(Three.Id).With(new Member(new MemberId(0x44), Three.Address, MemberRole.Voter, Vacant: true));
     private static readonly ClusterState Old = ClusterState.Empty with { StateVersion = 1 };
 
     private readonly PeerDirectory _directory = new();
@@ -25,9 +25,8 @@ public sealed class StateVersionsTests
         Says(Two, ClusterState.StateVersionMax);
         Says(Three, ClusterState.StateVersionMax + 1);
 
-        StateVersions.Due(Old, ClusterState.StateVersionMax, All, One, _directory).Should().Be(ClusterState.StateVersionMax);
-        StateVersions.Due(Old with { StateVersion = ClusterState.StateVersionMax }, ClusterState.StateVersionMax, All, One, _directory)
-            .Should().BeNull();
+        Due(Old, All).Should().Be(ClusterState.StateVersionMax);
+        Due(Old with { StateVersion = ClusterState.StateVersionMax }, All).Should().BeNull();
     }
 
     [Fact]
@@ -36,7 +35,7 @@ public sealed class StateVersionsTests
         Says(Two, ClusterState.StateVersionMax);
         Says(Three, 1);
 
-        StateVersions.Due(Old, ClusterState.StateVersionMax, All, One, _directory).Should().BeNull();
+        Due(Old, All).Should().BeNull();
     }
 
     [Fact]
@@ -44,36 +43,44 @@ public sealed class StateVersionsTests
     {
         Says(Two, ClusterState.StateVersionMax);
 
-        StateVersions.Due(Old, ClusterState.StateVersionMax, All, One, _directory).Should().BeNull();
+        Due(Old, All).Should().BeNull();
+    }
+
+    [Theory]
+    [InlineData(ClusterState.StateVersionMax)]
+    [InlineData(6)]
+    public void Due_WhileAMemberIsVacant_IsWhatTheOthersSupport(uint version)
+    {
+        Says(Two, version);
+
+        Due(Old, WithPlaceholder).Should().Be(version);
+    }
+
+    /// <summary>The placeholder is removed before its replica is added.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Due_OlderReplicaIsAboutToJoin_IsWhatItSupports(bool hasPlaceholder)
+    {
+        Says(Two, ClusterState.StateVersionMax);
+        Says(Three, 6);
+
+        Due(Old, hasPlaceholder ? WithPlaceholder : All.Without(Three.Id), [.. _directory.All]).Should().Be(6);
     }
 
     [Fact]
-    public void Due_WhileAMemberIsVacant_IsNone()
+    public void Due_OlderReplicaIsRefused_DoesNotWaitForIt()
     {
         Says(Two, ClusterState.StateVersionMax);
-        Says(Three, ClusterState.StateVersionMax);
+        Says(Three, 1);
+        _directory.Update(Three.Address, record => record with { Refusal = "the configurations differ" });
 
-        StateVersions.Due(Old, ClusterState.StateVersionMax, All.Without(Three.Id).With(Three with { Vacant = true }), One, _directory)
-            .Should().BeNull();
+        Due(Old, WithPlaceholder, [.. _directory.All]).Should().Be(ClusterState.StateVersionMax);
     }
 
     [Fact]
     public void Due_Alone_IsTheHighestVersion() =>
-        StateVersions.Due(Old, ClusterState.StateVersionMax, All.Without(Two.Id).Without(Three.Id), One, _directory)
-            .Should().Be(ClusterState.StateVersionMax);
-
-    /// <summary>A placeholder member may remain for weeks. The whole file of the first replica must take effect before.</summary>
-    [Fact]
-    public void Due_BootstrappedInPart_WaitsForNoVacantMember()
-    {
-        Says(Two, ClusterState.StateVersionMax);
-        Bootstrap bootstrap = new(new ClusterId(7), 42, new FileSettings(SampleOptions.Of()).Cluster);
-        ClusterState founded = CommandRules.Apply(
-            Old, new LogIndex(1), new CommandEnvelope(bootstrap) { Origin = Bootstrap.PartialOrigin }).State;
-
-        StateVersions.Due(founded, ClusterState.StateVersionMax, All.Without(Three.Id).With(Three with { Vacant = true }), One, _directory)
-            .Should().Be(ClusterState.StateVersionMax);
-    }
+        Due(Old, All.Without(Two.Id).Without(Three.Id)).Should().Be(ClusterState.StateVersionMax);
 
     [Fact]
     public void Rehearsed_WithoutTheVariable_IsWhatThisReleaseApplies() =>
@@ -99,8 +106,11 @@ public sealed class StateVersionsTests
         Says(Two, ClusterState.StateVersionMax);
         Says(Three, ClusterState.StateVersionMax);
 
-        StateVersions.Due(Old, ownMax: 1, All, One, _directory).Should().BeNull();
+        StateVersions.Due(Old, ownMax: 1, All, One, _directory, []).Should().BeNull();
     }
+
+    private uint? Due(ClusterState state, Membership members, params PeerRecord[] running) =>
+        StateVersions.Due(state, ClusterState.StateVersionMax, members, One, _directory, running);
 
     private void Says(Member member, uint version) => _directory.Update(
         member.Address,
