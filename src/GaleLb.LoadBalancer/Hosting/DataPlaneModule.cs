@@ -23,6 +23,8 @@ internal sealed class DataPlaneModule(
 
     public TrafficMeter Traffic { get; } = new(dataPlane, time, logging.CreateLogger<TrafficMeter>());
 
+    public bool Forwards { get; } = options.Forwards;
+
     public Readiness Readiness { get; } = new(options.Forwards);
 
     /// <summary>Why clients' packets cannot be forwarded here yet; null if they can.</summary>

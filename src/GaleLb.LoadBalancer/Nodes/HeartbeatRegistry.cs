@@ -59,10 +59,12 @@ internal sealed class HeartbeatRegistry(
         if (!replica.IsLeading)
             throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica is not the leader"));
         string via = directory.Find(from)?.Address ?? from.ToString();
-        ObservationAnswers answers = new() { Sequence = batch.Sequence };
+        ObservationAnswers answers = new() { Sequence = batch.Sequence, Disagreements = { health.Disagreements.Warnings } };
+        // A witness of an earlier release says so only in its introduction.
+        bool isWitness = directory.IsWitness(from);
         foreach (HeartbeatObservation observation in batch.Heartbeats)
         {
-            HeartbeatVerdict verdict = Read(observation, out Heartbeat? heartbeat) is { } wrong
+            HeartbeatVerdict verdict = Read(observation, isWitness, out Heartbeat? heartbeat) is { } wrong
                 ? new HeartbeatVerdict(0, wrong)
                 : health.Observe(heartbeat!, TimeSpan.FromMilliseconds(observation.AgeMs), via);
             answers.Answers.Add(new ObservationAnswer
@@ -89,7 +91,7 @@ internal sealed class HeartbeatRegistry(
     /// Reads a heartbeat that a follower received. Returns the error if it is not valid here, although the follower accepted it; otherwise
     /// null.
     /// </summary>
-    private static string? Read(HeartbeatObservation observation, out Heartbeat? heartbeat)
+    private static string? Read(HeartbeatObservation observation, bool isWitness, out Heartbeat? heartbeat)
     {
         heartbeat = null;
         if (NameRules.CheckNode(observation.Node) is { } wrongName)
@@ -111,6 +113,8 @@ internal sealed class HeartbeatRegistry(
             Load = observation.HasLoad ? observation.Load : null,
             IsCheck = observation.Check,
             Unreached = [.. observation.Unreached],
+            Silent = [.. observation.Silent],
+            ForwardsNothing = observation.ForwardsNothing || isWitness,
             Draining = [.. notServing.Intersect(observation.Draining)],
         };
         return null;

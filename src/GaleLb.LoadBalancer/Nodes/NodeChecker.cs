@@ -33,6 +33,9 @@ internal sealed class NodeChecker(
     /// <summary>The services of which a node answers this replica; null if a result has changed that since.</summary>
     private HashSet<string>? _reached;
 
+    /// <summary>Whether this replica is a witness, or has no packet programs.</summary>
+    public bool ForwardsNothing { get; init; }
+
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
@@ -132,6 +135,8 @@ internal sealed class NodeChecker(
             string.Join("; ", failing.Select(s => s.Last?.Detail).Where(detail => detail?.Length > 0).Distinct().Take(3)))
         {
             IsCheck = true,
+            ForwardsNothing = ForwardsNothing,
+            Silent = [.. failing.Where(s => s.Last is null or { Outcome: CheckOutcome.Unreached }).Select(s => s.Service)],
             Draining = [.. failing.Where(s => s.State == CheckOutcome.Draining).Select(s => s.Service)],
             Unreached = [.. failing.Select(s => s.Service).Where(service => !_reached!.Contains(service))],
         });

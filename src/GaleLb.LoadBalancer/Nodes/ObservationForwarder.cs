@@ -113,6 +113,7 @@ internal sealed class ObservationForwarder(
             throw new RpcException(new Status(StatusCode.Unavailable, "the leader ended the stream of observations"));
         foreach (ObservationAnswer answer in call.ResponseStream.Current.Answers)
             desk.Note((answer.Node, answer.Instance), Verdict(answer));
+        health.Disagreements.Take([.. call.ResponseStream.Current.Disagreements]);
     }
 
     /// <summary>Packs heartbeats from index <paramref name="start"/> on into one message, at least one.</summary>
@@ -157,6 +158,7 @@ internal sealed class ObservationForwarder(
             AgeMs = (uint)Time.GetElapsedTime(heard.HeardAt).TotalMilliseconds,
             Count = 1,
             Check = heard.Heartbeat.IsCheck,
+            ForwardsNothing = heard.Heartbeat.ForwardsNothing,
         };
         if (heard.Heartbeat.Load is { } load)
             observation.Load = load;
@@ -164,6 +166,7 @@ internal sealed class ObservationForwarder(
         observation.NotServing.AddRange(notServing);
         observation.Draining.AddRange(heard.Heartbeat.Draining);
         observation.Unreached.AddRange(heard.Heartbeat.Unreached);
+        observation.Silent.AddRange(heard.Heartbeat.Silent);
         return observation;
     }
 

@@ -11,13 +11,19 @@ namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>Gives <see cref="NodeHealthEvaluator"/>, which knows neither threads nor clocks, a lock and the time.</summary>
 /// <param name="lag">How far this process is behind with received data.</param>
-internal sealed class SynchronizedHealthEvaluator(ClusterMachine machine, LogClock clock, Func<TimeSpan> lag, TimeProvider time)
+internal sealed class SynchronizedHealthEvaluator(
+    ClusterMachine machine, LogClock clock, DisagreementWarnings disagreements, Func<TimeSpan> lag, TimeProvider time)
 {
+    private static readonly TimeSpan DisagreementInterval = TimeSpan.FromMilliseconds(500);
+
     private readonly Lock _gate = new();
     private readonly NodeHealthEvaluator _evaluator = new();
     private readonly PauseTolerantClock _now = new(time, lag);
     private readonly long _startedAt = time.GetTimestamp();
     private bool _leads;
+    private TimeSpan _disagreementsAt;
+
+    public DisagreementWarnings Disagreements => disagreements;
 
     /// <summary>The longest time between two batches of a follower.</summary>
     public TimeSpan DeliveryInterval => TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs / 2.0);
@@ -122,7 +128,15 @@ internal sealed class SynchronizedHealthEvaluator(ClusterMachine machine, LogClo
         {
             _now.Round();
             _evaluator.Quorum = quorum;
-            return _leads ? _evaluator.Decide(machine.State, LogNow, _now.Time) : [];
+            if (!_leads)
+                return [];
+            if (time.GetElapsedTime(_startedAt) >= _disagreementsAt)
+            {
+                _disagreementsAt = time.GetElapsedTime(_startedAt) + DisagreementInterval;
+                disagreements.Take(DisagreementWarnings.Describe(_evaluator.Disagreements(_now.Time)));
+            }
+
+            return _evaluator.Decide(machine.State, LogNow, _now.Time);
         }
     }
 

@@ -6,12 +6,24 @@ namespace GaleLb.State.Health;
 
 /// <summary>
 /// Combines the replicas' checks of a defined node. Each replica sends its results as a heartbeat of the node. A service fails if it does
-/// for a majority of them, so that one replica with a broken link removes nobody.
+/// for a majority of those that forward packets, so that one replica with a broken link removes nobody.
 /// </summary>
 internal sealed class CheckVotes
 {
+    /// <summary>Results that differ for a shorter time are never a disagreement.</summary>
+    private const long DisagreementMsMin = 2_000;
+
     private readonly SortedDictionary<string, (Heartbeat Result, TimeSpan At)> _latest = new(StringComparer.Ordinal);
     private TimeSpan _order;
+
+    /// <summary>The results that differ from the combined one, each with the time from which on that is a disagreement.</summary>
+    private List<(CheckDisagreement Difference, TimeSpan LastingAt)> _differences = [];
+
+    /// <summary>Whether the result of a replica differs from the combined one, however briefly.</summary>
+    public bool HasDifferences => _differences.Count > 0;
+
+    public IEnumerable<CheckDisagreement> Disagreements(TimeSpan now) =>
+        _differences.Where(known => now >= known.LastingAt).Select(known => known.Difference);
 
     /// <summary>Records the results of the replica <paramref name="via"/>.</summary>
     /// <returns>The time to use for the combined heartbeat, which never goes back.</returns>
@@ -26,43 +38,84 @@ internal sealed class CheckVotes
     /// Returns the heartbeat of the whole cluster; null if fewer than <paramref name="quorum"/> replicas have checked the node lately.
     /// </summary>
     /// <param name="since">Earlier results do not count: their replica may be lost.</param>
-    public Heartbeat? Combine(ClusterState state, NodeRecord node, int quorum, TimeSpan since)
+    public Heartbeat? Combine(ClusterState state, NodeRecord node, int quorum, TimeSpan since, TimeSpan now)
     {
-        Heartbeat[] results = [.. _latest.Values.Where(vote => vote.At >= since).Select(vote => vote.Result)];
-        if (results.Length < quorum)
+        Vote[] votes = [.. _latest.Where(vote => vote.Value.At >= since).Select(vote => new Vote(vote.Key, vote.Value.Result))];
+        List<(CheckDisagreement Difference, TimeSpan LastingAt)> before = _differences;
+        if (HasDifferences)
+            _differences = [];
+        if (votes.Length < quorum)
             return null;
-        Heartbeat combined = new(node.Name, results[0].Description, ServingStatus.Serving, [], "") { IsCombined = true };
-        if (results.All(result => result.NotServing.IsEmpty))
+        Heartbeat combined = new(node.Name, votes[0].Result.Description, ServingStatus.Serving, [], "") { IsCombined = true };
+        if (votes.All(vote => vote.Result.NotServing.IsEmpty))
             return combined;
         ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.Definition.EffectiveCheck is not null)];
         List<string> notServing = [], draining = [];
-        foreach (string service in services.Select(service => service.Name))
+        bool hasAnswered = false;
+        _differences = [];
+        foreach (ServiceRecord service in services)
         {
-            if (!IsOut(results, node, service, out bool isDraining))
+            string name = service.Name;
+            Vote[] voters = Voters(votes, name);
+            bool isOut = IsOut(voters, votes, node, name);
+            NoteDifferences(votes, node, service, isOut, before, now);
+            if (!isOut)
                 continue;
-            notServing.Add(service);
-            if (isDraining)
-                draining.Add(service);
+            notServing.Add(name);
+            Heartbeat[] failures = [.. voters.Where(vote => vote.Fails(name)).Select(vote => vote.Result)];
+            hasAnswered |= 2 * failures.Count(result => !result.Silent.Contains(name)) > voters.Length;
+            // Most of those who do not see it serving must see that it asks for a drain.
+            if (2 * failures.Count(result => result.Draining.Contains(name)) >= failures.Length)
+                draining.Add(name);
         }
 
         if (notServing.Count == 0)
             return combined;
-        string detail = results.First(result => !result.NotServing.IsEmpty).Detail;
+        string detail = votes.OrderBy(vote => vote.Result.ForwardsNothing).First(vote => notServing.Any(vote.Fails)).Result.Detail;
         return notServing.Count - draining.Count == services.Length
-            ? combined with { Status = ServingStatus.NotServing, Detail = detail }
+            ? combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail }
             : combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
     }
 
-    /// <param name="isDraining">Whether most of those who do not see it serving see that it asks for a drain.</param>
-    private static bool IsOut(Heartbeat[] results, NodeRecord node, string service, out bool isDraining)
+    /// <summary>
+    /// A replica that reaches no node of the service has no vote, unless no replica does. Of the others, one that forwards nothing has none
+    /// either, unless none forwards: no client depends on what it sees.
+    /// </summary>
+    private static Vote[] Voters(Vote[] votes, string service) =>
+        Prefer(Prefer(votes, result => !result.Unreached.Contains(service)), result => !result.ForwardsNothing);
+
+    private static Vote[] Prefer(Vote[] votes, Func<Heartbeat, bool> isPreferred) =>
+        Array.FindAll(votes, vote => isPreferred(vote.Result)) is { Length: > 0 } preferred ? preferred : votes;
+
+    private static bool IsOut(Vote[] voters, Vote[] all, NodeRecord node, string service)
     {
-        // A replica that reaches no node of the service has no vote, unless no replica does.
-        Heartbeat[] voters = [.. results.Where(result => !result.Unreached.Contains(service))];
-        if (voters.Length == 0)
-            voters = results;
-        int failures = voters.Count(result => result.NotServing.Contains(service));
-        isDraining = failures > 0 && 2 * voters.Count(result => result.Draining.Contains(service)) >= failures;
+        int failures = voters.Count(vote => vote.Fails(service));
+        if (2 * failures != voters.Length)
+            return 2 * failures > voters.Length;
+        // A tie changes nothing, except that a node returns if most of all replicas find it healthy. Otherwise a firewall that rejects one
+        // of two balancers would keep all nodes out.
         bool isOut = node.Phase != NodePhase.Routable || node.NotServing.Contains(service);
-        return 2 * failures > voters.Length || (2 * failures == voters.Length && isOut);
+        return isOut && 2 * all.Count(vote => !vote.Fails(service)) <= all.Length;
+    }
+
+    private void NoteDifferences(
+        Vote[] votes, NodeRecord node, ServiceRecord service, bool isOut, List<(CheckDisagreement Difference, TimeSpan LastingAt)> before,
+        TimeSpan now)
+    {
+        // The replicas take turns, so each change of a server makes them differ for up to an interval and a timeout.
+        ServiceCheck check = service.Definition.EffectiveCheck!;
+        TimeSpan lastingAt = now + TimeSpan.FromMilliseconds(Math.Max(DisagreementMsMin, (2 * check.IntervalMs) + check.TimeoutMs));
+        foreach (Vote vote in votes.Where(vote => vote.Fails(service.Name) != isOut))
+        {
+            Vote failing = isOut ? votes.First(other => other.Fails(service.Name)) : vote;
+            CheckDisagreement difference = new(vote.Replica, service.Name, node.Name, Fails: !isOut, failing.Result.Detail);
+            int known = before.FindIndex(earlier => earlier.Difference with { Detail = difference.Detail } == difference);
+            _differences.Add(known >= 0 ? before[known] : (difference, lastingAt));
+        }
+    }
+
+    private readonly record struct Vote(string Replica, Heartbeat Result)
+    {
+        public bool Fails(string service) => Result.NotServing.Contains(service);
     }
 }

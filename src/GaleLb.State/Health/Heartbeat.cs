@@ -31,6 +31,15 @@ public sealed record Heartbeat(
     /// </summary>
     public ImmutableArray<string> Unreached { get; init; } = [];
 
+    /// <summary>
+    /// Of a defined node: failing services whose last check got no answer from it, not even a refusal. A combined result has them only if
+    /// the node has answered none.
+    /// </summary>
+    public ImmutableArray<string> Silent { get; init; } = [];
+
+    /// <summary>Of a defined node: whether the replica forwards no packets, as a witness.</summary>
+    public bool ForwardsNothing { get; init; }
+
     /// <summary>Whether it is the combined result of all replicas. They have counted passed checks in a row already.</summary>
     internal bool IsCombined { get; init; }
 }

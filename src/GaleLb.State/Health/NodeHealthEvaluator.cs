@@ -25,6 +25,9 @@ public sealed partial class NodeHealthEvaluator
     private readonly Dictionary<string, NodeHealthTracker> _trackers = new(StringComparer.Ordinal);
     private readonly EffectiveChecksTimeout _timeout = new();
     private readonly LoadShares _loadShares = new();
+
+    /// <summary>The defined nodes whose checks may have different results on different replicas.</summary>
+    private readonly SortedSet<string> _disputed = new(StringComparer.Ordinal);
     private List<NodeHealthTracker> _queue = [];
     private DeadlineWheel _wheel = new(TimeSpan.Zero);
     private ClusterState _state = ClusterState.Empty;
@@ -43,6 +46,7 @@ public sealed partial class NodeHealthEvaluator
     public void BecomeLeader(ClusterState state, TimeSpan now)
     {
         _trackers.Clear();
+        _disputed.Clear();
         _queue = [];
         _wheel = new DeadlineWheel(now);
         _state = ClusterState.Empty;
@@ -104,7 +108,10 @@ public sealed partial class NodeHealthEvaluator
         if (defined is not null)
         {
             order = process.Votes.Take(via ?? "", heartbeat, at, order ?? at);
-            if (process.Votes.Combine(_state, defined, Quorum, since: at - Interval - Interval - Interval) is not { } combined)
+            Heartbeat? combined = process.Votes.Combine(_state, defined, Quorum, since: at - Interval - Interval - Interval, at);
+            if (process.Votes.HasDifferences)
+                _disputed.Add(defined.Name);
+            if (combined is null)
                 return;
             heartbeat = combined;
         }
@@ -200,6 +207,16 @@ public sealed partial class NodeHealthEvaluator
 
     /// <summary>What the last failed health check found; empty while all pass.</summary>
     public string CheckFailure(string node) => LastHeard(node)?.Last?.Detail ?? "";
+
+    /// <summary>The lasting disagreements of the replicas' checks, in the order of the nodes.</summary>
+    public ImmutableArray<CheckDisagreement> Disagreements(TimeSpan now)
+    {
+        _disputed.RemoveWhere(node => VotesOf(node) is not { HasDifferences: true });
+        return [.. _disputed.SelectMany(node => VotesOf(node)!.Disagreements(now))];
+
+        CheckVotes? VotesOf(string node) =>
+            _state.FindNode(node) is { } record ? _trackers.GetValueOrDefault(node)?.Find(record.Instance)?.Votes : null;
+    }
 
     /// <summary>Consecutive passes of the node's registered process.</summary>
     public int Passes(string node) =>

@@ -43,6 +43,7 @@ internal sealed class HealthSimulation
 
     public SimulatedNode this[string name] => _nodes[name];
     public NodeRecord Record(string name) => State.FindNode(name.Split('#')[0]) ?? throw new InvalidOperationException($"no node {name}");
+    public IEnumerable<string> Ring(string service) => State.Nodes.Values.Where(State.Services[service].HasInRing).Select(n => n.Name);
     public IEnumerable<Command> ProposedFor(string node) => Proposed.Where(c => c is NodeDecision d && d.Node == node);
 
     /// <summary>

@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.State.Commands;
+using GaleLb.State.Health;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+
+namespace GaleLb.State.Tests.Health;
+
+/// <summary>What the check of a service finds.</summary>
+internal enum Finding
+{
+    Passes,
+    Refused,
+    NoAnswer,
+}
+
+/// <summary>Defined nodes n1, n2, … and the replicas that check them, in a <see cref="HealthSimulation"/>.</summary>
+internal sealed class CheckedNodes
+{
+    /// <summary>Starts when all nodes are routable.</summary>
+    public CheckedNodes(uint version, int nodes, params ServiceDefinition[] services)
+    {
+        Simulation = new HealthSimulation(version, health: null, services.Select(service => service.For(1) ?? Cluster.Web).ToArray());
+        foreach (ServiceDefinition service in services)
+            Simulation.Apply(new ReplaceService(service)).IsOk.Should().BeTrue();
+        Simulation.Check.Quorum = 2;
+        for (int i = 1; i <= nodes; i++)
+            Simulation.Apply(new DefineNode(new NodeDefinition($"n{i}", IPAddress.Parse($"10.0.0.{i}"), 0, 100, []))).IsOk.Should().BeTrue();
+        Run(6);
+    }
+
+    public HealthSimulation Simulation { get; }
+
+    /// <summary>The replicas that run. One whose name begins with "witness" forwards nothing.</summary>
+    public string[] Replicas { get; set; } = ["lb-1", "lb-2", "lb-3"];
+
+    /// <summary>What a replica finds on a node for a service.</summary>
+    public Func<string, string, string, Finding> Finds { get; set; } = (_, _, _) => Finding.Passes;
+
+    public void Run(double seconds)
+    {
+        for (int step = 0; step < seconds * 10; step++)
+        {
+            foreach (NodeRecord node in Simulation.State.Nodes.Values)
+            {
+                foreach (string replica in Replicas)
+                    Simulation.Check.Observe(Result(replica, node), Simulation.Now, via: replica);
+            }
+
+            Simulation.Run(0.1);
+        }
+    }
+
+    private Heartbeat Result(string replica, NodeRecord node)
+    {
+        ImmutableArray<string> failing = [.. Simulation.State.Services.Keys.Where(s => Finds(replica, node.Name, s) != Finding.Passes)];
+        return new Heartbeat(node.Name, node.Definition!.Describe(node.Instance), ServingStatus.Serving, failing, $"seen by {replica}")
+        {
+            IsCheck = true,
+            ForwardsNothing = replica.StartsWith("witness", StringComparison.Ordinal),
+            Silent = [.. failing.Where(s => Finds(replica, node.Name, s) == Finding.NoAnswer)],
+            Unreached = [.. failing.Where(s => Simulation.State.Nodes.Keys.All(other => Finds(replica, other, s) == Finding.NoAnswer))],
+        };
+    }
+}
