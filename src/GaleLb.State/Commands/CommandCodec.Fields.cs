@@ -24,6 +24,8 @@ public static partial class CommandCodec
         >= CommandKind.NodeRegister and <= CommandKind.BlacklistExpired => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeDrainRequests
             when codec.StateVersion >= NodeDrainRequests.VersionMin => Decision(ref codec, kind, (NodeDecision?)value),
+        CommandKind.NodeFailureConfirmed
+            when codec.StateVersion >= NodeFailureConfirmed.VersionMin => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
         CommandKind.BlockExpired => Fields(ref codec, (BlockExpired?)value),
         CommandKind.SetLoadShare when codec.StateVersion >= SetLoadShare.VersionMin => Fields(ref codec, (SetLoadShare?)value),
@@ -68,6 +70,7 @@ public static partial class CommandCodec
             CommandKind.NodeDrainRequests => new NodeDrainRequests(
                 node, seen, codec.Texts(((NodeDrainRequests?)value)?.NotServing, NodeDescription.ServicesMax),
                 codec.Texts(((NodeDrainRequests?)value)?.Draining, NodeDescription.ServicesMax)),
+            CommandKind.NodeFailureConfirmed => new NodeFailureConfirmed(node, seen),
             CommandKind.NodeFlowsRefused => new NodeFlowsRefused(node, seen),
             CommandKind.NodeFailsReset => new NodeFailsReset(node, seen),
             CommandKind.NodeForget => new NodeForget(node, seen),

@@ -36,6 +36,9 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 6.</summary>
     AdvanceSlowStart = 24,
+
+    /// <summary>Requires state version 7.</summary>
+    NodeFailureConfirmed = 25,
     DrainNode = 30,
     UndrainNode = 31,
     SetNodeWeight = 32,

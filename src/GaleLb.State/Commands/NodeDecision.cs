@@ -34,6 +34,15 @@ public sealed record NodeDown(string Node, LogIndex Seen, DownReason Reason) : N
     public const uint UnansweredVersionMin = 5;
 }
 
+/// <summary>
+/// Like <see cref="NodeDown"/> with <see cref="DownReason.NotServing"/>, for a node that has answered: it reports the failure itself, or a
+/// majority of the replicas got a wrong answer or a refusal. The guards do not keep it if another node can take over.
+/// </summary>
+public sealed record NodeFailureConfirmed(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeFailureConfirmed, Node, Seen)
+{
+    public const uint VersionMin = 7;
+}
+
 /// <summary>Sets the services whose check on the node fails, in ordinal order. The node continues to serve the others.</summary>
 public sealed record NodeServiceHealth(string Node, LogIndex Seen, ImmutableArray<string> NotServing)
     : NodeDecision(CommandKind.NodeServiceHealth, Node, Seen);

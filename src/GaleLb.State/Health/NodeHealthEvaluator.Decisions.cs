@@ -85,8 +85,13 @@ public sealed partial class NodeHealthEvaluator
                 : neverHeard
                 ? DownReason.Silent
                 : holder.IsUnanswered && _state.StateVersion >= NodeDown.UnansweredVersionMin ? DownReason.Unanswered : DownReason.Timeout;
-            bool isHeld = record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow) is not null;
-            return isHeld ? null : new NodeDown(record.Name, record.LastChange, reason);
+            bool isConfirmed = reason == DownReason.NotServing && holder.Last is { Silent.IsEmpty: true }
+                && _state.StateVersion >= NodeFailureConfirmed.VersionMin;
+            if (record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow, isConfirmed) is not null)
+                return null;
+            return isConfirmed
+                ? new NodeFailureConfirmed(record.Name, record.LastChange)
+                : new NodeDown(record.Name, record.LastChange, reason);
         }
 
         if (holder.Last is null)

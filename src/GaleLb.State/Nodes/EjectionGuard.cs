@@ -1,3 +1,4 @@
+using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Texts;
 
@@ -12,14 +13,20 @@ namespace GaleLb.State.Nodes;
 /// the rings and become suspect. After another checks_timeout, all suspect nodes are checked together, and can be removed if they are not
 /// more than this share of the nodes in the rings. The loss of a rack is therefore handled, but a leader that no longer receives any
 /// heartbeats does not empty the rings.
+/// <para>
+/// The guards are for silence, which may be a fault of the balancer. A node whose failure is confirmed by an answer can be removed whenever
+/// another node takes over. A backup node does so at once. Other nodes may be about to fail for the same cause, such as a wrong check, so
+/// they count only after the node was suspect for checks_timeout. If all nodes fail, the guards therefore keep several, not just one.
+/// </para>
 /// </remarks>
 public static class EjectionGuard
 {
     /// <summary>Returns why the node must stay in the rings, as a message; null if it can be removed.</summary>
-    public static StateText? Hold(ClusterState state, NodeRecord node, LogTime now)
+    /// <param name="isConfirmed">See <see cref="Commands.NodeFailureConfirmed"/>.</param>
+    public static StateText? Hold(ClusterState state, NodeRecord node, LogTime now, bool isConfirmed)
     {
         NodeHealthSettings settings = state.NodeHealth;
-        if (!node.InRing)
+        if (!node.InRing || (isConfirmed && IsReplaceable(state, node, now)))
             return null;
         int inRing = state.Tally.InRing;
         if (inRing - 1 < settings.MinRoutable)
@@ -31,6 +38,27 @@ public static class EjectionGuard
         return gone + 1 <= allowed
             ? null
             : new StateText(TextCode.HeldByEjectShare, allowed, inRing + gone, settings.ChecksTimeoutMs, gone);
+    }
+
+    /// <summary>
+    /// Whether the clients of one of the node's services would get a healthy node instead. One is enough: the other services are broken
+    /// with the node and without it.
+    /// </summary>
+    private static bool IsReplaceable(ClusterState state, NodeRecord node, LogTime now)
+    {
+        bool hasWaited = node.SuspectSince is { } since && now.Since(since) >= state.NodeHealth.ChecksTimeoutMs;
+        ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.CanServe(node))];
+        return services.Length == 0 || services.Any(service => HasHealthyOther(state, service, node, onlyBackups: !hasWaited));
+    }
+
+    private static bool HasHealthyOther(ClusterState state, ServiceRecord service, NodeRecord node, bool onlyBackups)
+    {
+        // The counts spare most searches through all nodes.
+        int candidates = service.Backups.Nodes + (onlyBackups ? 0 : service.Regular.Nodes + service.Draining.Nodes);
+        if (candidates == 0 || state.Tally.Suspect >= state.Tally.InRing)
+            return false;
+        return candidates > state.Tally.Suspect + 1 || state.Nodes.Values.Any(
+            other => !other.IsSuspect && other.Name != node.Name && (onlyBackups ? service.HasAsBackup(other) : service.CanServe(other)));
     }
 
     private static StateText? HoldSuspect(int suspect, int inRing, NodeHealthSettings settings, long suspectForMs)

@@ -23,6 +23,7 @@ internal static class HealthRules
             NodeRoutable => Route(t, node),
             NodeSuspectCleared => Clear(t, node),
             NodeDown down => TakeDown(t, node, down.Reason),
+            NodeFailureConfirmed => TakeDown(t, node, DownReason.NotServing, isConfirmed: true),
             NodeServiceHealth health => SetServiceHealth(t, node, health.NotServing, draining: []),
             NodeDrainRequests drain => SetServiceHealth(t, node, drain.NotServing, drain.Draining),
             NodeFlowsRefused => RefuseFlows(t, node),
@@ -77,7 +78,7 @@ internal static class HealthRules
         return t.Ok();
     }
 
-    private static CommandAnswer TakeDown(Transition t, NodeRecord node, DownReason reason)
+    private static CommandAnswer TakeDown(Transition t, NodeRecord node, DownReason reason, bool isConfirmed = false)
     {
         if (reason == DownReason.None)
             return t.Invalid("reason", "a node goes down for a reason");
@@ -92,7 +93,7 @@ internal static class HealthRules
         if (node.Phase is not (NodePhase.Probing or NodePhase.Routable))
             return WrongPhase(t, node);
         return reason is DownReason.Timeout or DownReason.NotServing or DownReason.Unanswered
-            ? Fail(t, node, reason)
+            ? Fail(t, node, reason, isConfirmed)
             : Leave(t, node, reason);
     }
 
@@ -104,9 +105,9 @@ internal static class HealthRules
     }
 
     /// <summary>Removes the node from the rings and counts a failure. If a guard keeps it, the node becomes suspect instead.</summary>
-    private static CommandAnswer Fail(Transition t, NodeRecord node, DownReason reason)
+    private static CommandAnswer Fail(Transition t, NodeRecord node, DownReason reason, bool isConfirmed)
     {
-        if (EjectionGuard.Hold(t.State, node, t.Now) is { } held)
+        if (EjectionGuard.Hold(t.State, node, t.Now, isConfirmed) is { } held)
         {
             if (node.IsSuspect)
                 return t.Conflict($"node '{node.Name}' stays: {held}");

@@ -58,6 +58,9 @@ public sealed record ServiceRecord
     /// <summary>Whether a node can get connections, is not a backup node, and asks for no drain.</summary>
     internal bool HasAsRegular(NodeRecord node) => CanServe(node) && !IsBackup(node) && !AsksForDrain(node);
 
+    /// <summary>Whether a node is a backup node that can get connections and asks for no drain.</summary>
+    internal bool HasAsBackup(NodeRecord node) => CanServe(node) && IsBackup(node) && !AsksForDrain(node);
+
     /// <summary>Counts the nodes again.</summary>
     internal ServiceRecord Count(IEnumerable<NodeRecord> nodes)
     {

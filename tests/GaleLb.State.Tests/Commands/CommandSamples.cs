@@ -43,6 +43,7 @@ internal static class CommandSamples
         new NodeRoutable("node-1", Seen),
         new NodeSuspectCleared("node-1", Seen),
         new NodeDown("node-1", Seen, DownReason.NotServing),
+        new NodeFailureConfirmed("node-1", Seen),
         new NodeServiceHealth("node-1", Seen, ["a"]),
         new NodeDrainRequests("node-1", Seen, ["a", "b"], ["b"]),
         new NodeFlowsRefused("node-1", Seen),

@@ -129,7 +129,7 @@ public sealed class NodeHealthEvaluatorTests
     public void Decide_HeartbeatsWhileAProposalIsInFlight_DoNotRepeatIt()
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(3);
-        simulation.Losing = c => c is NodeDown;
+        simulation.Losing = c => c is NodeFailureConfirmed;
         simulation["n2"].Status = ServingStatus.NotServing;
 
         for (int i = 0; i < 9; i++)
@@ -138,7 +138,7 @@ public sealed class NodeHealthEvaluatorTests
             simulation.Run(0.1);
         }
 
-        simulation.ProposedFor("n2").OfType<NodeDown>().Should().ContainSingle();
+        simulation.ProposedFor("n2").OfType<NodeFailureConfirmed>().Should().ContainSingle();
     }
 
     [Fact]

@@ -1,0 +1,151 @@
+using GaleLb.State.Commands;
+using GaleLb.State.Health;
+using GaleLb.State.Services;
+using GaleLb.State.Settings;
+
+namespace GaleLb.State.Tests.Health;
+
+/// <summary>The nodes n1 to n4 fail together, and n5 stays healthy.</summary>
+public sealed class MassFailureTests
+{
+    private static readonly ServiceDefinition WithBackup = Cluster.Web with { BackupNodes = ["n5"] };
+
+    [Theory]
+    [InlineData(6, "n3 n4")]
+    [InlineData(7, "n5")]
+    public void Decide_DefinedNodesAnswerThatTheyFail_TheBackupTakesOverAtOnce(uint version, string ring)
+    {
+        CheckedNodes nodes = new(version, nodes: 5, WithBackup) { Finds = (_, node, _) => node == "n5" ? Finding.Passes : Finding.Refused };
+
+        nodes.Run(0.2);
+        Ring(nodes.Simulation).Should().Be(ring);
+
+        nodes.Run(30);
+        Ring(nodes.Simulation).Should().Be(ring);
+    }
+
+    [Theory]
+    [InlineData(6, "n3 n4")]
+    [InlineData(7, "n5")]
+    public void Decide_NodesReportThatTheyFail_TheBackupTakesOverAtOnce(uint version, string ring)
+    {
+        HealthSimulation simulation = Start(version, WithBackup);
+
+        Fail(simulation, nodes: 4).Run(1.1);
+
+        Ring(simulation).Should().Be(ring);
+    }
+
+    [Theory]
+    [InlineData(6, "n3 n4 n5")]
+    [InlineData(7, "n5")]
+    public void Decide_NodesReportThatTheyFail_AHealthyOneTakesOverAfterATimeout(uint version, string ring)
+    {
+        HealthSimulation simulation = Start(version, Cluster.Web);
+
+        Fail(simulation, nodes: 4).Run(6.5);
+
+        Ring(simulation).Should().Be(ring);
+    }
+
+    [Fact]
+    public void Decide_AllNodesFailOneAfterTheOther_SeveralStay()
+    {
+        HealthSimulation simulation = Start(7, Cluster.Web);
+
+        for (int nodes = 1; nodes <= 5; nodes++)
+            Fail(simulation, nodes).Run(1);
+        simulation.Run(30);
+
+        Ring(simulation).Should().Be("n3 n4 n5", "the check may be wrong, and nobody can take over");
+    }
+
+    [Fact]
+    public void Decide_BackupRecoversLater_TakesOverFromTheSuspects()
+    {
+        HealthSimulation simulation = Start(7, WithBackup);
+        simulation["n5"].Status = ServingStatus.NotServing;
+        simulation.Run(10);
+        Fail(simulation, nodes: 4).Run(30);
+        Ring(simulation).Should().Be("n3 n4");
+
+        simulation["n5"].Status = ServingStatus.Serving;
+        simulation.Run(5);
+
+        Ring(simulation).Should().Be("n5");
+    }
+
+    [Fact]
+    public void Decide_NodesHaveAnotherServiceWithoutABackup_TheBackupTakesOver()
+    {
+        HealthSimulation simulation = new(7, health: null, Cluster.Web, Cluster.Service("admin", 22));
+        simulation.Apply(new ReplaceService(WithBackup)).IsOk.Should().BeTrue();
+        simulation.Add("n5", "10.0.0.5").Services = ["web"];
+        simulation.AddRoutable(4);
+
+        Fail(simulation, nodes: 4).Run(1.1);
+
+        Ring(simulation).Should().Be("n5");
+    }
+
+    [Fact]
+    public void Decide_BelowMinRoutable_TheBackupTakesOver()
+    {
+        HealthSimulation simulation = Start(7, WithBackup, new NodeHealthSettings { MinRoutable = 4 });
+
+        Fail(simulation, nodes: 4).Run(1.1);
+
+        Ring(simulation).Should().Be("n5");
+    }
+
+    [Fact]
+    public void Decide_NodesFallSilent_AreGuarded()
+    {
+        HealthSimulation simulation = Start(7, WithBackup);
+
+        for (int i = 1; i <= 4; i++)
+            simulation[$"n{i}"].Silent = true;
+        simulation.Run(30);
+
+        Ring(simulation).Should().Be("n3 n4");
+    }
+
+    [Theory]
+    [InlineData(0, "n3 n4")]
+    [InlineData(1, "n3 n4")]
+    [InlineData(2, "n5")]
+    public void Decide_SomeReplicasGetNoAnswer_NodesAreGuardedUnlessAMajorityGetsOne(int refused, string ring)
+    {
+        CheckedNodes nodes = new(7, nodes: 5, WithBackup);
+        string[] answered = nodes.Replicas[..refused];
+        nodes.Finds = (replica, node, _) => node == "n5" ? Finding.Passes : answered.Contains(replica) ? Finding.Refused : Finding.NoAnswer;
+
+        nodes.Run(30);
+
+        Ring(nodes.Simulation).Should().Be(ring);
+    }
+
+    [Fact]
+    public void FailureConfirmed_AtVersion6_IsUnknown()
+    {
+        Cluster cluster = Cluster.BootstrappedAt(6).WithRoutable(2);
+
+        cluster.Apply(new NodeFailureConfirmed("node-1", cluster.Seen("node-1"))).Message.Should().Contain("no command is of kind 25");
+    }
+
+    private static HealthSimulation Start(uint version, ServiceDefinition web, NodeHealthSettings? health = null)
+    {
+        HealthSimulation simulation = new(version, health);
+        simulation.Apply(new ReplaceService(web)).IsOk.Should().BeTrue();
+        return simulation.AddRoutable(5);
+    }
+
+    private static HealthSimulation Fail(HealthSimulation simulation, int nodes)
+    {
+        for (int i = 1; i <= nodes; i++)
+            simulation[$"n{i}"].Status = ServingStatus.NotServing;
+        return simulation;
+    }
+
+    private static string Ring(HealthSimulation simulation) => string.Join(' ', simulation.Ring("web"));
+}
