@@ -29,7 +29,7 @@ RESULTS = ROOT / ".build/test-results"
 REPORTS = RESULTS / f"reports-{os.getpid()}"  # of this run alone
 LOGS = ROOT / ".build/logs"
 TIMES = ROOT / ".build/test-times.json"  # how many seconds each project and each class took in the last complete run
-USUAL = {"GaleLb.E2E.Tests": 400, "GaleLb.DataPlane.Tests": 250, "GaleLb.Bpf.Tests": 100, "GaleLb.Simulation.Tests": 60}  # seconds, before the first one
+USUAL = {"GaleLb.E2E.Tests": 400, "GaleLb.DataPlane.Tests": 250, "GaleLb.Bpf.Tests": 100}  # seconds, before the first one
 HANG = 60 * float(os.environ.get("GALE_HANG_TIMEOUT", "10").removesuffix("m"))
 INTERVAL = 0.2
 STATUS_INTERVAL = 0.5 if sys.stdout.isatty() else 30
@@ -82,7 +82,8 @@ class Project:
         if not status and not interrupted.is_set():
             assembly = ROOT / self.path / "bin/Release/net10.0" / f"{self.name}.dll"
             status = self.execute(
-                ["dotnet", "test", assembly, "--nologo", "-v", "quiet", "--filter", self.options.filter, "--results-directory", RESULTS,
+                ["dotnet", "test", assembly, "--nologo", "-v", "quiet", "--results-directory", RESULTS,
+                 *(["--filter", self.options.filter] if self.options.filter else []),
                  "--logger", f"trx;LogFileName={self.name}.trx"], self.log)
             self.read()
             if interrupted.is_set():
