@@ -24,8 +24,7 @@ usage: ./build.sh VERB [arguments]
   check                         before a commit: build, formatting, shell scripts, and the unit tests that need no root
   test [NAME...] [--filter F]   every test and check, or the tests of the projects whose name contains a NAME; e2e needs root.
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
-  demo [--once] [--consensus builtin|dotnext]
-                                three replicas, three nodes and a client in network namespaces; needs root
+  demo [--once]                 three replicas, three nodes and a client in network namespaces; needs root
   e2e [FILTER]                  the tests against real processes; needs root
   e2e --hosts systemd|INVENTORY [--keep] [-K] [--source | FILTER]
                                 the tests of what the playbooks install, on hosts made on this machine (root) or your own;
@@ -530,8 +529,8 @@ verb_check() {
 	build_tests
 	check_sources
 	for project in tests/*.Tests; do
-		# Packet programs need root, simulations minutes.
-		[[ $project == *.@(Bpf|Simulation).Tests ]] || projects+=("$project")
+		# Packet programs need root.
+		[[ $project == *.Bpf.Tests ]] || projects+=("$project")
 	done
 	GALE_WITHOUT_ROOT=1 run_tests --filter "$no_campaigns" "${projects[@]}"
 	totals
@@ -708,7 +707,7 @@ verb_demo() {
 		--once) once=(--once) ;;
 		--consensus)
 			[[ ${2:-} == builtin || ${2:-} == dotnext ]] || die 2 "demo: --consensus ${2:-}: builtin or dotnext expected"
-			export GALE_CONSENSUS=$2
+			[[ $2 == dotnext ]] || echo "build.sh: demo: --consensus builtin has no effect: the only engine is dotnext" >&2
 			shift
 			;;
 		*) die 2 "demo: unknown argument $1; --once and --consensus are known" ;;

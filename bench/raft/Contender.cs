@@ -22,8 +22,7 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
     {
         if (site.HasEtcd)
             yield return new Etcd(site, election);
-        yield return new Gale(site, election, "builtin");
-        yield return new Gale(site, election, "dotnext");
+        yield return new Gale(site, election);
     }
 
     public abstract string Name { get; }

@@ -10,14 +10,12 @@ namespace GaleLb.Bench.Raft;
 /// <summary>
 /// gale-lb without a data plane, used through its REST API. A write blocks a range of clients, with the value as the reason.
 /// </summary>
-internal sealed class Gale(Site site, TimeSpan election, string engine) : Contender(site, election)
+internal sealed class Gale(Site site, TimeSpan election) : Contender(site, election)
 {
     private const string Token = "bench";
     private static readonly string Value = new('x', ValueBytes);
 
-    public const string BuiltIn = "gale-lb";
-
-    public override string Name => engine == "builtin" ? BuiltIn : engine;
+    public override string Name => "gale-lb";
 
     protected override byte[] StatusRequest { get; } = HttpConnection.Request(
         "GET", "/api/v1/status", $"Authorization: Bearer {Token}\r\n", "");
@@ -58,7 +56,7 @@ internal sealed class Gale(Site site, TimeSpan election, string engine) : Conten
         string token = Path.Combine(Site.Data, Name, "token");
         File.WriteAllText(token, Token);
         string config = Site.Run(
-            "env", "GALE_XDP_MODE=off", $"GALE_CONSENSUS={engine}", "GALE_CHECKS_TIMEOUT=10m",
+            "env", "GALE_XDP_MODE=off", "GALE_CHECKS_TIMEOUT=10m",
             Path.Combine(Site.Root, "e2e", "topology.sh"), "-p", Site.Prefix, "lb-config", $"{replica}", Path.Combine(Site.Data, Name));
         File.WriteAllText(ConfigOf(replica), config
             .Replace("/lb-", "/", StringComparison.Ordinal)

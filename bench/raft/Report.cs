@@ -6,11 +6,8 @@ namespace GaleLb.Bench.Raft;
 
 /// <summary>A result over the rounds.</summary>
 /// <param name="Ratio">The ratio of the median to that of etcd; null for etcd itself, or if etcd was not measured.</param>
-/// <param name="ToBuiltIn">
-/// The ratio of the median to that of gale-lb with the built-in engine; null for the built-in engine itself.
-/// </param>
 internal sealed record Figure(
-    string Bench, string Name, string Variant, string Unit, double Min, double Median, double Max, double? Ratio, double? ToBuiltIn);
+    string Bench, string Name, string Variant, string Unit, double Min, double Median, double Max, double? Ratio);
 
 /// <summary>Collects samples by name and variant, and compares each result with those of the other variants.</summary>
 internal sealed class Report
@@ -35,19 +32,18 @@ internal sealed class Report
                 row.Variant == variant || name.FirstOrDefault(r => r.Variant == variant).Samples is not { } other
                 ? null : Median(sorted) / Median([.. other.Order()]);
             return new Figure(
-                "raft", row.Name, row.Variant, row.Unit, sorted[0], Median(sorted), sorted[^1], RatioTo("etcd"), RatioTo(Gale.BuiltIn));
+                "raft", row.Name, row.Variant, row.Unit, sorted[0], Median(sorted), sorted[^1], RatioTo("etcd"));
         })),
     ];
 
     public void Print()
     {
-        Console.WriteLine($"{"",-44} {"",-8} {"min",10} {"median",10} {"max",10} {"to etcd",8} {"to gale-lb",11}");
+        Console.WriteLine($"{"",-44} {"",-8} {"min",10} {"median",10} {"max",10} {"to etcd",8}");
         foreach (Figure f in Figures())
         {
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{f.Name + ", " + f.Unit,-44} {f.Variant,-8} {f.Min,10:0.#} {f.Median,10:0.#} {f.Max,10:0.#} {f.Ratio,8:0.00} "
-                + $"{f.ToBuiltIn,11:0.00}"));
+                $"{f.Name + ", " + f.Unit,-44} {f.Variant,-8} {f.Min,10:0.#} {f.Median,10:0.#} {f.Max,10:0.#} {f.Ratio,8:0.00}"));
         }
     }
 

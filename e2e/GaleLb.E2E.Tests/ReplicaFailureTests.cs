@@ -146,16 +146,19 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
         await Eventually.HoldsAsync("the state is of the version that tells of such orders", async () =>
             (await Cluster.Api(1).GetTextAsync("/api/v1/events")).Contains("state_version_raised", StringComparison.Ordinal));
-        (await Cluster.Api(1).SendAsync(HttpMethod.Post, "/api/v1/cluster/transfer-leadership")).EnsureSuccessStatusCode();
-        await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
+        var successor = Cluster.AllReplicas.Remove(await Cluster.WaitForLeaderAsync(Cluster.AllReplicas))[^1];
+        var id = (await Cluster.Api(successor).GetAsync("/api/v1/status")).GetProperty("replica").GetProperty("id").GetString()!;
+        var transfer = await Command.InAsync(Topology.Replica(1), Repository.Binary("galectl"), "cluster", "transfer", id);
+        transfer.ExitCode.Should().Be(0, "{0}", transfer);
+        (await Cluster.WaitForLeaderAsync(Cluster.AllReplicas)).Should().Be(successor);
 
         var events = (await Cluster.Api(2).GetAsync("/api/v1/events")).GetProperty("events").EnumerateArray().ToList();
         var order = events.Last(e => e.GetProperty("kind").GetString() == "member_ordered");
         var index = order.GetProperty("index").GetUInt64();
 
         order.GetProperty("origin").GetString().Should().Be("rest 127.0.0.1");
-        // Only the built-in consensus engine can choose the next leader.
-        order.GetProperty("cause").GetString().Should().MatchRegex(@"^(hand leadership to|take leadership from) 10\.98\.2\.");
+        order.GetProperty("cause").GetString().Should().StartWith("hand leadership to 10.98.2.");
+        order.GetProperty("subject").GetString().Should().Be(id);
         var states = await Task.WhenAll(
             Cluster.AllReplicas.Select(replica => Cluster.Api(replica).GetTextAsync($"/api/v1/state?index={index}")));
         states.Distinct(StringComparer.Ordinal).Should().ContainSingle("a state is a function of the log").Which

@@ -5,8 +5,8 @@
 # One replica in a network namespace gets services, nodes, writes of each kind and enough entries for a snapshot. PORTS='"10000-10999"' gives one
 # service a range of ports, which state version 4 brought, and SCHEDULER=least_load another one that scheduler, of version 5. FAILOVER=arp
 # assigns service addresses to the replica, also of version 5.
-# The default consensus engine, dotnext, needs ROLE=voter; GALE_CONSENSUS=builtin selects the other one. Releases before state version 5 have
-# only that one, and do not know the variable's key. Needs root.
+# ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
+# version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 bin=$(realpath "${1:?BIN}") name=${2:?NAME}

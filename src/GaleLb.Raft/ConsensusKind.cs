@@ -1,9 +1,9 @@
 namespace GaleLb.Raft;
 
-/// <summary>The Raft implementation of a replica. The values are part of the format of data directories.</summary>
+/// <summary>The consensus engine that a data directory or a file names. The values are part of the format of data directories.</summary>
 public enum ConsensusKind : byte
 {
-    /// <summary><see cref="RaftNode"/>.</summary>
+    /// <summary>The engine of releases up to 1058177e. Its directories are taken over, and exported for those releases.</summary>
     BuiltIn = 0,
 
     /// <summary>The Raft implementation of the DotNext library.</summary>

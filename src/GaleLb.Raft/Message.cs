@@ -81,8 +81,8 @@ public sealed record ReadIndexResponse(MemberId From, MemberId To, Term Term, ul
 public sealed record TimeoutNow(MemberId From, MemberId To, Term Term) : Message(From, To, Term);
 
 /// <summary>
-/// Wraps messages of an engine whose members wait for responses. A request and its response have the same <paramref name="Call"/>, so that
-/// a late response is not assigned to another request. <see cref="RaftNode"/> neither sends nor accepts this message.
+/// Wraps every message between members. A request and its response have the same <paramref name="Call"/>, so that a late response is not
+/// assigned to another request. Messages without this wrapper come from the built-in engine of a release, and are dropped.
 /// </summary>
 public sealed record CalledMessage(MemberId From, MemberId To, Term Term, ulong Call, bool IsAnswer, Message Body)
     : Message(From, To, Term);

@@ -26,7 +26,7 @@ public sealed record RaftRecovery
 
     /// <summary>
     /// Whether entries that this member acknowledged are missing, for example because its disk was damaged. Term and vote are intact. The
-    /// caller keeps this value across restarts until <see cref="Ready.Recovered"/>.
+    /// caller keeps this value across restarts until the log is complete again.
     /// </summary>
     public LogLoss Loss { get; init; }
 }

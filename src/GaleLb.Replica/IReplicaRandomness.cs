@@ -4,9 +4,12 @@ using GaleLb.Raft;
 
 namespace GaleLb.Replica;
 
-/// <summary>The source of a replica's random numbers: ids, election jitter and bootstrap order.</summary>
-public interface IReplicaRandomness : IElectionJitter
+/// <summary>The source of a replica's random numbers: ids and election jitter.</summary>
+public interface IReplicaRandomness
 {
+    /// <summary>Returns a number from 0 to <paramref name="bound"/> − 1.</summary>
+    int Next(int bound);
+
     /// <summary>Returns a random id that no other member has or will have. It is never <see cref="MemberId.None"/>.</summary>
     MemberId NewMemberId();
 }

@@ -71,7 +71,7 @@ public sealed class ExportCommandTests : IDisposable
         run.Error.Should().Contain(expected);
     }
 
-    private static ConsensusKind? EngineOf(string directory)
+    private static ConsensusKind EngineOf(string directory)
     {
         using ReadOnlyDisk disk = ReadOnlyDisk.Open(directory);
         return ReplicaStore.EngineOf(disk);

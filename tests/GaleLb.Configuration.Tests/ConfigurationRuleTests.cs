@@ -332,6 +332,17 @@ public sealed class ConfigurationRuleTests
     }
 
     [Fact]
+    public void ReadLoadBalancer_BuiltInEngine_IsValidAndWarns()
+    {
+        ConfigurationResult<LoadBalancerOptions> result =
+            ConfigurationErrorTests.ReadLoadBalancer($"{Interfaces}{Quorum}consensus = 'builtin'");
+
+        result.Options.Should().NotBeNull();
+        result.Warnings.Select(w => $"{w.Key} {w.Detail}").Should().Equal(
+            "load_balancer_quorum.consensus \"builtin\" has no effect: the only engine is \"dotnext\"; remove the key");
+    }
+
+    [Fact]
     public void ReadLoadBalancer_KeysThatHaveNoEffect_Warn()
     {
         ConfigurationResult<LoadBalancerOptions> result = ConfigurationErrorTests.ReadLoadBalancer(

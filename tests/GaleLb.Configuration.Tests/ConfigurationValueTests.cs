@@ -170,7 +170,7 @@ public sealed class ConfigurationValueTests
             election_timeout = "1s"
             heartbeat_interval = "100ms"
             lease_reads = true
-            consensus = "builtin"
+            consensus = "dotnext"
             [data_plane]
             xdp_mode = "generic"
             established_flows = 2048
@@ -222,7 +222,6 @@ public sealed class ConfigurationValueTests
             HeartbeatInterval = TimeSpan.FromMilliseconds(100),
             HasHeartbeatInterval = true,
             LeaseReads = true,
-            Consensus = ConsensusKind.BuiltIn,
             IsWitness = true,
         });
         options.DataPlane.Should().BeEquivalentTo(new ForwardingOptions

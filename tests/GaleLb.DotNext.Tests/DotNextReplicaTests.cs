@@ -1,4 +1,3 @@
-using GaleLb.BuiltIn;
 using GaleLb.Raft;
 using GaleLb.Replica;
 using GaleLb.Replica.Storage;
@@ -61,34 +60,19 @@ public sealed class DotNextReplicaTests
     }
 
     [Fact]
-    public async Task Open_UnusedDirectoryOfTheOtherEngine_IsTaken()
+    public async Task Open_DirectoryOfTheBuiltInEngine_KeepsMemberAndLog()
     {
         await using TestCluster cluster = new(1);
-        ReplicaOptions options = new() { Address = TestCluster.AddressOf(0), Addresses = [TestCluster.AddressOf(0)] };
-        await RaftReplica.Open(
-            options, FileDisk.Open(cluster.DirectoryOf(0)), new TestKit.RecordingMachine(), TimeProvider.System,
-            new SystemRandomness()).DisposeAsync();
-
-        cluster.Start(0);
-
+        MemberId self = cluster.Start(0).Replica.Self;
         await cluster.WriteAsync("one");
-    }
-
-    [Fact]
-    public async Task Export_OfADirectoryOfTheOtherEngineAndBack_KeepsWhatWasWritten()
-    {
-        await using TestCluster cluster = new(1);
-        string builtIn = cluster.DirectoryOf(1), back = cluster.DirectoryOf(2);
-        (await UseBuiltInAsync(builtIn, "one")).Should().Equal("one");
-
-        Export(builtIn, cluster.DirectoryOf(0), ConsensusKind.DotNext);
-        cluster.Start(0);
-        await cluster.WriteAsync("two");
-        (await cluster.ReadAsync(0)).Should().Equal("one", "two");
         await cluster.StopAsync(0);
+        Directory.Move(cluster.DirectoryOf(0), cluster.DirectoryOf(1));
+        Export(cluster.DirectoryOf(1), cluster.DirectoryOf(0), ConsensusKind.BuiltIn);
 
-        Export(cluster.DirectoryOf(0), back, ConsensusKind.BuiltIn);
-        (await UseBuiltInAsync(back, "three")).Should().Equal("one", "two", "three");
+        cluster.Start(0).Replica.Self.Should().Be(self);
+        await cluster.WriteAsync("two");
+
+        (await cluster.ReadAsync(0)).Should().Equal("one", "two");
     }
 
     [Fact]
@@ -152,21 +136,6 @@ public sealed class DotNextReplicaTests
     {
         using FileDisk source = FileDisk.Open(from), target = FileDisk.Open(to);
         ReplicaStore.Export(source, target, engine);
-    }
-
-    /// <summary>Writes a command with the built-in engine, and returns all commands.</summary>
-    private static async Task<IReadOnlyList<string>> UseBuiltInAsync(string directory, string command)
-    {
-        TestKit.LocalCluster cluster = new();
-        cluster.Add(
-            new ReplicaOptions { Address = TestCluster.AddressOf(0), Addresses = [TestCluster.AddressOf(0)] }, FileDisk.Open(directory));
-        cluster.Start();
-        RaftReplica leader = await cluster.LeaderAsync().WaitAsync(TimeSpan.FromSeconds(30));
-        (await leader.ProposeAsync(System.Text.Encoding.UTF8.GetBytes(command), CancellationToken.None)).Outcome
-            .Should().Be(ProposalOutcome.Committed);
-        string[] commands = [.. cluster.Replicas[0].Machine.Commands];
-        await cluster.StopAsync();
-        return commands;
     }
 
     private static DotNextReplica Open(TestCluster cluster, ReplicaOptions options) =>

@@ -15,7 +15,6 @@ public sealed class DurableLogTests : IDisposable
     {
         Address = "10.0.0.1:9090",
         Addresses = ["10.0.0.1:9090"],
-        Store = new StoreOptions { Engine = ConsensusKind.DotNext },
     };
 
     private readonly string _root = Directory.CreateTempSubdirectory("galelb-dotnext-").FullName;

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text;
-using GaleLb.BuiltIn;
 using GaleLb.Raft;
 using GaleLb.Replica;
 using GaleLb.Replica.Storage;
@@ -12,7 +11,7 @@ using GaleLb.TestKit;
 namespace GaleLb.DotNext.Tests;
 
 /// <summary>
-/// Replicas of either engine with the real clock, by default with real files. Messages are encoded and decoded, and connections can be
+/// Replicas with the real clock, by default with real files. Messages are encoded and decoded, and connections can be
 /// interrupted.
 /// </summary>
 internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, TimeProvider? time = null) : IAsyncDisposable
@@ -32,10 +31,8 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
         public required StrongBox<bool> IsKilled { get; init; }
 
         /// <summary>What recovery found in the data directory.</summary>
-        public RecoveryReport Recovery => Replica is RaftReplica builtIn ? builtIn.Recovery : ((DotNextReplica)Replica).Recovery;
+        public RecoveryReport Recovery => ((DotNextReplica)Replica).Recovery;
     }
-
-    public ConsensusKind Engine { get; init; } = ConsensusKind.DotNext;
 
     /// <summary>Changes the options of each replica.</summary>
     public Func<ReplicaOptions, ReplicaOptions> Configure { get; init; } = static options => options;
@@ -232,9 +229,7 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
             },
         };
         disk = wrap?.Invoke(disk) ?? disk;
-        IReplica replica = Engine == ConsensusKind.DotNext
-            ? DotNextReplica.Open(options, disk, machine, time ?? TimeProvider.System, Randomness)
-            : RaftReplica.Open(options, disk, machine, time ?? TimeProvider.System, Randomness);
+        DotNextReplica replica = DotNextReplica.Open(options, disk, machine, time ?? TimeProvider.System, Randomness);
         Node node = new(number, replica, machine, new AwaitableObserver(_any)) { IsKilled = isKilled };
         ImmutableInterlocked.Update(ref _running, running => running.SetItem(number, node));
         replica.Start(new Wire(this, number, isKilled), node.Observer);

@@ -28,7 +28,7 @@ public sealed class RaftLogPropertyTests
 
     private static void Act(Random random, RaftLog log, PlainLog plain)
     {
-        switch (random.Next(8))
+        switch (random.Next(7))
         {
             case 0 or 1 or 2:
                 ulong term = plain.LastTerm + (random.Next(4) == 0 ? 1UL : 0);
@@ -38,28 +38,22 @@ public sealed class RaftLogPropertyTests
                 plain.Entries.Add(entry);
                 break;
             case 3:
-                var last = new LogIndex(plain.Commit + (ulong)random.NextInt64((long)(plain.LastIndex - plain.Commit) + 1));
+                var last = new LogIndex(plain.Base + (ulong)random.NextInt64((long)(plain.LastIndex - plain.Base) + 1));
                 log.TruncateAfter(last);
                 plain.Truncate(last.Value);
                 break;
             case 4:
-                ulong commit = plain.Commit + (ulong)random.NextInt64((long)(plain.LastIndex - plain.Commit) + 1);
-                log.AdvanceCommit(new LogIndex(commit));
-                plain.Commit = commit;
-                break;
-            case 5:
-                log.TakeUnemitted().Select(e => (e.Index, e.Term)).Should().Equal(plain.TakeUnemitted());
-                ulong stable = Math.Min(plain.Emitted, plain.Stable + (ulong)random.Next(5));
+                ulong stable = Math.Min(plain.LastIndex, plain.Stable + (ulong)random.Next(5));
                 log.AdvanceStable(new LogIndex(stable));
                 plain.Stable = stable;
                 break;
-            case 6:
-                (int entriesMax, int bytesMax) = (1 + random.Next(8), random.Next(40));
-                log.TakeDeliverable(entriesMax, bytesMax).Select(e => (e.Index, e.Term))
-                    .Should().Equal(plain.TakeDeliverable(entriesMax, bytesMax));
+            case 5 when plain.LastIndex > plain.Base:
+                ulong after = plain.Base + (ulong)random.NextInt64((long)(plain.LastIndex - plain.Base));
+                log.Slice(new LogIndex(after + 1), log.LastIndex).Select(e => (e.Index, e.Term))
+                    .Should().Equal(plain.Range(after, plain.LastIndex));
                 break;
             default:
-                ulong index = plain.Base + (ulong)random.NextInt64((long)(plain.Delivered - plain.Base) + 1);
+                ulong index = plain.Base + (ulong)random.NextInt64((long)(plain.Stable - plain.Base) + 1);
                 log.Compact(new LogIndex(index));
                 plain.Base = index;
                 break;
@@ -70,10 +64,7 @@ public sealed class RaftLogPropertyTests
     {
         public List<Entry> Entries { get; } = [];
         public ulong Base { get; set; }
-        public ulong Commit { get; set; }
         public ulong Stable { get; set; }
-        public ulong Emitted { get; private set; }
-        public ulong Delivered { get; private set; }
         public ulong LastIndex => (ulong)Entries.Count;
         public ulong LastTerm => TermAt(LastIndex);
 
@@ -81,34 +72,12 @@ public sealed class RaftLogPropertyTests
         {
             Entries.RemoveRange((int)last, Entries.Count - (int)last);
             Stable = Math.Min(Stable, last);
-            Emitted = Math.Min(Emitted, last);
-        }
-
-        public List<(LogIndex Index, Term Term)> TakeUnemitted()
-        {
-            List<(LogIndex Index, Term Term)> taken = Range(Emitted, LastIndex);
-            Emitted = LastIndex;
-            return taken;
-        }
-
-        public List<(LogIndex Index, Term Term)> TakeDeliverable(int entriesMax, int bytesMax)
-        {
-            ulong last = Math.Max(Delivered, Math.Min(Commit, Stable));
-            while (last > Delivered + 1
-                && (last - Delivered > (ulong)entriesMax || Entries[(int)Delivered..(int)last].Sum(e => e.Payload.Length) > bytesMax))
-            {
-                last--;
-            }
-
-            List<(LogIndex Index, Term Term)> taken = Range(Delivered, last);
-            Delivered = last;
-            return taken;
         }
 
         public void ShouldAgreeWith(RaftLog log, Random random)
         {
-            (log.LastIndex.Value, log.LastTerm.Value, log.Commit.Value, log.Stable.Value, log.BaseIndex.Value)
-                .Should().Be((LastIndex, LastTerm, Commit, Stable, Base));
+            (log.LastIndex.Value, log.LastTerm.Value, log.Stable.Value, log.BaseIndex.Value)
+                .Should().Be((LastIndex, LastTerm, Stable, Base));
             ulong index = (ulong)random.NextInt64((long)LastIndex + 3);
             bool retained = index >= Base && index <= LastIndex;
             log.TryTermAt(new LogIndex(index), out Term term).Should().Be(retained);
@@ -126,7 +95,7 @@ public sealed class RaftLogPropertyTests
             return from;
         }
 
-        private List<(LogIndex Index, Term Term)> Range(ulong after, ulong last) =>
+        public List<(LogIndex Index, Term Term)> Range(ulong after, ulong last) =>
             [.. Entries.Where(e => e.Index.Value > after && e.Index.Value <= last).Select(e => (e.Index, e.Term))];
 
         private ulong TermAt(ulong index) => index == 0 ? 0 : Entries[(int)index - 1].Term.Value;

@@ -5,7 +5,7 @@ using GaleLb.Replica.Storage;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary><c>galectl export</c>: copies the data directory of a stopped replica for the other consensus engine.</summary>
+/// <summary><c>galectl export</c>: copies the data directory of a stopped replica for a release with another consensus engine.</summary>
 internal static class ExportCommand
 {
     public static Command Create(GlobalOptions globals)

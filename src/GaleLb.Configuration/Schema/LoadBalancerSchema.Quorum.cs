@@ -50,9 +50,7 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<ConsensusKind> Consensus = Section.Key("consensus", LoadBalancerKinds.Consensus,
             "\"dotnext\"",
-            "Raft implementation, the same on all replicas (docs/operations/consensus.md). Without this key, new clusters use "
-            + "\"dotnext\", and existing clusters move to it. \"builtin\" keeps an existing cluster on the old implementation until "
-            + "you remove the key.");
+            "Has no effect: \"dotnext\" is the only consensus engine. \"builtin\" is accepted with a warning.");
     }
 
     public static class Security

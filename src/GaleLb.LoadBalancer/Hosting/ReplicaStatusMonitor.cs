@@ -5,7 +5,6 @@ namespace GaleLb.LoadBalancer.Hosting;
 
 /// <summary>
 /// Passes changes of the replica's status to the parts that depend on it: streams, links, clock, readiness, dead_man and the log.
-/// Wake it when the status changes.
 /// </summary>
 internal sealed class ReplicaStatusMonitor(
     ClusterModule cluster, NodesModule nodes, DataPlaneModule plane, TimeProvider time, ILogger<ReplicaStatusMonitor> log)

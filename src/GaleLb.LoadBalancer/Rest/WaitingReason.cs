@@ -9,7 +9,7 @@ internal static class WaitingReason
 {
     /// <summary>
     /// The consensus engine only knows that it hears no other replica, and recommends to add this one to a cluster. That does not help if
-    /// they refuse each other, or if this machine is a copy.
+    /// they refuse each other, if they use another engine, or if this machine is a copy.
     /// </summary>
     public static BootstrapStatus Of(ClusterModule cluster)
     {
@@ -23,6 +23,12 @@ internal static class WaitingReason
             peer => peer.Refusal is not null && cluster.Network.IsReachable(peer))];
         if (refusing.FirstOrDefault(peer => peer.Id == status.Self) is { } twin)
             return Copy(own, twin.Address);
+        if (refusing.Select(peer => peer.Introduction is { } theirs ? PeerHandshake.EngineObstacle(theirs, status) : null)
+            .FirstOrDefault(obstacle => obstacle is not null) is { } otherEngine)
+        {
+            return new BootstrapStatus(true, otherEngine);
+        }
+
         return status.Bootstrap.Waiting && refusing.Length > 0 ? new BootstrapStatus(true, refusing[0].Refusal!) : status.Bootstrap;
     }
 

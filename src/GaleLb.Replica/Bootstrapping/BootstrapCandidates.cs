@@ -96,10 +96,6 @@ internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnu
 
     public static bool IsComplete(ImmutableArray<PeerIntroduction?> places) => !places.Contains(null);
 
-    /// <summary>Returns how many of the present replicas precede this one in the list.</summary>
-    public int RankOfSelf(ImmutableArray<PeerIntroduction?> places) =>
-        places.TakeWhile(s => s?.Address != ownAddress).Count(s => s is not null);
-
     public string Absent(ImmutableArray<PeerIntroduction?> places)
     {
         List<string> absent = [];

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using GaleLb.BuiltIn.Core;
 using GaleLb.Raft;
 using GaleLb.State.Forwarding;
 
@@ -33,11 +32,6 @@ public sealed class PurityTests
     [MemberData(nameof(Rules))]
     public void Raft_CompiledCode_Keeps(string rule) =>
         Violations(typeof(Entry).Assembly.Location, Rule(rule)).Should().BeEmpty();
-
-    [Theory]
-    [MemberData(nameof(Rules))]
-    public void BuiltInCore_CompiledCode_Keeps(string rule) =>
-        Violations(typeof(RaftNode).Assembly.Location, Rule(rule), typeof(RaftNode).Namespace!).Should().BeEmpty();
 
     [Theory]
     [InlineData(typeof(Entry))]
@@ -74,8 +68,6 @@ public sealed class PurityTests
 
     private static PurityRule Rule(string name) => PurityRule.ForState.Single(rule => rule.Name == name);
 
-    private static List<string> Violations(string assembly, PurityRule rule, string inNamespace = "") =>
-        [.. AssemblyScanner.UsesIn(assembly).Where(
-            use => use.InType.StartsWith(inNamespace, StringComparison.Ordinal)
-            && rule.Bans(use)).Select(use => use.ToString()).Distinct()];
+    private static List<string> Violations(string assembly, PurityRule rule) =>
+        [.. AssemblyScanner.UsesIn(assembly).Where(rule.Bans).Select(use => use.ToString()).Distinct()];
 }

@@ -4,7 +4,7 @@ using GaleLb.Replica;
 namespace GaleLb.DotNext.Tests.Contract;
 
 /// <content>The bootstrap of a cluster, changes of its members, and transfers of leadership.</content>
-public abstract partial class ReplicaContract
+public sealed partial class ReplicaContractTests
 {
     /// <summary>A cluster may be installed while one machine is down.</summary>
     [Theory]
@@ -108,7 +108,6 @@ public abstract partial class ReplicaContract
         // Nobody campaigns by itself during this test.
         await using TestCluster cluster = new(3)
         {
-            Engine = Engine,
             Configure = static options => options with { Raft = new RaftOptions { ElectionTicks = 200 } },
         };
         cluster.StartAll();

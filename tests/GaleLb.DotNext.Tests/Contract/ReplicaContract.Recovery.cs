@@ -5,7 +5,7 @@ using GaleLb.Replica.Storage;
 namespace GaleLb.DotNext.Tests.Contract;
 
 /// <content>Restarts, snapshots and faults of disks.</content>
-public abstract partial class ReplicaContract
+public sealed partial class ReplicaContractTests
 {
     [Fact]
     public async Task Restart_OfAllReplicas_KeepsWhatWasAcknowledged()

@@ -4,7 +4,7 @@ using GaleLb.Replica;
 namespace GaleLb.DotNext.Tests.Contract;
 
 /// <content>The status, and the times from which leases count.</content>
-public abstract partial class ReplicaContract
+public sealed partial class ReplicaContractTests
 {
     /// <summary>Another replica may take over a service address only after this time.</summary>
     [Fact]
@@ -89,7 +89,6 @@ public abstract partial class ReplicaContract
                     node.Replica.Self,
                     Loss = LogLoss.None,
                     DirectoryEmpty = false,
-                    Engine,
                     SnapshotIndex = LogIndex.Zero,
                     FirstIndex = new LogIndex(1),
                 });

@@ -4,14 +4,11 @@ using GaleLb.Replica;
 namespace GaleLb.DotNext.Tests.Contract;
 
 /// <summary>
-/// What <see cref="IReplica"/> promises to the rest of the program. Each engine has to pass the same tests. Here: proposals, reads and the
-/// end of a replica.
+/// What <see cref="IReplica"/> promises to the rest of the program. Here: proposals, reads and the end of a replica.
 /// </summary>
-public abstract partial class ReplicaContract
+public sealed partial class ReplicaContractTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
-    protected abstract ConsensusKind Engine { get; }
 
     [Theory]
     [InlineData(1)]
@@ -154,5 +151,5 @@ public abstract partial class ReplicaContract
         await leader.Replica.DisposeAsync();
     }
 
-    private protected TestCluster Create(int count, SnapshotPolicy? snapshots = null) => new(count, snapshots) { Engine = Engine };
+    private static TestCluster Create(int count, SnapshotPolicy? snapshots = null) => new(count, snapshots);
 }

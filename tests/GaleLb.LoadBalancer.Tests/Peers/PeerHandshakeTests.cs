@@ -33,55 +33,23 @@ public sealed class PeerHandshakeTests
         ours.Check(Of(Two, AddressTwo, SampleOptions.Of(enforce: true)).Own()).Refusal.Should().BeNull();
     }
 
-    [Fact]
-    public void Check_OtherConsensusEngine_RefusesAndNamesBoth()
-    {
-        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of()).Own();
-        theirs.Consensus = "dotnext";
-
-        Of(One, AddressOne, SampleOptions.Of()).Check(theirs).Refusal.Should().StartWith(
-            $"{AddressTwo} uses the consensus engine \"dotnext\", this replica \"builtin\"");
-    }
-
     [Theory]
-    [InlineData(true, true, true, ConsensusKind.DotNext)]
-    [InlineData(false, true, true, null)] // The file sets the key.
-    [InlineData(true, false, true, null)] // They have no cluster either.
-    [InlineData(true, false, false, ConsensusKind.DotNext)] // Only their file sets the key.
-    public void EngineToTake_WithoutData_IsTheClustersUnlessTheFileChooses(
-        bool takesAny, bool haveCluster, bool theyTakeAny, ConsensusKind? expected)
+    [InlineData(true, false, 6u, null)] // A member of release 1058177e follows this replica to DotNext.
+    [InlineData(true, false, 5u, "upgrade the other replicas without waiting for this one")]
+    [InlineData(false, false, 6u, "upgrade a member of its cluster that has data first")]
+    [InlineData(false, true, 6u, "upgrade it")]
+    public void Check_ReplicaOnTheBuiltInEngine_IsAcceptedOnlyIfItWillFollow(bool isMember, bool isEmpty, uint version, string? advice)
     {
         Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of()).Own();
-        theirs.Consensus = "dotnext";
-        theirs.Empty = !haveCluster;
-        theirs.TakesAnyConsensus = theyTakeAny;
-        ReplicaIdentity identity = new(IPEndPoint.Parse(AddressOne), [AddressOne, AddressTwo], "10.98.2.1:5555", "1.0")
-        {
-            TakesAnyEngine = takesAny,
-        };
+        (theirs.Consensus, theirs.Empty, theirs.StateVersionMax) = ("", isEmpty, version);
+        Member[] members = isMember ? [new Member(Two, AddressTwo, MemberRole.Voter)] : [];
 
-        PeerHandshake ours = Of(One, identity, SampleOptions.Of(), new ClusterMachine(new LogClock(TimeProvider.System)));
+        string? refusal = Of(One, AddressOne, SampleOptions.Of(), members).Check(theirs).Refusal;
 
-        ours.EngineToTake(theirs).Should().Be(expected);
-        ours.Own().TakesAnyConsensus.Should().Be(takesAny);
-    }
-
-    [Fact]
-    public void EngineToTake_WithData_IsNone()
-    {
-        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of()).Own();
-        theirs.Consensus = "dotnext";
-        theirs.Empty = false;
-        ReplicaIdentity identity = new(IPEndPoint.Parse(AddressOne), [AddressOne, AddressTwo], "10.98.2.1:5555", "1.0")
-        {
-            TakesAnyEngine = true,
-        };
-
-        PeerHandshake ours = Of(
-            One, identity, SampleOptions.Of(), new ClusterMachine(new LogClock(TimeProvider.System)),
-            new Member(Two, AddressTwo, MemberRole.Voter));
-
-        ours.EngineToTake(theirs).Should().BeNull();
+        if (advice is null)
+            refusal.Should().BeNull();
+        else
+            refusal.Should().StartWith($"{AddressTwo} runs release 1.0 on the consensus engine \"builtin\"").And.Contain(advice);
     }
 
     [Theory]

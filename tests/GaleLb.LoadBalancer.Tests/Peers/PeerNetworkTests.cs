@@ -139,6 +139,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         {
             MemberId = 0x22,
             Address = Other,
+            Consensus = "dotnext",
             ConfigDigest = file.Digest,
             EnforceSingleConfiguration = file.Enforce,
         };

@@ -86,25 +86,27 @@ public sealed class MemberHistoryTests : IAsyncLifetime
         _api.Replica.Transfers.Should().ContainSingle("another key is another order");
     }
 
-    /// <summary>
-    /// DotNext cannot transfer leadership to a specific replica. The history therefore names the replica that steps down.
-    /// </summary>
     [Fact]
-    public async Task Transfer_EngineCannotChoose_StepsDownOnceUnderItsKey()
+    public async Task Transfer_AnotherMemberIsElected_FailsOnlyIfOneWasNamed()
     {
-        _api.Replica.Engine = ConsensusKind.DotNext;
-        LogIndex before = _api.State.AppliedIndex;
+        _api.Replica.ElectedInstead = Three;
 
-        (await _api.SendAsync("POST", "cluster/transfer-leadership", $$"""{"to":"{{Two}}"}""")).Being(409)["field"].Should().Be("to");
-        (await _api.SendAsync("POST", "cluster/transfer-leadership", "{}", key: "k")).Being(200)["detail"]
-            .Should().Be("another replica is the leader");
+        ApiAnswer named = (await _api.SendAsync("POST", "cluster/transfer-leadership", $$"""{"to":"{{Two}}"}""")).Being(409);
+        ApiAnswer any = (await _api.SendAsync("POST", "cluster/transfer-leadership", "{}")).Being(200);
 
-        (await ToldAsync(before)).Should().Equal(
-            ($"{before.Next()}", "member_ordered", $"{SoleReplica.Id}", "rest 127.0.0.1", $"take leadership from {SoleReplica.Address}"));
+        named["detail"].Should().EndWith($"{Three} at 10.98.2.51:9090 leads instead");
+        any["detail"].Should().Be($"leadership was transferred to {Three} at 10.98.2.51:9090");
+    }
+
+    /// <summary>A leader of release 1058177e recorded that it steps down. The repeated request reaches its successor.</summary>
+    [Fact]
+    public async Task Transfer_RecordedAsAStepDown_IsNotCarriedOutAgain()
+    {
         await RecordAsync(_api, new RecordMemberOrder($"{Three}", "any text", MemberRequestKind.StepDown), "by the former leader");
+
         (await _api.SendAsync("POST", "cluster/transfer-leadership", "{}", key: "by the former leader")).Being(200)["detail"]
             .Should().Contain("already carried out");
-        _api.Replica.Transfers.Should().ContainSingle();
+        _api.Replica.Transfers.Should().BeEmpty();
     }
 
     [Fact]

@@ -66,6 +66,24 @@ public sealed class ReadyTests : IAsyncLifetime
         await SaysAsync($"{SoleReplica.Address} and 10.98.2.2:9090 have the same member id", "empty data_directory");
     }
 
+    /// <summary>Nobody is elected until a second replica is upgraded, so whoever waits for readiness must learn not to.</summary>
+    [Fact]
+    public async Task Ready_BesideMembersOfAnOlderReleaseOnTheBuiltInEngine_SaysToUpgradeThem()
+    {
+        const string Old = "10.98.2.2:9090";
+        _api.Replica.HasLeaderContact = false;
+        _api.Replica.Membership = _api.Replica.Membership.With(new Member(new MemberId(0x22), Old, MemberRole.Voter));
+        _api.Time.Advance(TimeSpan.FromSeconds(1));
+        _api.Directory.Update(Old, peer => peer with
+        {
+            Introduction = new Introduction { MemberId = 0x22, Address = Old, Version = "0.1.0", StateVersionMax = 5 },
+            IntroducedAt = _api.Time.GetTimestamp(),
+            Refusal = "it uses another engine",
+        });
+
+        await SaysAsync($"{Old} runs release 0.1.0 on the consensus engine", "upgrade the other replicas without waiting");
+    }
+
     /// <summary>The log in the copied directory names the machine that it comes from.</summary>
     [Fact]
     public async Task Ready_OnACopyOfAMember_SaysWhichDirectoryToEmpty()

@@ -58,6 +58,7 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     {
         MemberId = Id.Value,
         Address = Address,
+        Consensus = "dotnext",
         StateVersionMax = State.ClusterState.StateVersionMax,
         TakesFlows = Copied is not null,
         TakesHeartbeats = TakesHeartbeats,

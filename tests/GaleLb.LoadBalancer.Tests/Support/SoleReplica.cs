@@ -35,9 +35,12 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public List<MemberProgress> Progress { get; } = [];
 
     /// <summary>The targets of all leadership transfers, in order.</summary>
+    private MemberId? _successor;
+
     public List<MemberId> Transfers { get; } = [];
 
-    public ConsensusKind Engine { get; set; }
+    /// <summary>The member that leads after a transfer; none for its target.</summary>
+    public MemberId ElectedInstead { get; set; }
 
     public bool HasLeaderContact { get; set; } = true;
 
@@ -49,8 +52,11 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public bool HandsOver { get; set; } = true;
 
     public ReplicaStatus Status => new(
-        Id, Role, new Term(1), Role == RaftRole.Leader ? Id : Follows, new LogIndex(1), machine.AppliedIndex, machine.AppliedIndex,
-        machine.AppliedIndex, LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty: false, Bootstrap, Loss, Engine);
+        Id, Role, new Term(1), Leader, new LogIndex(1), machine.AppliedIndex, machine.AppliedIndex, machine.AppliedIndex,
+        LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty: false, Bootstrap, Loss);
+
+    /// <summary>After a transfer, the status names the successor. The role stays, so that a test can go on.</summary>
+    private MemberId Leader => Role != RaftRole.Leader ? Follows : _successor ?? Id;
 
     public bool IsLeading => Role == RaftRole.Leader;
 
@@ -104,7 +110,10 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public Task<bool> TransferLeadershipAsync(MemberId to, CancellationToken cancellation)
     {
         Transfers.Add(to);
-        return Task.FromResult(HandsOver && Progress.Any(p => p.Id == to && p.RecentlyActive));
+        bool isDone = HandsOver && Progress.Any(p => p.Id == to && p.RecentlyActive);
+        if (isDone)
+            _successor = ElectedInstead.IsNone ? to : ElectedInstead;
+        return Task.FromResult(isDone);
     }
 
     private ReadOnlyMemory<byte> Commit(EntryKind kind, ReadOnlyMemory<byte> payload) =>

@@ -25,6 +25,7 @@ internal sealed class WaitingReplica(Introduction introduction) : PeerService.Pe
     {
         Introduction answer = introduction.Clone();
         answer.Address = Address;
+        answer.Consensus = "dotnext";
         return Task.FromResult(answer);
     }
 

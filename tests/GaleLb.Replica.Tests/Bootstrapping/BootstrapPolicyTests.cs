@@ -57,41 +57,23 @@ public sealed class BootstrapPolicyTests
         policy.Decide(TimeSpan.Zero);
         policy.Decide(Grace).Membership.Should().NotBeNull();
 
-        policy.Decide(Long).Membership.Should().BeNull("the core repeats its own attempt");
+        policy.Decide(Long).Membership.Should().BeNull("the engine repeats its own attempt");
         policy.Introduced(Empty(C, IdC));
 
         policy.Decide(Long).Membership!.Voters.Should().Equal(IdA, IdB, IdC);
     }
 
     [Fact]
-    public void Decide_SecondInTheList_HoldsBackATurn()
-    {
-        BootstrapOptions options = new();
-        BootstrapPolicy policy = Policy(B, IdB, Empty(A, IdA), Empty(C, IdC));
-
-        policy.Decide(TimeSpan.Zero).Membership.Should().BeNull();
-        policy.Decide(options.Turn - TimeSpan.FromMilliseconds(1)).Membership.Should().BeNull();
-
-        policy.Decide(options.Turn * 2).Membership.Should().NotBeNull();
-    }
+    public void Decide_SecondInTheList_BootstrapsAtOnceToo() =>
+        Policy(B, IdB, Empty(A, IdA), Empty(C, IdC)).Decide(TimeSpan.Zero).Membership!.Voters.Should().Equal(IdA, IdB, IdC);
 
     [Fact]
-    public void Decide_FirstOfTheListAbsent_SecondGoesFirst()
+    public void Decide_FirstOfTheListAbsent_BootstrapsWithoutIt()
     {
         BootstrapPolicy policy = Policy(B, IdB, Empty(C, IdC));
         policy.Decide(TimeSpan.Zero);
 
         policy.Decide(Grace).Membership.Should().NotBeNull();
-    }
-
-    [Fact]
-    public void Decide_AfterGivingAVote_HoldsBack()
-    {
-        BootstrapPolicy policy = Policy(A, IdA, Empty(B, IdB), Empty(C, IdC));
-        policy.Postpone(TimeSpan.Zero);
-
-        policy.Decide(TimeSpan.FromSeconds(1)).Membership.Should().BeNull();
-        policy.Decide(Long).Membership.Should().NotBeNull();
     }
 
     public static TheoryData<string, PeerIntroduction[], string> Waiting => new()
@@ -157,32 +139,12 @@ public sealed class BootstrapPolicyTests
         policy.Decide(Long).Membership.Should().BeNull();
     }
 
-    [Theory]
-    [InlineData("empty, same list", true)]
-    [InlineData("unknown", false)]
-    [InlineData("empty, other list", false)]
-    [InlineData("empty, but a cluster is known", false)]
-    [InlineData("has a log", true)]
-    public void MayVoteFor_Candidate_ByWhatIsKnownOfIt(string who, bool expected)
-    {
-        BootstrapPolicy policy = who switch
-        {
-            "empty, same list" => Policy(A, IdA, Empty(B, IdB)),
-            "unknown" => Policy(A, IdA, Empty(C, IdC)),
-            "empty, other list" => Policy(A, IdA, Empty(B, IdB) with { Peers = [A, B] }),
-            "empty, but a cluster is known" => Policy(A, IdA, Empty(B, IdB), Empty(C, IdC) with { Empty = false }),
-            _ => Policy(A, IdA, Empty(B, IdB) with { Empty = false }),
-        };
-
-        policy.MayVoteFor(IdB).Should().Be(expected);
-    }
-
     private static PeerIntroduction Empty(string address, MemberId id) => new(id, address, Empty: true, List);
 
     private static BootstrapPolicy Policy(string address, MemberId self, params PeerIntroduction[] heard)
     {
         SeededRandomness randomness = new(1);
-        BootstrapPolicy policy = new(self, address, List, new BootstrapOptions(), randomness, randomness.NewMemberId);
+        BootstrapPolicy policy = new(self, address, List, new BootstrapOptions(), randomness.NewMemberId);
         foreach (PeerIntroduction peer in heard)
             policy.Introduced(peer);
         return policy;

@@ -27,7 +27,6 @@ public sealed class VacantMembersTests
         vacant.Apply(with);
 
         vacant.Next(with).Should().BeNull();
-        vacant.IsAnyOpen.Should().BeFalse();
     }
 
     [Fact]

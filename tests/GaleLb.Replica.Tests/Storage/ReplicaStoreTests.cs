@@ -22,25 +22,23 @@ public sealed class ReplicaStoreTests
         second.Self.Should().Be(first.Self);
     }
 
+    /// <summary>Releases without DotNext refuse the directory from then on, by the version of its identity.</summary>
     [Fact]
-    public void Open_WithAnotherEngine_IsPossibleUntilThereIsALog()
+    public void Open_DirectoryOfTheBuiltInEngine_IsTakenOverWithItsMemberId()
     {
-        SimulatedDisk disk = new();
-        ReplicaStore unused = Open(disk, seed: 1);
-        ReplicaStore taken = ReplicaStore.Open(disk, new StoreOptions { Engine = ConsensusKind.DotNext }, () => new MemberId(9));
-        ReplicaStore.EngineOf(disk).Should().BeNull("a new cluster takes the default, whatever an earlier start chose");
-        taken.Self.Should().Be(unused.Self, "it may have voted");
-
+        SimulatedDisk first = new(), builtIn = new();
+        ReplicaStore store = Open(first, seed: 1);
+        MemberId self = store.Self;
         List<DiskOperation> operations = [];
-        taken.Write(
-            new HardState(new Term(1), taken.Self), received: null, [[new Entry(new LogIndex(1), new Term(1), EntryKind.Empty, default)]],
-            operations);
-        operations.ForEach(operation => disk.Execute(operation));
-        Action open = () => ReplicaStore.Open(disk, new StoreOptions(), () => new MemberId(9));
+        Entry entry = new(new LogIndex(1), new Term(1), EntryKind.Empty, default);
+        store.Write(new HardState(new Term(1), self), received: null, [[entry]], operations);
+        operations.ForEach(operation => first.Execute(operation));
+        ReplicaStore.Export(first, builtIn, ConsensusKind.BuiltIn);
+        ReplicaStore.EngineOf(builtIn).Should().Be(ConsensusKind.BuiltIn);
 
-        ReplicaStore.EngineOf(disk).Should().Be(ConsensusKind.DotNext);
-        open.Should().Throw<StorageException>().WithMessage(
-            "*belongs to the consensus engine \"dotnext\"*galectl export * --consensus builtin");
+        Open(builtIn, seed: 2).Self.Should().Be(self);
+
+        ReplicaStore.EngineOf(builtIn).Should().Be(ConsensusKind.DotNext);
     }
 
     /// <summary>The log is read in parts, and those that have only zeros are left out.</summary>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.TestKit.Histories;
 
-namespace GaleLb.Simulation.Tests;
+namespace GaleLb.DotNext.Tests;
 
 /// <summary>Tests that the checkers for recorded histories find all violations and report no false positives.</summary>
 public sealed class HistoryTests
