@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Tracing;
-using GaleLb.Raft;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.DataPlane;
 

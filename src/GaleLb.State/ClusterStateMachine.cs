@@ -1,6 +1,6 @@
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
+using GaleLb.State.Log;
 using GaleLb.State.Rules;
 using GaleLb.State.Snapshots;
 using GaleLb.State.Texts;

@@ -3,8 +3,8 @@ using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
-using GaleLb.Raft;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.Bpf.Tests;
 

@@ -1,5 +1,5 @@
-using GaleLb.Raft;
-using GaleLb.Replica.Storage;
+using GaleLb.State.Log;
+using GaleLb.Storage;
 
 namespace GaleLb.Cli.Tests;
 

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.Cli.Tests;
@@ -34,7 +35,7 @@ public sealed class ReplayCommandTests : IDisposable
     public async Task Replay_BehindASnapshot_HasTheDigestsThatTheReplicaHad(int index)
     {
         _directory.Snapshot();
-        _directory.Append(Raft.EntryKind.Empty, []);
+        _directory.Append(EntryKind.Empty, []);
 
         GalectlRun run = await GalectlRun.OfAsync("replay", _directory.Path, "--to", $"{index}", "-o", "json");
 
@@ -117,9 +118,9 @@ public sealed class ReplayCommandTests : IDisposable
     {
         // Enough entries for the snapshot to remove complete segments.
         for (int i = 0; i < 30; i++)
-            _directory.Append(Raft.EntryKind.Empty, []);
+            _directory.Append(EntryKind.Empty, []);
         _directory.Snapshot();
-        _directory.Append(Raft.EntryKind.Empty, []);
+        _directory.Append(EntryKind.Empty, []);
 
         GalectlRun run = await GalectlRun.OfAsync("replay", _directory.Path, "--to", "3");
 

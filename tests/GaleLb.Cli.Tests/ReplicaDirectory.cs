@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.Raft;
-using GaleLb.Replica.Storage;
 using GaleLb.State;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;
+using GaleLb.Storage;
 
 namespace GaleLb.Cli.Tests;
 

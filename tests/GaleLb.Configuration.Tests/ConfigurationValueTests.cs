@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text;
 using GaleLb.Configuration.Options;
-using GaleLb.Raft;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Health;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Snapshots;

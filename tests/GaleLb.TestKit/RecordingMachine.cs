@@ -1,6 +1,6 @@
 using System.Text;
-using GaleLb.Raft;
-using GaleLb.Replica;
+using GaleLb.Consensus;
+using GaleLb.State.Log;
 
 namespace GaleLb.TestKit;
 

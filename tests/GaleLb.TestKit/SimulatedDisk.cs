@@ -1,4 +1,4 @@
-using GaleLb.Replica.Storage;
+using GaleLb.Storage;
 
 namespace GaleLb.TestKit;
 

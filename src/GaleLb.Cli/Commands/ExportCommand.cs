@@ -1,7 +1,7 @@
 using System.CommandLine;
 using GaleLb.Cli.Output;
-using GaleLb.Raft;
-using GaleLb.Replica.Storage;
+using GaleLb.State.Log;
+using GaleLb.Storage;
 
 namespace GaleLb.Cli.Commands;
 

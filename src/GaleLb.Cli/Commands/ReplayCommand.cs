@@ -4,9 +4,9 @@ using GaleLb.Api;
 using GaleLb.Cli.Output;
 using GaleLb.Cli.Replay;
 using GaleLb.LoadBalancer.Rest;
-using GaleLb.Raft;
-using GaleLb.Replica.Storage;
 using GaleLb.State;
+using GaleLb.State.Log;
+using GaleLb.Storage;
 
 namespace GaleLb.Cli.Commands;
 

@@ -1,7 +1,7 @@
-using GaleLb.Raft;
-using GaleLb.Replica.Storage;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+using GaleLb.Storage;
 
 namespace GaleLb.Cli.Replay;
 

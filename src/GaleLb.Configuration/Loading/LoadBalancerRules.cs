@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
 using GaleLb.Configuration.Toml;
-using GaleLb.Raft;
 
 namespace GaleLb.Configuration.Loading;
 

@@ -1,6 +1,6 @@
 using GaleLb.Configuration.Options;
-using GaleLb.Raft;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.Configuration.Schema;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Options;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.Configuration.Schema;
 

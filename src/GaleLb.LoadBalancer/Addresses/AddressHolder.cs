@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Security.Cryptography;
+using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.Client;
 using GaleLb.State.Addresses;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using Grpc.Core;

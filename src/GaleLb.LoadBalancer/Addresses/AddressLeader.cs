@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Addresses;
 

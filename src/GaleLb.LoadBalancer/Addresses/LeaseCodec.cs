@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
+using GaleLb.State.Log;
 using Google.Protobuf.Collections;
 using AddressEpoch = GaleLb.State.Addresses.AddressEpoch;
 

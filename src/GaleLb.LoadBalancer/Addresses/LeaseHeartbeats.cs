@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Addresses;
 

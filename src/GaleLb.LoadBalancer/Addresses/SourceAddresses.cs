@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Addresses;

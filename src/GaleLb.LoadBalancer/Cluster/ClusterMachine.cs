@@ -1,8 +1,8 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Nodes;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.State;
 using GaleLb.State.History;
+using GaleLb.State.Log;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.LoadBalancer.Cluster;

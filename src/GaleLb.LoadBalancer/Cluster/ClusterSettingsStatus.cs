@@ -1,6 +1,6 @@
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
+using GaleLb.State.Log;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Cluster;

@@ -1,11 +1,11 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using Google.Protobuf;
 using Grpc.Core;
 using PeerServiceClient = GaleLb.Rpc.V1.PeerService.PeerServiceClient;

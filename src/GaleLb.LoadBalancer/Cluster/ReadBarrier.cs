@@ -1,4 +1,4 @@
-using GaleLb.Replica;
+using GaleLb.Consensus;
 
 namespace GaleLb.LoadBalancer.Cluster;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
 using GaleLb.State;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
 

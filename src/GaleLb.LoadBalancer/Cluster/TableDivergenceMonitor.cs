@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
 

@@ -1,7 +1,7 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
 

@@ -2,8 +2,8 @@ using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Copies;
 

@@ -3,7 +3,7 @@ using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Copies;
 

@@ -1,9 +1,9 @@
 using System.Threading.Channels;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Forwarding;
 

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using GaleLb.Configuration.Options;
+using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Traffic;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Hosting;
 

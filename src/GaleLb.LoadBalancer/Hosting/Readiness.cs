@@ -1,6 +1,6 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.Raft;
-using GaleLb.Replica;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Hosting;
 

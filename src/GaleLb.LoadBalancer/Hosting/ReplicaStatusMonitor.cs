@@ -1,5 +1,5 @@
-using GaleLb.Raft;
-using GaleLb.Replica;
+using GaleLb.Consensus;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Hosting;
 

@@ -1,6 +1,5 @@
+using GaleLb.Consensus;
 using GaleLb.Executable;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Hosting;

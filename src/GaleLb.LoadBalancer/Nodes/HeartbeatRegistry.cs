@@ -1,15 +1,16 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Consensus;
+using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Health;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using Grpc.Core;
 using HeartbeatResponse = GaleLb.Rpc.V1.HeartbeatResponse;

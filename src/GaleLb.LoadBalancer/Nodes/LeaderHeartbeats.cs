@@ -1,9 +1,9 @@
 using System.Collections.Frozen;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Nodes;

@@ -1,8 +1,9 @@
+using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Health;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using HeartbeatResponse = GaleLb.Rpc.V1.HeartbeatResponse;
 using ServingStatus = GaleLb.State.Health.ServingStatus;

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Health;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using Grpc.Core;
 

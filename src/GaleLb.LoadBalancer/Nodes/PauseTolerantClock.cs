@@ -1,4 +1,4 @@
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Nodes;
 

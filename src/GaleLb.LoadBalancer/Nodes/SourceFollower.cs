@@ -1,6 +1,6 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Hosting;
-using GaleLb.Replica;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Health;
+using GaleLb.State.Log;
 using HeartbeatResponse = GaleLb.Rpc.V1.HeartbeatResponse;
 
 namespace GaleLb.LoadBalancer.Nodes;

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using Grpc.Core;

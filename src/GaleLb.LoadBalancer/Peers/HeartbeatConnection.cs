@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
-using GaleLb.Raft;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Peers;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 using Google.Protobuf;
 
 namespace GaleLb.LoadBalancer.Peers;

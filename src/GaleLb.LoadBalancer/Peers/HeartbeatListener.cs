@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using GaleLb.Raft;
 using GaleLb.Rpc.Server;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Peers;
 

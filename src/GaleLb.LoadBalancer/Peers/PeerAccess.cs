@@ -1,8 +1,8 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using GaleLb.LoadBalancer.Hosting;
-using GaleLb.Raft;
 using GaleLb.Rpc.Server;
+using GaleLb.State.Log;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Peers;

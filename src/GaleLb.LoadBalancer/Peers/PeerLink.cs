@@ -1,7 +1,8 @@
 using System.Threading.Channels;
-using GaleLb.Raft;
+using GaleLb.Consensus.Wire;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 using Grpc.Core;
 using PeerServiceClient = GaleLb.Rpc.V1.PeerService.PeerServiceClient;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Peers;

@@ -1,13 +1,13 @@
 using System.Net;
+using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Traffic;
-using GaleLb.Raft;
-using GaleLb.Replica.Wire;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
+using GaleLb.State.Log;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Peers;

@@ -1,6 +1,6 @@
-using GaleLb.Raft;
-using GaleLb.Replica;
+using GaleLb.Consensus;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 using Google.Protobuf;
 
 namespace GaleLb.LoadBalancer.Peers;

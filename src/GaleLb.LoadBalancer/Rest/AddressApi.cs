@@ -1,13 +1,13 @@
 using System.Net;
 using GaleLb.Api;
+using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using static GaleLb.LoadBalancer.Rest.StateDocuments;
 

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Api;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
+using GaleLb.State.Log;
 using GaleLb.State.Settings;
 using static GaleLb.LoadBalancer.Rest.StateDocuments;
 

@@ -1,9 +1,9 @@
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using GaleLb.State.Preview;
 using GaleLb.State.Rules;
 

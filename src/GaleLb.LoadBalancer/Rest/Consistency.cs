@@ -1,5 +1,5 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Replica;
 
 namespace GaleLb.LoadBalancer.Rest;
 

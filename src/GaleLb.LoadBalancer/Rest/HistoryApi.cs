@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using GaleLb.Api;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Watching;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.State;
 using GaleLb.State.Events;
 using GaleLb.State.History;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Rest;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.History;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Rest;
 

@@ -1,15 +1,15 @@
 using System.Globalization;
 using System.Text;
+using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Watching;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.Security;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 

@@ -3,9 +3,9 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Watching;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using static GaleLb.LoadBalancer.Rest.StateDocuments;
 

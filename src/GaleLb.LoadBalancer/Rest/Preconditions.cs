@@ -1,5 +1,5 @@
 using System.Globalization;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 using Microsoft.Extensions.Primitives;
 using Microsoft.Net.Http.Headers;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace GaleLb.LoadBalancer.Rest;

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Api;
 using GaleLb.Configuration;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 

@@ -1,8 +1,8 @@
 using GaleLb.Api;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Nodes;
-using GaleLb.Replica;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 

@@ -1,6 +1,6 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Replica;
 
 namespace GaleLb.LoadBalancer.Rest;
 

@@ -1,9 +1,10 @@
 using GaleLb.Api;
+using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Rest;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Events;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Watching;
 

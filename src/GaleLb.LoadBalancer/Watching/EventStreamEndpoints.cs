@@ -1,8 +1,8 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Rest;
-using GaleLb.Raft;
-using GaleLb.Replica;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Watching;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Watching;
 

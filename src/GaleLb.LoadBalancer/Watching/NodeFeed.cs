@@ -1,8 +1,8 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Rest;
-using GaleLb.Raft;
 using GaleLb.State;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Watching;

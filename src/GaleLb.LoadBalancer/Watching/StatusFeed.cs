@@ -1,6 +1,6 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Rest;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Watching;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Addresses;
 

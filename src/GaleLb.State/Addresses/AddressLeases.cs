@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.State.Addresses;

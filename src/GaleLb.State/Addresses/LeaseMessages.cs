@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Addresses;
 

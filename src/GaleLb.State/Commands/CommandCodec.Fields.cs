@@ -1,7 +1,7 @@
-using GaleLb.Raft;
 using GaleLb.State.Addresses;
 using GaleLb.State.Formats;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Texts;

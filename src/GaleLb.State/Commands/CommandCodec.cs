@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using GaleLb.Raft;
 using GaleLb.State.Formats;
+using GaleLb.State.Log;
 using GaleLb.State.Texts;
 
 namespace GaleLb.State.Commands;

@@ -1,6 +1,6 @@
-using GaleLb.Raft;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Commands;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.State.Blocks;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Forwarding;
 

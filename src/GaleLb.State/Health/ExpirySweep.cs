@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Health;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.History;
 

@@ -1,4 +1,4 @@
-using GaleLb.Raft;
+using GaleLb.State.Log;
 using GaleLb.State.Texts;
 
 namespace GaleLb.State.Nodes;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Nodes;
 
@@ -64,10 +65,10 @@ public sealed record NodeRecord
     /// <summary>Whether the node's flows are refused, because flow_grace has passed or the node is banned.</summary>
     public bool FlowsRefused { get; init; }
 
-    public required Raft.LogIndex RegisteredIndex { get; init; }
+    public required LogIndex RegisteredIndex { get; init; }
 
     /// <summary>The index of the entry that last changed the node; its ETag.</summary>
-    public Raft.LogIndex LastChange { get; init; }
+    public LogIndex LastChange { get; init; }
 
     /// <summary>
     /// The node's part of the inputs of rings (<see cref="Services.RingInput"/>), one for each scheduler. Set when the record is stored.

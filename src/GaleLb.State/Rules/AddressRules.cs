@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Texts;

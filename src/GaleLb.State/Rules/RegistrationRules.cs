@@ -1,6 +1,7 @@
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Texts;
 
@@ -17,7 +18,7 @@ internal static class RegistrationRules
         if (command.Description.Check() is { } wrong)
             return t.Invalid(wrong.Field, wrong.Message);
         NodeRecord? node = t.State.FindNode(command.Node);
-        if ((node?.LastChange ?? Raft.LogIndex.Zero) != command.Seen)
+        if ((node?.LastChange ?? LogIndex.Zero) != command.Seen)
             return t.Stale($"node '{command.Node}' has changed since index {command.Seen}");
         if (node is { IsDefined: true } && !isDefined)
             return t.Conflict($"node '{command.Node}' is defined by an operator", "node");

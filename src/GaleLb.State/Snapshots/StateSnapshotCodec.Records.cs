@@ -1,10 +1,10 @@
-using GaleLb.Raft;
 using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Formats;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Texts;

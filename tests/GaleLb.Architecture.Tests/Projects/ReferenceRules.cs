@@ -5,24 +5,23 @@ namespace GaleLb.Architecture.Tests.Projects;
 /// </summary>
 internal static class ReferenceRules
 {
-    private static readonly string[] Pure = ["GaleLb.Raft", "GaleLb.State"];
+    private static readonly string[] Pure = ["GaleLb.State"];
     private static readonly string[] Edges = ["GaleLb.Api", "GaleLb.Rpc", "GaleLb.DataPlane", "GaleLb.Configuration", "GaleLb.Checks"];
-    private static readonly string[] Libraries = [.. Pure, .. Edges, "GaleLb.Replica"];
+    private static readonly string[] Libraries = [.. Pure, .. Edges, "GaleLb.Storage"];
 
     /// <summary>The allowed references of each project. The test fails for a project under src that is not listed here.</summary>
     private static readonly Dictionary<string, string[]> Allowed = new(StringComparer.Ordinal)
     {
-        ["GaleLb.Raft"] = [],
         ["GaleLb.Api"] = [],
         ["GaleLb.OpenApi"] = ["GaleLb.Api"],
-        ["GaleLb.State"] = ["GaleLb.Raft"],
-        ["GaleLb.Replica"] = Pure,
-        ["GaleLb.DotNext"] = [.. Pure, "GaleLb.Replica"],
+        ["GaleLb.State"] = [],
+        ["GaleLb.Storage"] = Pure,
+        ["GaleLb.Consensus"] = [.. Pure, "GaleLb.Storage"],
         ["GaleLb.DataPlane"] = Pure,
         ["GaleLb.Rpc"] = Pure,
         ["GaleLb.Configuration"] = Pure,
         ["GaleLb.Checks"] = Pure,
-        ["GaleLb.LoadBalancer"] = [.. Libraries, "GaleLb.DotNext", "GaleLb.OpenApi"],
+        ["GaleLb.LoadBalancer"] = [.. Libraries, "GaleLb.Consensus", "GaleLb.OpenApi"],
         ["GaleLb.Node"] = Libraries,
         ["GaleLb.Cli"] = Libraries,
     };
@@ -30,7 +29,7 @@ internal static class ReferenceRules
     /// <summary>Packages that only one project may use, so that each can be replaced in one place.</summary>
     private static readonly Dictionary<string, string> SoleUser = new(StringComparer.Ordinal)
     {
-        ["DotNext.Net.Cluster"] = "GaleLb.DotNext",
+        ["DotNext.Net.Cluster"] = "GaleLb.Consensus",
         ["Google.Protobuf"] = "GaleLb.Rpc",
         ["Grpc.AspNetCore.Server"] = "GaleLb.Rpc",
         ["Grpc.HealthCheck"] = "GaleLb.Rpc",

@@ -15,20 +15,20 @@ public sealed class ReferenceTests
         Repository.Read("GaleLb.sln").Replace('\\', '/').Should().Contain($"\"{path}\"");
 
     [Theory]
-    [InlineData("GaleLb.Raft", "GaleLb.State", "GaleLb.Raft may not refer to GaleLb.State")]
-    [InlineData("GaleLb.State", "GaleLb.Replica", "GaleLb.State may not refer to GaleLb.Replica")]
+    [InlineData("GaleLb.Cli", "GaleLb.Consensus", "GaleLb.Cli may not refer to GaleLb.Consensus")]
+    [InlineData("GaleLb.State", "GaleLb.Storage", "GaleLb.State may not refer to GaleLb.Storage")]
     [InlineData("GaleLb.Rpc", "GaleLb.DataPlane", "GaleLb.Rpc may not refer to GaleLb.DataPlane")]
-    [InlineData("GaleLb.Configuration", "GaleLb.Replica", "GaleLb.Configuration may not refer to GaleLb.Replica")]
-    [InlineData("GaleLb.Replica", "GaleLb.Rpc", "GaleLb.Replica may not refer to GaleLb.Rpc")]
+    [InlineData("GaleLb.Configuration", "GaleLb.Storage", "GaleLb.Configuration may not refer to GaleLb.Storage")]
+    [InlineData("GaleLb.Storage", "GaleLb.Rpc", "GaleLb.Storage may not refer to GaleLb.Rpc")]
     [InlineData("GaleLb.Cli", "GaleLb.Node", "GaleLb.Cli may not refer to GaleLb.Node")]
-    [InlineData("GaleLb.Stray", "GaleLb.Raft", "GaleLb.Stray has no place in the reference rules")]
+    [InlineData("GaleLb.Stray", "GaleLb.State", "GaleLb.Stray has no place in the reference rules")]
     public void Violations_PlantedReference_IsNamed(string project, string reference, string violation) =>
         ReferenceRules.Violations(Planted(project, $"<ProjectReference Include=\"../{reference}/{reference}.csproj\" />"))
             .Should().Equal(violation);
 
     [Theory]
-    [InlineData("GaleLb.Raft", "Google.Protobuf", "GaleLb.Raft is pure and may not use the package Google.Protobuf")]
-    [InlineData("GaleLb.Replica", "Google.Protobuf", "GaleLb.Replica may not use the package Google.Protobuf: only GaleLb.Rpc does")]
+    [InlineData("GaleLb.State", "Google.Protobuf", "GaleLb.State is pure and may not use the package Google.Protobuf")]
+    [InlineData("GaleLb.Storage", "Google.Protobuf", "GaleLb.Storage may not use the package Google.Protobuf: only GaleLb.Rpc does")]
     public void Violations_PlantedPackage_IsNamed(string project, string package, string violation) =>
         ReferenceRules.Violations(Planted(project, $"<PackageReference Include=\"{package}\" />")).Should().Equal(violation);
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using GaleLb.Raft;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.Architecture.Tests.Purity;
@@ -28,20 +27,12 @@ public sealed class PurityTests
     public void State_CompiledCode_Keeps(string rule) =>
         Violations(typeof(ForwardingTable).Assembly.Location, Rule(rule)).Should().BeEmpty();
 
-    [Theory]
-    [MemberData(nameof(Rules))]
-    public void Raft_CompiledCode_Keeps(string rule) =>
-        Violations(typeof(Entry).Assembly.Location, Rule(rule)).Should().BeEmpty();
-
-    [Theory]
-    [InlineData(typeof(Entry))]
-    [InlineData(typeof(ForwardingTable), "GaleLb.Raft")]
-    public void PureProject_ReferencedAssemblies_AreTheFrameworksOwn(Type inside, params string[] others)
+    [Fact]
+    public void State_ReferencedAssemblies_AreTheFrameworksOwn()
     {
-        using var scanner = new AssemblyScanner(inside.Assembly.Location);
+        using var scanner = new AssemblyScanner(typeof(ForwardingTable).Assembly.Location);
 
-        scanner.ReferencedAssemblies.Where(name => !name.StartsWith("System.", StringComparison.Ordinal)).Except(others)
-            .Should().BeEmpty();
+        scanner.ReferencedAssemblies.Should().OnlyContain(name => name.StartsWith("System.", StringComparison.Ordinal));
     }
 
     [Theory]

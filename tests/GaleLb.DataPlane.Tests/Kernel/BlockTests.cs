@@ -5,6 +5,7 @@ using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.DataPlane.Tests.Kernel;
 
@@ -31,7 +32,7 @@ public sealed class BlockTests
         dropped.Should().BeGreaterThan(0);
         plane.ReadBlock(Blocked.Blocks[0]).Packets.Should().BeGreaterThanOrEqualTo(dropped);
 
-        lab.Balancer.Do(() => plane.Apply(Open with { Index = new Raft.LogIndex(3) })).Operations.Should().Be(2);
+        lab.Balancer.Do(() => plane.Apply(Open with { Index = new LogIndex(3) })).Operations.Should().Be(2);
         lab.Connect(Lab.VipOne, 5).Should().OnlyContain(a => a.StartsWith("node"));
     }
 

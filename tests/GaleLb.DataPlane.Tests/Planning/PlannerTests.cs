@@ -5,6 +5,7 @@ using GaleLb.DataPlane.Planning;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using static GaleLb.DataPlane.Tests.Support.Tables;
 
 namespace GaleLb.DataPlane.Tests.Planning;
@@ -62,7 +63,7 @@ public sealed class PlannerTests
     {
         ForwardingTable table = Of(1, [Service(0, null, 80, 0), Service(1, VipOne, 80, 0)], [Ring(0, 0)], [Node(0, Addresses[0])]);
         Apply(table);
-        Apply(table with { Index = new Raft.LogIndex(2) }).Should().BeEmpty();
+        Apply(table with { Index = new LogIndex(2) }).Should().BeEmpty();
     }
 
     [Fact]

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.DataPlane.Tests.Support;
 

@@ -1,8 +1,8 @@
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;
 

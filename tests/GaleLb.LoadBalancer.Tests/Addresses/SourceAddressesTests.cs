@@ -1,8 +1,8 @@
 using System.Net;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;

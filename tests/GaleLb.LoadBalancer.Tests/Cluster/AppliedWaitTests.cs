@@ -1,5 +1,5 @@
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Cluster;
 

@@ -1,8 +1,8 @@
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
+using GaleLb.State.Log;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Cluster;

@@ -1,7 +1,7 @@
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Forwarding;
 

@@ -3,9 +3,9 @@ using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.Raft;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Forwarding;
 

@@ -1,9 +1,9 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Hosting;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Hosting;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
 using System.Text;
+using GaleLb.Consensus;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Hosting;
-using GaleLb.Raft;
-using GaleLb.Replica;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Health;

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.LoadBalancer.Nodes;
-using GaleLb.Raft;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;

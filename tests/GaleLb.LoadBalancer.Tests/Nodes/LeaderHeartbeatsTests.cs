@@ -1,7 +1,8 @@
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 

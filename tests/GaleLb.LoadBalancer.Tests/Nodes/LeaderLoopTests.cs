@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Health;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;

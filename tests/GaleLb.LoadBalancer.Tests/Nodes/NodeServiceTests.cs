@@ -4,7 +4,7 @@ using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using Grpc.Core;
-using RaftRole = GaleLb.Raft.RaftRole;
+using RaftRole = GaleLb.Consensus.RaftRole;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 

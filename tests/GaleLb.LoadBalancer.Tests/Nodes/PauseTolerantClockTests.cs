@@ -1,5 +1,5 @@
 using GaleLb.LoadBalancer.Nodes;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 

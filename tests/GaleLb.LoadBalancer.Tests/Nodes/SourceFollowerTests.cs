@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;

@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,9 +1,10 @@
 using System.Net;
+using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Peers;
-using GaleLb.Raft;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Server;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 using Google.Protobuf;
 using Grpc.Health.V1;
 using Grpc.HealthCheck;

@@ -3,9 +3,9 @@ using System.Text;
 using System.Text.Json;
 using GaleLb.Configuration;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

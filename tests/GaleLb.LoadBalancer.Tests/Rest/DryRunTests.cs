@@ -1,7 +1,7 @@
 using System.Text.Json;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

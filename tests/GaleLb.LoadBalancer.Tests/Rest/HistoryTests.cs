@@ -1,9 +1,9 @@
 using System.Text.Json;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.History;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

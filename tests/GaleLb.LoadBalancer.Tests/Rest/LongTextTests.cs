@@ -1,5 +1,5 @@
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

@@ -1,11 +1,11 @@
 using System.Text.Json;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

@@ -4,12 +4,12 @@ using System.Net;
 using System.Text.RegularExpressions;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.Rpc.Security;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

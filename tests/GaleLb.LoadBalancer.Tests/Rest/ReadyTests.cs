@@ -1,8 +1,8 @@
 using System.Net;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

@@ -1,10 +1,10 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 

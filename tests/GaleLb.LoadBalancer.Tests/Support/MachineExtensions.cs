@@ -1,6 +1,6 @@
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 

@@ -1,7 +1,7 @@
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.Rpc.Server;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Tests.Support;

@@ -1,8 +1,9 @@
+using GaleLb.Consensus;
+using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.Raft;
-using GaleLb.Replica;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 

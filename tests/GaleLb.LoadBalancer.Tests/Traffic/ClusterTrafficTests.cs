@@ -1,8 +1,8 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.LoadBalancer.Traffic;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Traffic;

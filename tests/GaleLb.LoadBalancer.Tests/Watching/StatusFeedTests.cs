@@ -1,7 +1,7 @@
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Watching;
-using GaleLb.Raft;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Watching;
 

@@ -1,10 +1,11 @@
 using System.Net.Sockets;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.LoadBalancer.Watching;
-using GaleLb.Raft;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.History;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Watching;
 

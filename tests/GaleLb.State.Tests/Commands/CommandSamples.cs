@@ -1,9 +1,9 @@
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Health;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;

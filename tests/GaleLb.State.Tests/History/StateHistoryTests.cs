@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.History;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Tests.History;
 

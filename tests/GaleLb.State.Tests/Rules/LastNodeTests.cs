@@ -1,6 +1,6 @@
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Settings;
 

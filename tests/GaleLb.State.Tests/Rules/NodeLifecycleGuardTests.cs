@@ -1,4 +1,3 @@
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 using GaleLb.State.Settings;

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;
@@ -62,7 +63,7 @@ public sealed class PortRangeTests
     public void Derive_Range_ShiftsEachPortAndIgnoresTheNodesOwn()
     {
         Cluster cluster = Cluster.Bootstrapped();
-        cluster.Apply(new NodeRegister("node-1", Raft.LogIndex.Zero, Cluster.At("10.0.0.1", port: 8080), Serving: true)).IsOk
+        cluster.Apply(new NodeRegister("node-1", LogIndex.Zero, Cluster.At("10.0.0.1", port: 8080), Serving: true)).IsOk
             .Should().BeTrue();
         cluster.Apply(new AddService(Rtp)).IsOk.Should().BeTrue();
         string digest = cluster.Table().Digest;

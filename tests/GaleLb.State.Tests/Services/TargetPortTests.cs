@@ -1,7 +1,7 @@
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 

@@ -1,6 +1,6 @@
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 

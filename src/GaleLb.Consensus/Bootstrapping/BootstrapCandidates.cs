@@ -1,0 +1,131 @@
+using System.Collections.Immutable;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus.Bootstrapping;
+
+/// <summary>The replicas that have introduced themselves, and whether enough of them can bootstrap a cluster.</summary>
+internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnumerable<string> addresses)
+{
+    private readonly SortedDictionary<string, PeerIntroduction> _heard = new(StringComparer.Ordinal);
+
+    /// <summary>The configured addresses, sorted.</summary>
+    public ImmutableArray<string> Addresses { get; } = [.. addresses.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
+
+    private int Majority => (Addresses.Length / 2) + 1;
+
+    /// <summary>A replica that already belongs to a cluster; null if none is known.</summary>
+    public PeerIntroduction? Member
+    {
+        get
+        {
+            foreach (PeerIntroduction peer in _heard.Values)
+            {
+                if (!peer.Empty)
+                    return peer;
+            }
+
+            return null;
+        }
+    }
+
+    /// <summary>All replicas that have a log.</summary>
+    public IEnumerable<PeerIntroduction> Members => _heard.Values.Where(peer => !peer.Empty && peer.Id != self);
+
+    public void Take(PeerIntroduction peer)
+    {
+        if (peer.Id != self || peer.Address != ownAddress)
+            _heard[peer.Address] = peer;
+    }
+
+    public PeerIntroduction? Find(MemberId id)
+    {
+        foreach (PeerIntroduction peer in _heard.Values)
+        {
+            if (peer.Id == id)
+                return peer;
+        }
+
+        return null;
+    }
+
+    public bool Agrees(PeerIntroduction peer) => Addresses.SequenceEqual(peer.Peers.Order(StringComparer.Ordinal), StringComparer.Ordinal);
+
+    /// <summary>
+    /// Returns why this replica cannot bootstrap a cluster, as a message. Returns null if a majority of the configured replicas is empty
+    /// and has the same list.
+    /// </summary>
+    public string? Obstacle()
+    {
+        if (!Addresses.Contains(ownAddress, StringComparer.Ordinal))
+            return $"its own address {ownAddress} is not in the list of addresses: waits to be added to a cluster (galectl cluster add)";
+        if (Member is { } member)
+            return $"the replica at {member.Address} belongs to a cluster: waits to be added to it (galectl cluster add)";
+        if (Copied() is { } copied)
+            return copied;
+        ImmutableArray<PeerIntroduction?> places = Places();
+        int present = places.Count(s => s is not null);
+        if (present >= Majority)
+            return null;
+        // Members of a cluster do not respond to replicas at unknown addresses.
+        string stranger = _heard.Count == 0
+            ? $"; if they already belong to a cluster, add this replica to it (galectl cluster add {ownAddress})"
+            : "";
+        return $"{present} of {Addresses.Length} listed replicas are present and agree, {Majority} are needed: waits for "
+            + $"{Absent(places)}{stranger}";
+    }
+
+    /// <summary>
+    /// Returns the future member for each configured address, including this replica. Null if no empty replica with the same list is known
+    /// there.
+    /// </summary>
+    public ImmutableArray<PeerIntroduction?> Places()
+    {
+        var places = ImmutableArray.CreateBuilder<PeerIntroduction?>(Addresses.Length);
+        foreach (string address in Addresses)
+        {
+            if (address == ownAddress)
+                places.Add(new PeerIntroduction(self, ownAddress, Empty: true, Addresses));
+            else if (_heard.TryGetValue(address, out PeerIntroduction? peer) && peer.Empty && !peer.Id.IsNone && Agrees(peer))
+                places.Add(peer);
+            else
+                places.Add(null);
+        }
+
+        return places.MoveToImmutable();
+    }
+
+    public static bool IsComplete(ImmutableArray<PeerIntroduction?> places) => !places.Contains(null);
+
+    public string Absent(ImmutableArray<PeerIntroduction?> places)
+    {
+        List<string> absent = [];
+        for (int i = 0; i < places.Length; i++)
+        {
+            if (places[i] is not null)
+                continue;
+            absent.Add(_heard.TryGetValue(Addresses[i], out PeerIntroduction? peer) && !Agrees(peer)
+                ? $"{Addresses[i]} (its list differs: {string.Join(", ", peer.Peers)})"
+                : Addresses[i]);
+        }
+
+        return string.Join(", ", absent);
+    }
+
+    /// <summary>
+    /// Detects two replicas with the same id. This happens if a data directory was copied, and their votes would be counted twice.
+    /// </summary>
+    private string? Copied()
+    {
+        SortedDictionary<MemberId, string> holders = new() { [self] = ownAddress };
+        foreach (PeerIntroduction peer in _heard.Values)
+        {
+            if (!holders.TryAdd(peer.Id, peer.Address))
+            {
+                return $"the replicas at {holders[peer.Id]} and {peer.Address} have the same member id {peer.Id}: a data directory was "
+                    + "copied; empty the directory of one of them";
+            }
+        }
+
+        return null;
+    }
+}

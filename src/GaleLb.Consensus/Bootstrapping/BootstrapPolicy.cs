@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus.Bootstrapping;
+
+/// <summary>The next step of a replica without a cluster.</summary>
+/// <param name="Membership">The members of the cluster to create; null to wait.</param>
+/// <param name="Reason">What the replica waits for, as a message; empty if it does not wait.</param>
+public readonly record struct BootstrapDecision(Membership? Membership, string Reason);
+
+/// <summary>Timeouts of the bootstrap, by the driver's clock.</summary>
+public sealed record BootstrapOptions
+{
+    /// <summary>How long a majority waits for the remaining replicas, so that placeholder members are rarely needed.</summary>
+    public TimeSpan Grace { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// How long the entries of a first leader may take to arrive before a replica without a log stops to campaign beside it.
+    /// </summary>
+    public TimeSpan Arrival { get; init; } = TimeSpan.FromSeconds(10);
+}
+
+/// <summary>
+/// Decides when a replica with an empty data directory bootstraps a cluster, and for whose bootstrap it votes. Pure: takes
+/// introductions and time, returns decisions. Used only while there is neither a log nor a snapshot. docs/decisions/0004
+/// explains why it is safe.
+/// </summary>
+/// <param name="newId">Creates random ids for placeholder members.</param>
+public sealed class BootstrapPolicy(
+    MemberId self, string ownAddress, IEnumerable<string> addresses, BootstrapOptions options, Func<MemberId> newId)
+{
+    private readonly BootstrapCandidates _candidates = new(self, ownAddress, addresses);
+    private readonly SortedDictionary<string, MemberId> _vacantIds = new(StringComparer.Ordinal);
+    private TimeSpan? _majoritySince;
+    private Membership? _bootstrapping;
+
+    /// <summary>Whether a running attempt must stop, for example because a cluster was found or the configured lists differ.</summary>
+    public bool MustGiveUp => _candidates.Obstacle() is not null;
+
+    /// <summary>The other replicas that have a log. An empty replica may vote for them.</summary>
+    public Membership Members =>
+        new(_candidates.Members.DistinctBy(peer => peer.Id).Select(peer => new Member(peer.Id, peer.Address, MemberRole.Voter)));
+
+    /// <summary>Records the introduction of a replica. It replaces an earlier one from the same address.</summary>
+    public void Introduced(PeerIntroduction peer) => _candidates.Take(peer);
+
+    public BootstrapDecision Decide(TimeSpan now)
+    {
+        if (_candidates.Obstacle() is { } obstacle)
+        {
+            _majoritySince = null;
+            _bootstrapping = null;
+            return new BootstrapDecision(null, obstacle);
+        }
+
+        ImmutableArray<PeerIntroduction?> places = _candidates.Places();
+        TimeSpan due = Due(places, now);
+        if (now < due)
+        {
+            return new BootstrapDecision(null, $"a majority is present; waits briefly for {_candidates.Absent(places)}");
+        }
+
+        Membership membership = MembershipOf(places);
+        if (membership.Equals(_bootstrapping))
+            return new BootstrapDecision(null, "bootstrap: waits for votes");
+        _bootstrapping = membership;
+        return new BootstrapDecision(membership, "bootstrap: waits for votes");
+    }
+
+    private TimeSpan Due(ImmutableArray<PeerIntroduction?> places, TimeSpan now)
+    {
+        _majoritySince ??= now;
+        return _majoritySince.Value + (BootstrapCandidates.IsComplete(places) ? TimeSpan.Zero : options.Grace);
+    }
+
+    private Membership MembershipOf(ImmutableArray<PeerIntroduction?> places)
+    {
+        List<Member> members = new(places.Length);
+        for (int i = 0; i < places.Length; i++)
+        {
+            string address = _candidates.Addresses[i];
+            members.Add(places[i] is { } peer
+                ? new Member(peer.Id, address, MemberRole.Voter)
+                : new Member(VacantId(address), address, MemberRole.Voter, Vacant: true));
+        }
+
+        return new Membership(members);
+    }
+
+    private MemberId VacantId(string address)
+    {
+        if (_vacantIds.TryGetValue(address, out MemberId id))
+            return id;
+        id = newId();
+        _vacantIds.Add(address, id);
+        return id;
+    }
+}

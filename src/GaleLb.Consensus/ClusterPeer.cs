@@ -1,0 +1,363 @@
+using System.Collections.Immutable;
+using System.Net;
+using DotNext.IO;
+using DotNext.Net.Cluster;
+using DotNext.Net.Cluster.Consensus.Raft;
+using GaleLb.Consensus.Wire;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus;
+
+/// <summary>A member as DotNext's cluster sees it. Converts the calls to messages between replicas.</summary>
+internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
+{
+    private readonly DotNextReplica _replica;
+    private readonly ClusterMemberId _id;
+    private readonly CancellationTokenSource _removed = new();
+    private IRaftClusterMember.ReplicationState _state;
+    private Term _matchTerm;
+    private Confirmation? _confirmed;
+    private Heartbeat? _heartbeat;
+
+    /// <summary>The last request was not answered. Entries are sent again only after the member has answered an empty request.</summary>
+    private bool _silent;
+
+    public ClusterPeer(Member member, DotNextReplica replica)
+    {
+        Member = member;
+        _replica = replica;
+        _id = member.Id.ToClusterId();
+        EndPoint = IPEndPoint.Parse(member.Address);
+        IsRemote = member.Id != replica.Self;
+        AnsweredAt = replica.Now;
+    }
+
+    public Member Member { get; }
+
+    public EndPoint EndPoint { get; }
+
+    public bool IsRemote { get; }
+
+    public bool IsLeader => _replica.IsLeader(this);
+
+    public ClusterMemberStatus Status => _silent ? ClusterMemberStatus.Unavailable : ClusterMemberStatus.Available;
+
+    /// <summary>The last entry that the member has confirmed in this leadership.</summary>
+    public LogIndex Match { get; private set; }
+
+    public LogIndex Next => new((ulong)Math.Max(0, _state.NextIndex));
+
+    public bool IsReceivingSnapshot { get; private set; }
+
+    /// <summary>It is no member any more.</summary>
+    public bool IsRemoved { get; private set; }
+
+    /// <summary>The time of the last answer, or when it became a member, by <see cref="DotNextReplica.Now"/>.</summary>
+    public long AnsweredAt { get; private set; }
+
+    /// <summary>When the newest request that the member has accepted in a leadership was sent; null if there is none.</summary>
+    public long? ConfirmedAt(Term leading) => Volatile.Read(ref _confirmed) is { } newest && newest.Term == leading ? newest.SentAt : null;
+
+    ClusterMemberId IClusterMember.Id => _id;
+
+    ref IRaftClusterMember.ReplicationState IRaftClusterMember.State => ref _state;
+
+    event Action<ClusterMemberStatusChangedEventArgs> IClusterMember.MemberStatusChanged
+    {
+        add { }
+        remove { }
+    }
+
+    public ValueTask<IReadOnlyDictionary<string, string>> GetMetadataAsync(bool refresh = false, CancellationToken token = default) =>
+        ValueTask.FromResult<IReadOnlyDictionary<string, string>>(ImmutableDictionary<string, string>.Empty);
+
+    public Task<bool> ResignAsync(CancellationToken token) => Task.FromResult(false);
+
+    public ValueTask CancelPendingRequestsAsync() => ValueTask.CompletedTask;
+
+    public void Dispose()
+    {
+        IsRemoved = true;
+        _removed.Cancel();
+        _removed.Dispose();
+    }
+
+    async Task<Result<PreVoteResult>> IRaftClusterMember.PreVoteAsync(
+        long term, long lastLogIndex, long lastLogTerm, CancellationToken token)
+    {
+        if (!await _replica.AwaitSilenceAsync(token).ConfigureAwait(false))
+            return new Result<PreVoteResult> { Term = term, Value = PreVoteResult.RejectedByLeader };
+        if (!IsRemote && _replica is { MayCampaign: false } or { IsYielding: true })
+        {
+            // A single RejectedByLeader cancels the election. The others need not wait for more votes.
+            _replica.BallotOf(term, preVote: true, Member.Id).Cancel();
+            return new Result<PreVoteResult> { Term = term, Value = PreVoteResult.RejectedByLeader };
+        }
+
+        Result<bool> result = await VoteAsync(term, preVote: true, token).ConfigureAwait(false);
+        return new Result<PreVoteResult>
+        {
+            Term = result.Term,
+            Value = result.Value ? PreVoteResult.Accepted : PreVoteResult.RejectedByFollower,
+        };
+    }
+
+    Task<Result<bool>> IRaftClusterMember.VoteAsync(long term, long lastLogIndex, long lastLogTerm, CancellationToken token) =>
+        VoteAsync(term, preVote: false, token);
+
+    /// <remarks>
+    /// With more than three members, <see cref="ReplicateAsync"/> is also necessary for safety. DotNext commits the median of the first
+    /// answers of a round, which a majority has only if every member that succeeds has all entries of the round.
+    /// </remarks>
+    async Task<Result<ReplicationStatus>> IRaftClusterMember.AppendEntriesAsync<TEntry, TList>(
+        long term, TList entries, long prevLogIndex, long prevLogTerm, long commitIndex, CancellationToken token)
+    {
+        Term leading = new((ulong)term);
+        LogIndex previous = new((ulong)prevLogIndex), last = new((ulong)(prevLogIndex + entries.Count));
+        return IsRemote
+            ? await ReplicateAsync(leading, previous, last, new LogIndex((ulong)commitIndex), token).ConfigureAwait(false)
+            : Replicated(leading, HeartbeatResult.ReplicatedWithLeaderTerm, last);
+    }
+
+    /// <summary>
+    /// Sends all that the member lacks up to <paramref name="last"/>, in as many requests as that takes. DotNext would send one request for
+    /// each round of heartbeats. And as long as a member lacks entries, it would wait in each round until the others have answered or timed
+    /// out.
+    /// </summary>
+    /// <param name="assumed">The last entry that the member probably has, if it has not confirmed any in this leadership.</param>
+    public async Task<Result<ReplicationStatus>> ReplicateAsync(
+        Term leading, LogIndex assumed, LogIndex last, LogIndex commit, CancellationToken token)
+    {
+        if (_matchTerm != leading)
+            (_matchTerm, Match) = (leading, LogIndex.Zero);
+        LogIndex known = Match > LogIndex.Zero && Match < last ? Match : assumed;
+        // Nothing follows the end of the log, so an absent member costs neither entries nor a snapshot.
+        for (LogIndex previous = _silent ? _replica.Log.LastIndex : known; ;)
+        {
+            (Term PreviousTerm, ImmutableArray<Entry> Entries)? missing = _replica.Log.ReadAfter(
+                previous, last, _replica.Limits.AppendBytesMax);
+            // The term changes before another leader's entries are appended, so the entries that were read belong to this leadership.
+            if (_replica.Term != leading)
+                return Replicated(_replica.Term, HeartbeatResult.Rejected, previous);
+            if (missing is not { } portion)
+            {
+                Snapshot snapshot = _replica.Log.Snapshot!;
+                Term newest = await SendSnapshotAsync(leading, snapshot, token).ConfigureAwait(false);
+                if (newest > leading)
+                    return Replicated(newest, HeartbeatResult.Rejected, previous);
+                previous = snapshot.Metadata.Index;
+                continue;
+            }
+
+            AppendRequest request = new(_replica.Self, Member.Id, leading, previous, portion.PreviousTerm, portion.Entries, commit);
+            long sentAt = _replica.Now;
+            AppendResponse answer = await CallAsync<AppendResponse>(request, _replica.RequestTimeout, token).ConfigureAwait(false);
+            if (answer.Accepted)
+            {
+                Volatile.Write(ref _confirmed, new Confirmation(leading, sentAt));
+                previous = Match = answer.Index;
+                if (previous >= last)
+                {
+                    if (!portion.Entries.IsEmpty)
+                        _ = _replica.SendCommitAsync();
+                    return Replicated(
+                        leading, answer.HintTerm == leading ? HeartbeatResult.ReplicatedWithLeaderTerm : HeartbeatResult.Replicated, last);
+                }
+            }
+            else if (answer.Term > leading || previous == LogIndex.Zero)
+            {
+                return Replicated(answer.Term, HeartbeatResult.Rejected, previous);
+            }
+            else
+            {
+                LogIndex common = _replica.Log.LastCommonWith(answer.HintIndex, answer.HintTerm).Index;
+                previous = common < previous ? common : previous.Previous();
+                Match = LogIndex.Zero;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Sends a heartbeat to a member that has the whole log. Its answer continues no task, so that it wakes no other thread. Returns false
+    /// if the member lacks entries or has not answered the last heartbeat: then it needs a round of DotNext.
+    /// </summary>
+    /// <param name="isRegular">If not, the heartbeat is left out if the member knows what is committed.</param>
+    /// <remarks>Not thread-safe.</remarks>
+    public bool TrySendHeartbeat(Term leading, LogIndex commit, bool isRegular)
+    {
+        if (_heartbeat is { IsAccepted: false } unanswered)
+        {
+            _replica.Calls.Forget(unanswered.Call);
+            _heartbeat = null;
+            return false;
+        }
+
+        (LogIndex last, Term lastTerm) = _replica.Log.LastEntry;
+        // As in ReplicateAsync, compare the term after reading the log.
+        if (_silent || _matchTerm != leading || Match != last || _replica.Term != leading)
+            return false;
+        if (!isRegular && _heartbeat?.Commit == commit)
+            return true;
+        long sentAt = _replica.Now;
+        Heartbeat heartbeat = new(commit);
+        _heartbeat = heartbeat;
+        heartbeat.Call = _replica.Calls.Ask(new AppendRequest(_replica.Self, Member.Id, leading, last, lastTerm, [], commit), answer =>
+        {
+            if (answer is not AppendResponse { Accepted: true })
+                return;
+            Volatile.Write(ref _confirmed, new Confirmation(leading, sentAt));
+            AnsweredAt = _replica.Now;
+            heartbeat.IsAccepted = true;
+        });
+        return true;
+    }
+
+    Task<Result<HeartbeatResult>> IRaftClusterMember.InstallSnapshotAsync(
+        long term, IRaftLogEntry snapshot, long snapshotIndex, IDataTransferObject configuration, long configurationVersion,
+        CancellationToken token) =>
+        throw new NotSupportedException("Snapshots are sent together with the entries that follow them.");
+
+    Task<long?> IRaftClusterMember.SynchronizeAsync(long commitIndex, CancellationToken token) =>
+        throw new NotSupportedException($"Reads use {nameof(ReadIndexAsync)}.");
+
+    /// <summary>Asks the leader for the index that this replica must have applied before it answers a read.</summary>
+    public async Task<LogIndex?> ReadIndexAsync(ulong purpose, CancellationToken token)
+    {
+        ReadIndexRequest request = new(_replica.Self, Member.Id, _replica.Term, purpose);
+        return (await CallAsync<ReadIndexResponse>(request, _replica.RequestTimeout, token).ConfigureAwait(false)).Index;
+    }
+
+    private static Result<ReplicationStatus> Replicated(Term term, HeartbeatResult result, LogIndex last) =>
+        new() { Term = (long)term.Value, Value = new ReplicationStatus { Result = result, LastIndex = (long)last.Value } };
+
+    /// <summary>
+    /// Sends a snapshot. The member repeats the offset at the end until it has installed the snapshot. Returns the latest term that the
+    /// member knows; if it is not that of this leadership, the snapshot is not installed.
+    /// </summary>
+    private async Task<Term> SendSnapshotAsync(Term leading, Snapshot snapshot, CancellationToken token)
+    {
+        IsReceivingSnapshot = true;
+        try
+        {
+            long total = snapshot.State.Length;
+            for (long offset = 0; offset <= total;)
+            {
+                ReadOnlyMemory<byte> bytes = snapshot.State.Slice(
+                    (int)offset, (int)Math.Min(_replica.Limits.SnapshotChunkBytes, total - offset));
+                SnapshotChunk chunk = new(_replica.Self, Member.Id, leading, snapshot.Metadata, offset, total, bytes);
+                SnapshotChunkResponse answer = await CallAsync<SnapshotChunkResponse>(chunk, _replica.RequestTimeout, token)
+                    .ConfigureAwait(false);
+                if (answer.Term > leading)
+                    return answer.Term;
+                offset = answer.NextOffset;
+            }
+
+            return leading;
+        }
+        finally
+        {
+            IsReceivingSnapshot = false;
+        }
+    }
+
+    /// <summary>
+    /// Asks the member for its vote. Returns the result of the whole election for each member, because DotNext would not count the votes of
+    /// members in doubt correctly.
+    /// </summary>
+    private async Task<Result<bool>> VoteAsync(long term, bool preVote, CancellationToken token)
+    {
+        Ballot ballot = _replica.BallotOf(term, preVote, Member.Id);
+        Task<Term> asked = AskAsync(ballot, new Term((ulong)term), token);
+        bool isWon = false;
+        try
+        {
+            isWon = await ballot.Decided.WaitAsync(_replica.ElectionTimeMax, token).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            // DotNext holds no other election before this one has ended. This happens if a member is replaced meanwhile.
+        }
+
+        return new Result<bool> { Term = asked.IsCompletedSuccessfully ? Math.Max(term, (long)asked.Result.Value) : term, Value = isWon };
+    }
+
+    /// <summary>Counts the member's vote, also if it comes after the decision. Returns the latest term that the member knows.</summary>
+    private async Task<Term> AskAsync(Ballot ballot, Term term, CancellationToken token)
+    {
+        Ballot.Vote vote = Ballot.Vote.None;
+        Term newest = term;
+        try
+        {
+            if (!IsRemote)
+            {
+                if (!ballot.IsPreVote)
+                    _replica.CandidacyBegun();
+                vote = _replica.Loss == LogLoss.None ? Ballot.Vote.Granted : Ballot.Vote.InDoubt;
+            }
+            else if (_replica.IsMembershipInForce
+                && await _replica.MayStillCampaignAsync(term, ballot.CampaignAt, token).ConfigureAwait(false))
+            {
+                // DotNext has read index and term separately, and some time ago.
+                (LogIndex lastIndex, Term lastTerm) = _replica.Log.LastEntry;
+                VoteRequest request = new(
+                    _replica.Self, Member.Id, term, ballot.IsPreVote, lastIndex, lastTerm, _replica.IsSuccessorIn(term, ballot.IsPreVote));
+                VoteResponse answer = await CallAsync<VoteResponse>(
+                    request, ballot.IsPreVote ? _replica.PreVoteTimeout : _replica.VoteTimeout, token).ConfigureAwait(false);
+                newest = answer.Term;
+                _replica.Heard(newest);
+                vote = !answer.Granted ? Ballot.Vote.Refused : answer.InDoubt ? Ballot.Vote.InDoubt : Ballot.Vote.Granted;
+            }
+        }
+        catch (Exception e) when (e is MemberUnavailableException or OperationCanceledException)
+        {
+            // The member is absent, or the election has ended.
+        }
+        finally
+        {
+            ballot.Count(Member.Id, vote);
+        }
+
+        return newest;
+    }
+
+    private async Task<T> CallAsync<T>(Message request, TimeSpan timeout, CancellationToken token)
+        where T : Message
+    {
+        if (Member.Vacant)
+            throw new MemberUnavailableException(this, $"No replica has joined from {Member.Address} yet.");
+        try
+        {
+            using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(token, _removed.Token);
+            // DotNext empties its queue of requests after a leadership has ended.
+            ended.Token.ThrowIfCancellationRequested();
+            T answer = await _replica.Calls.CallAsync<T>(request, timeout, ended.Token).ConfigureAwait(false);
+            _silent = false;
+            AnsweredAt = _replica.Now;
+            return answer;
+        }
+        catch (OperationCanceledException e) when (token.IsCancellationRequested)
+        {
+            // DotNext recognizes a cancellation by its own token.
+            throw new OperationCanceledException(e.Message, e, token);
+        }
+        catch (Exception e) when (e is TimeoutException or ObjectDisposedException or InvalidDataException or OperationCanceledException)
+        {
+            _silent = true;
+            throw new MemberUnavailableException(this, $"Member {Member.Id} did not answer.", e);
+        }
+    }
+
+    private sealed record Confirmation(Term Term, long SentAt);
+
+    private sealed class Heartbeat(LogIndex commit)
+    {
+        private volatile bool _isAccepted;
+
+        public LogIndex Commit => commit;
+
+        /// <summary>The number of the request.</summary>
+        public ulong Call { get; set; }
+
+        public bool IsAccepted { get => _isAccepted; set => _isAccepted = value; }
+    }
+}

@@ -1,0 +1,72 @@
+using GaleLb.Consensus.Wire;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus;
+
+/// <content>
+/// An idle follower. DotNext would restart its election timer for each heartbeat, which wakes several threads. So the follower answers
+/// repeated heartbeats itself, and lets that timer end. The pre-vote that DotNext then begins waits here for as long as they arrive.
+/// DotNext holds no lock meanwhile, and keeps its leader.
+/// </content>
+public sealed partial class DotNextReplica
+{
+    private RepeatedHeartbeat? _repeated;
+
+    /// <summary>
+    /// Waits while the leader repeats its heartbeat. Returns false if the pre-vote is obsolete: DotNext has handled a request since it
+    /// began, and would ignore its result.
+    /// </summary>
+    internal async Task<bool> AwaitSilenceAsync(CancellationToken token)
+    {
+        // If DotNext has just seen the heartbeat, it did so after its timer had ended. Then the ordinary rules end this pre-vote.
+        return Volatile.Read(ref _repeated) is not { } repeated || IsRecent(repeated) || await repeated.Ended.Task.WaitAsync(token);
+    }
+
+    /// <summary>Answers a heartbeat that equals the last one. Returns false if DotNext needs it.</summary>
+    private bool TryAnswerAgain(CalledMessage call, AppendRequest heartbeat)
+    {
+        if (Volatile.Read(ref _repeated) is not { } last || !heartbeat.Entries.IsEmpty
+            || last.Request with { Entries = heartbeat.Entries } != heartbeat || Term != heartbeat.Term
+            || _cluster.Followed?.Member.Id != heartbeat.From)
+        {
+            return false;
+        }
+
+        // Before the term is read again: if this replica votes meanwhile, either the term has changed, or the vote is withheld.
+        Volatile.Write(ref _heardAt, Now);
+        _cluster.Confirmed(TimeSpan.Zero);
+        // A member without a vote holds no pre-vote: it forgets its leader when the timer ends.
+        if (Confirm(heartbeat.Term) != heartbeat.Term || Volatile.Read(ref _repeated) != last || (_cluster.Standby && !IsRecent(last)))
+            return false;
+        Calls.Answer(call, last.Answer);
+        return true;
+    }
+
+    /// <summary>
+    /// Lets the pre-vote continue if the election timeout may end before the next tick. <see cref="BallotOf"/> waits for the rest.
+    /// </summary>
+    private void NoticeSilence(TimeSpan nextTick)
+    {
+        if (Now - Volatile.Read(ref _heardAt) >= (_options.ElectionTimeoutMin - nextTick).TotalMilliseconds)
+            EndRepetition(mayCampaign: true);
+    }
+
+    /// <summary>Passes the next heartbeat to DotNext, and ends <see cref="AwaitSilenceAsync"/>.</summary>
+    /// <param name="mayCampaign">False if DotNext has handled a request that restarts its timer, or begins another pre-vote.</param>
+    private void EndRepetition(bool mayCampaign) => Interlocked.Exchange(ref _repeated, null)?.Ended.SetResult(mayCampaign);
+
+    private bool IsRecent(RepeatedHeartbeat heartbeat) => Now - heartbeat.At < _options.ElectionTimeoutMin.TotalMilliseconds / 2;
+
+    /// <summary>The last heartbeat that this replica has accepted with the help of DotNext.</summary>
+    /// <param name="at">Before DotNext got it, by <see cref="Now"/>. DotNext's election timer began then or later.</param>
+    private sealed class RepeatedHeartbeat(AppendRequest request, AppendResponse answer, long at)
+    {
+        public AppendRequest Request => request;
+
+        public AppendResponse Answer => answer;
+
+        public long At => at;
+
+        public TaskCompletionSource<bool> Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}

@@ -1,0 +1,291 @@
+using DotNext.Net.Cluster.Consensus.Raft;
+using GaleLb.Consensus.Log;
+using GaleLb.Consensus.Wire;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus;
+
+/// <content>Handles requests from other members.</content>
+public sealed partial class DotNextReplica
+{
+    /// <summary>The snapshot that is being received.</summary>
+    private SnapshotAssembly? _assembly;
+
+    /// <summary>The snapshot that is being installed.</summary>
+    private (SnapshotMetadata Metadata, Task Done)? _installing;
+
+    /// <summary>The last entry on disk that this log has in common with the leader of a term.</summary>
+    private (Term Term, LogIndex Index) _matched;
+
+    /// <summary>When a leader was last heard, by <see cref="Now"/>.</summary>
+    private long _heardAt = long.MinValue / 2;
+
+    /// <summary>When this replica last confirmed leaders.</summary>
+    private LeaderContacts _contacts;
+
+    public TimeSpan? SinceLeaderBefore(Term term)
+    {
+        lock (_gate)
+            return (_contacts with { Term = Term }).Before(term) is { } at ? _time.GetElapsedTime(_started) - at : null;
+    }
+
+    public TimeSpan? SinceConfirmed(Term term)
+    {
+        // This replica is part of the majority.
+        if (!_cluster.IsLeading || !IsMembershipInForce || Confirm(term) != term)
+            return null;
+        IReadOnlyCollection<ClusterPeer> members = _cluster.Members;
+        Span<long> confirmed = stackalloc long[members.Count];
+        int count = 0;
+        foreach (ClusterPeer member in members)
+        {
+            if ((member.IsRemote ? member.ConfirmedAt(term) : Now) is { } at)
+                confirmed[count++] = at;
+        }
+
+        int quorum = _inForce.Quorum;
+        if (count < quorum)
+            return null;
+        confirmed[..count].Sort();
+        return TimeSpan.FromMilliseconds(Now + 1 - confirmed[count - quorum]);
+    }
+
+    /// <summary>
+    /// The index for a read without asking the others (thesis §6.4.1), or null. Each member of a quorum votes for nobody else for one
+    /// election timeout after it has heard this leader. During that time, less the possible difference of the clocks, there is no other
+    /// leader.
+    /// </summary>
+    private LogIndex? LeasedIndex()
+    {
+        if (!_options.LeaseReads)
+            return null;
+        LogIndex committed = _applier.Committed;
+        Term term = Term;
+        TimeSpan lease = _options.Tick * ((_options.Raft.ElectionTicks - _options.Raft.HeartbeatTicks - 1) * (1 - _options.ClockDriftMax));
+        lock (_gate)
+        {
+            if (_transferred == term)
+                return null;
+        }
+        // Before it has committed an entry of its term, a leader does not know which earlier entries are committed.
+        return _log.TermOf(committed) == term && SinceConfirmed(term) < lease ? committed : null;
+    }
+
+    public bool Receive(Message message)
+    {
+        // Other members may call before this replica has started.
+        if (_calls is not { } calls || message is not CalledMessage call || call.To != Self)
+            return false;
+        if (call.IsAnswer)
+            calls.Answered(call);
+        else if (call.Body is TimeoutNow request)
+            _ = SucceedAsync(request);
+        // DotNext ends a campaign when it hears a leader, also the one that has asked for this campaign.
+        else if (call.Body is not AppendRequest append || (!IsSuccessorIn(append.Term, preVote: true) && !TryAnswerAgain(call, append)))
+            _ = ServeAsync(call);
+        return true;
+    }
+
+    private async Task ServeAsync(CalledMessage call)
+    {
+        try
+        {
+            long begunAt = Now;
+            CancellationToken timeout = _timeout.Token;
+            Message answer = call.Body switch
+            {
+                VoteRequest request => await VoteAsync(request, timeout),
+                AppendRequest request => await AppendAsync(request, timeout),
+                SnapshotChunk chunk => await TakeAsync(chunk, timeout),
+                ReadIndexRequest request => await ConfirmAsync(request, timeout),
+                _ => throw new InvalidDataException($"{call.Body.GetType().Name} is no request."),
+            };
+            // A member that forgot a term could accept an earlier leader, and lose what it has acknowledged to the later one.
+            await _log.HardStateDurableAsync().WaitAsync(timeout);
+            if (call.Body is AppendRequest { Entries.IsEmpty: true } heartbeat && answer is AppendResponse { Accepted: true } accepted)
+                Interlocked.CompareExchange(ref _repeated, new RepeatedHeartbeat(heartbeat, accepted, begunAt), null);
+            Calls.Answer(call, answer);
+        }
+        catch (Exception e) when (IsPassing(e))
+        {
+            // Without an answer, the caller treats this replica as unavailable.
+        }
+        catch (Exception e)
+        {
+            _observer.Noted($"A request from member {call.From} failed: {e.Message}");
+        }
+    }
+
+    private async Task<VoteResponse> VoteAsync(VoteRequest request, CancellationToken token)
+    {
+        bool inDoubt = Loss == LogLoss.Possible;
+        // After a restart, this replica does not know whether a leader relies on its promise not to vote.
+        bool isBound = _options.LeaseReads && !request.Transfer && Now < _options.ElectionTimeoutMin.TotalMilliseconds;
+        // DotNext has not seen the answers to this leader's heartbeats.
+        if (SinceConfirmed(Term) is { } ago)
+            _cluster.Confirmed(ago);
+        // Only the leader of the present term can release this replica from its promise.
+        if (request.Transfer && request.Term == (request.PreVote ? Term : Term.Next()))
+            _cluster.ForgetLeader();
+        if (Loss == LogLoss.Certain || isBound)
+            return new VoteResponse(Self, request.From, Term, request.PreVote, Granted: false);
+        if (request.PreVote)
+        {
+            // A candidate with an earlier term takes a later one before it campaigns (Heard). If it were refused, a member with a shorter
+            // log and a later term could block the others forever.
+            Result<PreVoteResult> asked = await _cluster.PreVotedAsync(
+                request with { Term = request.Term > Term ? request.Term : Term }, token);
+            return new VoteResponse(
+                Self, request.From, new Term((ulong)asked.Term), PreVote: true, asked.Value == PreVoteResult.Accepted, inDoubt);
+        }
+
+        Result<bool> voted = await _cluster.VotedAsync(request, token);
+        if (voted.Value || Term > Volatile.Read(ref _repeated)?.Request.Term)
+            EndRepetition(mayCampaign: false);
+        // DotNext compares the time before it waits for its lock, so this replica may have confirmed a leader since. The vote is then lost.
+        bool isPromised = _options.LeaseReads && !request.Transfer
+            && Now - Volatile.Read(ref _heardAt) < _options.ElectionTimeoutMin.TotalMilliseconds;
+        bool granted = voted.Value && !isPromised;
+        return new VoteResponse(Self, request.From, granted ? request.Term : Term, PreVote: false, granted, inDoubt);
+    }
+
+    private async Task<AppendResponse> AppendAsync(AppendRequest request, CancellationToken token)
+    {
+        Result<ReplicationStatus> result = await _cluster.AppendedAsync(WithoutCommitted(request), token);
+        if (result.Term <= (long)request.Term.Value)
+        {
+            Volatile.Write(ref _heardAt, Now);
+            Volatile.Write(ref _yieldsUntil, 0);
+            EndRepetition(mayCampaign: false);
+        }
+
+        bool accepted = result.Value.Result is HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm;
+        LogIndex last = new(request.PreviousIndex.Value + (ulong)request.Entries.Length);
+        // Wait even if the request has no entries: earlier entries count as replicated, but may not be on disk yet.
+        if (accepted)
+            await _log.DurableAsync(last).WaitAsync(token);
+        Term term = Confirm(request.Term);
+        if (!accepted || term > request.Term)
+        {
+            (LogIndex hint, Term hintTerm) = _log.LastCommonWith(request.PreviousIndex, request.PreviousTerm);
+            return new AppendResponse(Self, request.From, term, Accepted: false, request.PreviousIndex, hint, hintTerm);
+        }
+
+        lock (_gate)
+            _matched = (request.Term, last);
+        return new AppendResponse(
+            Self, request.From, request.Term, Accepted: true, last, LogIndex.Zero,
+            result.Value.Result == HeartbeatResult.ReplicatedWithLeaderTerm ? request.Term : Term.Zero);
+    }
+
+    /// <summary>Records that this replica confirms a leader, unless its term has ended. Returns the current term.</summary>
+    private Term Confirm(Term leader)
+    {
+        lock (_gate)
+        {
+            Term term = Term;
+            if (term == leader)
+            {
+                _contacts = new LeaderContacts(
+                    term, leader, _time.GetElapsedTime(_started),
+                    _contacts.LeaderTerm == leader ? _contacts.EarlierAt : _contacts.LeaderAt);
+            }
+
+            return term;
+        }
+    }
+
+    /// <summary>
+    /// Removes the entries that are committed here. Every leader has the same ones, but they may be compacted, so that DotNext could not
+    /// compare them.
+    /// </summary>
+    private AppendRequest WithoutCommitted(AppendRequest request)
+    {
+        LogIndex committed = _applier.Committed;
+        if (request.Term < Term || request.PreviousIndex >= committed || _log.TermOf(committed) is not { } term)
+            return request;
+        int known = (int)Math.Min((ulong)request.Entries.Length, committed.Value - request.PreviousIndex.Value);
+        if (known > 0 && request.Entries[known - 1] is var last && last.Index == committed && last.Term != term)
+            throw new InvalidDataException($"Entry {committed} of term {last.Term} contradicts the committed entry of term {term}.");
+        return request with { PreviousIndex = committed, PreviousTerm = term, Entries = request.Entries[known..] };
+    }
+
+    /// <summary>
+    /// Receives a part of a snapshot. Until the whole snapshot is installed, the next offset is at most its end; then, it is one past the
+    /// end.
+    /// </summary>
+    private async Task<SnapshotChunkResponse> TakeAsync(SnapshotChunk chunk, CancellationToken token)
+    {
+        SnapshotChunkResponse Answer(long next) => new(Self, chunk.From, chunk.Term < Term ? Term : chunk.Term, chunk.Metadata.Index, next);
+        Task installed;
+        lock (_gate)
+        {
+            // The leader of an earlier term must not disturb the snapshot of the present one.
+            if (chunk.Term < Term)
+                return Answer(0);
+            // DotNext rejects a snapshot that it already has, and the leader would send it again and again.
+            if (IsCovered(chunk))
+                return Answer(chunk.TotalBytes + 1);
+            long limit = _options.Raft.SnapshotBytesMax;
+            if (chunk.TotalBytes > limit)
+            {
+                throw new InvalidDataException(
+                    $"Snapshot {chunk.Metadata.Index} has {chunk.TotalBytes} bytes; at most {limit} are accepted.");
+            }
+
+            if (_installing is { Done.IsCompleted: false } present && present.Metadata.Index == chunk.Metadata.Index
+                && present.Metadata.Term == chunk.Metadata.Term)
+            {
+                installed = present.Done;
+            }
+            else
+            {
+                if (_assembly is null || !_assembly.IsOf(chunk))
+                    _assembly = new SnapshotAssembly(chunk.From, chunk.Metadata, chunk.TotalBytes);
+                _assembly.Add(chunk);
+                if (!_assembly.IsComplete)
+                    return Answer(_assembly.Received);
+                installed = InstallAsync(chunk, _assembly.Complete());
+                _installing = (chunk.Metadata, installed);
+                _assembly = null;
+            }
+        }
+
+        // This may take long. The leader asks again, so that it notices soon if this replica stops.
+        await Task.WhenAny(installed, Task.Delay(_options.ElectionTimeoutMin / 2, _time, token));
+        return Answer(!installed.IsCompleted ? chunk.TotalBytes : IsCovered(chunk) ? chunk.TotalBytes + 1 : 0);
+    }
+
+    private bool IsCovered(SnapshotChunk chunk) => chunk.Metadata.Index <= _applier.Committed;
+
+    private async Task InstallAsync(SnapshotChunk last, Snapshot snapshot)
+    {
+        Volatile.Write(ref _heardAt, Now);
+        try
+        {
+            await _cluster.InstalledAsync(last.From, last.Term, snapshot, _stop.Token);
+        }
+        catch (Exception e) when (IsPassing(e))
+        {
+            // The replica is stopping, or has received a later snapshot.
+        }
+        catch (Exception e)
+        {
+            _observer.Noted($"Snapshot {snapshot.Metadata.Index} of member {last.From} could not be installed: {e.Message}");
+        }
+    }
+
+    private async Task<ReadIndexResponse> ConfirmAsync(ReadIndexRequest request, CancellationToken token)
+    {
+        LogIndex? index = request.Token == ReadToken ? LeasedIndex() : null;
+        if (index is null && _cluster.IsLeading)
+        {
+            // DotNext answers followers without asking a majority, so a leader that has been replaced could still answer them.
+            LogIndex applied = await ConfirmLeadershipAsync(token);
+            if (_cluster.IsLeading)
+                index = request.Token == RecoveryToken ? _log.LastIndex : applied;
+        }
+
+        return new ReadIndexResponse(Self, request.From, Term, request.Token, index);
+    }
+}

@@ -1,0 +1,254 @@
+using System.Collections.Immutable;
+using GaleLb.Consensus.Bootstrapping;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus;
+
+/// <content>Periodic work, and the status.</content>
+public sealed partial class DotNextReplica
+{
+    private TimeSpan _agreedAt;
+    private long? _orphansDue;
+    private bool _isStalled;
+    private Task _recovering = Task.CompletedTask;
+    private Task _changingMembers = Task.CompletedTask;
+
+    public bool IsLeading => _cluster.IsLeading;
+
+    public ReplicaStatus Status
+    {
+        get
+        {
+            bool leads = _cluster.IsLeading;
+            Membership membership = _log.Members.Membership;
+            LogIndex last = _log.LastIndex;
+            bool isEmpty = last == LogIndex.Zero && Loss == LogLoss.None;
+            return new ReplicaStatus(
+                Self, leads ? RaftRole.Leader : RaftRole.Follower, Term, leads ? Self : _cluster.Followed?.Member.Id ?? MemberId.None,
+                _log.FirstIndex, last, _applier.Committed, _applier.Applied, _log.Snapshot?.Metadata.Index ?? LogIndex.Zero,
+                isEmpty ? Membership.Empty : membership,
+                leads ? Progress(last) : [], HasLeaderContact(leads, membership), isEmpty,
+                new BootstrapStatus(isEmpty, isEmpty ? _bootstrapReason : ""), Loss)
+            {
+                DiskFailure = _log.DiskFailure,
+            };
+        }
+    }
+
+    private ImmutableArray<MemberProgress> Progress(LogIndex last)
+    {
+        ImmutableArray<MemberProgress>.Builder members = ImmutableArray.CreateBuilder<MemberProgress>();
+        foreach (ClusterPeer member in _cluster.Members)
+            members.Add(Progress(member, last));
+        foreach (ClusterPeer observer in _observers.Peers)
+            members.Add(Progress(observer, last));
+        members.Sort(static (one, other) => one.Id.CompareTo(other.Id));
+        return members.DrainToImmutable();
+    }
+
+    private MemberProgress Progress(ClusterPeer of, LogIndex last) => of.IsRemote
+        ? new MemberProgress(of.Member.Id, of.Match, of.Next, IsFresh(of.AnsweredAt), of.IsReceivingSnapshot)
+        : new MemberProgress(Self, last, last.Next(), RecentlyActive: true, Snapshotting: false);
+
+    private bool HasLeaderContact(bool leads, Membership membership) => leads
+        ? _cluster.Members.Count(p => !p.IsRemote || IsFresh(p.AnsweredAt)) >= membership.Quorum
+        : _cluster.Followed is not null && IsFresh(Volatile.Read(ref _heardAt));
+
+    /// <summary>
+    /// No majority has answered for an election timeout, so that another replica may lead. DotNext notices that only when the requests
+    /// under way have failed, one after the other.
+    /// </summary>
+    private bool IsQuorumSilent => _cluster.Members.Count(p => !p.IsRemote || IsFresh(p.AnsweredAt)) < _inForce.Quorum;
+
+    private bool IsFresh(long at) => Now - at <= _options.ElectionTimeoutMax.TotalMilliseconds;
+
+    /// <param name="isFirst">Whether the replica is starting.</param>
+    private async Task TendAsync(bool isFirst)
+    {
+        try
+        {
+            // Without members, the cluster waits for some. A single member is elected by the same rules.
+            if (isFirst)
+                await _cluster.StartAsync(_stop.Token);
+            Bootstrap();
+            if (!IsMembershipInForce)
+                await FollowMembershipAsync();
+            if (_campaignsFirst && MayCampaign)
+            {
+                _campaignsFirst = false;
+                if (!_cluster.IsLeading)
+                    await CampaignAsync();
+            }
+
+            NoteStall();
+            // Read the term last. If it is that of a later leadership, the token ends this replication.
+            CancellationToken leadership = _cluster.LeadershipToken;
+            Term term = Term;
+            AbandonOrphans(leadership.IsCancellationRequested ? new Term(ulong.MaxValue) : term);
+            _observers.Follow(_log.Members.Membership, term, leadership);
+            if (!leadership.IsCancellationRequested && (!MayLead || IsQuorumSilent))
+                await _cluster.StepDownAsync(_stop.Token);
+            if (_recovering.IsFaulted)
+                await _recovering;
+            if (_changingMembers.IsFaulted)
+                await _changingMembers;
+            if (Loss != LogLoss.None && _recovering.IsCompleted)
+                Recover();
+            if (!leadership.IsCancellationRequested && IsMembershipInForce && _changingMembers.IsCompleted
+                && NextMembership(_log.Members.Membership) is not null)
+            {
+                _changingMembers = TendMembershipAsync();
+            }
+        }
+        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+        {
+            // The replica is stopping.
+        }
+        catch (Exception e)
+        {
+            Fail($"An internal error stopped this replica: {e}");
+        }
+    }
+
+    private void Bootstrap()
+    {
+        if (_log.LastIndex > LogIndex.Zero || Loss != LogLoss.None)
+            return;
+        TimeSpan now = TimeSpan.FromMilliseconds(Now);
+        BootstrapDecision decision;
+        bool isObstructed;
+        Membership others;
+        lock (_bootstrapping)
+            (decision, isObstructed, others) = (_bootstrapping.Decide(now), _bootstrapping.MustGiveUp, _bootstrapping.Members);
+        _bootstrapReason = decision.Reason;
+        if (decision.Membership is { } membership)
+            _log.Bootstrap(membership);
+
+        // During bootstrap, the first leader has a log before the others do. That does not mean that it belongs to another cluster, because
+        // its first entries arrive within moments. If they do not, or this replica has restarted meanwhile, it still votes for that leader,
+        // and does not campaign: it is no member itself (rule 5 (b) of docs/decisions/0004).
+        Membership present = _log.Members.Membership;
+        // A replica with a log that is no member of this attempt has not won it, and could get no vote.
+        bool mayArrive = present.IsVoter(Self) && others.Voters.All(present.IsVoter) && now - _agreedAt <= _options.Bootstrap.Arrival;
+        if (!isObstructed)
+            _agreedAt = now;
+        else if (!mayArrive && !present.Equals(others))
+            _log.Bootstrap(others);
+    }
+
+    /// <summary>
+    /// Returns the next change that needs no operator: a learner becomes a voter, or a replica takes the place of a placeholder member.
+    /// </summary>
+    private Membership? NextMembership(Membership present)
+    {
+        if (present.Members.FirstOrDefault(m => m.Role == MemberRole.Learner) is { } learner)
+            return present.With(learner with { Role = MemberRole.Voter });
+        lock (_vacantMembers)
+            return _vacantMembers.Next(present);
+    }
+
+    /// <summary>
+    /// Makes one change that needs no operator. A learner may take any time to receive the log, but the change of an operator interrupts
+    /// that. A later tick continues.
+    /// </summary>
+    private async Task TendMembershipAsync()
+    {
+        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(
+            _stop.Token, Volatile.Read(ref _interruption).Token);
+        if (!await _changing.WaitAsync(0))
+            return;
+        try
+        {
+            await ChangeMemberAsync(NextMembership, ended.Token);
+        }
+        catch (Exception e) when (IsPassing(e))
+        {
+            // The replica is stopping, has lost the leadership, or was interrupted.
+        }
+        finally
+        {
+            _changing.Release();
+        }
+    }
+
+    private void NoteStall()
+    {
+        // The log writer reports a full disk itself, and retries.
+        TimeSpan busy = _log.DiskFull ? TimeSpan.Zero : _log.DiskBusy;
+        bool isStalled = busy >= _options.ElectionTimeoutMax;
+        if (isStalled == _isStalled)
+            return;
+        _isStalled = isStalled;
+        _observer.Noted(isStalled
+            ? $"The disk has not responded for {busy.TotalMilliseconds:0} ms: this replica does not lead until it does."
+            : "The disk responds again: this replica works normally.");
+    }
+
+    private async Task FollowMembershipAsync()
+    {
+        Membership membership = _log.Members.Membership;
+        await _cluster.FollowAsync(membership, member => new ClusterPeer(member, this), _stop.Token);
+        _inForce = membership;
+        // A pre-vote that waits has the former members.
+        EndRepetition(mayCampaign: true);
+        // A single voter need not wait for a leader.
+        _campaignsFirst |= membership.IsVoter(Self) && membership.Voters.Length == 1;
+    }
+
+    /// <summary>
+    /// Gives the proposals of an ended leadership one election timeout, in which the next leader may commit them. Then completes them as
+    /// unknown. This looks at the proposals, because a leadership can begin and end between two ticks.
+    /// </summary>
+    /// <param name="before">The term in which this replica leads; the largest one if it does not.</param>
+    private void AbandonOrphans(Term before)
+    {
+        _orphansDue = _applier.HasProposals(before) ? _orphansDue ?? Now + (long)_options.ElectionTimeoutMax.TotalMilliseconds : null;
+        if (_orphansDue is not { } due || Now < due)
+            return;
+        _orphansDue = null;
+        _applier.Abandon(before);
+    }
+
+    private void Recover()
+    {
+        // An elected member has all committed entries (docs/decisions/0009).
+        if (Loss == LogLoss.Possible && _cluster.IsLeading)
+            CompleteLog();
+        else if (_cluster.Followed is { } leader)
+            _recovering = RecoverAsync(leader);
+    }
+
+    private void CompleteLog()
+    {
+        _log.Complete();
+        _observer.Noted("The log is complete again: this replica votes normally.");
+    }
+
+    private bool HasMatched(Term term, LogIndex target)
+    {
+        lock (_gate)
+            return _matched.Term == term && _matched.Index >= target;
+    }
+
+    /// <summary>
+    /// Restores the entries that this replica acknowledged but lost (docs/decisions/0009). It has them again when it has the leader's whole
+    /// log as of now, because everything that was committed with its help is in the log of every later leader.
+    /// </summary>
+    private async Task RecoverAsync(ClusterPeer leader)
+    {
+        try
+        {
+            Term term = Term;
+            if (await leader.ReadIndexAsync(RecoveryToken, _stop.Token) is not { } target)
+                return;
+            while (Term == term && !HasMatched(term, target))
+                await Task.Delay(_options.Tick, _time, _stop.Token);
+            if (Term == term)
+                CompleteLog();
+        }
+        catch (Exception e) when (IsPassing(e))
+        {
+            // A later tick tries again.
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using GaleLb.Consensus.Wire;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus;
+
+/// <content>
+/// Transfer of leadership to a chosen member (thesis §3.10). The leader asks it to campaign at once. The others vote for it although they
+/// hear a leader. </content>
+public sealed partial class DotNextReplica
+{
+    /// <summary>The leader of this term has asked this replica to campaign, and until when it does, by <see cref="Now"/>.</summary>
+    private (Term Of, long Until) _succeeds;
+
+    /// <summary>
+    /// The last term in which this leader has requested a transfer. The request can arrive at any time, and makes members vote in spite of
+    /// their promise, so reads under a lease are not safe any more.
+    /// </summary>
+    private Term _transferred;
+
+    private bool _campaignsFirst;
+
+    /// <summary>Whether this replica campaigns at the request of the last leader. A second candidacy is an ordinary one.</summary>
+    /// <param name="term">The term of the election; of a pre-vote: the present one.</param>
+    internal bool IsSuccessorIn(Term term, bool preVote)
+    {
+        lock (_gate)
+            return Now < _succeeds.Until && term == (preVote ? _succeeds.Of : _succeeds.Of.Next());
+    }
+
+    public async Task<bool> TransferLeadershipAsync(MemberId to, CancellationToken cancellation)
+    {
+        Term term = Term;
+        if (!_cluster.IsLeading)
+            return false;
+        if (_cluster.Members.FirstOrDefault(p => p.IsRemote && p.Member.Id == to) is { } successor)
+        {
+            lock (_gate)
+                _transferred = term;
+            long until = Now + (long)_options.ElectionTimeoutMin.TotalMilliseconds;
+            // With a shorter log, it would get no votes.
+            while (successor.Match < _log.LastIndex && Now < until)
+                await Task.Delay(_options.Tick, _time, cancellation);
+            Calls.Notify(new TimeoutNow(Self, to, term));
+            while (_cluster.IsLeading && Now < until)
+                await Task.Delay(_options.Tick, _time, cancellation);
+        }
+
+        if (_cluster.IsLeading)
+            await YieldAsync(cancellation);
+        // If two candidates split the votes, the next election takes as long again.
+        long late = Now + (4 * (long)_options.ElectionTimeoutMax.TotalMilliseconds);
+        while (_cluster.Followed is null)
+        {
+            if (_cluster.IsLeading || Now >= late || _stop.IsCancellationRequested)
+                return false;
+            await Task.Delay(_options.Tick, _time, cancellation);
+        }
+
+        return true;
+    }
+
+    /// <summary>Gives up leadership. Until another replica leads, this one lets the others campaign twice before it does.</summary>
+    private async Task YieldAsync(CancellationToken cancellation)
+    {
+        if (await _cluster.StepDownAsync(cancellation))
+            Volatile.Write(ref _yieldsUntil, Now + (2 * (long)_options.ElectionTimeoutMax.TotalMilliseconds));
+    }
+
+    private async Task SucceedAsync(TimeoutNow request)
+    {
+        if (request.Term != Term || !MayCampaign || _cluster.Followed?.Member.Id != request.From)
+            return;
+        try
+        {
+            await CampaignAsync();
+        }
+        catch (Exception e) when (IsPassing(e))
+        {
+            // The replica is stopping.
+        }
+    }
+
+    private async Task CampaignAsync()
+    {
+        lock (_gate)
+            _succeeds = (Term, Now + (long)_options.ElectionTimeoutMax.TotalMilliseconds);
+        EndRepetition(mayCampaign: false);
+        await _cluster.CampaignAsync(_stop.Token);
+    }
+}

@@ -1,0 +1,80 @@
+using GaleLb.Consensus.Wire;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus;
+
+/// <summary>
+/// The consensus engine, as the rest of the program uses it. An engine keeps the log, elects a leader and applies committed
+/// entries to the <see cref="IReplicatedStateMachine"/> that it was opened with. Thread-safe.
+/// </summary>
+public interface IReplica : IAsyncDisposable
+{
+    MemberId Self { get; }
+
+    /// <summary>A snapshot of role, term, indexes, membership and progress, at most one event old.</summary>
+    ReplicaStatus Status { get; }
+
+    /// <summary>Whether this replica is the leader. Cheaper than <see cref="Status"/>.</summary>
+    bool IsLeading { get; }
+
+    /// <summary>The longest time in which a member that hears no leader starts an election.</summary>
+    TimeSpan ElectionTimeoutMax { get; }
+
+    /// <summary>
+    /// How long ago this replica last confirmed a leader of an earlier term than <paramref name="term"/>; null if that is unknown, or may
+    /// still happen.
+    /// </summary>
+    TimeSpan? SinceLeaderBefore(Term term) => null;
+
+    /// <summary>
+    /// How long ago this replica, the leader of <paramref name="term"/>, sent the newest messages that a quorum has answered. So it led at
+    /// that moment. Null if it does not lead in that term, or if that is unknown.
+    /// </summary>
+    TimeSpan? SinceConfirmed(Term term) => null;
+
+    /// <summary>A counter for the watchdog. While the engine works, it grows within a quarter of a second after each read.</summary>
+    long Turns { get; }
+
+    /// <summary>Completes with a message for the operator if the process must end.</summary>
+    Task<string> Fatal { get; }
+
+    /// <summary>Takes part in the cluster from now on. Called once.</summary>
+    void Start(IPeerTransport transport, IReplicaObserver observer);
+
+    /// <summary>Handles a message of another member. Returns false if it was dropped because too many wait.</summary>
+    bool Receive(Message message);
+
+    /// <summary>Handles what another replica reports about itself. Called for each connection, and whenever the report changes.</summary>
+    void Introduced(PeerIntroduction peer);
+
+    /// <summary>Proposes a command and completes once it is applied here. Only the leader accepts one.</summary>
+    Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation);
+
+    /// <summary>Completes once this replica has applied everything that was committed when the call was made (ReadIndex).</summary>
+    Task<ReadResult> ReadBarrierAsync(CancellationToken cancellation);
+
+    /// <summary>Proposes a new configuration, which differs from the current one in a single member.</summary>
+    Task<ProposalResult> ChangeMembershipAsync(Func<Membership, Membership> change, CancellationToken cancellation);
+
+    /// <summary>Returns true when another member is the leader, and false after an election timeout.</summary>
+    Task<bool> TransferLeadershipAsync(MemberId to, CancellationToken cancellation);
+}
+
+public enum ProposalOutcome : byte
+{
+    Committed,
+    NotLeader,
+    Busy,
+    MembershipChangePending,
+
+    /// <summary>Leadership has changed, so the proposal may or may not be committed. Repeat it with the same idempotency key.</summary>
+    Unknown,
+}
+
+/// <summary>The result of a proposal. <paramref name="Answer"/> is the response of the state machine; empty unless committed.</summary>
+public readonly record struct ProposalResult(ProposalOutcome Outcome, LogIndex Index, MemberId Leader, ReadOnlyMemory<byte> Answer);
+
+/// <summary>
+/// The result of a read barrier. <paramref name="Index"/> is null if no leader confirmed it, or if this replica did not catch up in time.
+/// </summary>
+public readonly record struct ReadResult(LogIndex? Index);

@@ -1,0 +1,228 @@
+using GaleLb.State.Log;
+using GaleLb.Storage;
+
+namespace GaleLb.Consensus.Log;
+
+/// <summary>
+/// Writes the log on its own thread. While one batch is being written, the next one is collected. If the disk is full, writing is retried.
+/// Any other error ends the process, because the content of the disk is then unknown.
+/// </summary>
+internal sealed class LogWriter : IDisposable
+{
+    private readonly object _gate = new();
+    private readonly ReplicaStore _store;
+    private readonly IDisk _disk;
+    private readonly TimeSpan _retry;
+    private readonly Action<PendingWrite> _written;
+    private readonly Action<string> _note;
+    private readonly Action<string> _fail;
+    private readonly DiskBatch _batch = new();
+    private readonly Thread _thread;
+    private PendingWrite _pending = new();
+    private PendingWrite? _writing;
+    private readonly ManualResetEventSlim _stop = new();
+    private long _spareAsked;
+    private bool _spareRefused;
+    private volatile string? _failure;
+
+    /// <param name="written">Called on the writer's thread after each batch, before its task completes.</param>
+    public LogWriter(ReplicaStore store, IDisk disk, TimeSpan retry, Action<PendingWrite> written, Action<string> note, Action<string> fail)
+    {
+        _store = store;
+        _disk = disk;
+        _retry = retry;
+        _written = written;
+        _note = note;
+        _fail = fail;
+        _thread = new Thread(Run) { IsBackground = true, Name = "dotnext-log" };
+        _thread.Start();
+    }
+
+    /// <summary>Why the log cannot grow, while the writer retries; otherwise null.</summary>
+    public string? Failure => _failure;
+
+    /// <summary>How long the current operation has taken so far.</summary>
+    public TimeSpan Busy
+    {
+        get
+        {
+            lock (_gate)
+                return _writing is null ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Environment.TickCount64 - _batch.Since);
+        }
+    }
+
+    /// <summary>Completes with the current batch; if there is none, with the next one.</summary>
+    public Task NextWritten
+    {
+        get
+        {
+            lock (_gate)
+                return (_writing ?? _pending).Written.Task;
+        }
+    }
+
+    /// <summary>Adds changes to the next batch. The returned task completes when the batch is durable.</summary>
+    public Task Post(Action<PendingWrite> add)
+    {
+        lock (_gate)
+        {
+            add(_pending);
+            Monitor.Pulse(_gate);
+            return _pending.Written.Task;
+        }
+    }
+
+    /// <summary>Writes a snapshot on the calling thread, in parallel with the log. Returns false if there is not enough space.</summary>
+    public bool TryWriteSnapshot(Snapshot snapshot)
+    {
+        DiskBatch batch = new();
+        _store.WriteSnapshot(snapshot, batch.Operations);
+        if (batch.Execute(_disk) is not { } failure)
+            return true;
+        if (failure.Fault != StorageFault.Full)
+            throw failure;
+        _note($"A snapshot could not be written; retrying. {failure.Message}");
+        // Remove the incomplete snapshot, because the log needs its space.
+        Remove(ReplicaStore.DiscardSnapshot, snapshot.Metadata);
+        return false;
+    }
+
+    /// <summary>
+    /// Removes a snapshot that <see cref="TryWriteSnapshot"/> has written, because a later one was received. Runs on the calling thread.
+    /// </summary>
+    public void RemoveOvertaken(SnapshotMetadata snapshot) => Remove(ReplicaStore.RemoveOvertaken, snapshot);
+
+    /// <summary>Finishes the current batch and ends the thread. Waiting changes are cancelled.</summary>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _stop.Set();
+            Monitor.Pulse(_gate);
+        }
+
+        _thread.Join();
+        _stop.Dispose();
+        _pending.Written.TrySetCanceled();
+        _writing?.Written.TrySetCanceled();
+    }
+
+    private void Remove(Action<SnapshotMetadata, List<DiskOperation>> remove, SnapshotMetadata snapshot)
+    {
+        DiskBatch batch = new();
+        remove(snapshot, batch.Operations);
+        if (batch.Execute(_disk) is { } failure)
+            throw failure;
+    }
+
+    private void Run()
+    {
+        try
+        {
+            while (!_stop.IsSet)
+            {
+                if (Next() is { } work)
+                    Write(work);
+                AllocateSpare();
+            }
+        }
+        catch (Exception e)
+        {
+            // Nothing that this thread has not written may be acknowledged.
+            _fail(e is StorageException
+                ? "The data directory failed and its content is uncertain; this process stops and recovers from disk when it restarts. "
+                + $"{e.Message}"
+                : $"An internal error stopped this replica: {e}");
+        }
+    }
+
+    /// <summary>Returns the collected changes. Returns null if the process stops, or if it is time to check for free space again.</summary>
+    private PendingWrite? Next()
+    {
+        lock (_gate)
+        {
+            while (_pending.IsEmpty && !_stop.IsSet)
+            {
+                if (!Monitor.Wait(_gate, _spareRefused ? _retry : Timeout.InfiniteTimeSpan))
+                    return null;
+            }
+
+            if (_stop.IsSet)
+                return null;
+            _writing = _pending;
+            _pending = new PendingWrite();
+            _batch.Begin();
+            return _writing;
+        }
+    }
+
+    private void Write(PendingWrite work)
+    {
+        Fill(work);
+        while (_batch.Execute(_disk) is { } failure)
+        {
+            Refused(failure);
+            if (_stop.Wait(_retry))
+                return;
+        }
+
+        _written(work);
+        lock (_gate)
+            _writing = null;
+        work.Written.SetResult();
+        Accepted();
+    }
+
+    private void Fill(PendingWrite work)
+    {
+        List<DiskOperation> operations = Clear();
+        _store.Write(work.HardState, work.Received, work.Entries, operations);
+        if (work.Covered is { } covered)
+            _store.RemoveCovered(covered, operations);
+        if (work.Recovered)
+            ReplicaStore.ForgetLoss(operations);
+    }
+
+    /// <summary>
+    /// Allocates the next segment in advance, so that a full disk is detected while the current segment still has space for votes.
+    /// </summary>
+    private void AllocateSpare()
+    {
+        if (!_store.NeedsSpare || (_spareRefused && Environment.TickCount64 - _spareAsked < _retry.TotalMilliseconds))
+            return;
+        _store.AllocateSpare(Clear());
+        StorageException? failure = _batch.Execute(_disk);
+        _spareRefused = failure is not null;
+        _spareAsked = Environment.TickCount64;
+        _store.SpareAllocated(!_spareRefused);
+        if (failure is null)
+            Accepted();
+        else
+            Refused(failure);
+    }
+
+    private List<DiskOperation> Clear()
+    {
+        _batch.Operations.Clear();
+        _batch.Next = 0;
+        return _batch.Operations;
+    }
+
+    private void Refused(StorageException failure)
+    {
+        if (failure.Fault != StorageFault.Full)
+            throw failure;
+        if (_failure is not null)
+            return;
+        _failure = $"The disk is full: {failure.Message}";
+        _note($"The disk is full: this replica does not lead and accepts no write requests until there is space. {failure.Message}");
+    }
+
+    private void Accepted()
+    {
+        if (_failure is null || _spareRefused)
+            return;
+        _failure = null;
+        _note("The disk has space again: this replica works normally.");
+    }
+}

@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using GaleLb.Consensus.Bootstrapping;
+using GaleLb.State.Log;
+using GaleLb.Storage;
+
+namespace GaleLb.Consensus;
+
+/// <summary>Decides when a snapshot is taken and how many log entries are kept after it.</summary>
+public sealed record SnapshotPolicy
+{
+    /// <summary>The number of applied entries after which the next snapshot is due.</summary>
+    public int EntriesMax { get; init; } = 50_000;
+
+    /// <summary>The size of applied entries after which the next snapshot is due.</summary>
+    public long BytesMax { get; init; } = 64 << 20;
+
+    /// <summary>The number of older entries that stay in memory after a snapshot, for followers that are slightly behind.</summary>
+    public int TrailingEntries { get; init; } = 5_000;
+
+    /// <summary>Whether the next snapshot is due, after this many applied entries and bytes since the last one.</summary>
+    public bool IsDue(int entries, long bytes) => entries >= EntriesMax || bytes >= BytesMax;
+}
+
+/// <summary>The settings of a replica.</summary>
+public sealed record ReplicaOptions
+{
+    /// <summary>This replica's own address, as listed in <see cref="Addresses"/>: "ip:port".</summary>
+    public required string Address { get; init; }
+
+    /// <summary>The configured addresses of all replicas, including this one. Used only while the data directory is empty.</summary>
+    public required ImmutableArray<string> Addresses { get; init; }
+
+    /// <summary>Election and heartbeat timeouts in ticks, and the limits of the core.</summary>
+    public RaftOptions Raft { get; init; } = new();
+
+    /// <summary>The length of a tick.</summary>
+    public TimeSpan Tick { get; init; } = TimeSpan.FromMilliseconds(10);
+
+    public StoreOptions Store { get; init; } = new();
+    public BootstrapOptions Bootstrap { get; init; } = new();
+    public SnapshotPolicy Snapshots { get; init; } = new();
+
+    /// <summary>
+    /// Whether the leader answers reads without asking the others while no other leader can exist (thesis §6.4.1). These reads are
+    /// linearizable only if the clock rates of any two replicas differ by at most <see cref="ClockDriftMax"/>, and if all replicas have the
+    /// same setting and election timeout.
+    /// </summary>
+    public bool LeaseReads { get; init; }
+
+    /// <summary>Whether the leader leaves out every second heartbeat while nothing is written and all members answer.</summary>
+    public bool SkipsIdleHeartbeats { get; init; }
+
+    /// <summary>The maximum difference between the clock rates of two replicas, as a fraction.</summary>
+    public double ClockDriftMax { get; init; } = 0.1;
+
+    /// <summary>How long a read waits until its index is applied. Callers do not wait for this long.</summary>
+    public TimeSpan ReadTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long to wait before repeating disk operations that ran out of disk space.</summary>
+    public TimeSpan DiskRetry { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a member that hears no leader waits at least before it starts an election or votes for another member.</summary>
+    public TimeSpan ElectionTimeoutMin => Tick * Raft.ElectionTicks;
+
+    /// <summary>The longest time in which a member that hears no leader starts an election.</summary>
+    public TimeSpan ElectionTimeoutMax => 2 * ElectionTimeoutMin;
+
+    /// <exception cref="StorageException">The data directory belongs to a member with another address.</exception>
+    public void CheckAddress(MemberId self, Membership membership)
+    {
+        if (membership.Find(self) is { } member && member.Address != Address)
+        {
+            throw new StorageException(
+                StorageFault.Mismatch,
+                $"The data directory belongs to member {self} at {member.Address}, but the configuration gives this replica the address "
+                + $"{Address}. " +
+                "Restore the address, or start with an empty data_directory and replace the member (galectl cluster replace ID ADDRESS).");
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus;
+
+/// <summary>
+/// This replica's role and progress in the cluster. <paramref name="LeaderContact"/> is false after an election timeout without a message
+/// from the leader or, on the leader itself, from a quorum. <paramref name="Loss"/> tells whether a damaged disk lost entries that this
+/// replica had acknowledged. Its vote is then restricted until the others have replaced them (docs/decisions/0009).
+/// </summary>
+public sealed record ReplicaStatus(
+    MemberId Self, RaftRole Role, Term Term, MemberId Leader, LogIndex FirstIndex, LogIndex LastIndex, LogIndex CommitIndex,
+    LogIndex AppliedIndex, LogIndex SnapshotIndex, Membership Membership, ImmutableArray<MemberProgress> Progress,
+    bool LeaderContact, bool DirectoryEmpty, BootstrapStatus Bootstrap, LogLoss Loss = LogLoss.None)
+{
+    /// <summary>
+    /// Why the data directory takes no writes, such as a full disk; null while it does. The replica then does not lead, and may fall behind
+    /// the others.
+    /// </summary>
+    public string? DiskFailure { get; init; }
+}
+
+/// <summary>When a replica last confirmed leaders, on its own clock. A leader counts as heard by itself while it leads.</summary>
+/// <param name="Term">The replica's term. It confirms no leader of an earlier one any more.</param>
+/// <param name="LeaderTerm">The term of the last leader that it heard.</param>
+/// <param name="LeaderAt">When that was. Before any leader was heard: the start of the replica.</param>
+/// <param name="EarlierAt">When it last heard a leader of an earlier term than <paramref name="LeaderTerm"/>.</param>
+public sealed record LeaderContacts(Term Term, Term LeaderTerm, TimeSpan LeaderAt, TimeSpan EarlierAt)
+{
+    /// <summary>
+    /// When this replica last confirmed a leader of an earlier term than <paramref name="term"/>. Null if that may still happen, or if a
+    /// later leader was heard.
+    /// </summary>
+    public TimeSpan? Before(Term term) => LeaderTerm == term ? EarlierAt : LeaderTerm < term && Term >= term ? LeaderAt : null;
+}
+
+/// <summary>Whether a replica without a cluster waits for others, and a message with the reason.</summary>
+public sealed record BootstrapStatus(bool Waiting, string Reason);

@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using GaleLb.State.Log;
+
+namespace GaleLb.Consensus.Wire;
+
+/// <summary>
+/// A message between members. The types are named after the RPCs of the thesis. Requests and responses are separate messages, and any of
+/// them can be lost. <paramref name="Term"/> is the sender's term; in a pre-vote, it is the term of the planned election.
+/// </summary>
+public abstract record Message(MemberId From, MemberId To, Term Term);
+
+/// <summary>
+/// Requests a vote (thesis §3.4) or a pre-vote (§9.6). With <paramref name="Transfer"/>, the leader itself requested the election
+/// (§3.10), so members vote although they have a leader.
+/// </summary>
+public sealed record VoteRequest(
+    MemberId From, MemberId To, Term Term, bool PreVote, LogIndex LastIndex, Term LastTerm, bool Transfer) : Message(From, To, Term);
+
+/// <summary>
+/// The response to a <see cref="VoteRequest"/> with the same <paramref name="PreVote"/>. A refusal has the sender's own term. With
+/// <paramref name="InDoubt"/>, the voter may have lost entries that it acknowledged (<see cref="LogLoss.Possible"/>).
+/// </summary>
+public sealed record VoteResponse(MemberId From, MemberId To, Term Term, bool PreVote, bool Granted, bool InDoubt = false)
+    : Message(From, To, Term);
+
+/// <summary>
+/// Replicates entries (thesis §3.5). <paramref name="PreviousIndex"/> and <paramref name="PreviousTerm"/> identify the entry before
+/// <paramref name="Entries"/>. Without entries, the message checks whether the logs match, or advances <paramref name="Commit"/>.
+/// </summary>
+public sealed record AppendRequest(
+    MemberId From, MemberId To, Term Term, LogIndex PreviousIndex, Term PreviousTerm, ImmutableArray<Entry> Entries, LogIndex Commit)
+    : Message(From, To, Term);
+
+/// <summary>
+/// The response to an <see cref="AppendRequest"/>. If accepted, <paramref name="Index"/> is the last index that is known to match and is
+/// durable on the follower. If rejected, it is the request's previous index, and the hint is the last entry at which the logs may match.
+/// </summary>
+public sealed record AppendResponse(
+    MemberId From, MemberId To, Term Term, bool Accepted, LogIndex Index, LogIndex HintIndex, Term HintTerm) : Message(From, To, Term);
+
+/// <summary>
+/// The heartbeat of a leader. <paramref name="ReadSequence"/> numbers the rounds of heartbeats. The response confirms that the sender still
+/// led when it began the round, and so the reads of this round (thesis §6.4). For a member with an incomplete log, <paramref
+/// name="RecoveryToken"/> repeats the member's token, and <paramref name="RecoveryTarget"/> is the end of the leader's log when it first
+/// received that token. The member's log is complete again once it has reached the target. For other members, the token is zero.
+/// </summary>
+public sealed record HeartbeatRequest(
+    MemberId From, MemberId To, Term Term, LogIndex Commit, ulong ReadSequence, ulong RecoveryToken = 0, LogIndex RecoveryTarget = default)
+    : Message(From, To, Term);
+
+/// <summary>
+/// The response to a <see cref="HeartbeatRequest"/>. <paramref name="RecoveryToken"/> is random for each start of a member with an
+/// incomplete log, and otherwise zero.
+/// </summary>
+public sealed record HeartbeatResponse(MemberId From, MemberId To, Term Term, ulong ReadSequence, ulong RecoveryToken = 0)
+    : Message(From, To, Term);
+
+/// <summary>
+/// One chunk of the leader's snapshot (thesis §5.4). It starts at <paramref name="Offset"/>; the snapshot has
+/// <paramref name="TotalBytes"/>.
+/// </summary>
+public sealed record SnapshotChunk(
+    MemberId From, MemberId To, Term Term, SnapshotMetadata Metadata, long Offset, long TotalBytes, ReadOnlyMemory<byte> Bytes)
+    : Message(From, To, Term);
+
+/// <summary>
+/// Confirms the received part of the snapshot at <paramref name="Index"/>. The next chunk must start at <paramref name="NextOffset"/>.
+/// </summary>
+public sealed record SnapshotChunkResponse(MemberId From, MemberId To, Term Term, LogIndex Index, long NextOffset)
+    : Message(From, To, Term);
+
+/// <summary>A read that a follower forwards to the leader. It asks for the index at which the read can be answered.</summary>
+public sealed record ReadIndexRequest(MemberId From, MemberId To, Term Term, ulong Token) : Message(From, To, Term);
+
+/// <summary>
+/// The response to a <see cref="ReadIndexRequest"/>. <paramref name="Index"/> is null if the read failed, for example because the receiver
+/// is not the leader.
+/// </summary>
+public sealed record ReadIndexResponse(MemberId From, MemberId To, Term Term, ulong Token, LogIndex? Index) : Message(From, To, Term);
+
+/// <summary>Asks a member with a complete log to start an election at once (thesis §3.10).</summary>
+public sealed record TimeoutNow(MemberId From, MemberId To, Term Term) : Message(From, To, Term);
+
+/// <summary>
+/// Wraps every message between members. A request and its response have the same <paramref name="Call"/>, so that a late response is not
+/// assigned to another request. Messages without this wrapper come from the built-in engine of a release, and are dropped.
+/// </summary>
+public sealed record CalledMessage(MemberId From, MemberId To, Term Term, ulong Call, bool IsAnswer, Message Body)
+    : Message(From, To, Term);

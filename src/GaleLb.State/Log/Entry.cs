@@ -1,0 +1,26 @@
+namespace GaleLb.State.Log;
+
+/// <summary>The kind of content that an entry has. The values are part of the WAL and wire formats.</summary>
+public enum EntryKind : byte
+{
+    /// <summary>The first entry of a new leader, which also commits the entries of earlier terms (thesis §3.6.2).</summary>
+    Empty = 0,
+
+    /// <summary>A command for the state machine. The core does not interpret it.</summary>
+    Command = 1,
+
+    /// <summary>A complete <see cref="Membership"/>. It applies as soon as the entry is appended (thesis §4.1).</summary>
+    Membership = 2,
+}
+
+/// <summary>One entry of the replicated log. The payload never changes.</summary>
+public sealed record Entry(LogIndex Index, Term Term, EntryKind Kind, ReadOnlyMemory<byte> Payload);
+
+/// <summary>The state that must survive a crash in addition to the log: the current term, and this member's vote in it.</summary>
+public readonly record struct HardState(Term Term, MemberId Vote);
+
+/// <summary>Identifies a snapshot by the last entry that it covers, with the membership at that entry.</summary>
+public sealed record SnapshotMetadata(LogIndex Index, Term Term, Membership Membership);
+
+/// <summary>A snapshot of the state machine. The core does not interpret <paramref name="State"/>.</summary>
+public sealed record Snapshot(SnapshotMetadata Metadata, ReadOnlyMemory<byte> State);

@@ -1,0 +1,118 @@
+using System.Diagnostics;
+
+namespace GaleLb.Consensus.Tests.Campaign;
+
+/// <summary>
+/// Runs seeds in parallel and reports each failure with its faults, the state of all members, and the command that repeats it.
+/// </summary>
+internal sealed class CampaignRunner(CampaignOptions options, Action<string> print)
+{
+    private const int ParallelMin = 3;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, int> _unfinished = [];
+    private int _running;
+    private int _runs;
+    private int _failed;
+    private long _acknowledged;
+    private long _leaders;
+
+    /// <summary>Returns the number of seeds that failed.</summary>
+    public async Task<int> RunAsync(CancellationToken cancellation = default)
+    {
+        // Snapshots that are slow to encode block threads of the pool.
+        ThreadPool.SetMinThreads(64, 64);
+        long start = Stopwatch.GetTimestamp();
+        await using PunctualClock clock = new(Storm.ElectionTimeout);
+        ParallelOptions parallel = new() { MaxDegreeOfParallelism = options.Parallel, CancellationToken = cancellation };
+        IEnumerable<int> seeds = Enumerable.Range(options.Seed, options.Seeds).SelectMany(seed => Enumerable.Repeat(seed, options.Times));
+        await Parallel.ForEachAsync(seeds, parallel, async (seed, _) =>
+        {
+            await WaitForCapacityAsync(clock);
+            Interlocked.Increment(ref _running);
+            StormResult result = await Storm.RunAsync(seed, options.Plant, clock, options.Trace ? print : null);
+            Interlocked.Decrement(ref _running);
+            Report(result);
+        });
+        double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
+        string unfinished = string.Concat(_unfinished.Select(u => $", {u.Value} not checked to the end ({u.Key})"));
+        print(
+            $"fuzz consensus: {_runs} seeds, {_failed} failed{unfinished}, {_acknowledged:N0} writes acknowledged, {_leaders:N0} leaders "
+            + "elected, "
+            + $"{seconds:F0} s, {Environment.CpuUsage.TotalTime.TotalSeconds / _runs:F2} s of processor time per seed");
+        return _failed;
+    }
+
+    /// <summary>Plants each bug and runs seeds until one fails. Returns whether all bugs were found within the number of seeds.</summary>
+    public static async Task<bool> ProvePlantsAsync(CampaignOptions options, Action<string> print)
+    {
+        bool areFound = true;
+        foreach (PlantedBug bug in Enum.GetValues<PlantedBug>().Skip(1))
+        {
+            string found = await FindAsync(options, bug);
+            areFound &= found.Length > 0;
+            print($"{bug,-20}{(found.Length > 0 ? found : "NOT FOUND")}");
+        }
+
+        return areFound;
+    }
+
+    /// <summary>Returns the first failure with a planted bug; empty if there is none.</summary>
+    public static async Task<string> FindAsync(CampaignOptions options, PlantedBug bug)
+    {
+        using CancellationTokenSource found = new();
+        string first = "";
+        CampaignRunner runner = new(options with { Plant = bug }, text =>
+        {
+            if (!text.StartsWith("FAILED", StringComparison.Ordinal) || found.IsCancellationRequested)
+                return;
+            first = string.Join(' ', text.Split('\n').Take(2));
+            found.Cancel();
+        });
+        try
+        {
+            await runner.RunAsync(found.Token);
+        }
+        catch (OperationCanceledException) when (found.IsCancellationRequested)
+        {
+            // The rest of the seeds need not run.
+        }
+
+        return first;
+    }
+
+    /// <summary>Waits until the clusters that already run leave enough processor time for another one.</summary>
+    private async Task WaitForCapacityAsync(PunctualClock clock)
+    {
+        for (long timeouts = clock.Timeouts; clock.Timeouts == timeouts && Volatile.Read(ref _running) >= ParallelMin;)
+            await Task.Delay(50);
+    }
+
+    private void Report(StormResult result)
+    {
+        lock (_gate)
+        {
+            _runs++;
+            _acknowledged += result.Acknowledged;
+            _leaders += result.Leaders;
+            if (result.Unfinished.Length > 0)
+                _unfinished[result.Unfinished] = _unfinished.GetValueOrDefault(result.Unfinished) + 1;
+            if (result.Violations.Count == 0)
+                return;
+            _failed++;
+            StormPlan plan = result.Plan;
+            string plant = options.Plant == PlantedBug.None ? "" : $" --plant {options.Plant}";
+            print(string.Join('\n', [
+                $"FAILED seed {plan.Seed}, {plan.Count} members",
+                .. result.Violations.Take(5).Select(v => $"  {v.ReplaceLineEndings(" ")}"),
+                $"  network: {plan.Loss} of 1000 messages lost, {plan.Repetition} repeated, up to {plan.DelayMax} ms late; syncs "
+                + $"{plan.SyncTime} ms; "
+                    + $"snapshots after {plan.SnapshotEntries} entries, {plan.SnapshotTime} ms; "
+                    + $"{(plan.LeaseReads ? "lease reads; " : "")}starts at {string.Join(", ", plan.Starts)} ms",
+                .. plan.Faults.Select(f => $"  {f}"),
+                .. result.Members.Select(m => $"  replica {m}"),
+                $"  repeat: ./build.sh fuzz consensus --seed {plan.Seed} --times 20{plant}",
+            ]));
+        }
+    }
+}

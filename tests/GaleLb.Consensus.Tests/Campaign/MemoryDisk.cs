@@ -1,0 +1,90 @@
+using GaleLb.Storage;
+using GaleLb.TestKit;
+
+namespace GaleLb.Consensus.Tests.Campaign;
+
+/// <summary>A machine's disk in memory. It outlives the replica, is used by several threads, and can be slow or full.</summary>
+/// <param name="location">A directory for the files that DotNext creates itself.</param>
+/// <param name="carriesOut">Replaces or drops operations, to plant a bug.</param>
+internal sealed class MemoryDisk(string location, Func<DiskOperation, DiskOperation?> carriesOut) : IDisk
+{
+    private readonly Lock _gate = new();
+    private readonly SimulatedDisk _disk = new();
+
+    public string Location => location;
+
+    /// <summary>How long each sync takes, in milliseconds.</summary>
+    public int SyncTime { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    public bool IsDamaged { get; private set; }
+
+    public bool IsFull
+    {
+        get;
+        set
+        {
+            lock (_gate)
+                (field, _disk.CapacityBytes) = (value, value ? 0 : long.MaxValue);
+        }
+    }
+
+    public IReadOnlyList<string> List()
+    {
+        lock (_gate)
+            return _disk.List();
+    }
+
+    public long Length(string file)
+    {
+        lock (_gate)
+            return _disk.Length(file);
+    }
+
+    public int Read(string file, long offset, Span<byte> into)
+    {
+        lock (_gate)
+            return _disk.Read(file, offset, into);
+    }
+
+    public void Execute(in DiskOperation operation)
+    {
+        if (operation.Kind == DiskOperationKind.Sync && SyncTime is > 0 and var time)
+            Thread.Sleep(time);
+        if (carriesOut(operation) is not { } carried)
+            return;
+        lock (_gate)
+            _disk.Execute(carried);
+    }
+
+    /// <summary>Loses, keeps or tears each unsynced write.</summary>
+    public void FailPower(Random random)
+    {
+        lock (_gate)
+            _disk.Crash(random.Next);
+    }
+
+    /// <summary>Changes one byte in the records of the newest log segment that has any.</summary>
+    public void Damage(Random random)
+    {
+        const int HeaderBytes = 64;
+        lock (_gate)
+        {
+            foreach (string segment in _disk.List().Where(f => f.StartsWith("wal-", StringComparison.Ordinal)).Reverse())
+            {
+                byte[] bytes = new byte[_disk.Length(segment)];
+                _disk.Read(segment, 0, bytes);
+                int length = bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
+                if (length <= HeaderBytes)
+                    continue;
+                _disk.Flip(segment, random.Next(HeaderBytes, length), (byte)random.Next(1, 256));
+                IsDamaged = true;
+                return;
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        // It outlives the replica.
+    }
+}

@@ -1,0 +1,111 @@
+using System.Collections.Immutable;
+
+namespace GaleLb.Consensus.Tests.Campaign;
+
+/// <summary>What happens to a cluster in one run. Everything here follows from the seed.</summary>
+internal sealed record StormPlan
+{
+    private const int Length = 2500;
+
+    public required int Seed { get; init; }
+
+    /// <summary>The number of machines, each with one replica.</summary>
+    public required int Count { get; init; }
+
+    /// <summary>When each machine starts, in milliseconds.</summary>
+    public required ImmutableArray<int> Starts { get; init; }
+
+    /// <summary>How many of 1000 messages are lost.</summary>
+    public required int Loss { get; init; }
+
+    /// <summary>How many of 1000 messages arrive twice.</summary>
+    public required int Repetition { get; init; }
+
+    /// <summary>The longest delay of a message in milliseconds. Different delays change the order.</summary>
+    public required int DelayMax { get; init; }
+
+    /// <summary>The normal time of a sync, in milliseconds.</summary>
+    public required int SyncTime { get; init; }
+
+    /// <summary>The number of entries after which a snapshot is taken.</summary>
+    public required int SnapshotEntries { get; init; }
+
+    /// <summary>The time in which a snapshot is encoded, in milliseconds.</summary>
+    public required int SnapshotTime { get; init; }
+
+    /// <summary>Whether the leader answers reads under a lease.</summary>
+    public required bool LeaseReads { get; init; }
+
+    /// <summary>In order of time.</summary>
+    public required ImmutableArray<Fault> Faults { get; init; }
+
+    public static StormPlan Draw(int seed)
+    {
+        Random random = new(seed);
+        int count = random.Next(3) == 0 ? 5 : 3, minority = (count - 1) / 2;
+        bool isCleanNetwork = random.Next(3) == 0, startsLate = random.Next(5) == 0;
+        return new StormPlan
+        {
+            Seed = seed,
+            Count = count,
+            Starts = [.. Enumerable.Range(0, count).Select(
+                machine => startsLate && machine >= count - minority ? random.Next(Length) : random.Next(50))],
+            Loss = isCleanNetwork ? 0 : random.Next(100),
+            Repetition = isCleanNetwork ? 0 : random.Next(100),
+            DelayMax = isCleanNetwork ? 0 : random.GetItems([0, 3, 15, 40], 1)[0],
+            SyncTime = random.GetItems([0, 0, 1, 5], 1)[0],
+            SnapshotEntries = random.GetItems([15, 60, 1000], 1)[0],
+            SnapshotTime = random.GetItems([0, 0, 30, 300], 1)[0],
+            LeaseReads = random.Next(3) == 0,
+            Faults =
+                [.. DrawFaults(random, count, minority, startsLate).Append(DrawLast(random, count, minority)).OfType<Fault>()
+                    .OrderBy(f => f.At)],
+        };
+    }
+
+    /// <summary>Draws a few kinds of faults, because a cluster seldom gets far with all of them.</summary>
+    private static IEnumerable<Fault> DrawFaults(Random random, int count, int minority, bool startsLate)
+    {
+        FaultKind[] kinds = random.GetItems(Enum.GetValues<FaultKind>(), 1 + random.Next(5));
+        // Each of these takes one complete log from the cluster. More than a minority of them loses acknowledged writes in any cluster.
+        int losses = startsLate ? 0 : minority;
+        for (int rest = 2 + random.Next(10); rest > 0; rest--)
+        {
+            FaultKind kind = kinds[random.Next(kinds.Length)];
+            if (kind is FaultKind.Damage or FaultKind.ReplaceDisk or FaultKind.RemoveMember && --losses < 0)
+                continue;
+            yield return Draw(random, kind, count, random.Next(200, Length), random.Next(50, 900));
+        }
+
+        // Replicas that restart during elections must remember their votes.
+        if (random.Next(4) == 0)
+        {
+            for (int at = 300; at < Length; at += random.Next(100, 400))
+                yield return Draw(random, random.Next(2) == 0 ? FaultKind.Kill : FaultKind.PowerFailure, count, at, random.Next(20));
+        }
+    }
+
+    /// <summary>Draws what a minority suffers while the others must work.</summary>
+    private static Fault? DrawLast(Random random, int count, int minority)
+    {
+        if (random.Next(4) == 0)
+            return null;
+        FaultKind kind = random.GetItems(
+            [FaultKind.Kill, FaultKind.PowerFailure, FaultKind.CutLink, FaultKind.Mute, FaultKind.Deafen, FaultKind.Isolate,
+                FaultKind.SlowDisk, FaultKind.FullDisk], 1)[0];
+        return Draw(random, kind, count, Length, null, 1 + random.Next(minority));
+    }
+
+    private static Fault Draw(Random random, FaultKind kind, int count, int at, int? lasts, int machines = 1)
+    {
+        int[] all = [.. Enumerable.Range(0, count)];
+        random.Shuffle(all);
+        if (kind == FaultKind.CutLink)
+            machines = 2;
+        else if (lasts is not null && kind is FaultKind.Kill or FaultKind.PowerFailure)
+            machines = random.Next(3) == 0 ? count : 1 + random.Next(count);
+        if (random.Next(2) == 0)
+            all[0] = Fault.Leader;
+        return new Fault(kind, at, lasts, [.. all[..machines]], kind == FaultKind.SlowDisk ? random.Next(20, 500) : 0);
+    }
+}

@@ -1,0 +1,152 @@
+using GaleLb.Consensus.Wire;
+using GaleLb.State.Log;
+using GaleLb.Storage;
+using GaleLb.Testing;
+
+namespace GaleLb.Consensus.Tests;
+
+public sealed class DotNextReplicaTests
+{
+    [Fact]
+    public async Task Leader_CutOff_StepsDownAndEndsReadsAfterAnElectionTimeout()
+    {
+        TimeSpan tick = new ReplicaOptions { Address = "", Addresses = [] }.Tick;
+        ManualTime time = new();
+        await using TestCluster cluster = new(3, time: time);
+        TestCluster.Node leader;
+        // Time passes as usual until the leader is cut off, and then as this test has it pass.
+        await using (ITimer passing = TimeProvider.System.CreateTimer(_ => time.Advance(tick), null, tick, tick))
+        {
+            cluster.StartAll();
+            await cluster.WriteAsync("before");
+            leader = await cluster.LeaderAsync();
+        }
+
+        cluster.Cut(leader.Number);
+        Task<ReadResult> read = leader.Replica.ReadBarrierAsync(CancellationToken.None);
+        time.Advance(leader.Replica.ElectionTimeoutMax - (2 * tick));
+        leader.Replica.IsLeading.Should().BeTrue("a late answer is no reason to elect another leader");
+        time.Advance(TimeSpan.FromMilliseconds(50) + (3 * tick)); // It checks every 50 ms.
+
+        (await read.WaitAsync(TimeSpan.FromSeconds(30))).Index.Should().BeNull();
+        leader.Replica.IsLeading.Should().BeFalse();
+    }
+
+    /// <summary>A candidate that stops while it writes its vote makes DotNext fail for a moment.</summary>
+    [Fact]
+    public async Task Stop_WhileTheVoteIsWritten_ReadsOfTheStatusSucceed()
+    {
+        await using TestCluster cluster = new(1);
+        for (int round = 0; round < 20; round++)
+        {
+            using ManualResetEventSlim writes = new(), mayWrite = new();
+            TestCluster.Node candidate = cluster.Start(0, disk => new HookedDisk(disk)
+            {
+                Before = _ =>
+                {
+                    if (Thread.CurrentThread.Name != "dotnext-log")
+                        return;
+                    writes.Set();
+                    mayWrite.Wait();
+                },
+            });
+            writes.Wait(TimeSpan.FromSeconds(30)).Should().BeTrue("a single member campaigns");
+            Task stop = cluster.StopAsync(0);
+            for (long until = Environment.TickCount64 + 5; Environment.TickCount64 < until;)
+                candidate.Replica.IsLeading.Should().BeFalse();
+            mayWrite.Set();
+            await stop;
+        }
+    }
+
+    [Fact]
+    public async Task Open_DirectoryOfTheBuiltInEngine_KeepsMemberAndLog()
+    {
+        await using TestCluster cluster = new(1);
+        MemberId self = cluster.Start(0).Replica.Self;
+        await cluster.WriteAsync("one");
+        await cluster.StopAsync(0);
+        Directory.Move(cluster.DirectoryOf(0), cluster.DirectoryOf(1));
+        Export(cluster.DirectoryOf(1), cluster.DirectoryOf(0), ConsensusKind.BuiltIn);
+
+        cluster.Start(0).Replica.Self.Should().Be(self);
+        await cluster.WriteAsync("two");
+
+        (await cluster.ReadAsync(0)).Should().Equal("one", "two");
+    }
+
+    [Fact]
+    public async Task Receive_BeforeTheStart_IsDropped()
+    {
+        await using TestCluster cluster = new(1);
+        await using DotNextReplica replica = Open(
+            cluster, new ReplicaOptions { Address = TestCluster.AddressOf(0), Addresses = [TestCluster.AddressOf(0)] });
+        CalledMessage answer = new(
+            new MemberId(2), replica.Self, new Term(1), 1, IsAnswer: true,
+            new ReadIndexResponse(new MemberId(2), replica.Self, new Term(1), 1, null));
+
+        replica.Receive(answer).Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Receive_SnapshotAboveTheLimit_IsRefused()
+    {
+        await using TestCluster cluster = new(1);
+        await using DotNextReplica replica = Open(cluster, new ReplicaOptions
+        {
+            Address = TestCluster.AddressOf(0),
+            Addresses = [TestCluster.AddressOf(0), TestCluster.AddressOf(1)],
+            Raft = new RaftOptions { SnapshotBytesMax = 10 },
+        });
+        TestKit.AwaitableObserver observer = new();
+        replica.Start(new NoTransport(), observer);
+        Task next = observer.NextAsync();
+        SnapshotMetadata metadata = new(new LogIndex(5), new Term(1), Membership.Empty);
+
+        replica.Receive(new CalledMessage(new MemberId(2), replica.Self, new Term(1), 1, IsAnswer: false,
+            new SnapshotChunk(new MemberId(2), replica.Self, new Term(1), metadata, 0, 11, new byte[11])));
+
+        await next.WaitAsync(TimeSpan.FromSeconds(30));
+        observer.Notes.Should().ContainMatch("*11 bytes*at most 10*");
+    }
+
+    [Fact]
+    public async Task Leader_WithAHangingDisk_StepsDownAndSaysSo()
+    {
+        await using TestCluster cluster = new(1);
+        using ManualResetEventSlim works = new(initialState: true);
+        TestCluster.Node node = cluster.Start(0, disk => new HookedDisk(disk) { Before = _ => works.Wait(TimeSpan.FromSeconds(10)) });
+        await cluster.WriteAsync("before");
+
+        works.Reset();
+        Task<ProposalResult> waiting = node.Replica.ProposeAsync("meanwhile"u8.ToArray(), CancellationToken.None);
+        await cluster.EventuallyAsync(
+            "it steps down",
+            () => node.Observer.Notes.FirstOrDefault(n => n.StartsWith("The disk has not responded", StringComparison.Ordinal)));
+        works.Set();
+
+        await cluster.EventuallyAsync(
+            "it works again",
+            () => node.Observer.Notes.FirstOrDefault(n => n.StartsWith("The disk responds again", StringComparison.Ordinal)));
+        await waiting;
+        await cluster.WriteAsync("after");
+    }
+
+    private static void Export(string from, string to, ConsensusKind engine)
+    {
+        using FileDisk source = FileDisk.Open(from), target = FileDisk.Open(to);
+        ReplicaStore.Export(source, target, engine);
+    }
+
+    private static DotNextReplica Open(TestCluster cluster, ReplicaOptions options) =>
+        DotNextReplica.Open(
+            options, FileDisk.Open(cluster.DirectoryOf(0)), new TestKit.RecordingMachine(), TimeProvider.System, new SystemRandomness());
+
+    private sealed class NoTransport : IPeerTransport
+    {
+        public void Send(Message message)
+        {
+            // The replica is not reachable.
+        }
+    }
+}

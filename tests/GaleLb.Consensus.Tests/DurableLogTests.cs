@@ -1,0 +1,123 @@
+using DotNext.IO.Log;
+using DotNext.Net.Cluster.Consensus.Raft;
+using GaleLb.Consensus.Bootstrapping;
+using GaleLb.Consensus.Log;
+using GaleLb.State.Log;
+using GaleLb.Storage;
+using GaleLb.TestKit;
+
+namespace GaleLb.Consensus.Tests;
+
+public sealed class DurableLogTests : IDisposable
+{
+    private static readonly ReplicaOptions Options = new()
+    {
+        Address = "10.0.0.1:9090",
+        Addresses = ["10.0.0.1:9090"],
+    };
+
+    private readonly string _root = Directory.CreateTempSubdirectory("galelb-dotnext-").FullName;
+
+    private string Data => Path.Combine(_root, "data");
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Fact]
+    public void TrySave_NoSpace_LeavesNothingBehind()
+    {
+        using HookedDisk disk = new(FileDisk.Open(Data))
+        {
+            Before = operation =>
+            {
+                if (operation.Kind == DiskOperationKind.Sync && operation.File.StartsWith("snapshot-", StringComparison.Ordinal))
+                    throw new StorageException(StorageFault.Full, "no space left");
+            },
+        };
+        using DurableLog log = Open(disk);
+
+        log.TrySave(SnapshotAt(5)).Should().BeFalse();
+
+        disk.List().Should().NotContain(name => name.StartsWith("snapshot-", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task TrySave_LaterOneReceivedMeanwhile_KeepsOnlyThat()
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = Open(disk);
+        await log.ReplaceAsync(SnapshotAt(9));
+
+        log.TrySave(SnapshotAt(5)).Should().BeTrue();
+
+        disk.List().Where(name => name.StartsWith("snapshot-", StringComparison.Ordinal)).Should().ContainSingle().Which
+            .Should().Contain("9-");
+    }
+
+    /// <summary>The replica has won the votes of a bootstrap, and given it up since.</summary>
+    [Fact]
+    public async Task TryAppend_FirstMembershipWithoutThisReplica_AppendsNothing()
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = Open(disk);
+        await log.WriteAsync(new HardState(new Term(1), log.Self));
+        log.Bootstrap(new Membership([new Member(new MemberId(2), "10.0.0.2:9090", MemberRole.Voter)]));
+
+        log.TryAppend(new Term(1), EntryKind.Empty, default).Should().BeNull();
+
+        log.LastIndex.Should().Be(LogIndex.Zero);
+    }
+
+    [Fact]
+    public void Replace_AfterAnOwnSnapshot_RemovesWhatTheReceivedOneCovers()
+    {
+        PendingWrite pending = new() { Covered = SnapshotAt(5).Metadata };
+
+        pending.Replace(SnapshotAt(9));
+
+        pending.Covered.Should().Be(SnapshotAt(9).Metadata);
+    }
+
+    [Fact]
+    public async Task Snapshot_RestoredAfterTheLeaderGaveUp_ReplacesTheLogAsWell()
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = Open(disk);
+        using ManualResetEventSlim restoring = new(), goOn = new();
+        AwaitableObserver observer = new();
+        using Applier applier = new(log, new SlowMachine(restoring, goOn), Options, observer, new VacantMembers(), Fail);
+        await using ConsensusLog consensusLog = new(log, applier, Path.Combine(_root, "unused")) { Campaigning = () => Term.Zero };
+        applier.Start();
+        using CancellationTokenSource timeout = new();
+
+        Task installed = ((IAuditTrail<IRaftLogEntry>)consensusLog).AppendAsync(new StoredEntry(SnapshotAt(9)), 9, timeout.Token).AsTask();
+        restoring.Wait(TimeSpan.FromSeconds(30)).Should().BeTrue();
+        await timeout.CancelAsync();
+        await installed.Invoking(i => i).Should().ThrowAsync<OperationCanceledException>();
+        goOn.Set();
+        await observer.AppliedAsync(new LogIndex(9)).WaitAsync(TimeSpan.FromSeconds(30));
+
+        log.LastIndex.Should().Be(new LogIndex(9), "what follows the snapshot is appended to this log");
+    }
+
+    private static Snapshot SnapshotAt(ulong index) =>
+        new(new SnapshotMetadata(new LogIndex(index), new Term(1), Membership.Empty), "state"u8.ToArray());
+
+    private static DurableLog Open(IDisk disk) => DurableLog.Open(disk, Options, () => new MemberId(1), static _ => { }, Fail);
+
+    private static void Fail(string reason) => throw new InvalidOperationException(reason);
+
+    private sealed class SlowMachine(ManualResetEventSlim restoring, ManualResetEventSlim goOn) : IReplicatedStateMachine
+    {
+        public LogIndex AppliedIndex => LogIndex.Zero;
+
+        public ReadOnlyMemory<byte> Apply(Entry entry) => default;
+
+        public IStateCapture Capture() => throw new NotSupportedException();
+
+        public void Restore(SnapshotMetadata metadata, ReadOnlyMemory<byte> state)
+        {
+            restoring.Set();
+            goOn.Wait();
+        }
+    }
+}
