@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
-using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
 using GaleLb.State.Services;
 

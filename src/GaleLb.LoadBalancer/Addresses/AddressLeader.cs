@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;

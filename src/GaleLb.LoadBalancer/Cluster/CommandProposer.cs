@@ -1,5 +1,5 @@
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Settings;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;

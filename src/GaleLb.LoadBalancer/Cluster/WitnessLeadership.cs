@@ -1,6 +1,7 @@
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;

@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 using GaleLb.DataPlane;
-using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Hosting;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Options;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Server;
 
 namespace GaleLb.LoadBalancer.Hosting;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Hosting;
 

@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Hosting;

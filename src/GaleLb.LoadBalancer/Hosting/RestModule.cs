@@ -1,6 +1,7 @@
 using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest;
-using GaleLb.LoadBalancer.Watching;
+using GaleLb.LoadBalancer.Rest.Watching;
 
 namespace GaleLb.LoadBalancer.Hosting;
 

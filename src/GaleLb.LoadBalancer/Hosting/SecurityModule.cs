@@ -1,6 +1,8 @@
 using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Native;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.Rpc.Security;

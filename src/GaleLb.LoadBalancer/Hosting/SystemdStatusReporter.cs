@@ -1,5 +1,6 @@
 using GaleLb.Consensus;
 using GaleLb.Executable;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Hosting;

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Nodes;
 

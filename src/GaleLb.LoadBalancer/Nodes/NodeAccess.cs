@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Access;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Nodes;

@@ -1,4 +1,4 @@
-using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Scheduling;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Health;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Health;

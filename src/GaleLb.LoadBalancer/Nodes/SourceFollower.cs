@@ -1,6 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus.Wire;
-using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;

@@ -2,7 +2,7 @@ using System.Net;
 using GaleLb.Api;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.State;
 using GaleLb.State.Addresses;

@@ -1,5 +1,5 @@
 using System.Net;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Access;
 using Microsoft.Net.Http.Headers;
 
 namespace GaleLb.LoadBalancer.Rest;

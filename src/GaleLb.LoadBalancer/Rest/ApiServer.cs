@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Security;
-using GaleLb.LoadBalancer.Dashboard;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Rest.Dashboard;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Rest;
 

@@ -2,6 +2,7 @@ using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Preview;

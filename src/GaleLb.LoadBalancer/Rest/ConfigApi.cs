@@ -2,6 +2,7 @@ using GaleLb.Api;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Settings;

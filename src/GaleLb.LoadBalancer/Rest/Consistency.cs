@@ -1,5 +1,5 @@
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 
 namespace GaleLb.LoadBalancer.Rest;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using GaleLb.Api;
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Watching;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.State;
 using GaleLb.State.Events;
 using GaleLb.State.History;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.History;
 using GaleLb.State.Log;

@@ -1,8 +1,8 @@
 using GaleLb.Api;
 using GaleLb.DataPlane;
-using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
-using GaleLb.LoadBalancer.Watching;
+using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;

@@ -5,8 +5,8 @@ using GaleLb.Api;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Tracing;
-using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 

@@ -1,5 +1,5 @@
 using GaleLb.Configuration;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Access;
 using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Rest;

@@ -1,5 +1,5 @@
-using GaleLb.LoadBalancer.Hosting;
-using GaleLb.LoadBalancer.Watching;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.Rpc.Security;
 
 namespace GaleLb.LoadBalancer.Rest;

@@ -1,8 +1,7 @@
 using GaleLb.Api;
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 

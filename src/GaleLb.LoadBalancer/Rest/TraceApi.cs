@@ -5,7 +5,7 @@ using GaleLb.Configuration;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Watching;
+using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Rest;

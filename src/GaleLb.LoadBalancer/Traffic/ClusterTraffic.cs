@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using GaleLb.Api;
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;

@@ -1,5 +1,5 @@
 using GaleLb.DataPlane;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Forwarding;
 

@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
 using GaleLb.State;

@@ -1,7 +1,8 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;

@@ -1,6 +1,8 @@
 using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Tests.Hosting;
 

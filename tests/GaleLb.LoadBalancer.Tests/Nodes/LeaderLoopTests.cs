@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;

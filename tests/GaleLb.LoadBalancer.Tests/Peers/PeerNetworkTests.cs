@@ -1,9 +1,7 @@
 using System.Net;
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Hosting;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;

@@ -1,5 +1,5 @@
 using System.Net;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.Tests.Support;

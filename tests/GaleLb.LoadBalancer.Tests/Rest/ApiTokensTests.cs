@@ -1,5 +1,5 @@
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

@@ -2,8 +2,8 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.LoadBalancer.Watching;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

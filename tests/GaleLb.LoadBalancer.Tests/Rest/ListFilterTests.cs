@@ -1,5 +1,5 @@
+using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.LoadBalancer.Watching;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 

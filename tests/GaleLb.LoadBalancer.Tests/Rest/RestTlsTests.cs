@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.LoadBalancer.Watching;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Tests.Support;
 

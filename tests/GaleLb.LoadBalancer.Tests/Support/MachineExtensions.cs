@@ -1,4 +1,4 @@
-using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 

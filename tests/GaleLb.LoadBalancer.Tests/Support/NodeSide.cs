@@ -1,7 +1,9 @@
 using System.Net;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Traffic;

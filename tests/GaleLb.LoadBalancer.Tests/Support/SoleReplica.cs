@@ -1,6 +1,6 @@
 using GaleLb.Consensus;
 using GaleLb.Consensus.Wire;
-using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;

@@ -1,0 +1,83 @@
+using System.Net;
+using GaleLb.Rpc.Security;
+
+namespace GaleLb.LoadBalancer.Access;
+
+/// <summary>Why a caller was refused.</summary>
+internal enum RefusalReason
+{
+    /// <summary>Its address is not allowed.</summary>
+    Address,
+
+    /// <summary>It sent no token or an unknown one.</summary>
+    Token,
+
+    /// <summary>It may only read, but sent a write request.</summary>
+    Role,
+
+    /// <summary>It has no certificate, an untrusted one, or one for another name.</summary>
+    Certificate,
+
+    /// <summary>A web page in a browser may have sent the request.</summary>
+    Page,
+
+    /// <summary>The TLS handshake was not completed.</summary>
+    Handshake,
+}
+
+/// <summary>Counts refused callers on all ports, and logs each caller and reason once. Thread-safe.</summary>
+internal sealed class Refusals(ILogger<Refusals> log)
+{
+    /// <summary>The maximum number of callers to log, so that forged ones fill neither the log nor the memory.</summary>
+    public const int CallersMax = 10_000;
+
+    /// <summary>The maximum number of reasons to log for one caller, since some reasons contain text from the caller.</summary>
+    public const int ReasonsMax = 8;
+
+    private static readonly int Reasons = Enum.GetValues<RefusalReason>().Length;
+
+    private readonly long[] _counts = new long[Enum.GetValues<ListenerKind>().Length * Reasons];
+
+    /// <summary>Hashes of the logged reasons. Locked by itself.</summary>
+    private readonly Dictionary<(ListenerKind Port, IPAddress Caller), HashSet<int>> _logged = [];
+
+    /// <summary>Counts a refused caller. <paramref name="detail"/> has the reason, without secrets.</summary>
+    public void Add(ListenerKind port, RefusalReason reason, IPAddress? caller, string detail)
+    {
+        Interlocked.Increment(ref _counts[Place(port, reason)]);
+        IPAddress address = CallerAddress.Normalize(caller) ?? IPAddress.None;
+        // Log it once, since refused callers usually retry.
+        if (IsNew(port, address, detail))
+            log.LogWarning("A call from {Caller} to the {Port} port was refused: {Reason}", address, Name(port), detail);
+    }
+
+    /// <summary>Returns a callback that counts failed TLS handshakes on a port.</summary>
+    public Action<IPEndPoint?, TlsRefusal> OfHandshakes(ListenerKind port) => (caller, refusal) =>
+        Add(port, refusal.IsCertificate ? RefusalReason.Certificate : RefusalReason.Handshake, caller?.Address, refusal.Reason);
+
+    public ulong Count(ListenerKind port, RefusalReason reason) => (ulong)Interlocked.Read(ref _counts[Place(port, reason)]);
+
+    /// <summary>The name of a port in logs and metrics.</summary>
+    public static string Name(ListenerKind port) => port switch
+    {
+        ListenerKind.Api => "rest",
+        ListenerKind.Peer => "peer",
+        _ => "node",
+    };
+
+    private bool IsNew(ListenerKind port, IPAddress caller, string detail)
+    {
+        lock (_logged)
+        {
+            if (!_logged.TryGetValue((port, caller), out HashSet<int>? reasons))
+            {
+                if (_logged.Count == CallersMax)
+                    return false;
+                _logged.Add((port, caller), reasons = []);
+            }
+            return reasons.Count < ReasonsMax && reasons.Add(detail.GetHashCode(StringComparison.Ordinal));
+        }
+    }
+
+    private static int Place(ListenerKind port, RefusalReason reason) => (int)port * Reasons + (int)reason;
+}

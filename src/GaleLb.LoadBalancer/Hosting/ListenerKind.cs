@@ -1,9 +1,0 @@
-namespace GaleLb.LoadBalancer.Hosting;
-
-/// <summary>The ports that are a replica's own.</summary>
-internal enum ListenerKind
-{
-    Node,
-    Peer,
-    Api,
-}

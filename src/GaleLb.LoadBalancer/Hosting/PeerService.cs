@@ -1,0 +1,222 @@
+using System.Net;
+using GaleLb.Consensus.Wire;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Traffic;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Addresses;
+using GaleLb.State.Log;
+using Grpc.Core;
+
+namespace GaleLb.LoadBalancer.Hosting;
+
+/// <summary>The gRPC service for other replicas.</summary>
+internal sealed class PeerService(
+    PeerNetwork network, Action<Message> receive, CommandProposer orders, MembershipService members, HeartbeatRegistry observations,
+    UnansweredNodeMonitor unanswered, AddressLeader addresses, PeerAccess access,
+    ILogger<PeerService> log) : Rpc.V1.PeerService.PeerServiceBase
+{
+    /// <summary>Null if this replica takes no copies of flows.</summary>
+    public FlowReceiver? Copies { get; init; }
+
+    public LeaseHeartbeats? Leases { get; init; }
+
+    public required TrafficMeter Traffic { get; init; }
+
+    public override Task<Introduction> Introduce(Introduction request, ServerCallContext context)
+    {
+        HttpContext http = context.GetHttpContext();
+        if (!IPEndPoint.TryParse(request.Address, out _))
+            throw new RpcException(new Status(StatusCode.InvalidArgument, $"address \"{request.Address}\": \"ip:port\" expected"));
+        if (!access.IsOf(request.Address, http))
+            throw access.Refuse(http, $"{access.Shown(http)} cannot introduce itself as {request.Address}");
+        if (!network.IsStarted)
+            throw new RpcException(new Status(StatusCode.Unavailable, "this replica is starting"));
+        network.Met(request, dialled: null);
+        Introduction answer = network.OwnIntroduction();
+        answer.Refusal = network.Directory.Find(request.Address)?.Refusal ?? "";
+        return Task.FromResult(answer);
+    }
+
+    public override async Task<ExchangeSummary> Exchange(IAsyncStreamReader<RaftFrame> frames, ServerCallContext context)
+    {
+        MemberId caller = Caller(context);
+        ulong received = 0;
+        await foreach (RaftFrame frame in frames.ReadAllAsync(context.CancellationToken))
+        {
+            Message message;
+            try
+            {
+                message = MessageCodec.Decode(frame.Message.Memory);
+            }
+            catch (InvalidDataException error)
+            {
+                log.LogError("Replica {Peer} sent an invalid message: {Reason}", caller, error.Message);
+                throw new RpcException(new Status(StatusCode.InvalidArgument, error.Message, error));
+            }
+            if (message.From != caller)
+                throw access.Refuse(context.GetHttpContext(), $"a message from {message.From} arrived on the connection of {caller}");
+            // A peer may be refused later, while its stream is open.
+            PeerRecord? peer = network.Directory.Find(caller);
+            if (peer is not { Refusal: null })
+                throw new RpcException(new Status(StatusCode.FailedPrecondition, peer?.Refusal ?? "introduce yourself first"));
+            received++;
+            Take(caller, message, frame);
+        }
+        return new ExchangeSummary { Received = received };
+    }
+
+    /// <summary>Handles a message from a connection for heartbeats.</summary>
+    /// <exception cref="InvalidDataException">The message is malformed, or the member may not send it.</exception>
+    public void Take(MemberId caller, RaftFrame frame)
+    {
+        Message message = MessageCodec.Decode(frame.Message.Memory);
+        if (message.From != caller || network.Directory.Find(caller) is not { Refusal: null })
+            throw new InvalidDataException($"{caller} is not admitted, or sent a message from {message.From}");
+        try
+        {
+            Take(caller, message, frame);
+        }
+        catch (FormatException e)
+        {
+            throw new InvalidDataException(e.Message, e);
+        }
+    }
+
+    private void Take(MemberId caller, Message message, RaftFrame frame)
+    {
+        receive(message);
+        if (frame.LeaseRequest is not null || frame.LeaseAnswer is not null)
+            Leases?.Received(caller, frame);
+        if (frame.Observations is { } nothing)
+            observations.Delivered(caller, nothing);
+    }
+
+    public override async Task<ProposeResponse> Propose(ProposeRequest request, ServerCallContext context)
+    {
+        Caller(context);
+        try
+        {
+            return ProposalMessages.Write(await orders.ProposeHereAsync(request.Command.Memory, context.CancellationToken));
+        }
+        catch (InvalidDataException error)
+        {
+            throw new RpcException(new Status(StatusCode.InvalidArgument, error.Message, error));
+        }
+    }
+
+    public override async Task<ProposeResponse> ChangeMembers(MembersRequest request, ServerCallContext context)
+    {
+        Caller(context);
+        return ProposalMessages.Write(await members.CarryOutAsync(request, context.CancellationToken));
+    }
+
+    public override async Task Observe(
+        IAsyncStreamReader<ObservationBatch> batches, IServerStreamWriter<ObservationAnswers> answers, ServerCallContext context)
+    {
+        MemberId caller = Caller(context);
+        await foreach (ObservationBatch batch in batches.ReadAllAsync(context.CancellationToken))
+            await answers.WriteAsync(observations.Receive(caller, batch), context.CancellationToken);
+    }
+
+    public override Task<LastHeardResponse> LastHeard(LastHeardRequest request, ServerCallContext context)
+    {
+        Caller(context);
+        return Task.FromResult(observations.LastHeardHere());
+    }
+
+    public override Task<HeartbeatList> ListHeartbeats(HeartbeatListRequest request, ServerCallContext context)
+    {
+        Caller(context);
+        return Task.FromResult(observations.List());
+    }
+
+    public override Task<ReplicaTraffic> ReadTraffic(TrafficRequest request, ServerCallContext context)
+    {
+        Caller(context);
+        return Task.FromResult(Traffic.Read());
+    }
+
+    public override async Task<UnansweredResponse> ReportUnanswered(UnansweredReport request, ServerCallContext context)
+    {
+        Caller(context);
+        await unanswered.ConsiderAsync(request.Nodes, context.CancellationToken);
+        return new UnansweredResponse();
+    }
+
+    public override async Task<ConnectResponse> Connect(ConnectRequest request, ServerCallContext context)
+    {
+        Caller(context);
+        return new ConnectResponse { Answering = { await unanswered.ConnectAsync(request.Nodes, context.CancellationToken) } };
+    }
+
+    public override async Task<AddressLeaseResponse> LeaseAddresses(AddressLeaseRequest request, ServerCallContext context)
+    {
+        MemberId caller = Caller(context);
+        LeaseRequest asked;
+        try
+        {
+            asked = LeaseCodec.Read(caller, request);
+        }
+        catch (FormatException error)
+        {
+            throw new RpcException(new Status(StatusCode.InvalidArgument, $"returned: {error.Message}", error));
+        }
+
+        return await addresses.AnswerAsync(asked, context.CancellationToken) is { } answer
+            ? LeaseCodec.Write(answer)
+            : throw new RpcException(new Status(StatusCode.Unavailable, "this replica does not lead"));
+    }
+
+    public override async Task CopyFlows(
+        IAsyncStreamReader<FlowBatch> batches, IServerStreamWriter<FlowsCopied> answers, ServerCallContext context)
+    {
+        MemberId caller = Caller(context);
+        if (Copies is null)
+        {
+            throw new RpcException(
+                new Status(StatusCode.FailedPrecondition, "this replica takes no copies of flows: its source_addresses do not move"));
+        }
+        FlowReceiver.FlowIntake intake = Copies.Begin(caller);
+        await foreach (FlowBatch batch in batches.ReadAllAsync(context.CancellationToken))
+        {
+            try
+            {
+                intake.Take(batch);
+            }
+            catch (InvalidDataException error)
+            {
+                log.LogError("Replica {Peer} sent invalid flows: {Reason}", caller, error.Message);
+                throw new RpcException(new Status(StatusCode.InvalidArgument, error.Message, error));
+            }
+            catch (ObjectDisposedException error)
+            {
+                throw new RpcException(new Status(StatusCode.Unavailable, "this replica stops", error));
+            }
+            await answers.WriteAsync(new FlowsCopied(), context.CancellationToken);
+        }
+    }
+
+    /// <summary>The member id of the calling peer, which must be accepted.</summary>
+    private MemberId Caller(ServerCallContext context)
+    {
+        if (!MemberId.TryParse(context.RequestHeaders.GetValue(PeerLink.MemberHeader), out MemberId id))
+        {
+            throw new RpcException(
+                new Status(
+                    StatusCode.Unauthenticated,
+                    $"the header {PeerLink.MemberHeader} names the calling member; it is missing or malformed"));
+        }
+        PeerRecord peer = network.Directory.Find(id)
+            ?? throw new RpcException(new Status(StatusCode.FailedPrecondition, $"{id} is not known here: introduce yourself first"));
+        if (peer.Refusal is { } refusal)
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, refusal));
+        HttpContext http = context.GetHttpContext();
+        if (!access.IsOf(peer.Address, http))
+            throw access.Refuse(http, $"{id} is at {peer.Address}, but this call comes from {access.Shown(http)}");
+        return id;
+    }
+}

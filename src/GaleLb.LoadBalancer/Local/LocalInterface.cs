@@ -1,0 +1,86 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.DataPlane.Netlink;
+using GaleLb.LoadBalancer.Runtime;
+
+namespace GaleLb.LoadBalancer.Local;
+
+/// <summary>A network interface of this machine with its current unicast addresses.</summary>
+internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> Addresses)
+{
+    /// <summary>For a witness, which has no public interface.</summary>
+    public static LocalInterface None { get; } = new("", []);
+
+    /// <summary>Finds the interface, which must exist and have at least one address that is not link-local.</summary>
+    /// <exception cref="StartException">There is no such interface, or it has no such address. The message names the key, the value and the
+    /// existing interfaces.</exception>
+    public static LocalInterface Find(string key, string name)
+    {
+        NetworkSnapshot network = ReadNetwork();
+        LocalInterface present = Of(network, name)
+            ?? throw new StartException(
+                $"{key} = \"{name}\": this machine has no such interface; expected one of: "
+                + $"{string.Join(", ", network.Links.Select(l => l.Name).Order(StringComparer.Ordinal))}.");
+        return !present.Addresses.IsEmpty
+            ? present
+            : throw new StartException($"{key} = \"{name}\": the interface has no address; add one before gale-lb starts.");
+    }
+
+    /// <summary>Returns null if there is no such interface, or if it has no address.</summary>
+    public static LocalInterface? TryFind(string name) => Of(ReadNetwork(), name) is { Addresses.IsEmpty: false } present ? present : null;
+
+    /// <summary>Returns the present addresses of an interface of this machine; empty if there is none.</summary>
+    public static ImmutableArray<IPAddress> ReadAddresses(string name) => [.. TryFind(name)?.Addresses.Select(a => a.Address) ?? []];
+
+    private static NetworkSnapshot ReadNetwork()
+    {
+        using NetlinkSocket netlink = NetlinkSocket.OpenForChanges();
+        return NetworkSnapshot.Read(netlink);
+    }
+
+    private static LocalInterface? Of(NetworkSnapshot network, string name) => network.Find(name) is { } link
+        ? new LocalInterface(
+            name,
+            [
+                .. network.AddressesOf(link.Ifindex).Where(a => !a.Address.IsIPv6LinkLocal)
+                    .Select(a => new LocalAddress(a.Address, a.PrefixLength)),
+            ])
+        : null;
+
+    /// <summary>
+    /// Without the addresses of failover that an earlier process may have left here for some seconds. Those have no subnet.
+    /// </summary>
+    /// <exception cref="StartException">One of them is this machine's own address.</exception>
+    public LocalInterface Without(IReadOnlyCollection<IPAddress> moving)
+    {
+        if (Addresses.FirstOrDefault(a => a.HasSubnet && moving.Contains(a.Address)) is { Address: { } own })
+        {
+            throw new StartException(
+                $"{own} is configured on {Name}, but with failover other replicas use it too; remove it there, or name an address that "
+                + "belongs to no machine.");
+        }
+
+        return this with { Addresses = [.. Addresses.ExceptBy(moving, a => a.Address)] };
+    }
+
+    public bool Has(IPAddress address) => Addresses.Any(a => a.Address.Equals(address));
+
+    /// <summary>The subnets that are on this interface's link.</summary>
+    public IEnumerable<IPNetwork> Subnets => Addresses.Select(a => a.Subnet);
+}
+
+internal readonly record struct LocalAddress(IPAddress Address, int PrefixLength)
+{
+    public IPNetwork Subnet
+    {
+        get
+        {
+            byte[] bytes = Address.GetAddressBytes();
+            for (int bit = PrefixLength; bit < bytes.Length * 8; bit++)
+                bytes[bit / 8] &= (byte)~(0x80 >> (bit % 8));
+            return new IPNetwork(new IPAddress(bytes), PrefixLength);
+        }
+    }
+
+    public bool HasSubnet => PrefixLength < Address.GetAddressBytes().Length * 8;
+}

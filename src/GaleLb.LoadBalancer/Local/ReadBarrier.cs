@@ -1,0 +1,27 @@
+using GaleLb.Consensus;
+
+namespace GaleLb.LoadBalancer.Local;
+
+/// <summary>Makes reads linearizable: waits until this replica has applied everything that was committed when the read began.</summary>
+internal static class ReadBarrier
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Returns false if no leader confirmed the read in time.</summary>
+    public static async Task<bool> PassAsync(IReplica replica, CancellationToken cancellation)
+    {
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(Timeout);
+        try
+        {
+            while ((await replica.ReadBarrierAsync(timeout.Token)).Index is null)
+                await Task.Delay(RetryDelay, timeout.Token);
+            return true;
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
+        }
+    }
+}

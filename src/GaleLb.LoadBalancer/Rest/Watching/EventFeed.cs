@@ -1,0 +1,59 @@
+using GaleLb.Api;
+using GaleLb.Consensus.Wire;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.State;
+using GaleLb.State.Events;
+using GaleLb.State.Log;
+
+namespace GaleLb.LoadBalancer.Rest.Watching;
+
+/// <summary>
+/// Streams events, with all events of a log entry in one message, so that a resumed stream misses none. An <c>after</c> of zero
+/// begins with the oldest event.
+/// </summary>
+/// <param name="selects">Selects the events for this client.</param>
+internal sealed class EventFeed(ClusterMachine machine, LogIndex after, Func<StateEvent, bool> selects) : IWatchFeed
+{
+    private LogIndex _sent = after;
+
+    public LogIndex? Reached => _sent;
+
+    /// <summary>Why a stream cannot continue after an index; null if it can.</summary>
+    public static Problem? Check(ClusterState state, LogIndex after) =>
+        after > state.AppliedIndex ? Problem.NotYet(after, state.AppliedIndex, "from")
+        : after != LogIndex.Zero && !state.HasAllEventsAfter(after) ? Problem.Gone(after, state.Events[0].Index, "from")
+        : null;
+
+    public IEnumerable<WatchMessage> Next()
+    {
+        ClusterState state = machine.State;
+        if (Check(state, _sent) is { } problem)
+        {
+            yield return WatchMessage.Of("gone", id: null, problem.Document, RestJson.Answers.ProblemDocument, endsStream: true);
+            yield break;
+        }
+
+        List<EventDocument> entry = [];
+        LogIndex index = _sent;
+        foreach (StateEvent change in state.EventsAfter(_sent).Where(selects))
+        {
+            if (change.Index != index && entry.Count > 0)
+            {
+                yield return Message(index, entry);
+                _sent = index;
+                entry = [];
+            }
+
+            index = change.Index;
+            entry.Add(EventDocuments.Of(change));
+        }
+
+        if (entry.Count > 0)
+            yield return Message(index, entry);
+        _sent = state.AppliedIndex;
+    }
+
+    private static WatchMessage Message(LogIndex index, List<EventDocument> events) =>
+        WatchMessage.Of(
+            "events", index, new EventsDocument { Events = events, AppliedIndex = index.Value }, RestJson.Answers.EventsDocument);
+}

@@ -1,0 +1,96 @@
+namespace GaleLb.LoadBalancer.Runtime;
+
+/// <summary>
+/// Runs a task periodically until disposed. An unexpected error is logged, and the next round runs as usual. A round that takes
+/// longer than the interval delays the next one.
+/// </summary>
+/// <param name="interval">At least <see cref="RoundThread.Interval"/> is used.</param>
+internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogger log) : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _stop = new();
+
+    /// <summary>Held while a round begins.</summary>
+    private readonly Lock _beginning = new();
+    private volatile Task _round = Task.CompletedTask;
+    private volatile bool _isWoken;
+
+    /// <summary>When <see cref="RoundThread"/> begins the next round, in milliseconds.</summary>
+    internal long Due { get; set; }
+
+    internal long IntervalMs { get; } = (long)Math.Max(interval.TotalMilliseconds, RoundThread.Interval.TotalMilliseconds);
+
+    protected TimeProvider Time { get; } = time;
+
+    protected ILogger Log { get; } = log;
+
+    public void Start() => RoundThread.For(interval).Add(this);
+
+    public virtual async ValueTask DisposeAsync()
+    {
+        if (_stop.IsCancellationRequested)
+            return;
+        RoundThread.For(interval).Remove(this);
+        Task last;
+        await _stop.CancelAsync();
+        lock (_beginning)
+            last = _round;
+        await last.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _stop.Dispose();
+        GC.SuppressFinalize(this);
+    }
+
+    /// <summary>
+    /// Begins a round now instead of waiting for the next interval. Returns at once. No effect while an asynchronous round runs.
+    /// </summary>
+    public void Wake()
+    {
+        _isWoken = true;
+        ThreadPool.UnsafeQueueUserWorkItem(static work => work.Begin(), this, preferLocal: false);
+    }
+
+    /// <summary>
+    /// Like <see cref="Wake"/>, but on the thread of the rounds, whose other rounds move along. For events that recur with
+    /// <see cref="RoundThread.Interval"/>.
+    /// </summary>
+    public void Hasten()
+    {
+        _isWoken = true;
+        RoundThread.For(interval).Hasten();
+    }
+
+    /// <summary>Runs one round now, also if it has not been started.</summary>
+    internal ValueTask RunOnceAsync(CancellationToken stop) => RoundAsync(stop);
+
+    protected abstract ValueTask RoundAsync(CancellationToken stop);
+
+    internal void Begin()
+    {
+        if (!_beginning.TryEnter())
+            return;
+        try
+        {
+            _isWoken = false;
+            if (_round.IsCompleted && !_stop.IsCancellationRequested)
+                _round = RunAsync();
+        }
+        finally
+        {
+            _beginning.Exit();
+        }
+        // Somebody woke it meanwhile: this round may have missed the reason.
+        if (_isWoken && _round.IsCompleted)
+            Begin();
+    }
+
+    private async Task RunAsync()
+    {
+        try
+        {
+            await RoundAsync(_stop.Token);
+        }
+        catch (Exception error) when (!_stop.IsCancellationRequested)
+        {
+            Log.LogError(error, "{Work} failed; retrying", GetType().Name);
+        }
+    }
+}

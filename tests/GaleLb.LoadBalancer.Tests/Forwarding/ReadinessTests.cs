@@ -1,0 +1,60 @@
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.State;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+
+namespace GaleLb.LoadBalancer.Tests.Forwarding;
+
+public sealed class ReadinessTests
+{
+    private static readonly BootstrapStatus Bootstrapped = new(false, "");
+    private static readonly BootstrapStatus Waiting = new(true, "waits for 10.98.2.2:9090");
+
+    [Fact]
+    public void Missing_BeforeALeaderConfirmed_SaysSo() =>
+        new Readiness(forwards: true).Missing(Bootstrapped, attached: true, obstacle: null).Should().Contain("no leader");
+
+    [Fact]
+    public void Missing_WhileBootstrapping_SaysWhatItWaitsFor() =>
+        new Readiness(forwards: true).Missing(Waiting, attached: true, obstacle: null).Should().Be(Waiting.Reason);
+
+    [Fact]
+    public void Missing_KernelBehindTheTarget_NamesTheIndex()
+    {
+        Readiness readiness = new(forwards: true);
+        readiness.CaughtUp(new LogIndex(7));
+
+        readiness.Follow(Table(6, inKernel: true));
+
+        readiness.Missing(Bootstrapped, attached: true, obstacle: null).Should().Contain("7");
+    }
+
+    [Fact]
+    public void Missing_TableDerivedButNotWritten_IsNotReady()
+    {
+        Readiness readiness = new(forwards: true);
+        readiness.CaughtUp(new LogIndex(7));
+
+        readiness.Follow(Table(9, inKernel: false));
+
+        readiness.Missing(Bootstrapped, attached: true, obstacle: null).Should().NotBeNull();
+    }
+
+    [Fact]
+    public void Missing_OnceReached_StaysReadyWithoutLeaderOrNewTables()
+    {
+        Readiness readiness = new(forwards: true);
+        readiness.CaughtUp(new LogIndex(7));
+        readiness.Follow(Table(7, inKernel: true));
+
+        readiness.CaughtUp(new LogIndex(1000));
+
+        readiness.Missing(Bootstrapped, attached: true, obstacle: null).Should().BeNull();
+        readiness.Missing(Bootstrapped, attached: false, obstacle: null).Should().Contain("not attached");
+        readiness.Missing(Bootstrapped, attached: true, obstacle: "eth0 does not transmit").Should().Be("eth0 does not transmit");
+    }
+
+    private static TableView Table(ulong index, bool inKernel) =>
+        new(ForwardingTableBuilder.Derive(ClusterState.Empty with { AppliedIndex = new LogIndex(index) }), inKernel, Error: null);
+}

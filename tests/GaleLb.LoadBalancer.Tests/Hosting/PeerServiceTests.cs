@@ -1,0 +1,81 @@
+using System.Net;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
+using Grpc.Core;
+using Microsoft.Extensions.Logging.Abstractions;
+using PeerService = GaleLb.LoadBalancer.Hosting.PeerService;
+
+namespace GaleLb.LoadBalancer.Tests.Hosting;
+
+/// <summary>
+/// Tests that a replica may act only for itself. Any other request must be rejected and counted, and must have no effect.
+/// </summary>
+public sealed class PeerServiceTests : IAsyncDisposable
+{
+    private static readonly MemberId Second = new(0x22);
+
+    private readonly PeerDirectory _directory = new();
+    private readonly Refusals _refusals = new(new ToldLogger<Refusals>());
+    private readonly PeerNetwork _network;
+    private readonly PeerService _peers;
+
+    public PeerServiceTests()
+    {
+        ReplicaIdentity identity = new(
+            IPEndPoint.Parse("10.98.2.1:9090"), ["10.98.2.1:9090", "10.98.2.2:9090", "10.98.2.3:9090"], "10.98.2.1:5555", "1.0");
+        _directory.Update(
+            "10.98.2.2:9090", r => r with { Introduction = new Introduction { MemberId = Second.Value, Address = r.Address } });
+        PeerAccess access = new(identity, () => Membership.Empty, () => [], mutualTls: false, _refusals);
+        _network = new PeerNetwork(identity, _directory, tls: null, new ManualTime(), new ToldLogger<PeerNetwork>());
+        // The services behind the check must not be reached.
+        _peers = new PeerService(
+            _network, _ => throw new InvalidOperationException(), null!, null!, null!, null!, null!, access,
+            NullLogger<PeerService>.Instance)
+        {
+            Traffic = null!,
+        };
+    }
+
+    public ValueTask DisposeAsync() => _network.DisposeAsync();
+
+    [Fact]
+    public async Task Introduce_AsAnotherReplica_IsDeniedAndCounted()
+    {
+        await IsDeniedAsync(() => _peers.Introduce(new Introduction { Address = "10.98.2.2:9090" }, From("10.98.2.3")));
+    }
+
+    /// <summary>The port is open shortly before the replica knows its own identity.</summary>
+    [Fact]
+    public async Task Introduce_WhileThisReplicaStarts_IsUnavailable()
+    {
+        Func<Task> introduce = () => _peers.Introduce(new Introduction { Address = "10.98.2.2:9090" }, From("10.98.2.2"));
+
+        (await introduce.Should().ThrowAsync<RpcException>()).Which.StatusCode.Should().Be(StatusCode.Unavailable);
+    }
+
+    [Fact]
+    public async Task Call_InAnotherMembersName_IsDeniedAndCounted()
+    {
+        await IsDeniedAsync(() => _peers.Propose(new ProposeRequest(), From("10.98.2.3", Second)));
+        await IsDeniedAsync(() => _peers.LastHeard(new LastHeardRequest(), From("10.98.2.3", Second)), times: 2);
+        await IsDeniedAsync(() => _peers.ReportUnanswered(new UnansweredReport(), From("10.98.2.3", Second)), times: 3);
+        await IsDeniedAsync(() => _peers.Connect(new ConnectRequest(), From("10.98.2.3", Second)), times: 4);
+        await IsDeniedAsync(() => _peers.CopyFlows(null!, null!, From("10.98.2.3", Second)), times: 5);
+        await IsDeniedAsync(() => _peers.ListHeartbeats(new HeartbeatListRequest(), From("10.98.2.3", Second)), times: 6);
+        await IsDeniedAsync(() => _peers.ReadTraffic(new TrafficRequest(), From("10.98.2.3", Second)), times: 7);
+    }
+
+    private async Task IsDeniedAsync(Func<Task> call, ulong times = 1)
+    {
+        (await call.Should().ThrowAsync<RpcException>()).Which.StatusCode.Should().Be(StatusCode.PermissionDenied);
+        _refusals.Count(ListenerKind.Peer, RefusalReason.Address).Should().Be(times);
+    }
+
+    private static TestCall From(string address, MemberId? member = null) =>
+        new(address, member is { } id ? new Metadata { { PeerLink.MemberHeader, id.ToString() } } : null);
+}

@@ -1,0 +1,34 @@
+using System.Net;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
+
+namespace GaleLb.LoadBalancer.Tests.Local;
+
+/// <summary>Tests which addresses of an interface are this machine's own, where service addresses move between replicas.</summary>
+public sealed class LocalInterfaceTests
+{
+    private static readonly IPAddress Own = IPAddress.Parse("203.0.113.1"), Service = IPAddress.Parse("203.0.113.10");
+
+    [Fact]
+    public void Find_NoSuchInterface_NamesTheOthers() =>
+        FluentActions.Invoking(() => LocalInterface.Find("private_interface.net_interface_private", "eth99")).Should()
+            .Throw<StartException>()
+            .WithMessage("private_interface.net_interface_private = \"eth99\": *no such interface*expected one of: *lo*");
+
+    [Fact]
+    public void Without_AddressLeftByAnEarlierProcess_IsNotItsOwn()
+    {
+        LocalInterface found = new("eth1", [new LocalAddress(Own, 24), new LocalAddress(Service, 32)]);
+
+        found.Without([Service]).Addresses.Should().Equal(new LocalAddress(Own, 24));
+    }
+
+    [Fact]
+    public void Without_TheMachinesOwnAddress_IsRefused()
+    {
+        LocalInterface found = new("eth1", [new LocalAddress(Own, 24)]);
+
+        FluentActions.Invoking(() => found.Without([Own])).Should().Throw<StartException>()
+            .WithMessage("203.0.113.1 is configured on eth1*");
+    }
+}

@@ -1,0 +1,98 @@
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.LoadBalancer.Tests.Support;
+
+namespace GaleLb.LoadBalancer.Tests.Runtime;
+
+public sealed class PeriodicWorkTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+
+    [Fact]
+    public async Task Start_RoundFails_NextOneRuns()
+    {
+        ToldLogger<PeriodicWork> told = new();
+        await using Rounds work = new(
+            TimeSpan.Zero, told, round => round == 1 ? throw new InvalidOperationException("once") : ValueTask.CompletedTask);
+
+        work.Start();
+
+        await work.ReachedAsync(3).WaitAsync(Patience);
+        told.Lines.Should().ContainSingle().Which.Should().StartWith("Rounds failed");
+    }
+
+    [Fact]
+    public async Task Wake_LongInterval_RoundRunsNow()
+    {
+        await using Rounds work = new(TimeSpan.FromHours(1), new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
+
+        work.Wake();
+
+        await work.ReachedAsync(1).WaitAsync(Patience);
+    }
+
+    [Fact]
+    public async Task Start_BesideWorkWithALongInterval_RoundsRun()
+    {
+        await using Rounds rare = new(TimeSpan.FromHours(1), new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
+        await using Rounds work = new(2 * RoundThread.Interval, new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
+        rare.Start();
+        await rare.ReachedAsync(1).WaitAsync(Patience);
+
+        work.Start();
+
+        await work.ReachedAsync(3).WaitAsync(Patience);
+    }
+
+    [Fact]
+    public async Task Hasten_RoundIsNotDue_RunsNow()
+    {
+        await using Rounds work = new(TimeSpan.FromHours(1), new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
+        RoundThread rounds = new("hastened");
+        rounds.Add(work);
+        await work.ReachedAsync(1).WaitAsync(Patience);
+
+        rounds.Hasten();
+
+        await work.ReachedAsync(1).WaitAsync(Patience);
+        rounds.Remove(work);
+    }
+
+    [Fact]
+    public async Task DisposeAsync_RoundRuns_CancelledAndWaitedFor()
+    {
+        bool ended = false;
+        CancellationToken stop = default;
+        Rounds work = new(TimeSpan.Zero, new ToldLogger<PeriodicWork>(), async _ =>
+        {
+            await Task.Delay(Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            ended = true;
+        }, token => stop = token);
+        work.Start();
+        await work.ReachedAsync(1).WaitAsync(Patience);
+
+        await work.DisposeAsync();
+
+        ended.Should().BeTrue();
+    }
+
+    private sealed class Rounds(
+        TimeSpan interval, ToldLogger<PeriodicWork> log, Func<int, ValueTask> round, Action<CancellationToken>? begun = null)
+        : PeriodicWork(interval, TimeProvider.System, log)
+    {
+        private readonly SemaphoreSlim _rounds = new(0);
+        private int _count;
+
+        public async Task ReachedAsync(int count)
+        {
+            for (int i = 0; i < count; i++)
+                await _rounds.WaitAsync();
+        }
+
+        protected override ValueTask RoundAsync(CancellationToken stop)
+        {
+            begun?.Invoke(stop);
+            _rounds.Release();
+            return round(++_count);
+        }
+    }
+}
