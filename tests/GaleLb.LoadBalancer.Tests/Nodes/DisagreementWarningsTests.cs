@@ -1,11 +1,11 @@
 using System.Net;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
-using GaleLb.Raft;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Health;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Tests.Simulation;
 

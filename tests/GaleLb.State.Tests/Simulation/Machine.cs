@@ -1,4 +1,4 @@
-using GaleLb.Raft;
+using GaleLb.State.Log;
 using GaleLb.State.Tests.Simulation.Leases;
 
 namespace GaleLb.State.Tests.Simulation;

@@ -1,5 +1,5 @@
-using GaleLb.Raft;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using GaleLb.State.Rules;
 
 namespace GaleLb.State.Tests.Simulation;

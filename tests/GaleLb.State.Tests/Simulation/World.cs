@@ -1,5 +1,5 @@
-using GaleLb.Raft;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 using GaleLb.State.Tests.Simulation.Leases;
 
 namespace GaleLb.State.Tests.Simulation;

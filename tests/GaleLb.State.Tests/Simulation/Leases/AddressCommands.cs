@@ -1,7 +1,7 @@
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;

@@ -1,6 +1,6 @@
-using GaleLb.Raft;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Tests.Simulation.Leases;
 

@@ -1,6 +1,6 @@
 using System.Net;
-using GaleLb.Raft;
 using GaleLb.State.Addresses;
+using GaleLb.State.Log;
 
 namespace GaleLb.State.Tests.Simulation.Leases;
 
