@@ -1,9 +1,11 @@
 using System.Net;
 using Microsoft.AspNetCore.Server.Kestrel;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 
 namespace GaleLb.Rpc.Server;
 
@@ -18,6 +20,9 @@ public static class KestrelListening
             kestrel.Listen(endPoint, configure);
         if (!addresses.CanChange)
             return;
+        // An address can expire between the moment when it was read and this one.
+        kestrel.ApplicationServices.GetRequiredService<IOptions<SocketTransportOptions>>().Value.CreateBoundListenSocket =
+            ListenSocket.Bind;
         LaterEndPoints later = new();
         KestrelConfigurationLoader loader = kestrel.Configure(new ConfigurationBuilder().Add(later).Build(), reloadOnChange: true);
         IHostApplicationLifetime host = kestrel.ApplicationServices.GetRequiredService<IHostApplicationLifetime>();

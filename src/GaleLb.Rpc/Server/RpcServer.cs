@@ -10,10 +10,12 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 
 namespace GaleLb.Rpc.Server;
 
@@ -49,7 +51,8 @@ public sealed class RpcServer : IAsyncDisposable
         _ = application.Services.GetRequiredService<IServer>();
     }
 
-    /// <exception cref="IOException">A port is in use, or an address does not belong to this machine.</exception>
+    /// <exception cref="IOException">A port is in use.</exception>
+    /// <exception cref="System.Net.Sockets.SocketException">An address that never changes does not belong to this machine.</exception>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
         if (_application is not null)
@@ -83,8 +86,8 @@ public sealed class RpcServer : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
         if (_options.ServeOther is { } serve)
         {
-            builder.Services.AddSingleton<IConnectionListenerFactory>(
-                new SharedListener.Factory(() => new BlockingServer(_options, serve)));
+            builder.Services.AddSingleton<IConnectionListenerFactory>(services => new SharedListener.Factory(
+                () => new BlockingServer(_options, serve), services.GetRequiredService<IOptions<SocketTransportOptions>>()));
         }
         WebApplication application = builder.Build();
         application.Use(new CallGate(_options, application.Lifetime.ApplicationStopping).PassAsync);

@@ -4,6 +4,7 @@ using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 
 namespace GaleLb.Rpc.Server;
 
@@ -100,14 +101,14 @@ internal sealed class SharedListener : IConnectionListener
     }
 
     /// <param name="others">Creates a server for the other connections to one address.</param>
-    internal sealed class Factory(Func<BlockingServer> others) : IConnectionListenerFactory
+    internal sealed class Factory(Func<BlockingServer> others, IOptions<SocketTransportOptions> transport) : IConnectionListenerFactory
     {
         public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
         {
             Socket socket;
             try
             {
-                socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+                socket = transport.Value.CreateBoundListenSocket(endpoint);
             }
             catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
             {
