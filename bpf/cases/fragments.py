@@ -14,7 +14,7 @@ SENDERS_ID = 0x1234
 PAYLOAD = bytes(range(64))
 
 
-def pieces(f, data, identification, cut=32):
+def pieces(f, data, identification, cut=32, protocol=UDP_NUMBER):
     """The IP packet of a frame in two fragments: so many bytes of its payload, and the rest."""
     packet = Ether(data)
     ip = packet.payload
@@ -23,11 +23,11 @@ def pieces(f, data, identification, cut=32):
     for part, offset, more in ((body[:cut], 0, 1), (body[cut:], cut, 0)):
         if f is V4:
             head = IP(src=ip.src, dst=ip.dst, ttl=ip.ttl, id=identification & 0xffff, flags="MF" if more else 0,
-                      frag=offset // 8, proto=17)
+                      frag=offset // 8, proto=protocol)
             out.append(bytes(Ether(src=packet.src, dst=packet.dst) / head / Raw(part)))
         else:
             head = IPv6(src=ip.src, dst=ip.dst, hlim=ip.hlim)
-            fragment = IPv6ExtHdrFragment(nh=17, offset=offset // 8, m=more, id=identification)
+            fragment = IPv6ExtHdrFragment(nh=protocol, offset=offset // 8, m=more, id=identification)
             out.append(bytes(Ether(src=packet.src, dst=packet.dst) / head / fragment / Raw(part)))
     return out
 

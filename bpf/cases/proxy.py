@@ -2,6 +2,7 @@
 """Cases of services whose nodes get a PROXY protocol header."""
 from l4 import (ACK, ANSWER, CLIENT_PORT, DATA, FIN_CLIENT, FIN_NODE, FORWARDED, ISN_CLIENT, ISN_NODE, REQUEST, RESPONSE, RETURNED, RST_CLIENT,
                 RST_NODE, SYN, SYN_ACK, Conversation, both)
+from fragments import pieces
 from icmp import error_frame, minimal, quote, ROUTER
 from world import *
 
@@ -15,6 +16,11 @@ def header(f, port=CLIENT_PORT):
     """As the specification describes it (section 2.2): signature, version and command, family and protocol, length, addresses, ports."""
     addresses = ipaddress.ip_address(f.client).packed + ipaddress.ip_address(f.vip).packed + struct.pack(">HH", port, 80)
     return Raw(b"\r\n\r\n\0\r\nQUIT\n" + bytes([0x21, 0x11 if f is V4 else 0x21]) + struct.pack(">H", len(addresses)) + addresses)
+
+
+def forged(f):
+    """A header that a client has written, for another address."""
+    return Raw(header(f).load.replace(ipaddress.ip_address(f.client).packed, ipaddress.ip_address(f.other_client).packed))
 
 
 def proxied(f, **settings):
@@ -42,6 +48,14 @@ def cases_of(f):
     def with_header(case, came, *payload, **more):
         return case.step(PUBLIC, talk.from_client(*payload, **came), "redirect", talk.to_node(header(f), **dict(came, flags="PA", seq=FIRST)),
                          FORWARDED, **more)
+
+    def probes(case, came, *payload, **more):
+        return case.step(PUBLIC, talk.from_client(*payload, **came), "redirect", talk.to_node(**dict(came, flags="A", seq=FIRST)),
+                         FORWARDED, **more)
+
+    def as_it_is(case, program, fields, **more):
+        came, left = (talk.from_client, talk.to_node) if program == PUBLIC else (talk.from_node, talk.to_client)
+        return case.step(program, came(**fields), "redirect", left(**fields), FORWARDED if program == PUBLIC else RETURNED, **more)
 
     def begun(name, given=None):
         return (Case("proxy " + name, given or proxied(f))
@@ -124,6 +138,117 @@ def cases_of(f):
         left = dict(came, ack=ISN_CLIENT + 19, options=padding + [("SAck", blocks)])
         case.step(PRIVATE, talk.from_node(**came), "redirect", talk.to_client(**left), RETURNED)
     yield case
+
+    def taken(name):
+        return down(up(opened(name), DATA, REQUEST), ANSWER, RESPONSE)
+
+    # The node would see these two as the first segment of a connection. With a SYN cookie, it would accept both.
+    before_first, shifted = dict(DATA, seq=FIRST - length), dict(DATA, ack=ISN_NODE + 1 + length)
+    acknowledgement = dict(flags="A", seq=ISN_NODE + 23, ack=ISN_CLIENT + 19)
+    following = dict(DATA, seq=ISN_CLIENT + 19, ack=ISN_NODE + 23)
+
+    case = opened("data that could begin the connection becomes the header until the node has one")
+    for fields in (before_first, shifted, dict(DATA, seq=FIRST - 1), dict(DATA, seq=FIRST + 65536), dict(DATA, seq=FIRST + 2**31)):
+        with_header(case, fields, forged(f))
+    with_header(case, dict(shifted, flags="A"))
+    up(case, dict(DATA, seq=FIRST + 65535), REQUEST)
+    yield case
+
+    case = Case("proxy numbers wrap around within the header", proxied(f))
+    last = 2**32 - 10
+    as_it_is(case, PUBLIC, dict(SYN, seq=last - 1))
+    as_it_is(case, PRIVATE, dict(SYN_ACK, ack=last))
+    for seq in (last, last - length):
+        case.step(PUBLIC, talk.from_client(forged(f), **dict(DATA, seq=seq)), "redirect",
+                  talk.to_node(header(f), **dict(DATA, seq=last)), FORWARDED)
+    for seq in (last, 8):
+        case.step(PUBLIC, talk.from_client(REQUEST, **dict(DATA, seq=seq)), "redirect",
+                  talk.to_node(REQUEST, **dict(DATA, seq=(seq + length) % 2**32)), FORWARDED)
+    down(case, dict(ANSWER, ack=26), RESPONSE)
+    yield case
+
+    case = taken("after 4 GiB, data has the numbers of the header")
+    up(case, dict(following, seq=FIRST - length), REQUEST)
+    down(case, dict(acknowledgement, ack=FIRST - length))
+    up(case, following, REQUEST)
+    yield case
+
+    case = up(taken("no data after the client's reset"), RST_CLIENT)
+    down(case, acknowledgement, note="sent before the reset arrived")
+    probes(case, before_first, forged(f))
+    case.step(PRIVATE, talk.from_node(**dict(acknowledgement, ack=FIRST)), "redirect",
+              talk.to_client(**dict(acknowledgement, ack=FIRST - length)), RETURNED, later=1000, note="the probe has begun a connection")
+    probes(case, before_first, forged(f))
+    yield case
+
+    case = as_it_is(taken("no data after the node's reset"), PRIVATE, dict(flags="R", seq=ISN_NODE + 23))
+    yield probes(case, before_first, forged(f))
+
+    case = up(taken("forged reset only delays the connection"), RST_CLIENT)
+    probes(case, following, REQUEST, later=300)
+    down(case, acknowledgement)
+    yield up(case, following, REQUEST)
+
+    case = as_it_is(taken("forged SYN only delays the connection"), PUBLIC, dict(SYN, seq=7000), later=300)
+    probes(case, following, REQUEST)
+    down(case, acknowledgement)
+    yield up(case, following, REQUEST)
+
+    case = up(taken("next connection with the same numbers has a header again"), RST_CLIENT)
+    as_it_is(case, PUBLIC, SYN, later=300)
+    probes(case, before_first, forged(f))
+    as_it_is(case, PRIVATE, SYN_ACK)
+    for _ in range(2):
+        with_header(case, before_first, forged(f))
+    yield up(case, DATA, REQUEST)
+
+    closing = dict(acknowledgement, flags="FA")
+    case = down(taken("data follows the node's FIN, unless it fits a SYN cookie"), closing)
+    up(case, following, REQUEST)
+    for fields in (before_first, following):
+        case.step(PUBLIC, talk.from_client(forged(f), **fields), "drop", None, {"DROP_PROXY": 1})
+    yield up(case, dict(following, flags="FA"), flows=both("TIME_WAIT"))
+
+    case = down(taken("no data after the node's FIN and an empty segment that fits a SYN cookie"), closing)
+    up(case, dict(shifted, flags="A", seq=FIRST + 2))
+    yield case.step(PUBLIC, talk.from_client(forged(f), **following), "drop", None, {"DROP_PROXY": 1})
+
+    case = as_it_is(Case("proxy no data after the node's FIN if the client has two SYN cookies", proxied(f)), PUBLIC, SYN)
+    as_it_is(case, PRIVATE, dict(SYN_ACK, seq=77))
+    as_it_is(case, PRIVATE, SYN_ACK)
+    down(up(with_header(case, ACK), DATA, REQUEST), closing)
+    yield case.step(PUBLIC, talk.from_client(forged(f), **following), "drop", None, {"DROP_PROXY": 1})
+
+    for case, fields in ((opened("no fragments until the node has the header"), before_first), (taken("no fragments of a SYN"), SYN)):
+        for piece in pieces(f, talk.from_client(forged(f), **fields), 7, cut=40, protocol=TCP_NUMBER)[:2 if fields is before_first else 1]:
+            case.step(PUBLIC, piece, "drop", None, {"DROP_FRAGMENT": 1})
+        yield case
+
+    case = Case("proxy options of Multipath TCP do not reach the node", proxied(f))
+    nothing, multipath = [("NOP", None)], [(30, b"\x01\x01")]
+    case.step(PUBLIC, talk.from_client(**dict(SYN, options=nothing * 13 + multipath + [("WScale", 7)] + multipath)), "redirect",
+              talk.to_node(**dict(SYN, options=nothing * 17 + [("WScale", 7)] + nothing * 4)), FORWARDED)
+    as_it_is(case, PRIVATE, SYN_ACK)
+    yield case.step(PUBLIC, talk.from_client(**dict(ACK, options=STAMPS + multipath)), "redirect",
+                    talk.to_node(header(f), **dict(DATA, options=STAMPS + nothing * 4)), FORWARDED)
+
+    unknown = dict(flags="R", seq=ISN_NODE + 1)
+
+    def missed(name):
+        case = up(up(opened(name), DATA, REQUEST), dict(DATA, seq=ISN_CLIENT + 19), REQUEST)
+        for _ in range(2):
+            case.step(PRIVATE, talk.from_node(**unknown), "shot", None, {"DROP_PROXY": 1}, flows=both("ESTABLISHED"))
+        return case
+
+    case = missed("node with a SYN cookie has missed the header, and resets the data")
+    for _ in range(2):
+        with_header(case, DATA, REQUEST, later=300)
+    down(case, dict(flags="A", seq=ISN_NODE + 1, ack=FIRST))
+    yield up(case, DATA, REQUEST)
+
+    case = with_header(missed("node resets the repeated header too"), DATA, REQUEST, later=1100)
+    yield as_it_is(case, PRIVATE, unknown, flows=both("CLOSED"))
+    yield as_it_is(opened("node resets the header"), PRIVATE, unknown, flows=both("CLOSED"))
 
     case = opened("reset by the client")
     up(case, RST_CLIENT, flows=both("CLOSED"))

@@ -133,7 +133,7 @@ enum flow_change {
 	FLOW_REOPEN = 4,   /* sets a closed one to established again */
 	FLOW_WITHDRAW = 5, /* deletes it if its SYN has not been answered */
 	FLOW_REPLACE = 6,  /* keeps it for packets of the node, and its port from others, but the client opens another one */
-	FLOW_PROXY = 7,	   /* value: enum gale_flow_proxy */
+	FLOW_PROXY = 7,	   /* value: bits of enum gale_flow_proxy to set, and shifted by 8 those to clear */
 };
 
 enum { FLOW_ANSWERED = 1 << 8 }; /* beside GALE_FLOW_UDP_ONE_WAY */
@@ -204,7 +204,7 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 		slot->traits |= GALE_FLOW_REPLACED;
 		*mark_at(set->tag, slot_number) = TAG_REPLACED;
 	} else if (change == FLOW_PROXY) {
-		slot->proxy = value;
+		slot->proxy = (slot->proxy & ~(value >> 8)) | value;
 	} else if (change == FLOW_CLOSE) {
 		slot_close(slot, value);
 		*mark_at(set->rank, slot_number) = flow_rank(slot->state, slot->last_seen_ms);

@@ -21,6 +21,7 @@ static __always_inline int flow_restore(struct flow_order *order)
 		flow_discard(order);
 		return -EEXIST;
 	}
+	order->flow.direction &= ~GALE_PROXY_ANSWERED; /* proxy_checks stays behind */
 	flow_write(order);
 	start = proxy_start(order->slot);
 	if (start)

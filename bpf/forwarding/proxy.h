@@ -5,13 +5,13 @@
  * The client's first acknowledgement carries the header, because in some protocols the server speaks first. From then on, the client's
  * sequence numbers are higher for the node by the length of the header.
  *
- * A segment with the header has no other data. If the client's segment had some, the client repeats it. If the node does not acknowledge
- * the header, the client's next segment carries it again.
+ * A segment with the header has no other data. If the client's segment had some, the client repeats it. proxy_state.h decides which
+ * segments carry the header, and which may follow it.
  */
 #ifndef GALELB_PROXY_H
 #define GALELB_PROXY_H
 
-#include "flows/conntrack.h"
+#include "forwarding/proxy_state.h"
 #include "packets/hook.h"
 #include "packets/options.h"
 #include "packets/reply.h"
@@ -25,6 +25,7 @@ enum {
 	PROXY_SEGMENT_WORDS = (60 + PROXY_LENGTH_IPV6) / 4, /* with all TCP options */
 	TCP_PSH = 0x08,
 	TCP_OPTION_SACK = 5,
+	TCP_OPTION_MULTIPATH = 30,
 	SACK_WORDS_MAX = 8,
 };
 
@@ -66,15 +67,15 @@ static __always_inline __u64 proxy_segment_sum(const __u32 *segment, const void 
 }
 
 /*
- * Replaces the payload of a client's segment, whose flow was found last, by its header, or by nothing if length is 0. Returns the IP length,
- * or -1.
+ * Replaces the payload of a client's segment, whose flow was found last, by its header or by nothing. action: PROXY_OPEN,
+ * PROXY_HEADER or PROXY_PROBE. Returns the IP length, or -1. A global function, for the reason given at flow_reserve_order.
  */
-static __noinline int proxy_replace_payload(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 length)
+__attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 action)
 {
 	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
 	__u32 *start = order ? proxy_start(order->slot) : NULL;
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end, *l3;
-	__u32 tcp_length, ip_length, sum;
+	__u32 length, tcp_length, ip_length, sum;
 	struct tcphdr *tcp;
 	int is_partial;
 
@@ -84,6 +85,7 @@ static __noinline int proxy_replace_payload(struct public_md *ctx, __u32 l3_offs
 	if (!start || (void *)(tcp + 1) > end)
 		return -1;
 	tcp_length = tcp->doff * 4;
+	length = action == PROXY_HEADER ? proxy_length(&order->key) : 0;
 	if (public_resize(ctx, l4_offset + tcp_length, length))
 		return -1;
 	is_partial = public_is_half_summed(ctx, l4_offset + offsetof(struct tcphdr, urg_ptr));
@@ -93,12 +95,12 @@ static __noinline int proxy_replace_payload(struct public_md *ctx, __u32 l3_offs
 	if (is_partial < 0 || (void *)(tcp + 1) > end)
 		return -1;
 	tcp->urg_ptr = 0;
-	if (length) {
+	if (action != PROXY_OPEN) {
 		tcp->seq = bpf_htonl(*start);
-		((__u8 *)tcp)[TCP_FLAGS_OFFSET] = TCP_PSH | TCP_ACK;
-		if (proxy_write_header((void *)tcp + tcp_length, end, &order->key))
-			return -1;
+		((__u8 *)tcp)[TCP_FLAGS_OFFSET] = length ? TCP_PSH | TCP_ACK : TCP_ACK;
 	}
+	if (length && proxy_write_header((void *)tcp + tcp_length, end, &order->key))
+		return -1;
 	tcp->check = 0;
 	sum = pseudo_sum(&order->key, tcp_length + length, IPPROTO_TCP, 0);
 	if (is_partial)
@@ -128,32 +130,78 @@ static __noinline int proxy_replace_payload(struct public_md *ctx, __u32 l3_offs
 }
 
 /*
- * Prepares a client's segment for a node that gets a header. Its flow was found last. proxy: enum gale_flow_proxy. Returns the segment's IP
- * length, or -1. A global function, for the reason given at flow_reserve_order.
+ * Overwrites options of Multipath TCP, with which a client could put its data before the header. It then uses plain TCP. Returns whether
+ * there were any, or -1. The checksum is not updated. A global function, for the reason given at flow_reserve_order.
  */
-__attribute__((noinline)) int proxy_to_node(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 ip_length, __u32 proxy)
+__attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32 l4_offset, __u32 tcp_length)
+{
+	__u32 next = sizeof(struct tcphdr), erased = 0;
+	__u8 *tcp, *end;
+
+	l4_offset &= HEADER_OFFSET_MASK;
+	if (tcp_length <= sizeof(struct tcphdr))
+		return 0;
+	if ((void *)(long)ctx->data + l4_offset + (tcp_length & OPTION_OFFSET_MASK) > (void *)(long)ctx->data_end &&
+	    public_pull(ctx, l4_offset + tcp_length))
+		return -1;
+	tcp = (void *)(long)ctx->data + l4_offset;
+	end = (void *)(long)ctx->data_end;
+#pragma clang loop unroll(disable)
+	for (__u32 n = sizeof(struct tcphdr); n < sizeof(struct tcphdr) + TCP_OPTIONS_MAX; n++) {
+		__u8 *at = tcp + n;
+
+		if (n >= tcp_length || at + 1 > end)
+			break;
+		if (n == next) {
+			if (at[0] == OPTION_END || n + 1 >= tcp_length || at + 2 > end || (at[0] != OPTION_PADDING && at[1] < 2))
+				break;
+			next += at[0] == OPTION_PADDING ? 1 : at[1];
+			if (at[0] == TCP_OPTION_MULTIPATH)
+				erased = next;
+		}
+		if (n < erased)
+			*at = OPTION_PADDING;
+	}
+	return !!erased;
+}
+
+/*
+ * Prepares a client's segment for a node that gets a header. Its flow was found last. Returns the segment's IP length, or the negative
+ * reason to drop it. A global function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int proxy_to_node(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 ip_length)
 {
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
 	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
 	struct tcphdr *tcp = data + (l4_offset & HEADER_OFFSET_MASK);
+	int action = PROXY_SHIFT, result;
+	__u32 payload;
 	__be32 old;
 	__u8 flags;
 
 	if (!order || (void *)(tcp + 1) > end)
-		return -1;
+		return -GALE_DROP_REWRITE;
 	flags = ((__u8 *)tcp)[TCP_FLAGS_OFFSET];
-	/* Data of a SYN (TCP Fast Open) would come before the header. */
-	if (flags & TCP_SYN)
-		return ip_length > l4_offset - l3_offset + tcp->doff * 4 ? proxy_replace_payload(ctx, l3_offset, l4_offset, 0) : ip_length;
-	if (!(proxy & (GALE_PROXY_SENT | GALE_PROXY_TAKEN))) {
-		if (flags & TCP_RST)
-			return ip_length;
-		flow_change(FLOW_PROXY, GALE_PROXY_HEADER | GALE_PROXY_SENT, 0);
-		return proxy_replace_payload(ctx, l3_offset, l4_offset, proxy_length(&order->key));
+	payload = ip_length - (l4_offset - l3_offset) - tcp->doff * 4;
+	if (unlikely(!proxy_is_open(order->found.direction) || flags & (TCP_SYN | TCP_RST) || order->found.fin_node))
+		action = proxy_admit(flags, bpf_ntohl(tcp->seq), bpf_ntohl(tcp->ack_seq), payload, public_segment_size(ctx));
+	if (likely(action == PROXY_SHIFT)) {
+		old = tcp->seq;
+		tcp->seq = bpf_htonl(bpf_ntohl(old) + proxy_length(&order->key));
+		result = public_l4_csum_update(ctx, l4_offset + offsetof(struct tcphdr, check), csum_word_diff(old, tcp->seq));
+		return result ? -GALE_DROP_REWRITE : ip_length;
 	}
-	old = tcp->seq;
-	tcp->seq = bpf_htonl(bpf_ntohl(old) + proxy_length(&order->key));
-	return public_l4_csum_update(ctx, l4_offset + offsetof(struct tcphdr, check), csum_word_diff(old, tcp->seq)) ? -1 : ip_length;
+	if (action == PROXY_KEEP)
+		return ip_length;
+	if (action == PROXY_DROP)
+		return -GALE_DROP_PROXY;
+	result = action == PROXY_PROBE ? 0 : proxy_erase_multipath(ctx, l4_offset, tcp->doff * 4);
+	/* Data of a SYN (TCP Fast Open) would come before the header. */
+	if (action == PROXY_OPEN && !payload && !result)
+		return ip_length;
+	if (result >= 0)
+		result = proxy_replace_payload(ctx, l3_offset, l4_offset, action);
+	return result < 0 ? -GALE_DROP_REWRITE : result;
 }
 
 /* Prepares a client's packet for a node that gets a header. 0, or the reason to drop it. */
@@ -161,14 +209,16 @@ static __always_inline int public_proxy(struct public_md *ctx, struct packet *pa
 {
 	int ip_length;
 
-	if (packet->traits & PACKET_FRAGMENT_LATER)
-		return 0;
-	/* The header cannot replace a part of a segment. */
-	if (packet->traits & PACKET_FRAGMENT_FIRST && !(flow->direction & GALE_PROXY_SENT))
-		return GALE_DROP_FRAGMENT;
-	ip_length = proxy_to_node(ctx, packet->l3_offset, packet->l4_offset, packet->ip_length, flow->direction);
+	if (unlikely(packet->traits & (PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER))) {
+		/* Nothing can replace or remove a part of a segment. */
+		if (!proxy_is_open(flow->direction) || packet->tcp_flags & TCP_SYN || flow->fin_node)
+			return GALE_DROP_FRAGMENT;
+		if (packet->traits & PACKET_FRAGMENT_LATER)
+			return 0;
+	}
+	ip_length = proxy_to_node(ctx, packet->l3_offset, packet->l4_offset, packet->ip_length);
 	if (ip_length < 0)
-		return GALE_DROP_REWRITE;
+		return -ip_length;
 	packet->ip_length = ip_length;
 	return 0;
 }
@@ -211,8 +261,8 @@ static __always_inline __u32 proxy_translate_sack(struct tcphdr *tcp, void *end,
 __attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_offset, __u32 proxy, __u32 state)
 {
 	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
-	__u32 *start = order ? proxy_start(order->slot) : NULL;
-	__u32 length, next, acknowledged, diff;
+	__u32 length, acknowledged, diff, *start;
+	int counts_header = 1;
 	void *data, *end;
 	struct tcphdr *tcp;
 	__be32 old;
@@ -222,10 +272,10 @@ __attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_of
 	data = (void *)(long)skb->data;
 	end = (void *)(long)skb->data_end;
 	tcp = data + l4_offset;
-	if (!start || (void *)(tcp + 1) > end)
+	if (!order || (void *)(tcp + 1) > end)
 		return -1;
 	flags = ((__u8 *)tcp)[TCP_FLAGS_OFFSET];
-	if (!(flags & TCP_ACK) || (state == GALE_FLOW_SYN_SENT && !(flags & TCP_SYN)))
+	if (!(flags & (TCP_ACK | TCP_RST)) || (state == GALE_FLOW_SYN_SENT && !(flags & TCP_SYN)))
 		return 0;
 	if ((void *)tcp + tcp->doff * 4 > end) {
 		if (skb_pull(skb, l4_offset + tcp->doff * 4))
@@ -238,25 +288,19 @@ __attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_of
 	}
 	old = tcp->ack_seq;
 	acknowledged = bpf_ntohl(old);
-	proxy &= GALE_PROXY_SENT | GALE_PROXY_TAKEN;
-	if (flags & TCP_SYN) {
-		/* A repeated one may be late. One with another number belongs to a new connection. */
-		if (acknowledged == *start && proxy & GALE_PROXY_TAKEN)
+	if (unlikely(!proxy_is_open(proxy) || flags & (TCP_SYN | TCP_RST))) {
+		counts_header = proxy_follow(flags, bpf_ntohl(tcp->seq), acknowledged, proxy);
+		if ((flags & (TCP_SYN | TCP_ACK)) != TCP_ACK)
 			return 0;
-		if (!is_explaining())
-			*start = acknowledged;
-		if (proxy)
-			flow_change(FLOW_PROXY, GALE_PROXY_HEADER, 0);
-		return 0;
 	}
 	length = proxy_length(&order->key);
-	next = proxy & GALE_PROXY_TAKEN || (__s32)(acknowledged - *start) >= (__s32)length ? GALE_PROXY_SENT | GALE_PROXY_TAKEN : 0;
-	if (unlikely(next != proxy))
-		flow_change(FLOW_PROXY, GALE_PROXY_HEADER | next, 0);
-	if (next)
+	if (likely(counts_header)) {
 		acknowledged -= length;
-	else if ((__s32)(acknowledged - *start) > 0)
-		acknowledged = *start;
+	} else {
+		start = proxy_start(order->slot);
+		if (start && (__s32)(acknowledged - *start) > 0)
+			acknowledged = *start;
+	}
 	tcp->ack_seq = bpf_htonl(acknowledged);
 	diff = csum_fold((__u64)csum_word_diff(old, tcp->ack_seq) + proxy_translate_sack(tcp, end, length));
 	return bpf_l4_csum_replace(skb, l4_offset + offsetof(struct tcphdr, check), 0, diff, 0);

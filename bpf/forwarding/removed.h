@@ -115,7 +115,7 @@ static __noinline int private_removed(struct __sk_buff *skb, struct packet *pack
 	}
 	if (skb_make_reset(skb, packet))
 		return GALE_DROP_REWRITE;
-	packet->tcp_flags = TCP_RST;
+	packet->tcp_flags = TCP_RST | (packet->tcp_flags & TCP_ACK);
 	return 0;
 }
 

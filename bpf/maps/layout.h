@@ -91,8 +91,12 @@ enum gale_flow_direction {
 /* Whether a connection begins with a PROXY protocol header for the node (forwarding/proxy.h), and how far that is. */
 enum gale_flow_proxy {
 	GALE_PROXY_HEADER = 2,
-	GALE_PROXY_SENT = 4,  /* to the node, which may not have received it */
-	GALE_PROXY_TAKEN = 8, /* the node has acknowledged it */
+	GALE_PROXY_SENT = 4,	  /* to the node, which may not have received it */
+	GALE_PROXY_TAKEN = 8,	  /* the node has acknowledged it */
+	GALE_PROXY_ANSWERED = 16, /* proxy_checks has the distance of the node's SYN/ACK */
+	GALE_PROXY_EARLY = 32,	  /* data has followed it before the node has acknowledged it. Without SENT, the header was lost then */
+	GALE_PROXY_DOUBTED = 64,  /* after a reset or another SYN, the node may no longer have the connection that got the header */
+	GALE_PROXY_NO_LATE_DATA = 128, /* after the node's FIN, data of the client could begin another connection there */
 };
 
 /*
@@ -157,7 +161,8 @@ enum gale_reason {
 	/* dropped */
 	GALE_DROP_NOT_ALLOWED = 32, /* the service is for other clients */
 	GALE_DROP_NODE_FULL = 33,   /* every node that was found has as many connections as it may have */
-	GALE_REASONS = 34,
+	GALE_DROP_PROXY = 34, /* data that could take the place of a PROXY protocol header, or a reset because a node has missed one */
+	GALE_REASONS = 35,
 };
 
 struct gale_address {
@@ -355,6 +360,17 @@ struct gale_proxy_starts {
 	__u32 first[GALE_FLOW_SLOTS + 2];
 };
 
+/* What decides whether a client's segment may follow its PROXY protocol header. Replicas do not copy it. */
+struct gale_proxy_check {
+	__u32 distance; /* the node's first sequence number less the client's */
+	__u32 since_ms; /* the last reset of either side, or the last segment with GALE_PROXY_EARLY */
+};
+
+/* Value of proxy_checks (ARRAY by bucket). */
+struct gale_proxy_checks {
+	struct gale_proxy_check slot[GALE_FLOW_SLOTS + 2];
+};
+
 /*
  * flow_ports: ARRAY of __u64, 2 ^ flow_port_bits of config. Which flow has a source port towards a node: bits 0 to 31 are its slot (32
  * times the bucket, and the number in it), bits 32 to 47 a tag of the key, bits 48 and above enum gale_port_mark. Neighboring ports are
@@ -529,6 +545,8 @@ GALE_ASSERT_SIZE(gale_flow_slot, 64);
 GALE_ASSERT_SIZE(gale_flow_set, 2048);
 GALE_ASSERT_SIZE(gale_flow_addresses, 1536);
 GALE_ASSERT_SIZE(gale_proxy_starts, 128);
+GALE_ASSERT_SIZE(gale_proxy_check, 8);
+GALE_ASSERT_SIZE(gale_proxy_checks, 256);
 GALE_ASSERT_SIZE(gale_sweep, 48);
 GALE_ASSERT_SIZE(gale_control_ports, 16384);
 GALE_ASSERT_SIZE(gale_block_key, 20);

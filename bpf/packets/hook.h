@@ -75,6 +75,12 @@ static __always_inline int public_is_for_tc(const struct packet *packet, const v
 	return 0;
 }
 
+/* The payload of each segment if several were merged, otherwise 0. */
+static __always_inline __u32 public_segment_size(const struct __sk_buff *skb)
+{
+	return skb->gso_size;
+}
+
 static __always_inline __u8 public_traits(const struct __sk_buff *skb)
 {
 	return skb->vlan_present ? PACKET_VLAN : 0;
@@ -209,6 +215,11 @@ static __always_inline __u32 public_leaving_length(const struct xdp_md *ctx, con
 static __always_inline __u32 public_segments(const struct xdp_md *ctx)
 {
 	return 1;
+}
+
+static __always_inline __u32 public_segment_size(const struct xdp_md *ctx)
+{
+	return 0;
 }
 
 static __always_inline void public_csum_update(struct xdp_md *ctx, __wsum diff)

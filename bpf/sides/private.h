@@ -127,6 +127,8 @@ static __noinline int flow_update_state_reverse(struct packet *packet, struct ga
 		flow_give_up(flow);
 		return GALE_DROP_NODE_REFUSED;
 	}
+	if (unlikely(flow->direction & GALE_PROXY_EARLY) && proxy_hides_reset(flow->direction, packet->tcp_flags))
+		return GALE_DROP_PROXY;
 	if (packet->tcp_flags & (TCP_FIN | TCP_RST)) {
 		flow_track_close(flow, packet->tcp_flags);
 	} else if (flow->state == GALE_FLOW_CLOSED && packet->tcp_flags & TCP_ACK) {

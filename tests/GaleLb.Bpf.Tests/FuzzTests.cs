@@ -138,8 +138,10 @@ public abstract class FuzzTests(PacketRig rig)
             if (Step(GaleObject.XdpPublic, make.Opening(client, PacketBuilder.Syn)) != FuzzOutcome.ForwardedL4) continue;
             Translation translation = run.Checker.Find(client)!.Value;
             FiveTuple answer = new(translation.Node, translation.NodePort, translation.Source, translation.SourcePort, PacketBuilder.Tcp);
-            Step(GaleObject.TcPrivate, make.Opening(answer, PacketBuilder.Syn | PacketBuilder.Ack)).Should().Be(FuzzOutcome.ReturnedL4);
-            for (int n = 0; n < 2; n++) Step(GaleObject.XdpPublic, make.Transport(client)).Should().Be(FuzzOutcome.ForwardedL4);
+            Step(GaleObject.TcPrivate, make.Segment(answer, PacketBuilder.Syn | PacketBuilder.Ack, 8, 1, hasData: false))
+                .Should().Be(FuzzOutcome.ReturnedL4);
+            byte[] request = make.Segment(client, PacketBuilder.Ack, 1, 9, hasData: true);
+            for (int n = 0; n < 2; n++) Step(GaleObject.XdpPublic, request).Should().Be(FuzzOutcome.ForwardedL4);
             Step(GaleObject.TcPrivate, make.Transport(answer)).Should().Be(FuzzOutcome.ReturnedL4);
             connections++;
 

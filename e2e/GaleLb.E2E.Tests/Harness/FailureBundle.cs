@@ -59,7 +59,7 @@ public static class FailureBundle
         {
             // Skip the flow table, also that of the last release: its elements are tens of megabytes long. The list of connections contains
             // the same information.
-            if (Path.GetFileName(pin) is "flow_table" or "flow_addresses" or "flow_ports" or "flows")
+            if (Path.GetFileName(pin) is "flow_table" or "flow_addresses" or "flow_ports" or "proxy_checks" or "flows")
             {
                 continue;
             }

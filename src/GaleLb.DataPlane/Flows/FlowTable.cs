@@ -16,6 +16,7 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     public const string Addresses = "flow_addresses";
     public const string Ports = "flow_ports";
     public const string ProxyStarts = "proxy_starts";
+    public const string ProxyChecks = "proxy_checks";
 
     private const double SettledShare = 0.5;
     private const double WholeShare = 0.8;
@@ -40,7 +41,7 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     }
 
     /// <summary>The maps that the table consists of.</summary>
-    public static IReadOnlyList<string> Maps { get; } = [Buckets, Addresses, Ports, ProxyStarts];
+    public static IReadOnlyList<string> Maps { get; } = [Buckets, Addresses, Ports, ProxyStarts, ProxyChecks];
 
     public int Sets => _buckets.Count;
 
@@ -116,7 +117,7 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     /// <summary>How far the PROXY protocol header of a slot's flow is, and the first sequence number of its client.</summary>
     public (GaleFlowProxy Proxy, uint Start) ProxyOf(int set, int slot)
     {
-        GaleFlowProxy proxy = At(set).Slot[slot].Proxy;
+        GaleFlowProxy proxy = At(set).Slot[slot].Proxy & (GaleFlowProxy.Header | GaleFlowProxy.Sent | GaleFlowProxy.Taken);
         return proxy == GaleFlowProxy.None ? default : (proxy, MemoryMarshal.Cast<byte, uint>(_proxyStarts.Value.Element(set))[slot]);
     }
 

@@ -53,7 +53,8 @@ internal sealed class ProgramSet(
         foreach (BpfMapDefinition map in Pinned(obj))
         {
             string path = pins.Path(map.Name), wanted = PinOf(map);
-            if (map.Name == FlowCopier.Changes) RemoveOther(map, path);
+            // An earlier release that resizes the flow table leaves proxy_checks as it is.
+            if (map.Name == FlowCopier.Changes || (map.Name == FlowTable.ProxyChecks && !movesFlows)) RemoveOther(map, path);
             if (PinDirectory.Has(path)) CheckPinned(map, path, anySize: wanted != path);
             if (!PinDirectory.Has(wanted)) created.Add(wanted);
             map.SetPinPath(wanted);

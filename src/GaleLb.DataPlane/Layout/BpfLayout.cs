@@ -281,6 +281,23 @@ public partial record struct GaleOptions
     [FieldOffset(16)] public uint CopyFlows;
 }
 
+/// <summary>What decides whether a client's segment may follow its PROXY protocol header. Replicas do not copy it.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 8)]
+public partial record struct GaleProxyCheck
+{
+    /// <summary>the node's first sequence number less the client's</summary>
+    [FieldOffset(0)] public uint Distance;
+    /// <summary>the last reset of either side, or the last segment with GALE_PROXY_EARLY</summary>
+    [FieldOffset(4)] public uint SinceMs;
+}
+
+/// <summary>Value of proxy_checks (ARRAY by bucket).</summary>
+[StructLayout(LayoutKind.Explicit, Size = 256)]
+public partial struct GaleProxyChecks
+{
+    [FieldOffset(0)] public InlineArray32<GaleProxyCheck> Slot;
+}
+
 /// <summary>Value of proxy_starts (ARRAY by bucket): the first sequence number of each client whose node gets a PROXY protocol header, as in the node's SYN/ACK.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 128)]
 public partial struct GaleProxyStarts
@@ -488,6 +505,14 @@ public enum GaleFlowProxy : byte
     Sent = 4,
     /// <summary>the node has acknowledged it</summary>
     Taken = 8,
+    /// <summary>proxy_checks has the distance of the node's SYN/ACK</summary>
+    Answered = 16,
+    /// <summary>data has followed it before the node has acknowledged it. Without SENT, the header was lost then</summary>
+    Early = 32,
+    /// <summary>after a reset or another SYN, the node may no longer have the connection that got the header</summary>
+    Doubted = 64,
+    /// <summary>after the node's FIN, data of the client could begin another connection there</summary>
+    NoLateData = 128,
 }
 
 /// <summary>SYN_SENT, SYN_RECEIVED and UDP_ONE_WAY are half-open: new flows may evict such a flow, one in TIME_WAIT, and a silent one in FIN, but no other.</summary>
@@ -648,6 +673,8 @@ public enum GaleReason : byte
     DropNotAllowed = 32,
     /// <summary>every node that was found has as many connections as it may have</summary>
     DropNodeFull = 33,
+    /// <summary>data that could take the place of a PROXY protocol header, or a reset because a node has missed one</summary>
+    DropProxy = 34,
 }
 
 [Flags]

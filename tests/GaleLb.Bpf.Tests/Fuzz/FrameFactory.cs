@@ -41,12 +41,28 @@ internal sealed class FrameFactory(Random random)
         return with;
     }
 
-    /// <summary>Creates a datagram in two fragments.</summary>
-    public (byte[] First, byte[] Later) Fragments(in FiveTuple tuple)
+    /// <summary>Creates a segment with given numbers. Some have an option of Multipath TCP.</summary>
+    public byte[] Segment(in FiveTuple tuple, byte flags, uint sequence, uint acknowledged, bool hasData)
     {
-        byte[] whole = Transport(tuple, 0, random.Next(24, PayloadMax));
+        byte[] options = random.Next(4) == 0 ? [1, 1, 30, 6, 1, 1, 0, 0] : [];
+        byte[] frame = Transport(tuple, flags, options.Length + (hasData ? random.Next(24, PayloadMax) : 0));
+        Span<byte> tcp = frame.AsSpan(FrameView.Parse(frame).L4);
+        WriteUInt32BigEndian(tcp[4..], sequence);
+        WriteUInt32BigEndian(tcp[8..], acknowledged);
+        tcp[12] = (byte)((5 + (options.Length / 4)) << 4);
+        options.CopyTo(tcp[20..]);
+        FrameSums.MakeRight(frame);
+        return frame;
+    }
+
+    /// <summary>Creates a datagram in two fragments.</summary>
+    public (byte[] First, byte[] Later) Fragments(in FiveTuple tuple) => Fragments(Transport(tuple, 0, random.Next(24, PayloadMax)), 8);
+
+    /// <param name="least">The shortest payload of the first fragment, a multiple of 8.</param>
+    public (byte[] First, byte[] Later) Fragments(byte[] whole, int least)
+    {
         FrameView view = FrameView.Parse(whole);
-        int cut = 8 * random.Next(1, (whole.Length - view.L4) / 8);
+        int cut = 8 * random.Next(least / 8, (whole.Length - view.L4) / 8);
         uint id = (uint)random.Next();
         return (Fragment(whole, view, view.L4, cut, id, more: true), Fragment(
             whole, view, view.L4 + cut, whole.Length - view.L4 - cut, id, more: false));

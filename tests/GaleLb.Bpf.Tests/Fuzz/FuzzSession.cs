@@ -85,6 +85,7 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
                 break;
             default:
                 if (_random.Next(4) == 0) Knock(make);
+                else if (_random.Next(6) == 0) Forge(make);
                 else FeedOfFlow(make);
                 break;
         }
@@ -103,6 +104,49 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
             else if (_run.Checker.Find(client) is not null)
                 Feed(GaleObject.TcPrivate, make.Transport(Answer(client), PacketBuilder.Ack | 0x04));
         }
+    }
+
+    /// <summary>
+    /// Sends segments whose numbers are close to those of a PROXY protocol header or of a SYN cookie, between resets, further SYNs and
+    /// answers of the node.
+    /// </summary>
+    private void Forge(FrameFactory make)
+    {
+        const byte Ack = PacketBuilder.Ack, Syn = PacketBuilder.Syn, Fin = PacketBuilder.Fin, Rst = PacketBuilder.Rst;
+        bool ipv4 = _random.Next(2) == 0;
+        FiveTuple client = make.NewTuple(ipv4, PacketBuilder.Tcp, _run.World.PortOf(ForwardingMode.L4, FuzzWorld.Vips[ipv4 ? 0 : 1]));
+        if (_run.World.Service(client.Destination, client.DestinationPort, client.Protocol) is not { Proxy: true }) return;
+        int length = ipv4 ? 28 : 52;
+        uint start = _random.Next(2) == 0 ? Near(0) : (uint)_random.NextInt64(), nodeStart = (uint)_random.NextInt64();
+        Feed(GaleObject.XdpPublic, make.Segment(client, Syn, start - 1, 0, hasData: _random.Next(4) == 0));
+        if (_run.Checker.Find(client) is null) return;
+        FromNode(Syn | Ack, nodeStart - 1, start);
+        for (int n = _random.Next(4, 24); n > 0; n--)
+        {
+            switch (_random.Next(16))
+            {
+                case 0: Feed(GaleObject.XdpPublic, FromClient(OneOf(Syn, Rst, Rst | Ack, Fin | Ack), false)); break;
+                case 1: FromNode(Syn | Ack, Near(nodeStart) - 1, Near(start)); break;
+                case 2: FromNode(OneOf(Rst, Rst | Ack, Fin | Ack, Fin | Ack), nodeStart, Near(start)); break;
+                case 3 or 4 or 5: FromNode(Ack, nodeStart, Near(start + (uint)length)); break;
+                case 6 when _random.Next(4) == 0: Happen(new FuzzInput("", [], LaterMs: LaterMs)); break;
+                case 7:
+                    (byte[] first, byte[] later) = make.Fragments(FromClient(_random.Next(4) == 0 ? Syn : Ack, true), 32);
+                    Feed(GaleObject.XdpPublic, first);
+                    Feed(GaleObject.XdpPublic, later);
+                    break;
+                default: Feed(GaleObject.XdpPublic, FromClient(Ack, _random.Next(4) > 0)); break;
+            }
+        }
+
+        byte OneOf(params byte[] flags) => flags[_random.Next(flags.Length)];
+
+        uint Near(uint number) => number + (uint)_random.GetItems([0, 0, 0, 0, -length, length, -1, 1, 65_536, int.MinValue], 1)[0];
+
+        byte[] FromClient(byte flags, bool hasData) => make.Segment(client, flags, Near(start), Near(nodeStart), hasData);
+
+        void FromNode(byte flags, uint sequence, uint acknowledged) =>
+            Feed(GaleObject.TcPrivate, make.Segment(Answer(client), flags, sequence, acknowledged, hasData: false));
     }
 
     /// <summary>Runs a step that does not send a packet.</summary>

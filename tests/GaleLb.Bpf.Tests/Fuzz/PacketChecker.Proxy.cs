@@ -10,9 +10,11 @@ internal sealed partial class PacketChecker
     private const byte PshFlag = 0x08;
     private static readonly byte[] Signature = "\r\n\r\n\0\r\nQUIT\n"u8.ToArray();
 
-    // By client: the first sequence number, as the last SYN/ACK of the node says, and whether the node has acknowledged the header since.
-    private readonly Dictionary<FiveTuple, uint> _starts = [];
-    private readonly HashSet<FiveTuple> _taken = [];
+    private readonly Dictionary<FiveTuple, ProxiedConnection> _proxied = [];
+
+    private ProxiedConnection Proxied(in FiveTuple client) => _proxied.TryGetValue(client, out ProxiedConnection? known)
+        ? known
+        : _proxied[client] = new ProxiedConnection(FiveTuple.IsIpv4(client.Source) ? 28u : 52u);
 
     private static bool HasHeader(FuzzService service, in FrameView view) =>
         service.Proxy && view.Protocol == PacketBuilder.Tcp && view.Fragment != FragmentKind.Later;
@@ -31,8 +33,8 @@ internal sealed partial class PacketChecker
     }
 
     /// <summary>
-    /// Returns the client's segment as the node must get it, but with the client's addresses: with a higher sequence number, or with the
-    /// header instead of its payload.
+    /// Returns the client's segment as the node must get it, but with the client's addresses: with a higher sequence number, with the
+    /// header instead of its payload, or as an empty probe.
     /// </summary>
     /// <param name="after">The packet that left, from its IP header on.</param>
     /// <param name="hasOtherPayload">The segment has a checksum of its own, which is right.</param>
@@ -40,52 +42,96 @@ internal sealed partial class PacketChecker
     {
         int tcp = view.L4 - view.L3, headers = tcp + view.TcpHeader;
         byte[] header = HeaderOf(view.Tuple, view.IsIpv4);
-        hasOtherPayload = (view.TcpFlags & SynFlag) != 0 && view.IpLength > headers;
-        if (hasOtherPayload) return WithPayload(before, view, []);
-        if ((view.TcpFlags & SynFlag) != 0) return [.. before];
-        uint sequence = ReadUInt32BigEndian(before[(view.L4 + 4)..]);
-        hasOtherPayload = after.Length == headers + header.Length && after[headers..].StartsWith(Signature);
-        if (hasOtherPayload)
+        ProxiedConnection connection = Proxied(view.Tuple);
+        bool hasData = view.IpLength > headers, isWhole = view.Fragment == FragmentKind.None;
+        uint sequence = ReadUInt32BigEndian(before[(view.L4 + 4)..]), left = ReadUInt32BigEndian(after[(tcp + 4)..]);
+        uint shifted = sequence + (uint)header.Length;
+        byte[] prepared = [.. before];
+        if ((view.TcpFlags & (SynFlag | RstFlag)) != 0) connection.Interrupt(view.TcpFlags, _ranMs);
+        if ((view.TcpFlags & SynFlag) != 0)
         {
-            Check(!_taken.Contains(view.Tuple), "a node gets one header", "it has acknowledged one");
-            byte[] first = WithPayload(before, view, header);
-            after.Slice(tcp + 4, 4).CopyTo(first.AsSpan(view.L4 + 4));
-            first[view.L4 + 13] = PshFlag | PacketBuilder.Ack;
-            Check(
-                !_starts.TryGetValue(view.Tuple, out uint start) || ReadUInt32BigEndian(after[(tcp + 4)..]) == start,
-                "the header comes first", "its sequence number is another");
-            FixSum(first, view);
-            return first;
+            Check(isWhole, ProxiedConnection.Rule, "further fragments may add data to a SYN");
+            hasOtherPayload = EraseMultipath(prepared, view) || hasData;
+            return hasOtherPayload ? WithPayload(prepared, view, []) : prepared;
         }
 
-        // The node has no header yet, and does not need one any more.
-        if ((view.TcpFlags & RstFlag) != 0 && !_taken.Contains(view.Tuple) && ReadUInt32BigEndian(after[(tcp + 4)..]) == sequence)
-            return [.. before];
-        byte[] later = [.. before];
-        WriteUInt32BigEndian(later.AsSpan(view.L4 + 4), sequence + (uint)header.Length);
-        return later;
+        hasOtherPayload = false;
+        if ((view.TcpFlags & RstFlag) != 0)
+        {
+            // The node may have no header yet, and does not need one any more.
+            if (connection.IsAcknowledged || left != sequence) WriteUInt32BigEndian(prepared.AsSpan(view.L4 + 4), shifted);
+            return prepared;
+        }
+
+        bool isHeader = after.Length == headers + header.Length && after[headers..].StartsWith(Signature);
+        bool isProbe = after.Length == headers && isWhole && connection.WasDoubted && left == (connection.Start ?? left)
+            && (hasData || left != shifted || IsBare(after, tcp));
+        hasOtherPayload = isHeader || isProbe;
+        if (!hasOtherPayload)
+        {
+            connection.CheckSegment(shifted, ReadUInt32BigEndian(before[(view.L4 + 8)..]), hasData);
+            WriteUInt32BigEndian(prepared.AsSpan(view.L4 + 4), shifted);
+            return prepared;
+        }
+
+        if (isProbe) return Replaced(before, view, after, []);
+        Check(!connection.IsAcknowledged, "a node gets one header", "it has acknowledged one");
+        Check(left == (connection.Start ?? left), "the header comes first", "its sequence number is another");
+        connection.SendHeader();
+        EraseMultipath(prepared, view);
+        return Replaced(prepared, view, after, header);
+    }
+
+    /// <summary>Whether an IP packet with TCP has only the flag ACK, no urgent pointer and a right checksum, as a probe has.</summary>
+    private static bool IsBare(ReadOnlySpan<byte> packet, int tcp)
+    {
+        byte[] frame = [.. new byte[12], .. packet[0] >> 4 == 4 ? (ReadOnlySpan<byte>)[0x08, 0x00] : [0x86, 0xdd], .. packet];
+        return packet[tcp + 13] == PacketBuilder.Ack && ReadUInt16BigEndian(packet[(tcp + 18)..]) == 0
+            && FrameSums.Transport(frame, FrameView.Parse(frame)) == 0xffff;
+    }
+
+    /// <summary>Returns a segment with the header or no payload, and with the sequence number of the packet that left.</summary>
+    private static byte[] Replaced(ReadOnlySpan<byte> before, in FrameView view, ReadOnlySpan<byte> after, byte[] payload)
+    {
+        byte[] frame = WithPayload(before, view, payload);
+        after.Slice(view.L4 - view.L3 + 4, 4).CopyTo(frame.AsSpan(view.L4 + 4));
+        frame[view.L4 + 13] = (byte)(payload.Length > 0 ? PshFlag | PacketBuilder.Ack : PacketBuilder.Ack);
+        FixSum(frame, view);
+        return frame;
+    }
+
+    /// <summary>Overwrites the options of Multipath TCP, as far as a node reads options. Returns whether there were any.</summary>
+    private static bool EraseMultipath(Span<byte> frame, in FrameView view)
+    {
+        bool found = false;
+        for (Span<byte> options = frame[(view.L4 + 20)..(view.L4 + view.TcpHeader)]; options is [not 0, _, ..];)
+        {
+            if (options is [not 1, < 2, ..]) break;
+            int length = options[0] == 1 ? 1 : Math.Min(options[1], options.Length);
+            found |= options[0] == 30;
+            if (options[0] == 30) options[..length].Fill(1);
+            options = options[length..];
+        }
+
+        return found;
     }
 
     /// <summary>Lowers the numbers in the expected segment of a node, which count the header.</summary>
     private void ForClient(in FiveTuple client, Span<byte> expected, ReadOnlySpan<byte> after, int l4, in FrameView view)
     {
-        if ((view.TcpFlags & PacketBuilder.Ack) == 0) return;
         uint length = FiveTuple.IsIpv4(client.Source) ? 28u : 52u;
         uint came = ReadUInt32BigEndian(expected[(l4 + 8)..]), left = ReadUInt32BigEndian(after[(l4 + 8)..]);
-        bool knows = _starts.TryGetValue(client, out uint start);
-        if ((view.TcpFlags & SynFlag) != 0)
-        {
-            if (!knows || start != came) _taken.Remove(client);
-            _starts[client] = came;
-            return;
-        }
-
+        ProxiedConnection connection = Proxied(client);
+        connection.Answer(view.TcpFlags, ReadUInt32BigEndian(expected[(l4 + 4)..]), came, NowMs);
+        if ((view.TcpFlags & (SynFlag | PacketBuilder.Ack)) != PacketBuilder.Ack) return;
         bool counts = came - left == length;
-        Check(counts || !_taken.Contains(client), "acknowledgements do not count the header", $"{came} became {left}");
+        Check(counts || !connection.IsAcknowledged, "acknowledgements do not count the header", $"{came} became {left}");
         // before the node has answered the SYN
         if (!counts && left == came && expected[l4..(l4 + view.TcpHeader)].SequenceEqual(after[l4..(l4 + view.TcpHeader)])) return;
-        Check(counts || left == came || (knows && left == start), "acknowledgements do not count the header", $"{came} became {left}");
-        if (counts) _taken.Add(client);
+        Check(
+            counts || left == came || left == (connection.Start ?? left), "acknowledgements do not count the header",
+            $"{came} became {left}");
+        connection.IsAcknowledged |= counts;
         WriteUInt32BigEndian(expected[(l4 + 8)..], left);
         LowerBlocks(expected, l4, view.TcpHeader, length);
     }

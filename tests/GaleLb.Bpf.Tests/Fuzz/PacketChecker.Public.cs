@@ -104,6 +104,7 @@ internal sealed partial class PacketChecker
         else Check(_unseen.Contains(view.Tuple), "a later fragment opens nothing", "there was no flow");
         FiveTuple tuple = new(translation.Source, translation.SourcePort, translation.Node, translation.NodePort, view.Protocol);
         uint segmentMax = world.ClampMss ? SegmentMax(view, world.Config.PublicMtu) : 0;
+        if (service.Proxy && view.Fragment != FragmentKind.None) Proxied(view.Tuple).CheckFragment();
         if (HasHeader(service, view))
         {
             byte[] prepared = ForNode(before, view, after[now.L3..], out bool hasOtherPayload);
@@ -137,6 +138,7 @@ internal sealed partial class PacketChecker
 
         _unseen.Add(view.Tuple);
         if (!Opens(view)) return;
+        if (service.Proxy) Proxied(view.Tuple).MayReopen();
         _openedUnseen.Add(view.Tuple);
         _asked.TryAdd(view.Tuple, _ranMs);
     }
@@ -176,8 +178,7 @@ internal sealed partial class PacketChecker
         }
 
         _forward[client] = translation;
-        _starts.Remove(client);
-        _taken.Remove(client);
+        _proxied.Remove(client);
         _clientOf[turned] = client;
         // The client's next SYN is a repetition of the one that opened the flow, not of the packet that shows it.
         if (openedBefore) _asked.TryAdd(client, _ranMs);

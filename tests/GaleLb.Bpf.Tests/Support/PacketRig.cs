@@ -27,6 +27,7 @@ public class PacketRig : IDisposable
     private readonly Dictionary<uint, ushort[]> _rings = [];
     private readonly PublicHook _hook;
     private readonly BpfMappedArray[] _flowMemory = [];
+    private readonly BpfMappedArray? _proxyChecks;
     private readonly BpfMappedArray? _flowNodeMemory;
     private readonly BpfMappedArray? _datagramMemory;
     private readonly BpfMappedArray? _silenceMemory;
@@ -56,6 +57,7 @@ public class PacketRig : IDisposable
         foreach (BpfMapDefinition map in loading.Maps.Where(m => !m.IsSection)) _maps[map.Name] = loading.OpenMap(map.Name);
         foreach (string name in loading.Programs) _programs[name] = loading.OpenProgram(name);
         _flowMemory = [.. FlowTable.Maps.Select(name => _maps[name].MapMemory())];
+        _proxyChecks = _maps[FlowTable.ProxyChecks].MapMemory();
         _flowNodeMemory = _maps["flow_nodes"].MapMemory();
         _datagramMemory = _maps["datagram_nodes"].MapMemory();
         _silenceMemory = _maps["node_silence"].MapMemory();
@@ -127,11 +129,14 @@ public class PacketRig : IDisposable
     {
         for (int set = 0; set < Table.Sets; set++)
         {
-            foreach (ref GaleFlowSlot slot in (Span<GaleFlowSlot>)FlowSet(set).Slot)
+            Span<GaleProxyCheck> checks = MemoryMarshal.Cast<byte, GaleProxyCheck>(_proxyChecks!.Element(set));
+            for (int index = 0; index < GaleLimit.FlowSlots; index++)
             {
+                ref GaleFlowSlot slot = ref FlowSet(set).Slot[index];
                 if (slot.Protocol == 0 || (state is not null && slot.State != state)) continue;
                 slot.CreatedMs -= milliseconds;
                 slot.LastSeenMs -= milliseconds;
+                if (checks[index].SinceMs != 0) checks[index].SinceMs -= milliseconds;
             }
         }
 
@@ -331,6 +336,7 @@ public class PacketRig : IDisposable
     {
         _table?.Dispose();
         foreach (BpfMappedArray memory in _flowMemory) memory.Dispose();
+        _proxyChecks?.Dispose();
         _flowNodeMemory?.Dispose();
         _datagramMemory?.Dispose();
         _silenceMemory?.Dispose();

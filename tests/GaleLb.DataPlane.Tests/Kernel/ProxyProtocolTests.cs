@@ -66,6 +66,57 @@ public sealed class ProxyProtocolTests
             .And.Contain(answer => answer.StartsWith("node"));
     }
 
+    /// <summary>The client writes its own segments, with a header for another address.</summary>
+    [RootTheory]
+    [InlineData(XdpMode.Native, true)]
+    [InlineData(XdpMode.Tc, false)]
+    public void Header_OfAClientWithAnyNumbers_IsNeverTheFirst(XdpMode mode, bool six)
+    {
+        using Lab lab = new();
+        using KernelDataPlane plane = Start(lab, mode, offloads: false, six);
+        (IPAddress client, IPAddress service) = six ? (Lab.ClientOneSix, Lab.VipSix) : (Lab.ClientOne, Lab.VipOne);
+
+        string[] without = HeaderForger.Run(lab, client, service, firstPort: 41000);
+        UseSynCookies(lab);
+        string[] with = HeaderForger.Run(lab, client, service, firstPort: 42000);
+
+        without.Concat(with).Should().OnlyContain(line => line.EndsWith($" {client}"), "servers see the real address, or nothing");
+        foreach (string[] seen in (string[][])[without, with]) seen.Should().Contain($"ordinary {client}");
+    }
+
+    /// <summary>So it is in a burst of connections, when the queues of a server are full.</summary>
+    [RootTheory]
+    [InlineData(XdpMode.Native, false)]
+    [InlineData(XdpMode.Tc, true)]
+    public void Echo_NodeWithSynCookiesMissesTheHeader_ComesBackWhole(XdpMode mode, bool six)
+    {
+        const string Client = """
+            import socket, sys
+            c = socket.create_connection((sys.argv[1], int(sys.argv[2])), timeout=60)
+            c.sendall(b"x" * 5000 + b"\n")
+            r = c.makefile(); print(r.readline().split()[1], len(r.readline()))
+            """;
+        using Lab lab = new();
+        using KernelDataPlane plane = Start(lab, mode, offloads: false, six);
+        UseSynCookies(lab);
+        foreach (NetworkNamespace node in lab.Nodes)
+        {
+            node.Run("nft", "add table inet t; add set inet t seen { type inet_service; flags dynamic; }; "
+                + "add chain inet t in { type filter hook input priority 0; }; "
+                + "add rule inet t in tcp flags & syn == 0 tcp sport != @seen add @seen { tcp sport } drop");
+        }
+
+        string answer = lab.Client.Run("/usr/bin/python3", "-c", Client, $"{(six ? Lab.VipSix : Lab.VipOne)}", $"{Lab.ServicePort}");
+
+        answer.Trim().Should().Be($"{(six ? Lab.ClientOneSix : Lab.ClientOne)} 5001");
+        plane.ReadCounters().Reasons.Single(r => r.Reason == "drop_proxy").Packets.Should().BePositive("the node has sent resets");
+    }
+
+    private static void UseSynCookies(Lab lab)
+    {
+        foreach (NetworkNamespace node in lab.Nodes) node.Run("sysctl", "-qw", "net.ipv4.tcp_syncookies=2");
+    }
+
     private static KernelDataPlane Start(Lab lab, XdpMode mode, bool offloads, bool six)
     {
         if (offloads) lab.LeaveChecksumsToTheCard();
