@@ -43,6 +43,12 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
 
     public Func<RecordingMachine> CreateMachine { get; init; } = static () => new RecordingMachine();
 
+    /// <summary>Returns the state machine that the replica with this number gets instead of its list.</summary>
+    public Func<int, RecordingMachine, IReplicatedStateMachine> WrapMachine { get; init; } = static (_, machine) => machine;
+
+    /// <summary>Called when a replica has recovered from its disk, before it starts.</summary>
+    public Action<DotNextReplica> Opened { get; init; } = static _ => { };
+
     /// <summary>Carries a message from one replica to another, by calling the action that delivers it.</summary>
     public Action<int, int, Message, Action> Carry { get; init; } = static (_, _, _, deliver) => deliver();
 
@@ -228,7 +234,8 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
             },
         };
         disk = wrap?.Invoke(disk) ?? disk;
-        DotNextReplica replica = DotNextReplica.Open(options, disk, machine, time ?? TimeProvider.System, Randomness);
+        DotNextReplica replica = DotNextReplica.Open(options, disk, WrapMachine(number, machine), time ?? TimeProvider.System, Randomness);
+        Opened(replica);
         Node node = new(number, replica, machine, new AwaitableObserver(_any)) { IsKilled = isKilled };
         ImmutableInterlocked.Update(ref _running, running => running.SetItem(number, node));
         replica.Start(new Wire(this, number, isKilled), node.Observer);

@@ -4,7 +4,7 @@ namespace GaleLb.Consensus.Tests.Campaign;
 
 /// <param name="Times">How often each seed runs. The faults are the same each time, but not the order of threads.</param>
 /// <param name="Parallel">How many clusters run at the same time at most. They mostly wait.</param>
-/// <param name="ProvePlants">Plants each bug, and runs until it is found.</param>
+/// <param name="ProvePlants">Plants each bug, or only <paramref name="Plant"/>, and runs until it is found.</param>
 /// <param name="Trace">Prints each fault, leader and message of a replica.</param>
 internal sealed record CampaignOptions(
     int Seed = 1, int Seeds = 100, int Times = 1, int Parallel = 32, PlantedBug Plant = PlantedBug.None, bool ProvePlants = false,
@@ -54,7 +54,7 @@ internal sealed record CampaignOptions(
             hasSeed |= name == "--seed";
         }
 
-        // A single seed is given to repeat it.
-        return hasSeed && !hasSeeds ? options with { Seeds = 1 } : options;
+        // A single seed is given to repeat it. The search for a planted bug ends when it is found.
+        return hasSeeds ? options : hasSeed ? options with { Seeds = 1 } : options.ProvePlants ? options with { Seeds = 2000 } : options;
     }
 }

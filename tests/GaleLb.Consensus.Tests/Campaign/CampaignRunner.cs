@@ -16,6 +16,8 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
     private int _failed;
     private long _acknowledged;
     private long _leaders;
+    private long _taken;
+    private long _compared;
 
     /// <summary>Returns the number of seeds that failed.</summary>
     public async Task<int> RunAsync(CancellationToken cancellation = default)
@@ -25,12 +27,15 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
         long start = Stopwatch.GetTimestamp();
         await using PunctualClock clock = new(Storm.ElectionTimeout);
         ParallelOptions parallel = new() { MaxDegreeOfParallelism = options.Parallel, CancellationToken = cancellation };
-        IEnumerable<int> seeds = Enumerable.Range(options.Seed, options.Seeds).SelectMany(seed => Enumerable.Repeat(seed, options.Times));
-        await Parallel.ForEachAsync(seeds, parallel, async (seed, _) =>
+        IEnumerable<StormPlan> plans = Enumerable.Range(options.Seed, options.Seeds).Select(StormPlan.Draw)
+            .Where(plan => !options.ProvePlants || Planter.MayShow(options.Plant, plan))
+            .SelectMany(plan => Enumerable.Repeat(plan, options.Times));
+        await Parallel.ForEachAsync(plans, parallel, async (plan, _) =>
         {
             await WaitForCapacityAsync(clock);
+            cancellation.ThrowIfCancellationRequested();
             Interlocked.Increment(ref _running);
-            StormResult result = await Storm.RunAsync(seed, options.Plant, clock, options.Trace ? print : null);
+            StormResult result = await Storm.RunAsync(plan, options.Plant, clock, options.Trace ? print : null);
             Interlocked.Decrement(ref _running);
             Report(result);
         });
@@ -38,7 +43,7 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
         string unfinished = string.Concat(_unfinished.Select(u => $", {u.Value} not checked to the end ({u.Key})"));
         print(
             $"fuzz consensus: {_runs} seeds, {_failed} failed{unfinished}, {_acknowledged:N0} writes acknowledged, {_leaders:N0} leaders "
-            + "elected, "
+            + $"elected, {_taken:N0} addresses taken, {_compared:N0} digests compared, "
             + $"{seconds:F0} s, {Environment.CpuUsage.TotalTime.TotalSeconds / _runs:F2} s of processor time per seed");
         return _failed;
     }
@@ -47,11 +52,11 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
     public static async Task<bool> ProvePlantsAsync(CampaignOptions options, Action<string> print)
     {
         bool areFound = true;
-        foreach (PlantedBug bug in Enum.GetValues<PlantedBug>().Skip(1))
+        foreach (PlantedBug bug in options.Plant == PlantedBug.None ? Enum.GetValues<PlantedBug>()[1..] : [options.Plant])
         {
             string found = await FindAsync(options, bug);
             areFound &= found.Length > 0;
-            print($"{bug,-20}{(found.Length > 0 ? found : "NOT FOUND")}");
+            print($"{bug,-24}{(found.Length > 0 ? found : "NOT FOUND")}");
         }
 
         return areFound;
@@ -95,6 +100,8 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
             _runs++;
             _acknowledged += result.Acknowledged;
             _leaders += result.Leaders;
+            _taken += result.Taken;
+            _compared += result.Compared;
             if (result.Unfinished.Length > 0)
                 _unfinished[result.Unfinished] = _unfinished.GetValueOrDefault(result.Unfinished) + 1;
             if (result.Violations.Count == 0)
@@ -108,7 +115,8 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
                 $"  network: {plan.Loss} of 1000 messages lost, {plan.Repetition} repeated, up to {plan.DelayMax} ms late; syncs "
                 + $"{plan.SyncTime} ms; "
                     + $"snapshots after {plan.SnapshotEntries} entries, {plan.SnapshotTime} ms; "
-                    + $"{(plan.LeaseReads ? "lease reads; " : "")}starts at {string.Join(", ", plan.Starts)} ms",
+                    + $"{(plan.LeaseReads ? "lease reads; " : "")}{(plan.HasState ? "state and addresses; " : "")}"
+                    + $"starts at {string.Join(", ", plan.Starts)} ms",
                 .. plan.Faults.Select(f => $"  {f}"),
                 .. result.Members.Select(m => $"  replica {m}"),
                 $"  repeat: ./build.sh fuzz consensus --seed {plan.Seed} --times 20{plant}",

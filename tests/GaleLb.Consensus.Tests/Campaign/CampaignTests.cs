@@ -1,15 +1,33 @@
 namespace GaleLb.Consensus.Tests.Campaign;
 
-/// <summary>A short part of the campaign. `./build.sh fuzz consensus` runs as much of it as you want.</summary>
+/// <summary>Shows with one plan of fixed faults that the campaign works. `./build.sh fuzz consensus` searches with random ones.</summary>
 public sealed class CampaignTests
 {
     [Fact]
-    public async Task Run_AFewSeeds_BreaksNoRule()
+    public async Task Run_LeaderIsKilled_AddressesAreHeldAndStatesAreEqual()
     {
-        List<string> output = [];
+        StormPlan plan = new()
+        {
+            Seed = 1,
+            Count = 3,
+            Starts = [0, 0, 0],
+            Loss = 0,
+            Repetition = 0,
+            DelayMax = 0,
+            SyncTime = 0,
+            SnapshotEntries = 60,
+            SnapshotTime = 0,
+            LeaseReads = false,
+            Faults = [new Fault(FaultKind.Kill, At: 2000, Lasts: null, [Fault.Leader])],
+            HasState = true,
+        };
+        await using PunctualClock clock = new(Storm.ElectionTimeout);
 
-        int failed = await new CampaignRunner(new CampaignOptions { Seeds = 12 }, output.Add).RunAsync();
+        StormResult result = await Storm.RunAsync(plan, PlantedBug.None, clock);
 
-        failed.Should().Be(0, string.Join('\n', output));
+        result.Violations.Should().BeEmpty();
+        result.Acknowledged.Should().BePositive();
+        result.Taken.Should().BeGreaterThanOrEqualTo(2);
+        result.Compared.Should().BePositive();
     }
 }

@@ -25,7 +25,7 @@ internal sealed class FaultInjector(
                 Func<Task> restart = await StopAsync(targets);
                 foreach (Machine machine in targets)
                 {
-                    machine.Disk.FailPower(random);
+                    machine.Disk.FailPower(random.Next);
                     machine.HadPowerFailure = true;
                 }
 
@@ -47,7 +47,7 @@ internal sealed class FaultInjector(
                 if (target.HadPowerFailure || target.Stops > 0)
                     return null;
                 restart = await StopAsync(targets);
-                target.Disk.Damage(random);
+                target.Disk.Damage(random, atEnd: random.Next(2) == 0);
                 return restart;
             case FaultKind.ReplaceDisk:
                 // Empty replicas that cannot reach the others may form another cluster (docs/decisions/0004).

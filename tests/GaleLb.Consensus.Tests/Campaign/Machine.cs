@@ -7,6 +7,9 @@ internal sealed class Machine(int number, MemoryDisk disk)
 
     public MemoryDisk Disk { get; set; } = disk;
 
+    /// <summary>The state machine of its last process; null in a run without the production state.</summary>
+    public ListAndState? State { get; set; }
+
     /// <summary>The number of current faults that keep the replica from running. It runs when there are none.</summary>
     public int Stops { get; set; }
 

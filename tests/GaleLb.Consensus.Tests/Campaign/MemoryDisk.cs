@@ -57,18 +57,27 @@ internal sealed class MemoryDisk(string location, Func<DiskOperation, DiskOperat
     }
 
     /// <summary>Loses, keeps or tears each unsynced write.</summary>
-    public void FailPower(Random random)
+    /// <param name="choose">Returns a number in [0, bound).</param>
+    public void FailPower(Func<int, int> choose)
     {
         lock (_gate)
-            _disk.Crash(random.Next);
+            _disk.Crash(choose);
     }
 
     /// <summary>Changes one byte in the records of the newest log segment that has any.</summary>
-    public void Damage(Random random)
+    /// <param name="atEnd">Whether it is the last byte. Such damage looks most like a torn write.</param>
+    public void Damage(Random random, bool atEnd)
     {
         const int HeaderBytes = 64;
         lock (_gate)
         {
+            // A later power failure must not take the mark too, since that hides damage to the last batch (docs/decisions/0009).
+            if (_disk.List().Contains("durable", StringComparer.Ordinal))
+            {
+                _disk.Execute(DiskOperation.Sync("durable"));
+                _disk.Execute(DiskOperation.SyncDirectory());
+            }
+
             foreach (string segment in _disk.List().Where(f => f.StartsWith("wal-", StringComparison.Ordinal)).Reverse())
             {
                 byte[] bytes = new byte[_disk.Length(segment)];
@@ -76,7 +85,7 @@ internal sealed class MemoryDisk(string location, Func<DiskOperation, DiskOperat
                 int length = bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
                 if (length <= HeaderBytes)
                     continue;
-                _disk.Flip(segment, random.Next(HeaderBytes, length), (byte)random.Next(1, 256));
+                _disk.Flip(segment, atEnd ? length - 1 : random.Next(HeaderBytes, length), (byte)random.Next(1, 256));
                 IsDamaged = true;
                 return;
             }

@@ -6,7 +6,7 @@ using GaleLb.Storage;
 
 namespace GaleLb.Consensus.Tests.Campaign;
 
-/// <summary>Bugs that show whether the campaign finds such ones. They are in the disks, clocks and network around the adapter.</summary>
+/// <summary>Bugs that show whether the campaign finds such ones. They are planted around the production code, never in it.</summary>
 internal enum PlantedBug
 {
     None,
@@ -25,6 +25,27 @@ internal enum PlantedBug
 
     /// <summary>Requests to other members do not time out.</summary>
     WaitWithoutLimit,
+
+    /// <summary>Names of files are never synced.</summary>
+    DirectoryNeverSynced,
+
+    /// <summary>The file "durable" is not written, so damage at the end of the log looks like a torn write.</summary>
+    MarkNotWritten,
+
+    /// <summary>The loss of entries is not recorded on disk.</summary>
+    IncompleteNotWritten,
+
+    /// <summary>Each replica's state machine sometimes skips another command.</summary>
+    ApplyDependsOnReplica,
+
+    /// <summary>A leader reports that a quorum has just confirmed it, as long as it leads.</summary>
+    QuorumAssumed,
+
+    /// <summary>A replica reports that it has not confirmed an earlier leader for a long time.</summary>
+    EarlierLeaderForgotten,
+
+    /// <summary>A leader reassigns an address before its lease is over.</summary>
+    ReassignEarly,
 }
 
 /// <summary>Plants a bug in everything around the replicas of one run.</summary>
@@ -33,6 +54,22 @@ internal sealed class Planter(PlantedBug bug)
     private readonly ConcurrentDictionary<(MemberId Caller, ulong Call), Term> _asked = [];
 
     public TimeProvider Time { get; } = bug == PlantedBug.WaitWithoutLimit ? new EndlessTime() : TimeProvider.System;
+
+    /// <summary>Whether a plan has what a bug needs to show. The search for the bug leaves out other plans.</summary>
+    public static bool MayShow(PlantedBug bug, StormPlan plan) => bug switch
+    {
+        PlantedBug.LogNotSynced or PlantedBug.AnswerBeforeDisk or PlantedBug.DirectoryNeverSynced => plan.Has(FaultKind.PowerFailure),
+        PlantedBug.VoteForgotten => plan.Has(FaultKind.Kill),
+        PlantedBug.MarkNotWritten or PlantedBug.IncompleteNotWritten => plan.Has(FaultKind.Damage),
+        PlantedBug.ApplyDependsOnReplica => plan.HasState,
+        PlantedBug.QuorumAssumed or PlantedBug.EarlierLeaderForgotten or PlantedBug.ReassignEarly =>
+            plan is { HasState: true, LeaseReads: false } && plan.Has(FaultKind.Isolate),
+        _ => true,
+    };
+
+    /// <summary>Returns whether the state machine of a machine leaves out a command.</summary>
+    public bool Skips(int machine, Entry entry) =>
+        bug == PlantedBug.ApplyDependsOnReplica && (entry.Index.Value + (ulong)machine) % 17 == 0;
 
     /// <summary>Returns the operation that a disk carries out instead; null for none.</summary>
     public Func<DiskOperation, DiskOperation?> Disk()
@@ -49,6 +86,9 @@ internal sealed class Planter(PlantedBug bug)
                 {
                     Bytes = WithoutVote(operation.Bytes),
                 },
+                PlantedBug.DirectoryNeverSynced when operation.Kind == DiskOperationKind.SyncDirectory => null,
+                PlantedBug.MarkNotWritten when operation.File == "durable" => null,
+                PlantedBug.IncompleteNotWritten when operation.File == "incomplete" => null,
                 _ => operation,
             };
         };

@@ -4,19 +4,25 @@ using GaleLb.State.Log;
 
 namespace GaleLb.Consensus.Tests.Campaign;
 
-/// <summary>Checks Raft's safety properties in what replicas send and apply.</summary>
+/// <summary>Checks Raft's safety properties in what replicas send, apply and recover.</summary>
 internal sealed class SafetyOracle
 {
     private readonly ConcurrentDictionary<Term, MemberId> _leaders = [];
     private readonly ConcurrentDictionary<(MemberId Voter, Term Term), MemberId> _votes = [];
     private readonly ConcurrentDictionary<(LogIndex Index, Term Term), ulong> _sent = [];
     private readonly ConcurrentDictionary<LogIndex, ulong> _applied = [];
+    private readonly ConcurrentDictionary<(LogIndex Index, string What), ulong> _digests = [];
+    private readonly ConcurrentDictionary<MemberId, (Term Term, LogIndex Index)> _acknowledged = [];
     private readonly ConcurrentQueue<string> _violations = [];
+    private int _computed;
 
     public IReadOnlyCollection<string> Violations => _violations;
 
     /// <summary>The number of terms in which a leader was elected.</summary>
     public int Leaders => _leaders.Count;
+
+    /// <summary>How often a state or a table was compared with an earlier one.</summary>
+    public int Compared => Volatile.Read(ref _computed) - _digests.Count;
 
     public void Sent(Message message)
     {
@@ -40,6 +46,10 @@ internal sealed class SafetyOracle
                 }
 
                 break;
+            case AppendResponse { Accepted: true } accepted:
+                (Term, LogIndex) stored = (accepted.Term, accepted.Index);
+                _acknowledged.AddOrUpdate(message.From, stored, (_, before) => before.CompareTo(stored) > 0 ? before : stored);
+                break;
             case SnapshotChunk:
                 Led(message);
                 break;
@@ -59,13 +69,40 @@ internal sealed class SafetyOracle
             _violations.Enqueue($"state machine safety: replicas applied different entries at index {entry.Index}");
     }
 
+    /// <summary>Called with something that all replicas must compute alike from the log up to an index.</summary>
+    public void Computed(LogIndex index, string what, ReadOnlySpan<byte> encoded)
+    {
+        Interlocked.Increment(ref _computed);
+        if (Differs(_digests, (index, what), HashOf(encoded, 0)))
+            _violations.Enqueue($"equal state: replicas have different {what} at index {index}");
+    }
+
+    /// <summary>
+    /// Called with what a member has recovered, before it starts. It must know its vote. It must have what it last acknowledged, or know
+    /// that it may not. Only the leader of a later term can have removed such entries.
+    /// </summary>
+    public void Recovered(MemberId member, HardState state, LogIndex last, LogLoss loss)
+    {
+        if (_votes.TryGetValue((member, state.Term), out MemberId vote) && vote != state.Vote)
+            _violations.Enqueue($"one vote: {member} has forgotten its vote for {vote} in term {state.Term}");
+        if (_acknowledged.TryGetValue(member, out (Term Term, LogIndex Index) stored)
+            && loss == LogLoss.None && state.Term <= stored.Term && last < stored.Index)
+        {
+            _violations.Enqueue(
+                $"no silent loss: {member} acknowledged entry {stored.Index} in term {stored.Term}, and starts with a log up to {last} "
+                + "that it takes for complete");
+        }
+    }
+
     private static bool Differs<TKey, TValue>(ConcurrentDictionary<TKey, TValue> known, TKey key, TValue value)
         where TKey : notnull => !EqualityComparer<TValue>.Default.Equals(known.GetOrAdd(key, value), value);
 
-    private static ulong HashOf(Entry entry, Term term)
+    private static ulong HashOf(Entry entry, Term term) => HashOf(entry.Payload.Span, term.Value ^ ((ulong)entry.Kind << 56));
+
+    private static ulong HashOf(ReadOnlySpan<byte> bytes, ulong salt)
     {
-        ulong hash = (14695981039346656037 ^ term.Value ^ ((ulong)entry.Kind << 56)) * 1099511628211;
-        foreach (byte next in entry.Payload.Span)
+        ulong hash = (14695981039346656037 ^ salt) * 1099511628211;
+        foreach (byte next in bytes)
             hash = (hash ^ next) * 1099511628211;
         return hash;
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using GaleLb.Consensus.Bootstrapping;
 using GaleLb.Consensus.Wire;
+using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 using GaleLb.TestKit;
 
@@ -10,12 +11,16 @@ namespace GaleLb.Consensus.Tests.Campaign;
 /// <param name="Violations">One line for each broken rule.</param>
 /// <param name="Members">The state of all replicas at the end, if a rule was broken.</param>
 /// <param name="Unfinished">Why liveness could not be checked to the end; empty if it was.</param>
+/// <param name="Taken">How often a machine began to use an address.</param>
+/// <param name="Compared">How often a state or a forwarding table was compared with another one.</param>
 internal sealed record StormResult(
-    StormPlan Plan, IReadOnlyList<string> Violations, IReadOnlyList<string> Members, string Unfinished, int Acknowledged, int Leaders);
+    StormPlan Plan, IReadOnlyList<string> Violations, IReadOnlyList<string> Members, string Unfinished, int Acknowledged, int Leaders,
+    int Taken, int Compared);
 
 /// <summary>
 /// Runs one seed: replicas with the real engine suffer the faults of a <see cref="StormPlan"/> while clients write and read. Then a
-/// minority keeps its fault, and the others must work. Then all faults end, and all replicas must have the same list of commands.
+/// minority keeps its fault, and the others must work. Then all faults end, and all replicas must have the same list of commands. In
+/// a run with the production state, each service address must have a holder again.
 /// </summary>
 internal sealed class Storm : IAsyncDisposable
 {
@@ -46,6 +51,7 @@ internal sealed class Storm : IAsyncDisposable
     private readonly Administrator _administrator;
     private readonly LivenessOracle _liveness;
     private readonly ListClients _clients;
+    private readonly StateWorkload? _workload;
     private long _stepped = Environment.TickCount64;
     private readonly List<Func<Task>> _lasting = [];
     private readonly PunctualClock _clock;
@@ -66,7 +72,8 @@ internal sealed class Storm : IAsyncDisposable
         {
             Configure = options => options with
             {
-                Raft = Raft,
+                // The production state is larger than the list.
+                Raft = plan.HasState ? Raft with { SnapshotChunkBytes = 4000 } : Raft,
                 LeaseReads = plan.LeaseReads,
                 // A replica that is blocked until a read ends must not recover before the rules are checked.
                 ReadTimeout = PatienceMax,
@@ -76,6 +83,9 @@ internal sealed class Storm : IAsyncDisposable
             },
             OpenDisk = n => _machines[n].Disk,
             CreateMachine = () => new RecordingMachine { Applying = _safety.Applying, SnapshotTime = plan.SnapshotTime },
+            WrapMachine = (n, list) =>
+                plan.HasState ? _machines[n].State = new ListAndState(list, _safety, entry => _planter.Skips(n, entry)) : list,
+            Opened = replica => _safety.Recovered(replica.Self, replica.Log.HardState, replica.Log.LastIndex, replica.Loss),
             Send = Send,
             Carry = (from, to, _, deliver) => _network.Carry(from, to, deliver),
         };
@@ -84,6 +94,7 @@ internal sealed class Storm : IAsyncDisposable
         _administrator = new Administrator(_cluster, _machines);
         _liveness = new LivenessOracle(_cluster, _machines, _network, clock);
         _clients = new ListClients(_cluster, Clients, plan.Seed, ElectionTimeout * 2);
+        _workload = plan.HasState ? new StateWorkload(_cluster, _machines, _network, plan.Seed, bug, Trace) : null;
     }
 
     /// <summary>The longest election timeout of the replicas.</summary>
@@ -95,14 +106,15 @@ internal sealed class Storm : IAsyncDisposable
     /// </summary>
     private long Now { get; set; }
 
-    public static async Task<StormResult> RunAsync(int seed, PlantedBug bug, PunctualClock clock, Action<string>? trace = null)
+    public static async Task<StormResult> RunAsync(StormPlan plan, PlantedBug bug, PunctualClock clock, Action<string>? trace = null)
     {
-        await using Storm storm = new(StormPlan.Draw(seed), bug, clock, trace);
+        await using Storm storm = new(plan, bug, clock, trace);
         return await storm.RunAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
+        _workload?.Stop();
         await _clients.DisposeAsync();
         await _cluster.DisposeAsync();
         Directory.Delete(_directory, recursive: true);
@@ -117,11 +129,14 @@ internal sealed class Storm : IAsyncDisposable
             await RageAsync();
             _network.IsCalm = true;
             int before = _clients.Acknowledged;
-            await UntilAsync(() => _clients.Acknowledged >= before + Clients, TimeSpan.FromSeconds(2));
+            // The addresses of the minority move when their leases are over.
+            long moved = Now + (_plan.HasState ? (long)(AddressLeases.Wait + ElectionTimeout).TotalMilliseconds : 0);
+            await UntilAsync(() => _clients.Acknowledged >= before + Clients && Now >= moved, TimeSpan.FromSeconds(2));
+            _workload?.IsCalm = true;
             foreach (Func<Task> end in _lasting)
                 await end();
             long calm = _clock.Timeouts;
-            if (await UntilAsync(AreUpToDate, Patience))
+            if (await UntilAsync(() => AreUpToDate() && _workload?.AreAddressesHeld() != false, Patience))
                 violations.AddRange(await CompareAsync());
             else if (!_liveness.IsDue)
                 unfinished = "too few logs are complete: an operator has to decide";
@@ -130,19 +145,23 @@ internal sealed class Storm : IAsyncDisposable
             else if (_clock.Timeouts < calm + CatchUpTimeoutsMax)
                 unfinished = "the machine was too busy";
             else
-                violations.Add($"liveness: a replica is not up to date after {_clock.Timeouts - calm} election timeouts");
+                violations.Add($"liveness: {Lacking()} after {_clock.Timeouts - calm} election timeouts");
         }
         catch (LivenessException e)
         {
             violations.Add(e.Message);
         }
 
+        _workload?.Stop();
+        violations.AddRange(_workload?.Violations ?? []);
         violations.AddRange(_safety.Violations);
         violations.AddRange(_injector.Failures);
         return new StormResult(
             _plan, violations, violations.Count > 0 ? [.. _cluster.Running.Select(Describe)] : [], unfinished, _clients.Acknowledged,
-            _safety.Leaders);
+            _safety.Leaders, _workload?.Taken ?? 0, _safety.Compared);
     }
+
+    private string Lacking() => _workload is not null && AreUpToDate() ? "an address has no holder" : "a replica is not up to date";
 
     /// <summary>Begins and ends the faults. Those that last are ended later.</summary>
     private async Task RageAsync()
@@ -208,6 +227,7 @@ internal sealed class Storm : IAsyncDisposable
         _stepped = now;
         await _injector.ReviveAsync();
         _administrator.Act();
+        _workload?.Act();
         _cluster.Introduce(_network.IsOpen);
         _liveness.Observe(_clients.Acknowledged);
         TraceState();

@@ -39,12 +39,17 @@ internal sealed record StormPlan
     /// <summary>In order of time.</summary>
     public required ImmutableArray<Fault> Faults { get; init; }
 
+    /// <summary>Whether the replicas also run the production state machine, and hold addresses.</summary>
+    public bool HasState { get; init; }
+
+    public bool Has(FaultKind kind) => Faults.Any(fault => fault.Kind == kind);
+
     public static StormPlan Draw(int seed)
     {
         Random random = new(seed);
         int count = random.Next(3) == 0 ? 5 : 3, minority = (count - 1) / 2;
         bool isCleanNetwork = random.Next(3) == 0, startsLate = random.Next(5) == 0;
-        return new StormPlan
+        StormPlan plan = new()
         {
             Seed = seed,
             Count = count,
@@ -60,6 +65,20 @@ internal sealed record StormPlan
             Faults =
                 [.. DrawFaults(random, count, minority, startsLate).Append(DrawLast(random, count, minority)).OfType<Fault>()
                     .OrderBy(f => f.At)],
+        };
+        return random.Next(2) == 0 ? plan.WithState(random) : plan;
+    }
+
+    /// <summary>Begins the faults when addresses have holders, and often cuts a replica off for longer than a lease.</summary>
+    private StormPlan WithState(Random random)
+    {
+        const int Preparation = 800;
+        IEnumerable<Fault> cuts = Enumerable.Range(0, random.Next(3))
+            .Select(_ => Draw(random, FaultKind.Isolate, Count, random.Next(200, Length - 500), random.Next(600, 1000)));
+        return this with
+        {
+            HasState = true,
+            Faults = [.. Faults.Concat(cuts).Select(fault => fault with { At = fault.At + Preparation }).OrderBy(fault => fault.At)],
         };
     }
 
