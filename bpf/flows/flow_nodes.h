@@ -42,12 +42,13 @@ static __always_inline enum known_room known_room(__u64 known)
 	}
 }
 
-/* Returns a node in the format of a word, or 0 if it does not accept the packet. */
-static __always_inline __u32 known_mark(int node_index, const struct packet *packet)
+/* Returns a node in the format of a word, or 0 if it does not accept the packet in flow_openings. Not inlined, to save stack. */
+static __noinline __u32 known_mark(int node_index)
 {
+	struct flow_opening *opening = flow_opening();
 	struct gale_node *node = node_index < 0 ? NULL : node_lookup(node_index);
 
-	if (!node || !node_takes(node, node->generation, packet))
+	if (!opening || !node || !node_takes(node, node->generation, opening->service.service_id, &opening->packet))
 		return 0;
 	return node->generation << KNOWN_GENERATION | KNOWN_SPOKE | node_index;
 }
@@ -120,14 +121,14 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 	}
 	state = known_state(packet, known);
 	if (known && state != KNOWN_HALF_OPEN) {
-		mark = known_mark(known & KNOWN_NODE, packet);
+		mark = known_mark(known & KNOWN_NODE);
 		if (mark && mark >> KNOWN_GENERATION == (__u32)known >> KNOWN_GENERATION)
 			current = known & KNOWN_NODE;
 	} else if (state == KNOWN_HALF_OPEN && !(packet->traits & PACKET_QUOTED) && current >= 0) {
 		current =
 		    syn_node(service->ring, service->service_id, hash >> 32, known ? (__u32)known & KNOWN_NODE : NODE_UNKNOWN, current);
 	}
-	mark = known_mark(current, packet);
+	mark = known_mark(current);
 	if (!mark || packet->traits & (PACKET_QUOTED | PACKET_FRAGMENT_LATER) || is_explaining())
 		return current;
 	known_note_answer(packet, service, known, state, current);

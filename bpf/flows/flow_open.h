@@ -204,7 +204,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 	if (!flow_has_port(order) || ms_since(flow->last_seen_ms, now_ms) >= flow_timeout_ms(settings, flow))
 		return -1;
 	node = node_lookup(flow->node_index);
-	if (!node || !node_takes(node, flow->node_generation, packet)) {
+	if (!node || !node_takes(node, flow->node_generation, service->service_id, packet)) {
 		flow_change(FLOW_DELETE, 0, 0);
 		return is_opening(packet) ? -1 : GALE_DROP_NODE_REFUSED;
 	}

@@ -60,8 +60,9 @@ enum gale_refusal {
 
 enum gale_node_flag {
 	GALE_NODE_VALID = 1,
-	GALE_NODE_REFUSE = 2,  /* the node was given up: the next packet of its flows is refused */
-	GALE_NODE_LEAVING = 4, /* about to stop: the node keeps its TCP connections, but UDP flows follow the ring again */
+	GALE_NODE_REFUSE = 2,	/* the node was given up: the next packet of its flows is refused */
+	GALE_NODE_LEAVING = 4,	/* about to stop: the node keeps its TCP connections, but UDP flows follow the ring again */
+	GALE_NODE_DEPARTED = 8, /* the same, but only for the services in node_departures */
 };
 
 enum gale_next_hop_state {
@@ -224,6 +225,14 @@ struct gale_node {
 	__be16 port;	  /* for services without GALE_SERVICE_TARGET_PORT; 0: the service's target port */
 	__u8 flags;	  /* enum gale_node_flag */
 	__u8 zero;
+};
+
+/*
+ * Value of node_departures (HASH by the generation of a node): bit (service id & 63) of word (service id >> 6) is set if the node has left
+ * that UDP service for longer than flow_grace.
+ */
+struct gale_departures {
+	__u64 services[GALE_SERVICES_MAX / 64];
 };
 
 /* Value of node_silence (ARRAY by node index): SYNs that the node has not answered, as this replica sees it. */
@@ -537,6 +546,7 @@ GALE_ASSERT_SIZE(gale_service, 20);
 GALE_ASSERT_SIZE(gale_ring, 131074);
 GALE_ASSERT_SIZE(gale_ring_absent, 2048);
 GALE_ASSERT_SIZE(gale_node, 24);
+GALE_ASSERT_SIZE(gale_departures, 512);
 GALE_ASSERT_SIZE(gale_node_limit, 24);
 GALE_ASSERT_SIZE(gale_next_hop, 44);
 GALE_ASSERT_SIZE(gale_flow_key, 40);

@@ -64,7 +64,7 @@ static __noinline int flow_goes_one_way(struct packet *packet, struct gale_flow 
 	if (!packet || !flow || !order || flow->state != GALE_FLOW_UDP_ONE_WAY || flow->fin_node || flow_is_stale(flow, clock_ms()))
 		return 0;
 	node = node_lookup(flow->node_index);
-	return node && node_takes(node, flow->node_generation, packet) && flow_has_port(order);
+	return node && node_takes(node, flow->node_generation, flow->service_id, packet) && flow_has_port(order);
 }
 
 /* Whether a packet with the requested key belongs to a flow as a node's. A global function, for the reason given at flow_reserve_order. */
@@ -150,7 +150,7 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 	confirmed = slot >= 0 && !flow_is_half_open(flow);
 	if (likely(confirmed)) {
 		node = node_lookup(flow->node_index);
-		refused = !node || !node_takes(node, flow->node_generation, packet);
+		refused = !node || !node_takes(node, flow->node_generation, service->service_id, packet);
 		if (unlikely(refused || state_may_lose_port(flow->state) || packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST)))
 			reason = flow_update_state(packet, flow, service, refused);
 		if (likely(!reason))
@@ -192,7 +192,7 @@ static __always_inline int has_open_flow(struct public_md *ctx, struct packet *p
 	if (slot < 0 || flow->state != GALE_FLOW_ESTABLISHED)
 		return 0;
 	node = node_lookup(flow->node_index);
-	if (!node || !node_takes(node, flow->node_generation, packet))
+	if (!node || !node_accepts(node, flow->node_generation))
 		return 0;
 	trace_service(flow->service_id);
 	flow_touch(slot, flow, clock_ms());

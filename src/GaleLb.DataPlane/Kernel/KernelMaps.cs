@@ -27,6 +27,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
     public BpfMap Nodes { get; } = obj.OpenMap("nodes");
 
+    public BpfMap NodeDepartures { get; } = obj.OpenMap("node_departures");
+
     public BpfMap NextHops { get; } = obj.OpenMap("next_hops");
 
     public BpfMap NodeSilence { get; } = obj.OpenMap("node_silence");
@@ -120,6 +122,12 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
             else image.Retired[new RingSlot((int)slot)] = nowMs;
         }
 
+        foreach (uint generation in NodeDepartures.Keys<uint>())
+        {
+            if (NodeDepartures.TryLookUp(generation, out GaleDepartures departures))
+                image.Departures[new Generation(generation)] = departures.ToIds();
+        }
+
         ReadBlocks(image);
         foreach (GaleRangeKey key in ServiceRanges.Keys<GaleRangeKey>())
         {
@@ -160,7 +168,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                  {
                      Services, ServiceRanges, Rings, RingAbsent, Nodes, NextHops, NodeSilence, Flows, DatagramNodes, Sweep, Blocks,
                          AllowedClients, BlockStats, PublicMac, ControlPorts, DeadMan, ForwardUntil, AddressLeases, Config, Stats,
-                         MoreStats, NodeStats, ServiceStats,
+                         MoreStats, NodeStats, ServiceStats, NodeDepartures,
                  })
         {
             map.Dispose();
@@ -215,6 +223,10 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                 break;
             case WriteNode:
                 WriteElements<uint, GaleNode>(Nodes, run, o => (((WriteNode)o).Index.Value, ((WriteNode)o).Value));
+                break;
+            case WriteDepartures:
+                foreach (MapOperation operation in run)
+                    Write((WriteDepartures)operation);
                 break;
             case ClearNextHop:
                 WriteElements<uint, GaleNextHop>(NextHops, run, o => (((ClearNextHop)o).Index.Value, default));
@@ -283,6 +295,14 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
             image.Blocks[key] = new BlockPlace((int)next);
             Write(new WriteBlock(key, image.Blocks[key]));
         }
+    }
+
+    private void Write(WriteDepartures departures)
+    {
+        if (departures.Services.IsEmpty)
+            NodeDepartures.Delete(departures.Node.Value);
+        else
+            NodeDepartures.Update(departures.Node.Value, GaleDepartures.Of(departures.Services));
     }
 
     private void Write(WriteBlock block)

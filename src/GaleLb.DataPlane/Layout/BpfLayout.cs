@@ -107,6 +107,13 @@ public partial record struct GaleCounter
     [FieldOffset(8)] public ulong Bytes;
 }
 
+/// <summary>Value of node_departures (HASH by the generation of a node): bit (service id &amp; 63) of word (service id &gt;&gt; 6) is set if the node has left that UDP service for longer than flow_grace.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 512)]
+public partial struct GaleDepartures
+{
+    [FieldOffset(0)] public InlineArray64<ulong> Services;
+}
+
 /// <summary>A flow in one direction: the new addresses and ports of its packets. The key of the other direction has them reversed: (destination, source, destination_port, source_port).</summary>
 [StructLayout(LayoutKind.Explicit, Size = 64)]
 public partial record struct GaleFlow
@@ -596,6 +603,8 @@ public enum GaleNodeFlag : byte
     Refuse = 2,
     /// <summary>about to stop: the node keeps its TCP connections, but UDP flows follow the ring again</summary>
     Leaving = 4,
+    /// <summary>the same, but only for the services in node_departures</summary>
+    Departed = 8,
 }
 
 /// <summary>flow_ports: ARRAY of __u64, 2 ^ flow_port_bits of config. Which flow has a source port towards a node: bits 0 to 31 are its slot (32 times the bucket, and the number in it), bits 32 to 47 a tag of the key, bits 48 and above enum gale_port_mark. Neighboring ports are in neighboring words.</summary>
@@ -736,6 +745,12 @@ public struct InlineArray30<T>
 
 [InlineArray(32)]
 public struct InlineArray32<T>
+{
+    private T _first;
+}
+
+[InlineArray(64)]
+public struct InlineArray64<T>
 {
     private T _first;
 }

@@ -20,6 +20,9 @@ public sealed class MapImage
 
     public GaleNode[] Nodes { get; } = new GaleNode[GaleLimit.NodesMax];
 
+    /// <summary>The UDP services that nodes have left, in the order of their ids.</summary>
+    public Dictionary<Generation, ImmutableArray<ServiceId>> Departures { get; } = [];
+
     /// <summary>Rings that are in use or that a plan has just written. Empty for a ring that this process may not read.</summary>
     public SortedDictionary<RingSlot, ImmutableArray<NodeIndex>> Rings { get; } = [];
 
@@ -53,6 +56,12 @@ public sealed class MapImage
                 break;
             case WriteNode node:
                 Nodes[node.Index.Value] = node.Value;
+                break;
+            case WriteDepartures { Services.IsEmpty: true } none:
+                Departures.Remove(none.Node);
+                break;
+            case WriteDepartures departures:
+                Departures[departures.Node] = departures.Services;
                 break;
             case WriteService service:
                 Services[service.Key] = service.Value;

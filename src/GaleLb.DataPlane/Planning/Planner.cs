@@ -17,8 +17,8 @@ namespace GaleLb.DataPlane.Planning;
 /// sent to the wrong node.</item>
 /// <item>Write the networks of clients. Remove old ones after the services, so that no allowed client is dropped.</item>
 /// <item>Write services, each with a single write that switches from the old ring to the new one. Then write port ranges.</item>
-/// <item>Write nodes that are about to stop and the new nodes of cleared indexes. Remove old nodes and services, and retire unused
-/// rings.</item>
+/// <item>Write nodes that are about to stop or have left a service, and the new nodes of cleared indexes. Remove old nodes and
+/// services, and retire unused rings.</item>
 /// <item>Remove old blocks.</item>
 /// </list>
 /// </summary>
@@ -64,6 +64,7 @@ public static class Planner
         List<MapOperation> after = [];
         foreach (int i in changed)
             PlanNode(new NodeIndex((ushort)i), image.Nodes[i], nodes[i], namedBefore[i], namedAfter[i], before, after);
+        PlanDepartures(image, table, before, after);
 
         HashSet<GaleAllowedKey> allowed = [.. table.Services.SelectMany(
             row => row.Allow.Select(network => GaleAllowedKey.From(row.Id, network)))];
@@ -138,6 +139,25 @@ public static class Planner
         if (namedBefore && namedAfter && !gone) before.Add(new WriteNode(index, default));
         place.Add(new ClearNextHop(index));
         place.Add(new WriteNode(index, wanted));
+    }
+
+    /// <summary>No ring may have a node that has left its service: such a node would lose each UDP flow with its next packet.</summary>
+    private static void PlanDepartures(MapImage image, ForwardingTable table, List<MapOperation> before, List<MapOperation> after)
+    {
+        Dictionary<Generation, ImmutableArray<ServiceId>> wanted =
+            table.Nodes.Where(node => !node.DepartedServices.IsEmpty).ToDictionary(node => node.Generation, node => node.DepartedServices);
+        foreach ((Generation node, ImmutableArray<ServiceId> present) in image.Departures)
+        {
+            ImmutableArray<ServiceId> remaining = [.. present.Intersect(wanted.GetValueOrDefault(node, []))];
+            if (remaining.Length < present.Length)
+                before.Add(new WriteDepartures(node, remaining));
+        }
+
+        foreach ((Generation node, ImmutableArray<ServiceId> services) in wanted)
+        {
+            if (services.Except(image.Departures.GetValueOrDefault(node, [])).Any())
+                after.Add(new WriteDepartures(node, services));
+        }
     }
 
     /// <summary>Finds the index of each used ring: one that already has this content, or a free one.</summary>
@@ -233,7 +253,7 @@ public static class Planner
                 Address = GaleAddress.From(row.Address),
                 Generation = row.Generation.Value,
                 Port = new Be16(row.Port),
-                Flags = GaleNodeFlag.Valid | row.Flows switch
+                Flags = GaleNodeFlag.Valid | (row.DepartedServices.IsEmpty ? GaleNodeFlag.None : GaleNodeFlag.Departed) | row.Flows switch
                 {
                     NodeFlows.Refuse => GaleNodeFlag.Refuse,
                     NodeFlows.KeepConnections => GaleNodeFlag.Leaving,

@@ -99,9 +99,11 @@ internal sealed record PacketExplanation(
             return Result("block", found);
         }
         if (protocol == Protocol.Udp && flow is not null
-            && table.Nodes.FirstOrDefault(row => row.Index == flow.NodeIndex) is { Flows: NodeFlows.KeepConnections } leaving)
+            && table.Nodes.FirstOrDefault(row => row.Index == flow.NodeIndex) is { } leaving
+            && (leaving.Flows == NodeFlows.KeepConnections || leaving.DepartedServices.Contains(found.Id)))
         {
-            why.Add($"{leaving.Name}, the node of this flow, is leaving: datagrams go to the node that the ring selects.");
+            string reason = leaving.Flows == NodeFlows.KeepConnections ? "is leaving" : "has left the service";
+            why.Add($"{leaving.Name}, the node of this flow, {reason}: datagrams go to the node that the ring selects.");
             flow = null;
         }
         if (flow is not null)

@@ -29,6 +29,8 @@ public static partial class CommandCodec
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
         CommandKind.BlockExpired => Fields(ref codec, (BlockExpired?)value),
         CommandKind.SetLoadShare when codec.StateVersion >= SetLoadShare.VersionMin => Fields(ref codec, (SetLoadShare?)value),
+        CommandKind.DeparturesExpired when codec.StateVersion >= ServiceDeparture.VersionMin =>
+            new DeparturesExpired(codec.Text(((DeparturesExpired?)value)?.Node)),
         CommandKind.AdvanceSlowStart when codec.StateVersion >= SlowStart.VersionMin =>
             new AdvanceSlowStart(codec.Text(((AdvanceSlowStart?)value)?.Service)),
         CommandKind.DrainNode => Fields(ref codec, (DrainNode?)value),

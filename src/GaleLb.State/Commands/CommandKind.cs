@@ -39,6 +39,9 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 7.</summary>
     NodeFailureConfirmed = 25,
+
+    /// <summary>Requires state version 7.</summary>
+    DeparturesExpired = 27,
     DrainNode = 30,
     UndrainNode = 31,
     SetNodeWeight = 32,

@@ -41,6 +41,7 @@ public static class CommandTexts
         NodeDrainRequests drain => [Node(drain.Node), .. Services("not_serving", drain.NotServing), .. Services(
             "draining", drain.Draining)],
         NodeDecision decision => [Node(decision.Node)],
+        DeparturesExpired expired => [Node(expired.Node)],
         SetLoadShare share => [Node(share.Node)],
         AdvanceSlowStart advance => [Service("service", advance.Service)],
         AddService add => Definition(add.Definition),

@@ -21,5 +21,8 @@ public sealed record SetLoadShare(string Node, byte Percent) : Command(CommandKi
 /// </summary>
 public sealed record AdvanceSlowStart(string Service) : Command(CommandKind.AdvanceSlowStart);
 
+/// <summary>Moves the flows of the UDP services that a node has left for flow_grace.</summary>
+public sealed record DeparturesExpired(string Node) : Command(CommandKind.DeparturesExpired);
+
 /// <summary>Removes an expired client block. <paramref name="Seen"/> is the index of its last change.</summary>
 public sealed record BlockExpired(ClientPrefix Prefix, LogIndex Seen) : Command(CommandKind.BlockExpired);

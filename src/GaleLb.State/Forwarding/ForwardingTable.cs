@@ -68,6 +68,12 @@ public sealed record NodeRow(NodeIndex Index, Generation Generation, string Name
 {
     /// <summary>How many connections a replica opens to the node at most; 0 for no limit.</summary>
     public uint MaxConnections { get; init; }
+
+    /// <summary>
+    /// The rows of UDP services that the node has left for longer than flow_grace, in order. Their packets go to the node that the ring
+    /// selects.
+    /// </summary>
+    public ImmutableArray<ServiceId> DepartedServices { get; init; } = [];
 }
 
 public static class NodeRows

@@ -119,6 +119,13 @@ public sealed class ForwardingTableBuilder
         && state.StateVersion >= ForwardingTable.LeavingVersionMin ? NodeFlows.KeepConnections
         : NodeFlows.Keep;
 
+    private static ImmutableArray<ServiceId> DepartedServices(ClusterState state, NodeRecord node) => node.Departures.IsEmpty ? [] :
+    [
+        .. node.Departures.Where(d => d.Since is null).Select(d => state.Services.GetValueOrDefault(d.Service))
+            .SelectMany(service => service is { Definition.Protocol: Protocol.Udp } ? service.Endpoints : [])
+            .Select(endpoint => endpoint.Id).OrderBy(id => id.Value),
+    ];
+
     private ImmutableArray<NodeRow> NodeRows(ClusterState state, NodeRecord[] records)
     {
         List<NodeRow> rows = new(records.Length + state.Retired.Count);
@@ -128,7 +135,7 @@ public sealed class ForwardingTableBuilder
             {
                 Add(new NodeRow(
                     node.Place.Index, node.Place.Generation, node.Name, node.Place.Address, node.Port, FlowsOf(state, node))
-                { MaxConnections = node.MaxConnections });
+                { MaxConnections = node.MaxConnections, DepartedServices = DepartedServices(state, node) });
             }
         }
 

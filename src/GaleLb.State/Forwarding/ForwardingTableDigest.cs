@@ -67,6 +67,7 @@ internal static class ForwardingTableDigest
 
     /// <summary>Added to the flows of a node in the same way.</summary>
     private const byte MaxConnections = 0x80;
+    private const byte Departed = 0x40;
 
     private static void Write(CanonicalWriter writer, ServiceRow service)
     {
@@ -102,8 +103,14 @@ internal static class ForwardingTableDigest
         writer.Text(node.Name);
         writer.Address(node.Address);
         writer.U16(node.Port);
-        writer.U8((byte)((byte)node.Flows | (node.MaxConnections > 0 ? MaxConnections : 0)));
+        writer.U8((byte)((byte)node.Flows | (node.MaxConnections > 0 ? MaxConnections : 0)
+            | (node.DepartedServices.IsEmpty ? 0 : Departed)));
         if (node.MaxConnections > 0)
             writer.U32(node.MaxConnections);
+        if (node.DepartedServices.IsEmpty)
+            return;
+        writer.Count(node.DepartedServices.Length);
+        foreach (ServiceId service in node.DepartedServices)
+            writer.U16(service.Value);
     }
 }

@@ -3,6 +3,7 @@ using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Rules;
 using GaleLb.State.Services;
 
 namespace GaleLb.State.Health;
@@ -13,14 +14,15 @@ public sealed partial class NodeHealthEvaluator
     private const int CrowdedFrom = ForwardingTable.NodesMax / 4 * 3;
 
     private readonly ExpirySweep<NodeRecord> _displaced = new();
+    private readonly ExpirySweep<NodeRecord> _departures = new();
     private readonly ExpirySweep<BlacklistEntry> _blacklist = new();
     private readonly ExpirySweep<RetiredPlace> _retired = new();
     private readonly ExpirySweep<BlockRecord> _blocks = new();
     private readonly ExpirySweep<ServiceRecord> _starts = new();
 
     /// <summary>
-    /// Ends blacklistings, retired slots and blocks whose time is over, raises the weights of starting nodes, and removes replaced nodes if
-    /// the cluster is nearly full.
+    /// Ends blacklistings, retired slots, departures and blocks whose time is over, raises the weights of starting nodes, and removes
+    /// replaced nodes if the cluster is nearly full.
     /// </summary>
     private void ProposeExpirations(ImmutableArray<Command>.Builder commands, LogTime logTimeNow, TimeSpan now)
     {
@@ -40,6 +42,9 @@ public sealed partial class NodeHealthEvaluator
         _retired.Collect(
             state.Retired, state.Retired.Values, r => r.Since.Plus(grace), r => new PlaceReleased(r.Place.Index, r.Place.Generation),
             commands, logTimeNow, now);
+        _departures.Collect(
+            state.Nodes, state.Nodes.Values, n => DepartureRules.NextExpiry(n, grace), n => new DeparturesExpired(n.Name), commands,
+            logTimeNow, now);
         _blocks.Collect(
             state.Blocks, state.Blocks.Values, b => b.Until, b => new BlockExpired(b.Prefix, b.LastChange), commands, logTimeNow, now);
         _starts.Collect(
@@ -50,6 +55,7 @@ public sealed partial class NodeHealthEvaluator
     private void ForgetExpirations()
     {
         _displaced.Forget();
+        _departures.Forget();
         _blacklist.Forget();
         _retired.Forget();
         _blocks.Forget();

@@ -49,6 +49,9 @@ public sealed record NodeRecord
     /// <summary>Whether the node asks for a drain and serves nothing else.</summary>
     public bool IsDrainRequested { get; init; }
 
+    /// <summary>The UDP services that the node has left, in the order of their names.</summary>
+    public ImmutableArray<ServiceDeparture> Departures { get; init; } = [];
+
     public required NodePhase Phase { get; init; }
 
     /// <summary>When the current phase began.</summary>

@@ -64,6 +64,7 @@ public static class CommandRules
             BlockOrder or BlockExpired => BlockRules.Apply(transition, command),
             AssignAddress or MoveAddress or SetSourceAddresses => AddressRules.Apply(transition, command),
             SetLoadShare share => HealthRules.SetLoadShare(transition, share),
+            DeparturesExpired expired => DepartureRules.Expire(transition, expired),
             AdvanceSlowStart advance => ServiceRules.AdvanceSlowStart(transition, advance),
             PlaceReleased released => RegistrationRules.Release(transition, released),
             _ => ClusterRules.Apply(transition, command),

@@ -58,10 +58,15 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     /// <summary>
     /// Stores a new or changed record and updates derived data. <paramref name="before"/> is the stored record, if there is one.
     /// </summary>
-    public NodeRecord PutNode(NodeRecord? before, NodeRecord after) => Store(before, after with { LastChange = Index });
+    public NodeRecord PutNode(NodeRecord? before, NodeRecord after) =>
+        Store(before, after with { LastChange = Index, Departures = DepartureRules.After(State, before, after) });
 
     /// <summary>Does not change <see cref="NodeRecord.LastChange"/>, so that decisions and requests about the node stay valid.</summary>
     public void SetLoadShare(NodeRecord node, byte percent) => Store(node, node with { LoadShare = percent });
+
+    /// <summary>Does not change <see cref="NodeRecord.LastChange"/> either.</summary>
+    public void SetDepartures(NodeRecord node, ImmutableArray<ServiceDeparture> departures) =>
+        Store(node, node with { Departures = departures });
 
     private NodeRecord Store(NodeRecord? before, NodeRecord after)
     {

@@ -57,6 +57,9 @@ public static partial class StateSnapshotCodec
         RegisteredIndex = codec.Index(value?.RegisteredIndex),
         LastChange = codec.Index(value?.LastChange),
         LoadShare = codec.StateVersion >= SetLoadShare.VersionMin ? LoadShare(ref codec, value?.LoadShare) : (byte)100,
+        Departures = codec.StateVersion < ServiceDeparture.VersionMin ? [] : codec.List(
+            value?.Departures, ForwardingTable.ServicesMax, elementBytesMin: 3,
+            static (scoped ref c, departure) => new ServiceDeparture(c.Text(departure?.Service), c.OptionalTime(departure?.Since))),
     };
 
     private static NodePhase Phase(scoped ref FieldCodec codec, NodeRecord? value, out bool isDefined, out bool asksForDrain)

@@ -19,7 +19,8 @@ public class PacketRig : IDisposable
     private const int TagsAt = 22;
     private const long ClockGrainMs = 10;
 
-    private static readonly string[] Hashes = ["services", "service_ranges", "fragments", "blocks", "allowed_clients", "address_leases"];
+    private static readonly string[] Hashes =
+        ["services", "service_ranges", "fragments", "blocks", "allowed_clients", "address_leases", "node_departures"];
 
     private readonly Dictionary<string, BpfMap> _maps = [];
     private readonly Dictionary<string, BpfProgram> _programs = [];
@@ -437,6 +438,7 @@ public class PacketRig : IDisposable
 
     private static bool Delete(BpfMap map, byte[] key) => key.Length switch
     {
+        4 => map.Delete(MemoryMarshal.Read<uint>(key)),
         16 => map.Delete(MemoryMarshal.Read<GaleAddress>(key)),
         20 => map.Delete(MemoryMarshal.Read<GaleServiceKey>(key)),
         24 => map.Delete(MemoryMarshal.Read<GaleRangeKey>(key)),

@@ -159,6 +159,25 @@ public sealed class PlannerTests
         plan.Select(o => o.GetType().Name).Should().Equal(nameof(WriteRing), nameof(WriteService), nameof(WriteNode), nameof(RetireRing));
     }
 
+    [Fact]
+    public void Plan_NodeLeavesAServiceAndReturns_IsNeverDepartedWhileTheRingHasIt()
+    {
+        NodeRow first = Node(0, Addresses[0]), second = Node(1, Addresses[1], generation: 2);
+        ForwardingTable both = Of(1, [Service(7, null, 80, 0)], [Ring(0, 0, 1)], [first, second]);
+        ForwardingTable left = both with { Rings = [Ring(0, 1)], Nodes = [first with { DepartedServices = [new ServiceId(7)] }, second] };
+        Apply(both);
+
+        Steps(Apply(left)).Should().ContainInOrder(nameof(WriteService), nameof(WriteDepartures));
+        Apply(left).Should().BeEmpty();
+        ImmutableArray<MapOperation> back = Apply(both);
+
+        Steps(back).Should().ContainInOrder(nameof(WriteDepartures), nameof(WriteService));
+        back.OfType<WriteDepartures>().Single().Services.Should().BeEmpty();
+        back.OfType<WriteNode>().Single().Value.Flags.Should().Be(GaleNodeFlag.Valid);
+
+        static IEnumerable<string> Steps(ImmutableArray<MapOperation> plan) => plan.Select(step => step.GetType().Name);
+    }
+
     /// <summary>A floating address is added that belongs to one service, while another service uses every address of the machine.</summary>
     [Fact]
     public void Plan_TwoServicesOfOneAddressAndPort_TheOneWithTheAddressGetsItAndIsTold()

@@ -141,6 +141,20 @@ public sealed class PacketExplanationTests
         Trace(table, protocol: protocol, flow: Flow(First)).Node!.Name.Should().Be(expected);
     }
 
+    [Fact]
+    public void Of_DatagramFlowOfANodeThatHasLeftTheService_FollowsTheRing()
+    {
+        ForwardingTable table = Table();
+        table = table with
+        {
+            Services = [table.Services[0] with { Protocol = Protocol.Udp }],
+            Rings = [table.Rings[0] with { Slots = [.. table.Rings[0].Slots.Select(_ => Second.Index)] }],
+            Nodes = [First with { DepartedServices = [table.Services[0].Id] }, Second],
+        };
+
+        Trace(table, protocol: Protocol.Udp, flow: Flow(First)).Node!.Name.Should().Be("node-2");
+    }
+
     /// <summary>With L2 and L3, only the packet programs know the node of a flow.</summary>
     [Theory]
     [InlineData(ForwardingMode.L3, true)]

@@ -54,6 +54,7 @@ internal static class CommandSamples
         new BlockExpired(V6, Seen),
         new SetLoadShare("node-1", 55),
         new AdvanceSlowStart("web"),
+        new DeparturesExpired("node-1"),
         new DrainNode("node-1", Force: true),
         new UndrainNode("node-1"),
         new SetNodeWeight("node-1", 5, Force: false),

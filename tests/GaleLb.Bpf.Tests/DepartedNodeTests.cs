@@ -1,0 +1,61 @@
+using GaleLb.Bpf.Tests.Support;
+using GaleLb.DataPlane.Layout;
+using GaleLb.State.Forwarding;
+
+namespace GaleLb.Bpf.Tests;
+
+/// <summary>Which node gets the datagrams of a flow whose node, node 0, has left one service. Node 1 replaces it in the ring.</summary>
+public sealed class DepartedNodeTests(PacketRig rig) : IClassFixture<PacketRig>
+{
+    private static readonly ServiceId Own = new(65), Other = new(1);
+
+    [RootTheory]
+    [InlineData(ForwardingMode.L4, 0)]
+    [InlineData(ForwardingMode.L4, 1)]
+    [InlineData(ForwardingMode.L4, 3)]
+    [InlineData(ForwardingMode.L3, 0)]
+    [InlineData(ForwardingMode.L2, 0)]
+    public void Flow_NodeHasLeftItsService_FollowsTheRing(ForwardingMode forwarding, int answers)
+    {
+        World.SetUp(rig, 2, _ => 0, forwarding: forwarding);
+        rig.Map("services").Update(
+            new GaleServiceKey { Address = GaleAddress.From(World.VipFour.Address), Port = new Be16(80), Protocol = PacketBuilder.Udp },
+            new GaleService { ServiceId = Own.Value, TargetPort = new Be16(8080), Forwarding = forwarding });
+        byte[] first = Send();
+        for (int n = 0; n < answers; n++)
+        {
+            ParsedFrame sent = ParsedFrame.From(first);
+            rig.Run(GaleObject.TcPrivate, PacketBuilder.Build(sent.Destination, sent.Source, PacketBuilder.Udp));
+            Send();
+        }
+
+        Send();
+        rig.PutRing(0, _ => 1);
+
+        Leave(Other);
+        NodeOf(Send()).Should().Be(0, "the node has left another service");
+        Leave(Own);
+        NodeOf(Send()).Should().Be(1);
+        Leave(Other);
+        NodeOf(Send()).Should().Be(1, "the flow has its new node");
+    }
+
+    private void Leave(ServiceId service)
+    {
+        rig.Map("nodes").TryLookUp(0u, out GaleNode node);
+        rig.Map("nodes").Update(0u, node with { Flags = GaleNodeFlag.Valid | GaleNodeFlag.Departed });
+        rig.Map("node_departures").Update(node.Generation, GaleDepartures.Of([service]));
+    }
+
+    /// <summary>Returns the index of the node whose next hop a frame goes to.</summary>
+    private int NodeOf(byte[] frame) => Enumerable.Range(0, 2).Single(index =>
+        rig.Map("next_hops").TryLookUp((uint)index, out GaleNextHop hop) && hop.DestinationMac == MacAddress.From(frame.AsSpan(0, 6)));
+
+    private byte[] Send()
+    {
+        (uint verdict, byte[] frame) =
+            rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(World.Client(ipv4: true, 1), World.VipFour, PacketBuilder.Udp));
+        Verdict.Name(GaleObject.XdpPublic, verdict).Should().Be(Verdict.Redirect);
+        return frame;
+    }
+}
