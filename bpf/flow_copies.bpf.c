@@ -104,6 +104,8 @@ static __always_inline int copy_update(const struct flow_order *order, const str
 		slot->proxy = copy->proxy;
 	} else if (how) {
 		slot_close(slot, how);
+		if (how & CLOSE_RESET && slot->proxy)
+			slot->proxy |= GALE_PROXY_DOUBTED;
 	}
 	if (!error) {
 		slot->proxy |= copy->proxy;
