@@ -25,6 +25,9 @@ public sealed partial class DotNextReplica
 
     public TimeSpan? SinceLeaderBefore(Term term)
     {
+        // A leader that reads under a lease grants addresses for longer than members have confirmed it.
+        if (_options.LeaseReads)
+            return null;
         lock (_gate)
             return (_contacts with { Term = Term }).Before(term) is { } at ? _time.GetElapsedTime(_started) - at : null;
     }

@@ -37,6 +37,19 @@ public sealed class LeaseReadTests
         }).WaitAsync(TimeSpan.FromSeconds(60));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task SinceLeaderBefore_WithLeaseReads_IsUnknown(bool leaseReads)
+    {
+        await using TestCluster cluster = new(1) { Configure = options => options with { LeaseReads = leaseReads } };
+        cluster.StartAll();
+        await cluster.WriteAsync("one");
+        IReplica replica = cluster.Running.Single().Replica;
+
+        (replica.SinceLeaderBefore(replica.Status.Term) is null).Should().Be(leaseReads);
+    }
+
     [Fact]
     public async Task Vote_JustAfterTheStart_IsRefusedWithLeases()
     {
