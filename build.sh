@@ -7,6 +7,7 @@ cd "$root"
 logs=$root/.build/logs
 stamps=$root/.build/stamps
 rid=linux-x64
+readonly last_release=1058177e
 # Another prefix lets a second clone run beside this one.
 export GALE_DEMO_PREFIX=${GALE_DEMO_PREFIX:-galedemo-} GALE_E2E_PREFIX=${GALE_E2E_PREFIX:-galee2e-}
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true
@@ -37,7 +38,7 @@ usage: ./build.sh VERB [arguments]
                                 a benchmark; --quick: only to see that it works
   sim [--seeds N] [--seed S]    the deterministic simulator of address leases; sim --help lists all options
   soak [MINUTES] [SEED]         real processes to which something happens all the time, beside connections that are held; needs root
-  upgrade [COMMIT]              a rolling upgrade from a release (43fe317), which it builds, under load; needs root
+  upgrade [COMMIT]              rolling upgrades under load from the last release, or from COMMIT, which it builds; needs root
   fuzz packets [--packets N] [--seed S] [--hook xdp|tc]
                                 damaged packets through the packet programs; needs root
   fuzz consensus [--seeds N] [--seed S] [--prove-plants]
@@ -553,7 +554,7 @@ verb_soak() {
 verb_upgrade() {
 	need_root upgrade
 	local commit release tree
-	commit=$(git rev-parse --verify --quiet "${1:-43fe317}^{commit}") || die 2 "upgrade: there is no commit ${1:-43fe317} in this clone"
+	commit=$(git rev-parse --verify --quiet "${1:-$last_release}^{commit}") || die 2 "upgrade: there is no commit ${1:-$last_release} in this clone"
 	tree=$root/.build/release/$commit
 	release=$tree/bin
 	build_all release
@@ -563,7 +564,14 @@ verb_upgrade() {
 		step "the release, ${commit:0:7}" release env -u CI "$tree/build.sh" build
 	fi
 	build_tests
-	GALE_RELEASE_BIN=$release run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
+	export GALE_RELEASE_BIN=$release
+	if [[ $commit == "$last_release"* ]]; then
+		run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
+		GALE_E2E_REPLICAS=5 run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
+	else
+		# Older releases lack the keys that the other cases set.
+		run_tests --partial --filter 'FullyQualifiedName~Tests.ReleaseTests' e2e/GaleLb.E2E.Tests
+	fi
 	totals
 }
 

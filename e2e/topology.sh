@@ -46,7 +46,7 @@
 # Settings of the printed configurations, from the environment:
 #   GALE_CHECKS_TIMEOUT (1s)  GALE_BLACK_LIST_AFTER_FAILS (5)  GALE_BLACK_LIST_EXPIRY (5m)
 #   GALE_CONSENSUS (the default of consensus)  GALE_ENFORCE_SINGLE_CONFIGURATION (false)  GALE_XDP_MODE (auto)  GALE_DECAPSULATION (auto)
-#   GALE_ON_EXIT (the default of on_exit)
+#   GALE_ON_EXIT (the default of on_exit)  GALE_LEASE_READS (the default of lease_reads)
 #   GALE_FAILOVER            failover, with the service addresses .50 to .52 of both families: with "bgp" of the service network, otherwise
 #                            of the public one. Without it, the service is on the replicas' own addresses
 #   GALE_SERVICE_NETWORK     1 or 9: the network of these addresses
@@ -416,6 +416,7 @@ $role
 enforce_single_configuration = ${GALE_ENFORCE_SINGLE_CONFIGURATION:-false}
 data_directory = "$2/lb-$1/data"
 ${GALE_CONSENSUS:+consensus = \"$GALE_CONSENSUS\"}
+${GALE_LEASE_READS:+lease_reads = $GALE_LEASE_READS}
 addresses = [
 $(printf '%s\n' "${peers[@]}")
 ]

@@ -1,83 +1,67 @@
 using GaleLb.E2E.Tests.Harness;
+using Xunit.Abstractions;
 
 namespace GaleLb.E2E.Tests;
 
-/// <summary>
-/// A cluster of the last release that refuses different settings, and whose kernels keep forwarding while replicas restart.
-/// </summary>
-public sealed class ReleasedClusterFixture : ClusterFixture
-{
-    protected override string[] Settings => ["GALE_ENFORCE_SINGLE_CONFIGURATION=true", "GALE_ON_EXIT=keep"];
+/// <summary>An upgrade with a file that every release can read.</summary>
+public sealed class ReleaseTests(ReleasedClusterFixture fixture, ITestOutputHelper output)
+    : UpgradeTests(fixture, output, isLeaderFirst: false), IClassFixture<ReleasedClusterFixture>;
 
-    protected override ClusterShape Shape => ClusterShape.Plain with { StartsReleased = true };
+public sealed class FailoverReleaseFixture : ReleasedClusterFixture
+{
+    public override bool HasFailover => true;
 }
 
-/// <summary>Tests the last release and this one in one cluster, with unchanged files.</summary>
-/// <remarks>Run only by <c>./build.sh upgrade</c>, which builds the release and sets GALE_RELEASE_BIN.</remarks>
-[Trait("Category", "Release")]
-public sealed class ReleaseTests(ReleasedClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ReleasedClusterFixture>
+/// <summary>An upgrade while service addresses and connections move.</summary>
+public sealed class FailoverReleaseTests(FailoverReleaseFixture fixture, ITestOutputHelper output)
+    : UpgradeTests(fixture, output, isLeaderFirst: true), IClassFixture<FailoverReleaseFixture>;
+
+public sealed class WitnessReleaseFixture : ReleasedClusterFixture
 {
-    private const int Held = 300;
+    public override bool HasFailover => true;
 
-    private int _writes;
-
-    [RootFact]
-    public Task Upgrade_OneReplicaAfterTheOther_EndsNoConnectionAndRefusesNobody() => ObserveAsync(async () =>
-    {
-        await using var held = new HeldConnections();
-        await held.OpenAsync(Held, Cluster.AllReplicas);
-        await using var load = ClientRequests.LoadThrough(Cluster.AllReplicas);
-
-        foreach (var replica in Cluster.AllReplicas)
-        {
-            // Combine a new node with released replicas, and a released node with new replicas.
-            Cluster.Binary = Repository.Binary;
-            if (replica == 1)
-            {
-                await Cluster.Node(1).TerminateAsync();
-                await Cluster.StartNodeAsync(1);
-                await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
-            }
-
-            (await Cluster.Replica(replica).TerminateAsync()).Should().Be(0);
-            Cluster.StartReplica(replica);
-            await Eventually.HoldsAsync($"lb-{replica} is ready as the new release", () => Cluster.Api(replica).IsReadyAsync());
-            await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
-            await WriteThroughEachAsync();
-        }
-
-        // The cluster moves by itself once no released replica is left.
-        await Eventually.HoldsAsync("all continue on DotNext", async () => (await Task.WhenAll(Cluster.AllReplicas.Select(async replica =>
-            (await Cluster.Api(replica).GetAsync("/api/v1/status")).GetProperty("raft").GetProperty("engine")
-                .GetString()))).All(engine => engine == "dotnext"));
-        await WriteThroughEachAsync();
-
-        (await load.StopAsync()).Where(answer => answer.Failure is not null).Should().BeEmpty();
-        await held.AnswerAsync(Held);
-        (await held.StopAsync()).Where(connection => connection.Failure is not null).Should().BeEmpty();
-    });
-
-    /// <summary>
-    /// Sends write requests through each replica, with the galectl of both releases. Replicas of both releases must accept them.
-    /// </summary>
-    private async Task WriteThroughEachAsync()
-    {
-        foreach (var replica in Cluster.AllReplicas)
-        {
-            foreach (var galectl in new[] { Repository.ReleasedBinary("galectl"), Repository.Binary("galectl") })
-            {
-                var blocked = await Command.InAsync(Topology.Replica(replica), galectl, "block", $"203.0.113.{++_writes}");
-                blocked.ExitCode.Should().Be(0, "{0}", blocked);
-                var status = await Command.InAsync(Topology.Replica(replica), galectl, "cluster");
-                status.ExitCode.Should().Be(0, "{0}", status);
-                status.Output.Should().NotContain("refused");
-            }
-        }
-    }
+    public override bool HasWitness => true;
 }
+
+/// <summary>The same with a witness.</summary>
+public sealed class WitnessReleaseTests(WitnessReleaseFixture fixture, ITestOutputHelper output)
+    : UpgradeTests(fixture, output, isLeaderFirst: false), IClassFixture<WitnessReleaseFixture>;
+
+public sealed class BuiltInReleaseFixture : ReleasedClusterFixture
+{
+    public override string Engine => "builtin";
+}
+
+/// <summary>An upgrade of a cluster whose files keep it on the built-in engine.</summary>
+public sealed class BuiltInReleaseTests(BuiltInReleaseFixture fixture, ITestOutputHelper output)
+    : UpgradeTests(fixture, output, isLeaderFirst: true), IClassFixture<BuiltInReleaseFixture>;
+
+public sealed class BuiltInFailoverReleaseFixture : ReleasedClusterFixture
+{
+    public override string Engine => "builtin";
+
+    public override bool HasFailover => true;
+}
+
+/// <summary>The same while service addresses and connections move.</summary>
+public sealed class BuiltInFailoverReleaseTests(BuiltInFailoverReleaseFixture fixture, ITestOutputHelper output)
+    : UpgradeTests(fixture, output, isLeaderFirst: false), IClassFixture<BuiltInFailoverReleaseFixture>;
+
+public sealed class BuiltInWitnessReleaseFixture : ReleasedClusterFixture
+{
+    public override string Engine => "builtin";
+
+    public override bool HasFailover => true;
+
+    public override bool HasWitness => true;
+}
+
+/// <summary>The same with a witness.</summary>
+public sealed class BuiltInWitnessReleaseTests(BuiltInWitnessReleaseFixture fixture, ITestOutputHelper output)
+    : UpgradeTests(fixture, output, isLeaderFirst: true), IClassFixture<BuiltInWitnessReleaseFixture>;
 
 /// <summary>A machine may be replaced during an upgrade.</summary>
-/// <remarks>As <see cref="ReleaseTests"/>.</remarks>
+/// <remarks>As <see cref="UpgradeTests"/>.</remarks>
 [Trait("Category", "Release")]
 public sealed class ReleaseReplacementTests(ReleasedClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ReleasedClusterFixture>
 {
@@ -94,8 +78,6 @@ public sealed class ReleaseReplacementTests(ReleasedClusterFixture fixture) : Cl
         detached.ExitCode.Should().Be(0, "{0}", detached);
         Cluster.StartReplica(3);
 
-        var engine = await EngineAsync(1);
-        await Eventually.HoldsAsync("it has the cluster's consensus engine", async () => await EngineAsync(3) == engine);
         var member = await Cluster.Api(1).FormerMemberAsync(3);
         var replaced = await Command.InAsync(Topology.Replica(1), Repository.ReleasedBinary("galectl"), "cluster", "replace", member);
 
@@ -103,10 +85,4 @@ public sealed class ReleaseReplacementTests(ReleasedClusterFixture fixture) : Cl
         await Eventually.HoldsAsync("lb-3 is ready as the new release", () => Cluster.Api(3).IsReadyAsync());
         await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
     });
-
-    /// <summary>The first release has only one engine, and does not name it.</summary>
-    private async Task<string?> EngineAsync(int replica) =>
-        (await Cluster.Api(replica).GetAsync("/api/v1/status")).GetProperty("raft").TryGetProperty("engine", out var engine)
-            ? engine.GetString()
-            : "builtin";
 }

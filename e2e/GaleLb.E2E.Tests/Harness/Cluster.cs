@@ -11,7 +11,7 @@ public sealed class Cluster : IAsyncDisposable
     /// <summary>The checks_timeout in the replicas' configuration.</summary>
     public static readonly TimeSpan ChecksTimeout = TimeSpan.FromSeconds(1);
 
-    public static readonly ImmutableArray<int> AllReplicas = [1, 2, 3];
+    public static readonly ImmutableArray<int> AllReplicas = [.. Enumerable.Range(1, Topology.Replicas)];
 
     private readonly Topology _topology;
     private readonly Dictionary<int, Daemon> _replicas = [];

@@ -7,13 +7,15 @@ namespace GaleLb.E2E.Tests.Harness;
 /// <summary>The namespaces that e2e/topology.sh creates; a drawing is in that script.</summary>
 public sealed class Topology : IAsyncDisposable
 {
-    public const int Replicas = 3;
     public const int Nodes = 4;
     public const int ClientsPort = 8080;
     public const int ApiPort = 5555;
     public const int NodePort = 7070;
     public const int LoadBalancerPort = 9090;
     public const int RouterMtu = 1400;
+
+    /// <summary>Only the tests of upgrades are written for any number.</summary>
+    public static readonly int Replicas = (int)Campaign.Setting("GALE_E2E_REPLICAS", 3);
     private const int WideNodesInAll = 7;
     private const int ServiceNetwork = 9;
     private static readonly string CommonPrefix = Environment.GetEnvironmentVariable("GALE_E2E_PREFIX") ?? "galee2e-";
