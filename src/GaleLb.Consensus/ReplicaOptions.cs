@@ -30,7 +30,7 @@ public sealed record ReplicaOptions
     /// <summary>The configured addresses of all replicas, including this one. Used only while the data directory is empty.</summary>
     public required ImmutableArray<string> Addresses { get; init; }
 
-    /// <summary>Election and heartbeat timeouts in ticks, and the limits of the core.</summary>
+    /// <summary>Election and heartbeat timeouts in ticks, and the limits of the engine.</summary>
     public RaftOptions Raft { get; init; } = new();
 
     /// <summary>The length of a tick.</summary>

@@ -74,7 +74,7 @@ public sealed class ReplicaStore
 
     public MemberId Self { get; }
 
-    /// <summary>The data with which the core starts. Empty after <see cref="ForgetRecovery"/>.</summary>
+    /// <summary>The data with which the engine starts. Empty after <see cref="ForgetRecovery"/>.</summary>
     public RaftRecovery Recovery { get; private set; }
 
     /// <summary>The newest snapshot when the directory was opened. Null after <see cref="ForgetRecovery"/>.</summary>
@@ -199,7 +199,7 @@ public sealed class ReplicaStore
             new RecoveryReport(created, reader.TruncatedBytes, reader.TailSuspect, damage));
     }
 
-    /// <summary>Releases the recovered log and snapshot. The core and the state machine keep what they need.</summary>
+    /// <summary>Releases the recovered log and snapshot. The engine and the state machine keep what they need.</summary>
     public void ForgetRecovery() => (Recovery, Snapshot) = (new RaftRecovery(), null);
 
     /// <summary>Adds entries, which the next <see cref="Flush"/> writes.</summary>

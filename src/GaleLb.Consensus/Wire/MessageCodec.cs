@@ -12,7 +12,7 @@ public static class MessageCodec
 {
     public const byte Version = 1;
 
-    /// <summary>The maximum size of a message that the decoder accepts. Messages of the core are much smaller.</summary>
+    /// <summary>The maximum size of a message that the decoder accepts. Messages of the engine are much smaller.</summary>
     public const int MessageBytesMax = 64 << 20;
 
     private enum Kind : byte
@@ -38,7 +38,7 @@ public static class MessageCodec
         return output.WrittenSpan.ToArray();
     }
 
-    /// <exception cref="ArgumentException">The entries of the message do not follow its previous index. The core sends no such
+    /// <exception cref="ArgumentException">The entries of the message do not follow its previous index. The engine sends no such
     /// message.</exception>
     public static void Encode(Message message, IBufferWriter<byte> output)
     {

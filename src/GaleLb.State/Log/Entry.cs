@@ -6,7 +6,7 @@ public enum EntryKind : byte
     /// <summary>The first entry of a new leader, which also commits the entries of earlier terms (thesis §3.6.2).</summary>
     Empty = 0,
 
-    /// <summary>A command for the state machine. The core does not interpret it.</summary>
+    /// <summary>A command for the state machine. The engine does not interpret it.</summary>
     Command = 1,
 
     /// <summary>A complete <see cref="Membership"/>. It applies as soon as the entry is appended (thesis §4.1).</summary>
@@ -22,5 +22,5 @@ public readonly record struct HardState(Term Term, MemberId Vote);
 /// <summary>Identifies a snapshot by the last entry that it covers, with the membership at that entry.</summary>
 public sealed record SnapshotMetadata(LogIndex Index, Term Term, Membership Membership);
 
-/// <summary>A snapshot of the state machine. The core does not interpret <paramref name="State"/>.</summary>
+/// <summary>A snapshot of the state machine. The engine does not interpret <paramref name="State"/>.</summary>
 public sealed record Snapshot(SnapshotMetadata Metadata, ReadOnlyMemory<byte> State);
