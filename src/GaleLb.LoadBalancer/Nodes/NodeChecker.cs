@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.IO.Hashing;
 using System.Net;
 using System.Text;
 using GaleLb.Checks;
@@ -192,7 +193,7 @@ internal sealed class NodeChecker(
 
     /// <summary>When in each interval a node is checked. Nodes with similar names are spread over all of it.</summary>
     internal static long TurnOf(string node, double turn, long interval) =>
-        ((uint)XxHash64.Of(Encoding.UTF8.GetBytes(node), seed: 0) + (long)(turn * interval)) % interval;
+        ((uint)XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(node)) + (long)(turn * interval)) % interval;
 
     /// <summary>The time until this replica's next turn. Replicated time is nearly the same on all replicas.</summary>
     private TimeSpan UntilNext(string node, CheckedService service)

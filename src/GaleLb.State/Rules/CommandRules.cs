@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.IO.Hashing;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -18,7 +19,7 @@ public static class CommandRules
         ulong bodyHash = 0;
         if (envelope.IdempotencyKey is { } key)
         {
-            bodyHash = XxHash64.Of(CommandCodec.EncodeBody(envelope.Command), seed: 0);
+            bodyHash = XxHash64.HashToUInt64(CommandCodec.EncodeBody(envelope.Command));
             if (state.Answers.TryGetValue(key, out RememberedAnswer? remembered))
                 return (transition.State, Repeat(transition, remembered, bodyHash));
         }

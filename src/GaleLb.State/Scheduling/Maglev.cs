@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -33,8 +34,8 @@ public static class Maglev
     {
         Span<byte> bytes = stackalloc byte[NameRules.NodeNameMax * 3];
         bytes = bytes[..Encoding.UTF8.GetBytes(name, bytes)];
-        ulong offset = XxHash64.Of(bytes, hashSeed);
-        ulong skip = XxHash64.Of(bytes, ~hashSeed);
+        ulong offset = XxHash64.HashToUInt64(bytes, unchecked((long)hashSeed));
+        ulong skip = XxHash64.HashToUInt64(bytes, unchecked((long)~hashSeed));
         return new MaglevPermutation((uint)(offset % (ulong)slots), (uint)((skip % (ulong)(slots - 1)) + 1));
     }
 

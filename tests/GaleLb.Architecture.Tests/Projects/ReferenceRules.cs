@@ -6,6 +6,7 @@ namespace GaleLb.Architecture.Tests.Projects;
 internal static class ReferenceRules
 {
     private static readonly string[] Pure = ["GaleLb.State"];
+    private static readonly string[] PurePackages = ["System.IO.Hashing"];
     private static readonly string[] Edges = ["GaleLb.Api", "GaleLb.Rpc", "GaleLb.DataPlane", "GaleLb.Configuration", "GaleLb.Checks"];
     private static readonly string[] Libraries = [.. Pure, .. Edges, "GaleLb.Storage"];
 
@@ -60,7 +61,7 @@ internal static class ReferenceRules
 
         foreach (var package in project.Packages)
         {
-            if (Pure.Contains(project.Name))
+            if (Pure.Contains(project.Name) && !PurePackages.Contains(package))
             {
                 yield return $"{project.Name} is pure and may not use the package {package}";
             }
