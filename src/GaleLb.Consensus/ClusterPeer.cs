@@ -9,15 +9,19 @@ using GaleLb.State.Log;
 namespace GaleLb.Consensus;
 
 /// <summary>A member as DotNext's cluster sees it. Converts the calls to messages between replicas.</summary>
-internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
+internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
 {
     private readonly DotNextReplica _replica;
     private readonly ClusterMemberId _id;
     private readonly CancellationTokenSource _removed = new();
     private IRaftClusterMember.ReplicationState _state;
     private Term _matchTerm;
-    private Confirmation? _confirmed;
-    private Heartbeat? _heartbeat;
+
+    /// <summary>When the member began to store entries, by <see cref="DotNextReplica.Now"/>; −1 while it has all that it got.</summary>
+    private long _storingSince = -1;
+
+    /// <summary>How long that took last time, in milliseconds.</summary>
+    private long _storeTime;
 
     /// <summary>The last request was not answered. Entries are sent again only after the member has answered an empty request.</summary>
     private bool _silent;
@@ -55,8 +59,12 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
     /// <summary>The time of the last answer, or when it became a member, by <see cref="DotNextReplica.Now"/>.</summary>
     public long AnsweredAt { get; private set; }
 
-    /// <summary>When the newest request that the member has accepted in a leadership was sent; null if there is none.</summary>
-    public long? ConfirmedAt(Term leading) => Volatile.Read(ref _confirmed) is { } newest && newest.Term == leading ? newest.SentAt : null;
+    /// <summary>When the first request of the last leadership left, by <see cref="DotNextReplica.Now"/>.</summary>
+    public long FirstAskedAt { get; private set; }
+
+    /// <summary>How long the member has been storing the present entries, or how long it took for the last ones.</summary>
+    public TimeSpan StoreTime =>
+        TimeSpan.FromMilliseconds(Volatile.Read(ref _storingSince) is >= 0 and var since ? _replica.Now - since : _storeTime);
 
     ClusterMemberId IClusterMember.Id => _id;
 
@@ -78,6 +86,7 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
     public void Dispose()
     {
         IsRemoved = true;
+        ForgetEnded();
         _removed.Cancel();
         _removed.Dispose();
     }
@@ -114,28 +123,39 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
     {
         Term leading = new((ulong)term);
         LogIndex previous = new((ulong)prevLogIndex), last = new((ulong)(prevLogIndex + entries.Count));
-        return IsRemote
-            ? await ReplicateAsync(leading, previous, last, new LogIndex((ulong)commitIndex), token).ConfigureAwait(false)
-            : Replicated(leading, HeartbeatResult.ReplicatedWithLeaderTerm, last);
+        if (!IsRemote)
+            return Replicated(leading, HeartbeatResult.ReplicatedWithLeaderTerm, last);
+        try
+        {
+            return await ReplicateAsync(leading, previous, last, new LogIndex((ulong)commitIndex), token).ConfigureAwait(false);
+        }
+        catch (MemberUnavailableException)
+        {
+            // DotNext ends the leadership if a majority is unavailable in a round, and counts a member so whose disk is many rounds behind.
+            // For this result, it counts the member as present without entries, and changes nothing. Heartbeats show who is absent.
+            return Replicated(leading, HeartbeatResult.UnsupportedVersion, LogIndex.Zero);
+        }
     }
 
     /// <summary>
-    /// Sends all that the member lacks up to <paramref name="last"/>, in as many requests as that takes. DotNext would send one request for
-    /// each round of heartbeats. And as long as a member lacks entries, it would wait in each round until the others have answered or timed
-    /// out.
+    /// Sends all that the member lacks up to <paramref name="last"/>, in as many requests as that takes, and waits for its disk for as long
+    /// as it answers heartbeats. DotNext would send one request for each round. And as long as a member lacks entries, it would wait in
+    /// each round until the others have answered or timed out.
     /// </summary>
     /// <param name="assumed">The last entry that the member probably has, if it has not confirmed any in this leadership.</param>
     public async Task<Result<ReplicationStatus>> ReplicateAsync(
         Term leading, LogIndex assumed, LogIndex last, LogIndex commit, CancellationToken token)
     {
         if (_matchTerm != leading)
-            (_matchTerm, Match) = (leading, LogIndex.Zero);
-        LogIndex known = Match > LogIndex.Zero && Match < last ? Match : assumed;
+            (Match, FirstAskedAt, _storingSince, _matchTerm) = (LogIndex.Zero, _replica.Now, -1, leading);
+        LogIndex known = Match > LogIndex.Zero ? Match : assumed;
+        // DotNext queues the rounds for a slow member. The first one takes the entries of all, so that the others need no sync.
+        LogIndex end = Match < last ? _replica.Log.LastIndex : last;
         // Nothing follows the end of the log, so an absent member costs neither entries nor a snapshot.
         for (LogIndex previous = _silent ? _replica.Log.LastIndex : known; ;)
         {
             (Term PreviousTerm, ImmutableArray<Entry> Entries)? missing = _replica.Log.ReadAfter(
-                previous, last, _replica.Limits.AppendBytesMax);
+                previous, end, _replica.Limits.AppendBytesMax);
             // The term changes before another leader's entries are appended, so the entries that were read belong to this leadership.
             if (_replica.Term != leading)
                 return Replicated(_replica.Term, HeartbeatResult.Rejected, previous);
@@ -150,15 +170,30 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
             }
 
             AppendRequest request = new(_replica.Self, Member.Id, leading, previous, portion.PreviousTerm, portion.Entries, commit);
-            long sentAt = _replica.Now;
-            AppendResponse answer = await CallAsync<AppendResponse>(request, _replica.RequestTimeout, token).ConfigureAwait(false);
+            Confirmation sent = Leaving(leading);
+            if (!portion.Entries.IsEmpty && _storingSince < 0)
+                Volatile.Write(ref _storingSince, sent.At);
+            AppendResponse answer;
+            try
+            {
+                answer = await CallAsync<AppendResponse>(request, _replica.RequestTimeout, token).ConfigureAwait(false);
+            }
+            catch (MemberUnavailableException e) when (e.InnerException is TimeoutException && AnsweredAt > sent.At)
+            {
+                // Its disk is slow, or a message was lost. The member accepts what follows these entries once it has stored them, and
+                // rejects it at once if it lacks them.
+                previous = new LogIndex(previous.Value + (ulong)portion.Entries.Length);
+                continue;
+            }
+
             if (answer.Accepted)
             {
-                Volatile.Write(ref _confirmed, new Confirmation(leading, sentAt));
                 previous = Match = answer.Index;
+                Accepted(sent);
+                bool hasStored = EndStoring();
                 if (previous >= last)
                 {
-                    if (!portion.Entries.IsEmpty)
+                    if (hasStored)
                         _ = _replica.SendCommitAsync();
                     return Replicated(
                         leading, answer.HintTerm == leading ? HeartbeatResult.ReplicatedWithLeaderTerm : HeartbeatResult.Replicated, last);
@@ -177,41 +212,6 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
         }
     }
 
-    /// <summary>
-    /// Sends a heartbeat to a member that has the whole log. Its answer continues no task, so that it wakes no other thread. Returns false
-    /// if the member lacks entries or has not answered the last heartbeat: then it needs a round of DotNext.
-    /// </summary>
-    /// <param name="isRegular">If not, the heartbeat is left out if the member knows what is committed.</param>
-    /// <remarks>Not thread-safe.</remarks>
-    public bool TrySendHeartbeat(Term leading, LogIndex commit, bool isRegular)
-    {
-        if (_heartbeat is { IsAccepted: false } unanswered)
-        {
-            _replica.Calls.Forget(unanswered.Call);
-            _heartbeat = null;
-            return false;
-        }
-
-        (LogIndex last, Term lastTerm) = _replica.Log.LastEntry;
-        // As in ReplicateAsync, compare the term after reading the log.
-        if (_silent || _matchTerm != leading || Match != last || _replica.Term != leading)
-            return false;
-        if (!isRegular && _heartbeat?.Commit == commit)
-            return true;
-        long sentAt = _replica.Now;
-        Heartbeat heartbeat = new(commit);
-        _heartbeat = heartbeat;
-        heartbeat.Call = _replica.Calls.Ask(new AppendRequest(_replica.Self, Member.Id, leading, last, lastTerm, [], commit), answer =>
-        {
-            if (answer is not AppendResponse { Accepted: true })
-                return;
-            Volatile.Write(ref _confirmed, new Confirmation(leading, sentAt));
-            AnsweredAt = _replica.Now;
-            heartbeat.IsAccepted = true;
-        });
-        return true;
-    }
-
     Task<Result<HeartbeatResult>> IRaftClusterMember.InstallSnapshotAsync(
         long term, IRaftLogEntry snapshot, long snapshotIndex, IDataTransferObject configuration, long configurationVersion,
         CancellationToken token) =>
@@ -225,6 +225,16 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
     {
         ReadIndexRequest request = new(_replica.Self, Member.Id, _replica.Term, purpose);
         return (await CallAsync<ReadIndexResponse>(request, _replica.RequestTimeout, token).ConfigureAwait(false)).Index;
+    }
+
+    /// <summary>Returns false if the member was not storing entries.</summary>
+    private bool EndStoring()
+    {
+        if (_storingSince < 0)
+            return false;
+        _storeTime = _replica.Now - _storingSince;
+        Volatile.Write(ref _storingSince, -1);
+        return true;
     }
 
     private static Result<ReplicationStatus> Replicated(Term term, HeartbeatResult result, LogIndex last) =>
@@ -345,19 +355,5 @@ internal sealed class ClusterPeer : IRaftClusterMember, IDisposable
             _silent = true;
             throw new MemberUnavailableException(this, $"Member {Member.Id} did not answer.", e);
         }
-    }
-
-    private sealed record Confirmation(Term Term, long SentAt);
-
-    private sealed class Heartbeat(LogIndex commit)
-    {
-        private volatile bool _isAccepted;
-
-        public LogIndex Commit => commit;
-
-        /// <summary>The number of the request.</summary>
-        public ulong Call { get; set; }
-
-        public bool IsAccepted { get => _isAccepted; set => _isAccepted = value; }
     }
 }

@@ -4,13 +4,20 @@ using GaleLb.State.Log;
 namespace GaleLb.Consensus;
 
 /// <content>
-/// An idle follower. DotNext would restart its election timer for each heartbeat, which wakes several threads. So the follower answers
+/// Heartbeats that a follower answers without DotNext.
+/// <para>
+/// While it is idle, DotNext would restart its election timer for each heartbeat, which wakes several threads. So the follower answers
 /// repeated heartbeats itself, and lets that timer end. The pre-vote that DotNext then begins waits here for as long as they arrive.
 /// DotNext holds no lock meanwhile, and keeps its leader.
+/// </para>
+/// <para>While it stores entries or a snapshot, DotNext stops that timer, but handles no other request before the disk has them.</para>
 /// </content>
 public sealed partial class DotNextReplica
 {
     private RepeatedHeartbeat? _repeated;
+
+    /// <summary>The number of requests for which DotNext may be waiting for the disk.</summary>
+    private int _storing;
 
     /// <summary>
     /// Waits while the leader repeats its heartbeat. Returns false if the pre-vote is obsolete: DotNext has handled a request since it
@@ -22,24 +29,42 @@ public sealed partial class DotNextReplica
         return Volatile.Read(ref _repeated) is not { } repeated || IsRecent(repeated) || await repeated.Ended.Task.WaitAsync(token);
     }
 
-    /// <summary>Answers a heartbeat that equals the last one. Returns false if DotNext needs it.</summary>
+    /// <summary>Answers a heartbeat of the present leader. Returns false if DotNext needs the request.</summary>
+    private bool TryAnswerAtOnce(CalledMessage call, AppendRequest request) =>
+        request.Entries.IsEmpty && Term == request.Term && _cluster.Followed?.Member.Id == request.From
+        && (TryAnswerAgain(call, request) || TryAnswerWhileStoring(call, request));
+
+    /// <summary>Answers a heartbeat that equals the last one.</summary>
     private bool TryAnswerAgain(CalledMessage call, AppendRequest heartbeat)
     {
-        if (Volatile.Read(ref _repeated) is not { } last || !heartbeat.Entries.IsEmpty
-            || last.Request with { Entries = heartbeat.Entries } != heartbeat || Term != heartbeat.Term
-            || _cluster.Followed?.Member.Id != heartbeat.From)
-        {
+        if (Volatile.Read(ref _repeated) is not { } last || last.Request with { Entries = heartbeat.Entries } != heartbeat)
             return false;
-        }
-
-        // Before the term is read again: if this replica votes meanwhile, either the term has changed, or the vote is withheld.
-        Volatile.Write(ref _heardAt, Now);
-        _cluster.Confirmed(TimeSpan.Zero);
         // A member without a vote holds no pre-vote: it forgets its leader when the timer ends.
-        if (Confirm(heartbeat.Term) != heartbeat.Term || Volatile.Read(ref _repeated) != last || (_cluster.Standby && !IsRecent(last)))
+        if (!TryConfirm(heartbeat.Term) || Volatile.Read(ref _repeated) != last || (_cluster.Standby && !IsRecent(last)))
             return false;
         Calls.Answer(call, last.Answer);
         return true;
+    }
+
+    /// <summary>Answers a heartbeat whose term and entry are on disk. A later one tells DotNext what is committed.</summary>
+    private bool TryAnswerWhileStoring(CalledMessage call, AppendRequest heartbeat)
+    {
+        (Term term, LogIndex previous) = (heartbeat.Term, heartbeat.PreviousIndex);
+        // This replica has heard its leader even if the answer must wait.
+        if (Volatile.Read(ref _storing) == 0 || !TryConfirm(term) || !_log.IsOnDisk(term, previous, heartbeat.PreviousTerm))
+            return false;
+        Calls.Answer(call, new AppendResponse(
+            Self, heartbeat.From, term, Accepted: true, previous, LogIndex.Zero, heartbeat.PreviousTerm == term ? term : Term.Zero));
+        return true;
+    }
+
+    /// <summary>Promises the leader of a term to vote for nobody for an election timeout. Returns false if the term has ended.</summary>
+    private bool TryConfirm(Term leader)
+    {
+        // Before the term is read again: if this replica votes meanwhile, either the term has changed, or the vote is withheld.
+        Volatile.Write(ref _heardAt, Now);
+        _cluster.Confirmed(TimeSpan.Zero);
+        return Confirm(leader) == leader;
     }
 
     /// <summary>
@@ -56,6 +81,20 @@ public sealed partial class DotNextReplica
     private void EndRepetition(bool mayCampaign) => Interlocked.Exchange(ref _repeated, null)?.Ended.SetResult(mayCampaign);
 
     private bool IsRecent(RepeatedHeartbeat heartbeat) => Now - heartbeat.At < _options.ElectionTimeoutMin.TotalMilliseconds / 2;
+
+    /// <summary>Counts in <see cref="_storing"/> until it is disposed.</summary>
+    private sealed class Storing : IDisposable
+    {
+        private readonly DotNextReplica _replica;
+
+        public Storing(DotNextReplica replica)
+        {
+            _replica = replica;
+            Interlocked.Increment(ref replica._storing);
+        }
+
+        public void Dispose() => Interlocked.Decrement(ref _replica._storing);
+    }
 
     /// <summary>The last heartbeat that this replica has accepted with the help of DotNext.</summary>
     /// <param name="at">Before DotNext got it, by <see cref="Now"/>. DotNext's election timer began then or later.</param>

@@ -4,8 +4,8 @@ namespace GaleLb.Consensus;
 
 /// <content>
 /// Heartbeats and the timer. An idle replica does all periodic work on the timer's thread, because waking another one costs more than the
-/// work. In a round of DotNext, several threads wake each other for each member. So an idle leader sends heartbeats itself, and begins a
-/// round only if a member lacks entries or does not answer.
+/// work. In a round of DotNext, several threads wake each other for each member. And a round waits for disks. So a leader sends heartbeats
+/// itself, and begins a round only if a member lacks entries or does not answer.
 /// </content>
 public sealed partial class DotNextReplica
 {
@@ -57,7 +57,7 @@ public sealed partial class DotNextReplica
 
     private void SendRegularHeartbeats()
     {
-        bool isEnough = TrySendHeartbeats(isRegular: true);
+        bool isEnough = SendHeartbeats(isRegular: true);
         if (!isEnough && _round.IsCompleted)
             _round = BeginRoundAsync();
         LogIndex commit = _applier.Committed;
@@ -89,7 +89,7 @@ public sealed partial class DotNextReplica
         Exclusively(() =>
         {
             if (_applier.Committed >= _log.LastIndex)
-                TrySendHeartbeats(isRegular: false);
+                SendHeartbeats(isRegular: false);
         });
     }
 
@@ -113,25 +113,20 @@ public sealed partial class DotNextReplica
         }
     }
 
-    /// <summary>Returns false if a member needs a round of DotNext.</summary>
-    /// <param name="isRegular">
-    /// If so, such a round follows, which reaches the other members too. Otherwise, only members that do not know yet what is committed get
-    /// a heartbeat.
-    /// </param>
-    private bool TrySendHeartbeats(bool isRegular)
+    /// <summary>Returns false if a member needs a round of DotNext too.</summary>
+    /// <param name="isRegular">If not, only members that do not know yet what is committed get a heartbeat.</param>
+    private bool SendHeartbeats(bool isRegular)
     {
-        // Read the term last, as in TendAsync.
-        CancellationToken leadership = _cluster.LeadershipToken;
-        Term term = Term;
-        if (leadership.IsCancellationRequested)
+        if (!_cluster.IsElected)
             return true;
+        Term term = Term;
         LogIndex commit = _applier.Committed;
         // Only a round can commit the rest.
         bool isEnough = commit >= _log.LastIndex;
         foreach (ClusterPeer peer in _cluster.Members)
         {
-            if (peer.IsRemote && (isEnough || !isRegular))
-                isEnough &= peer.TrySendHeartbeat(term, commit, isRegular);
+            if (peer.IsRemote)
+                isEnough &= peer.SendHeartbeat(term, commit, isRegular);
         }
 
         return isEnough;

@@ -32,48 +32,6 @@ public sealed partial class DotNextReplica
             return (_contacts with { Term = Term }).Before(term) is { } at ? _time.GetElapsedTime(_started) - at : null;
     }
 
-    public TimeSpan? SinceConfirmed(Term term)
-    {
-        // This replica is part of the majority.
-        if (!_cluster.IsLeading || !IsMembershipInForce || Confirm(term) != term)
-            return null;
-        IReadOnlyCollection<ClusterPeer> members = _cluster.Members;
-        Span<long> confirmed = stackalloc long[members.Count];
-        int count = 0;
-        foreach (ClusterPeer member in members)
-        {
-            if ((member.IsRemote ? member.ConfirmedAt(term) : Now) is { } at)
-                confirmed[count++] = at;
-        }
-
-        int quorum = _inForce.Quorum;
-        if (count < quorum)
-            return null;
-        confirmed[..count].Sort();
-        return TimeSpan.FromMilliseconds(Now + 1 - confirmed[count - quorum]);
-    }
-
-    /// <summary>
-    /// The index for a read without asking the others (thesis §6.4.1), or null. Each member of a quorum votes for nobody else for one
-    /// election timeout after it has heard this leader. During that time, less the possible difference of the clocks, there is no other
-    /// leader.
-    /// </summary>
-    private LogIndex? LeasedIndex()
-    {
-        if (!_options.LeaseReads)
-            return null;
-        LogIndex committed = _applier.Committed;
-        Term term = Term;
-        TimeSpan lease = _options.Tick * ((_options.Raft.ElectionTicks - _options.Raft.HeartbeatTicks - 1) * (1 - _options.ClockDriftMax));
-        lock (_gate)
-        {
-            if (_transferred == term)
-                return null;
-        }
-        // Before it has committed an entry of its term, a leader does not know which earlier entries are committed.
-        return _log.TermOf(committed) == term && SinceConfirmed(term) < lease ? committed : null;
-    }
-
     public bool Receive(Message message)
     {
         // Other members may call before this replica has started.
@@ -84,7 +42,7 @@ public sealed partial class DotNextReplica
         else if (call.Body is TimeoutNow request)
             _ = SucceedAsync(request);
         // DotNext ends a campaign when it hears a leader, also the one that has asked for this campaign.
-        else if (call.Body is not AppendRequest append || (!IsSuccessorIn(append.Term, preVote: true) && !TryAnswerAgain(call, append)))
+        else if (call.Body is not AppendRequest append || (!IsSuccessorIn(append.Term, preVote: true) && !TryAnswerAtOnce(call, append)))
             _ = ServeAsync(call);
         return true;
     }
@@ -154,7 +112,9 @@ public sealed partial class DotNextReplica
 
     private async Task<AppendResponse> AppendAsync(AppendRequest request, CancellationToken token)
     {
-        Result<ReplicationStatus> result = await _cluster.AppendedAsync(WithoutCommitted(request), token);
+        Result<ReplicationStatus> result;
+        using (request.Entries.IsEmpty ? null : new Storing(this))
+            result = await _cluster.AppendedAsync(WithoutCommitted(request), token);
         if (result.Term <= (long)request.Term.Value)
         {
             Volatile.Write(ref _heardAt, Now);
@@ -175,7 +135,12 @@ public sealed partial class DotNextReplica
         }
 
         lock (_gate)
-            _matched = (request.Term, last);
+        {
+            // A heartbeat can name an earlier entry than the request before it.
+            if (_matched.Term < request.Term || (_matched.Term == request.Term && _matched.Index < last))
+                _matched = (request.Term, last);
+        }
+
         return new AppendResponse(
             Self, request.From, request.Term, Accepted: true, last, LogIndex.Zero,
             result.Value.Result == HeartbeatResult.ReplicatedWithLeaderTerm ? request.Term : Term.Zero);
@@ -266,6 +231,7 @@ public sealed partial class DotNextReplica
         Volatile.Write(ref _heardAt, Now);
         try
         {
+            using Storing storing = new(this);
             await _cluster.InstalledAsync(last.From, last.Term, snapshot, _stop.Token);
         }
         catch (Exception e) when (IsPassing(e))
@@ -276,19 +242,5 @@ public sealed partial class DotNextReplica
         {
             _observer.Noted($"Snapshot {snapshot.Metadata.Index} of member {last.From} could not be installed: {e.Message}");
         }
-    }
-
-    private async Task<ReadIndexResponse> ConfirmAsync(ReadIndexRequest request, CancellationToken token)
-    {
-        LogIndex? index = request.Token == ReadToken ? LeasedIndex() : null;
-        if (index is null && _cluster.IsLeading)
-        {
-            // DotNext answers followers without asking a majority, so a leader that has been replaced could still answer them.
-            LogIndex applied = await ConfirmLeadershipAsync(token);
-            if (_cluster.IsLeading)
-                index = request.Token == RecoveryToken ? _log.LastIndex : applied;
-        }
-
-        return new ReadIndexResponse(Self, request.From, Term, request.Token, index);
     }
 }

@@ -9,7 +9,6 @@ public sealed partial class DotNextReplica
 {
     private TimeSpan _agreedAt;
     private long? _orphansDue;
-    private bool _isStalled;
     private Task _recovering = Task.CompletedTask;
     private Task _changingMembers = Task.CompletedTask;
 
@@ -30,7 +29,7 @@ public sealed partial class DotNextReplica
                 leads ? Progress(last) : [], HasLeaderContact(leads, membership), isEmpty,
                 new BootstrapStatus(isEmpty, isEmpty ? _bootstrapReason : ""), Loss)
             {
-                DiskFailure = _log.DiskFailure,
+                DiskFailure = DiskFailure,
             };
         }
     }
@@ -55,12 +54,14 @@ public sealed partial class DotNextReplica
         : _cluster.Followed is not null && IsFresh(Volatile.Read(ref _heardAt));
 
     /// <summary>
-    /// No majority has answered for an election timeout, so that another replica may lead. DotNext notices that only when the requests
-    /// under way have failed, one after the other.
+    /// No majority has answered for an election timeout, so that another replica may lead. DotNext does not notice that, because
+    /// <see cref="ClusterPeer"/> reports no member as unavailable in a round.
     /// </summary>
-    private bool IsQuorumSilent => _cluster.Members.Count(p => !p.IsRemote || IsFresh(p.AnsweredAt)) < _inForce.Quorum;
+    private bool IsQuorumSilent =>
+        _cluster.Members.Count(p => !p.IsRemote || IsFresh(Math.Max(p.AnsweredAt, p.FirstAskedAt))) < _inForce.Quorum;
 
-    private bool IsFresh(long at) => Now - at <= _options.ElectionTimeoutMax.TotalMilliseconds;
+    /// <summary>Whether at most the longest election timeout has passed since a time of <see cref="Now"/>.</summary>
+    internal bool IsFresh(long at) => Now - at <= _options.ElectionTimeoutMax.TotalMilliseconds;
 
     /// <param name="isFirst">Whether the replica is starting.</param>
     private async Task TendAsync(bool isFirst)
@@ -86,8 +87,10 @@ public sealed partial class DotNextReplica
             Term term = Term;
             AbandonOrphans(leadership.IsCancellationRequested ? new Term(ulong.MaxValue) : term);
             _observers.Follow(_log.Members.Membership, term, leadership);
-            if (!leadership.IsCancellationRequested && (!MayLead || IsQuorumSilent))
+            if (_cluster.IsElected && IsQuorumSilent)
                 await _cluster.StepDownAsync(_stop.Token);
+            else if (_cluster.IsElected && MustMakeWay)
+                await MakeWayAsync(term);
             if (_recovering.IsFaulted)
                 await _recovering;
             if (_changingMembers.IsFaulted)
@@ -171,24 +174,13 @@ public sealed partial class DotNextReplica
         }
     }
 
-    private void NoteStall()
-    {
-        // The log writer reports a full disk itself, and retries.
-        TimeSpan busy = _log.DiskFull ? TimeSpan.Zero : _log.DiskBusy;
-        bool isStalled = busy >= _options.ElectionTimeoutMax;
-        if (isStalled == _isStalled)
-            return;
-        _isStalled = isStalled;
-        _observer.Noted(isStalled
-            ? $"The disk has not responded for {busy.TotalMilliseconds:0} ms: this replica does not lead until it does."
-            : "The disk responds again: this replica works normally.");
-    }
-
     private async Task FollowMembershipAsync()
     {
         Membership membership = _log.Members.Membership;
         await _cluster.FollowAsync(membership, member => new ClusterPeer(member, this), _stop.Token);
         _inForce = membership;
+        // No confirmation has counted since the membership changed.
+        CountConfirmations();
         // A pre-vote that waits has the former members.
         EndRepetition(mayCampaign: true);
         // A single voter need not wait for a leader.

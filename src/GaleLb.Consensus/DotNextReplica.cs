@@ -13,8 +13,11 @@ namespace GaleLb.Consensus;
 /// </summary>
 public sealed partial class DotNextReplica : IReplica
 {
-    private const ulong ReadToken = 1;
-    private const ulong RecoveryToken = 2;
+    /// <summary>How much memory proposals may take while they wait for slow disks. Further ones are refused as busy.</summary>
+    internal const long ProposedBytesMax = 64 << 20;
+
+    /// <summary>What a waiting proposal takes besides its command.</summary>
+    private const int ProposalOverheadBytes = 1024;
 
     private readonly ReplicaOptions _options;
     private readonly IDisk _disk;
@@ -43,6 +46,7 @@ public sealed partial class DotNextReplica : IReplica
     private Membership _inForce = Membership.Empty;
     private CancellationTokenSource _interruption = new();
     private long _yieldsUntil;
+    private long _proposedBytes;
     private string _bootstrapReason = "";
     private Task _tending = Task.CompletedTask;
     private bool _disposed;
@@ -55,8 +59,9 @@ public sealed partial class DotNextReplica : IReplica
         _jitter = randomness;
         _started = time.GetTimestamp();
         _timeout = new SharedTimeout(VoteTimeout);
+        _reads = new ReadRounds(AskForConfirmations);
         _disk = disk;
-        _log = DurableLog.Open(disk, options, randomness.NewMemberId, _observer.Noted, Fail);
+        _log = DurableLog.Open(disk, options, time, randomness.NewMemberId, _observer.Noted, Fail);
         try
         {
             Membership membership = _log.Members.Membership;
@@ -112,11 +117,6 @@ public sealed partial class DotNextReplica : IReplica
     /// <summary>An election has ended by then: each member has been asked and has answered, or its time is over.</summary>
     internal TimeSpan ElectionTimeMax => VoteTimeout + _options.ElectionTimeoutMax;
 
-    /// <summary>
-    /// Whether this replica may lead. It may not while it cannot write to its disk, or lacks entries that it acknowledged.
-    /// </summary>
-    internal bool MayLead => !_log.DiskFull && _log.DiskBusy < _options.ElectionTimeoutMax && Loss != LogLoss.Certain;
-
     /// <summary>Whether this replica may become leader. It may not before it uses the newest membership.</summary>
     internal bool MayCampaign => MayLead && IsMembershipInForce;
 
@@ -165,36 +165,11 @@ public sealed partial class DotNextReplica : IReplica
         long term = (long)Term.Value;
         if (!_cluster.IsLeading)
             return Unsuccessful(ProposalOutcome.NotLeader);
-        if (_log.DiskFull)
+        if (_log.DiskFull || Volatile.Read(ref _proposedBytes) >= ProposedBytesMax)
             return Unsuccessful(ProposalOutcome.Busy);
         ProposedEntry entry = new(term, command);
-        _ = ReplicateAsync(entry);
+        _ = ReplicateAsync(entry, command.Length + ProposalOverheadBytes);
         return await entry.Completion.Task.WaitAsync(cancellation);
-    }
-
-    public async Task<ReadResult> ReadBarrierAsync(CancellationToken cancellation)
-    {
-        using CancellationTokenSource late = new(_options.ReadTimeout, _time);
-        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stop.Token, late.Token);
-        try
-        {
-            if (LeasedIndex() is { } leased)
-            {
-                await _applier.AppliedAsync(leased, timeout.Token);
-                return new ReadResult(leased);
-            }
-
-            if (_cluster.IsLeading)
-                return new ReadResult(await ConfirmLeadershipAsync(timeout.Token));
-            if (_cluster.Followed is not { } leader || await leader.ReadIndexAsync(ReadToken, timeout.Token) is not { } index)
-                return new ReadResult(null);
-            await _applier.AppliedAsync(index, timeout.Token);
-            return new ReadResult(index);
-        }
-        catch (Exception e) when (!cancellation.IsCancellationRequested && IsPassing(e))
-        {
-            return new ReadResult(null);
-        }
     }
 
     public async Task<ProposalResult> ChangeMembershipAsync(Func<Membership, Membership> change, CancellationToken cancellation)
@@ -316,26 +291,9 @@ public sealed partial class DotNextReplica : IReplica
         return true;
     }
 
-    /// <summary>
-    /// Waits until a majority has confirmed that this replica still leads, and until everything committed before is applied. Returns the
-    /// applied index.
-    /// </summary>
-    private async Task<LogIndex> ConfirmLeadershipAsync(CancellationToken token)
+    private async Task ReplicateAsync(ProposedEntry entry, long bytes)
     {
-        // This replica is part of the majority. Read the term before checking for leadership, so that it is the term of this leadership.
-        Term term = Term;
-        if (!_cluster.IsLeading || Confirm(term) != term)
-            throw new NotLeaderException();
-        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(token, _cluster.LeadershipToken);
-        // Not ApplyReadBarrierAsync: when a leadership ends, DotNext would repeat that without a pause until the token ends.
-        LogIndex last = _log.LastIndex;
-        await _cluster.ForceReplicationAsync(ended.Token);
-        await _applier.AppliedAsync(last, ended.Token);
-        return _applier.Applied;
-    }
-
-    private async Task ReplicateAsync(ProposedEntry entry)
-    {
+        Interlocked.Add(ref _proposedBytes, bytes);
         try
         {
             await _cluster.ReplicateAsync(entry, _stop.Token);
@@ -350,6 +308,10 @@ public sealed partial class DotNextReplica : IReplica
         catch (Exception e)
         {
             entry.Completion.TrySetException(e);
+        }
+        finally
+        {
+            Interlocked.Add(ref _proposedBytes, -bytes);
         }
     }
 

@@ -36,7 +36,7 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
 
     protected override ILogger Logger { get; }
 
-    /// <summary>Ends with this replica's leadership. Ended if it does not lead.</summary>
+    /// <summary>Ends with this replica's leadership. Ended if it does not lead, or has committed no entry of its term yet.</summary>
     public new CancellationToken LeadershipToken
     {
         get
@@ -54,6 +54,23 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
     }
 
     public bool IsLeading => !LeadershipToken.IsCancellationRequested;
+
+    /// <summary>Whether this replica leads, or will as soon as the first entry of its term is committed.</summary>
+    public bool IsElected
+    {
+        get
+        {
+            try
+            {
+                return Leader is { IsRemote: false } && !ConsensusToken.IsCancellationRequested;
+            }
+            catch (UnreachableException)
+            {
+                // As for LeadershipToken.
+                return false;
+            }
+        }
+    }
 
     /// <summary>
     /// The other member that leads, or null. Use this instead of <c>Leader</c>: if a round ends a leadership, DotNext names the former

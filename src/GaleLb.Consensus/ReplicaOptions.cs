@@ -59,6 +59,9 @@ public sealed record ReplicaOptions
     /// <summary>How long to wait before repeating disk operations that ran out of disk space.</summary>
     public TimeSpan DiskRetry { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>After how long a disk that does not respond counts as failed (<see cref="ReplicaStatus.DiskFailure"/>).</summary>
+    public TimeSpan DiskStallMax { get; init; } = TimeSpan.FromSeconds(10);
+
     /// <summary>How long a member that hears no leader waits at least before it starts an election or votes for another member.</summary>
     public TimeSpan ElectionTimeoutMin => Tick * Raft.ElectionTicks;
 

@@ -14,8 +14,8 @@ public sealed record ReplicaStatus(
     bool LeaderContact, bool DirectoryEmpty, BootstrapStatus Bootstrap, LogLoss Loss = LogLoss.None)
 {
     /// <summary>
-    /// Why the data directory takes no writes, such as a full disk; null while it does. The replica then does not lead, and may fall behind
-    /// the others.
+    /// Why the data directory takes no writes, such as a full or stalled disk; null while it does. The replica may then fall behind the
+    /// others.
     /// </summary>
     public string? DiskFailure { get; init; }
 }

@@ -110,28 +110,6 @@ public sealed class DotNextReplicaTests
         observer.Notes.Should().ContainMatch("*11 bytes*at most 10*");
     }
 
-    [Fact]
-    public async Task Leader_WithAHangingDisk_StepsDownAndSaysSo()
-    {
-        await using TestCluster cluster = new(1);
-        using ManualResetEventSlim works = new(initialState: true);
-        TestCluster.Node node = cluster.Start(0, disk => new HookedDisk(disk) { Before = _ => works.Wait(TimeSpan.FromSeconds(10)) });
-        await cluster.WriteAsync("before");
-
-        works.Reset();
-        Task<ProposalResult> waiting = node.Replica.ProposeAsync("meanwhile"u8.ToArray(), CancellationToken.None);
-        await cluster.EventuallyAsync(
-            "it steps down",
-            () => node.Observer.Notes.FirstOrDefault(n => n.StartsWith("The disk has not responded", StringComparison.Ordinal)));
-        works.Set();
-
-        await cluster.EventuallyAsync(
-            "it works again",
-            () => node.Observer.Notes.FirstOrDefault(n => n.StartsWith("The disk responds again", StringComparison.Ordinal)));
-        await waiting;
-        await cluster.WriteAsync("after");
-    }
-
     private static void Export(string from, string to, ConsensusKind engine)
     {
         using FileDisk source = FileDisk.Open(from), target = FileDisk.Open(to);

@@ -1,48 +1,21 @@
-using System.Text;
-using GaleLb.State.Log;
-using GaleLb.Storage;
+using GaleLb.Consensus.Wire;
 
 namespace GaleLb.Consensus.Tests;
 
 public sealed class PendingReadTests
 {
-    /// <summary>The entry is not on the leader's disk, which does not respond. That also ends the leadership.</summary>
+    /// <summary>DotNext ends the read while it holds its lock. The read must not continue on that thread.</summary>
     [Fact]
-    public async Task Leadership_EndsWhileAReadWaitsForAnEntry_TheReplicaFollowsTheNextLeader()
+    public async Task Leadership_EndsWhileAReadWaitsForAQuorum_TheReplicaFollowsTheNextLeader()
     {
-        using ManualResetEventSlim responds = new(true);
-        int leader = -1;
-        await using TestCluster cluster = new(3) { Configure = options => options with { ReadTimeout = TimeSpan.FromHours(1) } };
-        for (int number = 0; number < 3; number++)
-        {
-            int own = number;
-            cluster.Start(number, disk => new HookedDisk(disk)
-            {
-                Before = operation =>
-                {
-                    if (operation.Kind == DiskOperationKind.Sync && own == Volatile.Read(ref leader))
-                        responds.Wait();
-                },
-            });
-        }
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        await member.LeadAsync();
+        Task<ReadResult> read = member.Replica.ReadBarrierAsync(CancellationToken.None);
 
-        await cluster.WriteAsync("one");
-        TestCluster.Node former = await cluster.LeaderAsync();
-        Term term = former.Replica.Status.Term;
-        Volatile.Write(ref leader, former.Number);
-        responds.Reset();
-        try
-        {
-            _ = former.Replica.ProposeAsync(Encoding.UTF8.GetBytes("two"), CancellationToken.None);
-            Task<ReadResult> read = former.Replica.ReadBarrierAsync(CancellationToken.None);
+        AppendResponse answer = await member.AppendAsync(ScriptedMember.Third, term: 3, previous: (2, 2));
 
-            await cluster.EventuallyAsync("the former leader knows the next term", () => former.Replica.Status.Term > term ? "" : null);
-
-            (await read.WaitAsync(TimeSpan.FromSeconds(30))).Index.Should().BeNull();
-        }
-        finally
-        {
-            responds.Set();
-        }
+        answer.Accepted.Should().BeTrue();
+        member.Replica.Status.Leader.Should().Be(ScriptedMember.Third);
+        (await read.WaitAsync(ScriptedMember.Patience)).Index.Should().BeNull();
     }
 }

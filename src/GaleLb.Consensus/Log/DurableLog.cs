@@ -26,7 +26,7 @@ internal sealed class DurableLog : IDisposable
     private (LogIndex Index, Term Term) _agreed;
     private Snapshot? _snapshot;
 
-    private DurableLog(ReplicaStore store, IDisk disk, ReplicaOptions options, Action<string> note, Action<string> fail)
+    private DurableLog(ReplicaStore store, IDisk disk, ReplicaOptions options, TimeProvider time, Action<string> note, Action<string> fail)
     {
         _trailingEntries = options.Snapshots.TrailingEntries;
         Self = store.Self;
@@ -41,7 +41,7 @@ internal sealed class DurableLog : IDisposable
         Add(store.Recovery.Entries);
         _log.AdvanceStable(_log.LastIndex);
         store.ForgetRecovery();
-        _writer = new LogWriter(store, disk, options.DiskRetry, Written, note, fail);
+        _writer = new LogWriter(store, disk, time, options.DiskRetry, Written, note, fail);
     }
 
     public MemberId Self { get; }
@@ -120,8 +120,9 @@ internal sealed class DurableLog : IDisposable
     }
 
     /// <exception cref="StorageException">The directory cannot be used; the message is for the operator.</exception>
-    public static DurableLog Open(IDisk disk, ReplicaOptions options, Func<MemberId> newId, Action<string> note, Action<string> fail) =>
-        new(ReplicaStore.Open(disk, options.Store, newId), disk, options, note, fail);
+    public static DurableLog Open(
+        IDisk disk, ReplicaOptions options, TimeProvider time, Func<MemberId> newId, Action<string> note, Action<string> fail) =>
+        new(ReplicaStore.Open(disk, options.Store, newId), disk, options, time, note, fail);
 
     /// <summary>Changes term and vote. The returned task completes when they are on disk.</summary>
     /// <exception cref="InvalidOperationException">The term would decrease, or an existing vote would change.</exception>
@@ -262,6 +263,16 @@ internal sealed class DurableLog : IDisposable
     {
         lock (_gate)
             return DurableUnlocked(index);
+    }
+
+    /// <summary>Whether <paramref name="present"/> is the present term, and both it and an entry are on disk.</summary>
+    public bool IsOnDisk(Term present, LogIndex index, Term term)
+    {
+        lock (_gate)
+        {
+            return _hardState.Term == present && _posted.State == _hardState && _posted.Written.IsCompletedSuccessfully
+                && (index == LogIndex.Zero || (index <= _log.Stable && _log.Matches(index, term)));
+        }
     }
 
     /// <summary>Returns the term at an index; null if it is not in memory.</summary>

@@ -12,6 +12,7 @@ internal sealed class LogWriter : IDisposable
     private readonly object _gate = new();
     private readonly ReplicaStore _store;
     private readonly IDisk _disk;
+    private readonly TimeProvider _time;
     private readonly TimeSpan _retry;
     private readonly Action<PendingWrite> _written;
     private readonly Action<string> _note;
@@ -21,15 +22,19 @@ internal sealed class LogWriter : IDisposable
     private PendingWrite _pending = new();
     private PendingWrite? _writing;
     private readonly ManualResetEventSlim _stop = new();
+    private long _operationBegun;
     private long _spareAsked;
     private bool _spareRefused;
     private volatile string? _failure;
 
     /// <param name="written">Called on the writer's thread after each batch, before its task completes.</param>
-    public LogWriter(ReplicaStore store, IDisk disk, TimeSpan retry, Action<PendingWrite> written, Action<string> note, Action<string> fail)
+    public LogWriter(
+        ReplicaStore store, IDisk disk, TimeProvider time, TimeSpan retry, Action<PendingWrite> written, Action<string> note,
+        Action<string> fail)
     {
         _store = store;
         _disk = disk;
+        _time = time;
         _retry = retry;
         _written = written;
         _note = note;
@@ -47,7 +52,7 @@ internal sealed class LogWriter : IDisposable
         get
         {
             lock (_gate)
-                return _writing is null ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Environment.TickCount64 - _batch.Since);
+                return _writing is null ? TimeSpan.Zero : _time.GetElapsedTime(Volatile.Read(ref _operationBegun));
         }
     }
 
@@ -151,7 +156,7 @@ internal sealed class LogWriter : IDisposable
                 return null;
             _writing = _pending;
             _pending = new PendingWrite();
-            _batch.Begin();
+            BeginOperation();
             return _writing;
         }
     }
@@ -159,7 +164,7 @@ internal sealed class LogWriter : IDisposable
     private void Write(PendingWrite work)
     {
         Fill(work);
-        while (_batch.Execute(_disk) is { } failure)
+        while (_batch.Execute(_disk, BeginOperation) is { } failure)
         {
             Refused(failure);
             if (_stop.Wait(_retry))
@@ -172,6 +177,8 @@ internal sealed class LogWriter : IDisposable
         work.Written.SetResult();
         Accepted();
     }
+
+    private void BeginOperation() => Volatile.Write(ref _operationBegun, _time.GetTimestamp());
 
     private void Fill(PendingWrite work)
     {
@@ -188,12 +195,12 @@ internal sealed class LogWriter : IDisposable
     /// </summary>
     private void AllocateSpare()
     {
-        if (!_store.NeedsSpare || (_spareRefused && Environment.TickCount64 - _spareAsked < _retry.TotalMilliseconds))
+        if (!_store.NeedsSpare || (_spareRefused && _time.GetElapsedTime(_spareAsked) < _retry))
             return;
         _store.AllocateSpare(Clear());
         StorageException? failure = _batch.Execute(_disk);
         _spareRefused = failure is not null;
-        _spareAsked = Environment.TickCount64;
+        _spareAsked = _time.GetTimestamp();
         _store.SpareAllocated(!_spareRefused);
         if (failure is null)
             Accepted();

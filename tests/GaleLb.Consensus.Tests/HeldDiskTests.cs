@@ -1,0 +1,215 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using GaleLb.Consensus.Wire;
+using GaleLb.State.Log;
+using GaleLb.Testing;
+
+namespace GaleLb.Consensus.Tests;
+
+/// <summary>
+/// Clusters in which syncs wait until the test releases them. Time passes only from one heartbeat to the next, when a quorum has answered.
+/// The leases of service addresses need those answers and reads.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
+public sealed class HeldDiskTests : IAsyncLifetime
+{
+    private static readonly TimeSpan Heartbeat = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Longer than every timeout of a request or a leadership.</summary>
+    private static readonly TimeSpan LongTime = TimeSpan.FromSeconds(3);
+
+    private readonly ManualTime _time = new();
+    private readonly HeldSyncs[] _disks = [.. Enumerable.Range(0, 5).Select(_ => new HeldSyncs())];
+    private readonly ConcurrentQueue<VoteRequest> _votes = new();
+    private TestCluster _cluster = null!;
+    private TestCluster.Node _leader = null!;
+    private TestCluster.Node[] _followers = [];
+    private Term _term;
+    private volatile bool _losesEntries;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        ReleaseAll();
+        await _cluster.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(5, false)]
+    [InlineData(3, true)]
+    [InlineData(5, true)]
+    public async Task Leader_DisksOfAllFollowersAreHeld_StaysAndAnswersReadsButCommitsNothing(int count, bool isOwnHeld)
+    {
+        await StartAsync(count);
+        LogIndex before = _leader.Replica.Status.CommitIndex;
+        Task<ProposalResult> write = await HoldAndWriteAsync(isOwnHeld ? [_leader, .. _followers] : _followers);
+
+        await LeadAsync(LongTime);
+
+        foreach (TestCluster.Node node in _cluster.Running)
+            (await node.Replica.ReadBarrierAsync(CancellationToken.None).WaitAsync(ScriptedMember.Patience)).Index.Should().Be(before);
+        _leader.Replica.Status.CommitIndex.Should().Be(before);
+        await ReleaseAndCommitAsync(write);
+    }
+
+    /// <summary>DotNext counts a member as unavailable that is many rounds behind.</summary>
+    [Fact]
+    public async Task Leader_OneFollowerIsFarBehindAndTheOtherIsLost_Stays()
+    {
+        await StartAsync(3);
+        _disks[_followers[0].Number].Hold();
+        for (int i = 0; i < 40; i++)
+            await _cluster.WriteAsync($"{i}");
+        _cluster.Cut(_followers[1].Number);
+        Task<ProposalResult> write = Propose("last");
+
+        await LeadAsync(LongTime);
+
+        await ReleaseAndCommitAsync(write);
+    }
+
+    [Fact]
+    public async Task Leader_EntriesAreLostWhileHeartbeatsArrive_SendsThemAgain()
+    {
+        await StartAsync(3);
+        _losesEntries = true;
+        Task<ProposalResult> write = Propose("two");
+        await LeadAsync(LongTime);
+
+        _losesEntries = false;
+
+        await ReleaseAndCommitAsync(write);
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5)]
+    public async Task Leader_OnlyItsOwnDiskIsHeld_AsksAnotherReplicaToLead(int count)
+    {
+        await StartAsync(count);
+        Task<ProposalResult> write = await HoldAndWriteAsync([_leader]);
+        await UntilAsync(() => _leader.Replica.Status is var status && status.Progress.All(member => member.Match == status.LastIndex));
+        await LeadAsync(_leader.Replica.ElectionTimeoutMax - (2 * Heartbeat));
+        write.IsCompleted.Should().BeFalse("the entry is not on the leader's disk");
+
+        await UntilAsync(() => _followers.All(node => node.Machine.Latest.Last == "two"), passing: Heartbeat / 10);
+
+        _leader.Replica.IsLeading.Should().BeFalse();
+        _votes.First().Transfer.Should().BeTrue("an ordinary election would take longer than a lease lasts");
+    }
+
+    /// <summary>An election would need the vote of this replica, and so its disk.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Leader_ItsDiskIsHeldAndTheOthersAreNoQuorum_StaysAndReportsTheDisk(int count)
+    {
+        await StartAsync(count);
+        if (count > 1)
+            _cluster.Cut(_followers[0].Number);
+        Task<ProposalResult> write = await HoldAndWriteAsync([_leader]);
+
+        await LeadAsync(LongTime / 2);
+        _leader.Observer.Notes.Should().ContainMatch("The disk has not responded for *");
+        _leader.Replica.Status.DiskFailure.Should().BeNull();
+        await LeadAsync(LongTime / 2);
+        _leader.Replica.Status.DiskFailure.Should().Be("The disk has not responded for 3 s.");
+
+        await ReleaseAndCommitAsync(write);
+        _leader.Replica.Status.DiskFailure.Should().BeNull();
+        await UntilAsync(() => _leader.Observer.Notes.Contains("The disk responds again: this replica works normally."), Heartbeat);
+    }
+
+    [Fact]
+    public async Task ProposeAsync_TooMuchWaitsForTheDisks_IsRefusedUntilItIsCommitted()
+    {
+        await StartAsync(1);
+        _disks[0].Hold();
+        string large = new('x', 1 << 20);
+        Task<ProposalResult>[] waiting = [.. Enumerable.Range(0, (int)DotNextReplica.ProposedBytesMax >> 20).Select(_ => Propose(large))];
+
+        (await Propose("more").WaitAsync(ScriptedMember.Patience)).Outcome.Should().Be(ProposalOutcome.Busy);
+
+        ReleaseAll();
+        (await Task.WhenAll(waiting).WaitAsync(ScriptedMember.Patience)).Should().OnlyContain(r => r.Outcome == ProposalOutcome.Committed);
+        await _cluster.WriteAsync("after");
+    }
+
+    private async Task StartAsync(int count)
+    {
+        _cluster = new TestCluster(count, time: _time)
+        {
+            Configure = options => options with { DiskStallMax = LongTime },
+            Carry = (_, _, message, deliver) =>
+            {
+                if (message is CalledMessage { Body: VoteRequest vote })
+                    _votes.Enqueue(vote);
+                if (!_losesEntries || message is not CalledMessage { Body: AppendRequest { Entries.IsEmpty: false } })
+                    deliver();
+            },
+        };
+        for (int number = 0; number < count; number++)
+            _cluster.Start(number, _disks[number].Wrap);
+        await UntilAsync(
+            () => _cluster.Running.FirstOrDefault(n => n.Replica.IsLeading)?.Replica.Status is { } led
+                && led.Membership.Voters.Length == count
+                && _cluster.Running.All(n => n.Replica.Status is var own && (own.Term, own.AppliedIndex) == (led.Term, led.LastIndex)),
+            passing: Heartbeat / 5);
+        _leader = await _cluster.LeaderAsync();
+        _followers = [.. _cluster.Running.Where(n => n != _leader)];
+        _term = _leader.Replica.Status.Term;
+        _votes.Clear();
+    }
+
+    private Task<ProposalResult> Propose(string command) =>
+        _leader.Replica.ProposeAsync(Encoding.UTF8.GetBytes(command), CancellationToken.None);
+
+    private async Task<Task<ProposalResult>> HoldAndWriteAsync(TestCluster.Node[] held)
+    {
+        foreach (TestCluster.Node node in held)
+            _disks[node.Number].Hold();
+        Task<ProposalResult> write = Propose("two");
+        await UntilAsync(() => held.All(node => _disks[node.Number].IsWaiting));
+        return write;
+    }
+
+    private async Task ReleaseAndCommitAsync(Task<ProposalResult> write)
+    {
+        write.IsCompleted.Should().BeFalse();
+        ReleaseAll();
+        for (Stopwatch waited = Stopwatch.StartNew(); !write.IsCompleted && waited.Elapsed < ScriptedMember.Patience; await Task.Delay(20))
+            await LeadAsync(Heartbeat);
+        (await write.WaitAsync(TimeSpan.Zero)).Outcome.Should().Be(ProposalOutcome.Committed);
+        _leader.Replica.Status.Term.Should().Be(_term);
+    }
+
+    private void ReleaseAll() => Array.ForEach(_disks, disk => disk.Release());
+
+    /// <summary>Lets time pass, during which a quorum must confirm the leader all the time.</summary>
+    private async Task LeadAsync(TimeSpan time)
+    {
+        for (TimeSpan passed = TimeSpan.Zero; passed < time; passed += Heartbeat)
+        {
+            _time.Advance(Heartbeat);
+            await UntilAsync(() => !_leader.Replica.IsLeading || _leader.Replica.SinceConfirmed(_term) <= 2 * Heartbeat);
+            _leader.Replica.IsLeading.Should().BeTrue("the leadership must last longer than {0}", passed);
+            // Lets the requests continue whose time is over.
+            await Task.Delay(2);
+        }
+    }
+
+    /// <param name="passing">The time that passes before each further check.</param>
+    private async Task UntilAsync(Func<bool> condition, TimeSpan passing = default)
+    {
+        for (Stopwatch waited = Stopwatch.StartNew(); !condition(); _time.Advance(passing))
+        {
+            if (waited.Elapsed > ScriptedMember.Patience)
+                throw new TimeoutException($"The replicas did not reach the state that this test needs.{_cluster}");
+            await Task.Delay(10);
+        }
+    }
+}
