@@ -1,0 +1,84 @@
+using GaleLb.Consensus.Wire;
+using GaleLb.State.Log;
+using static GaleLb.Consensus.Tests.ScriptedMember;
+
+namespace GaleLb.Consensus.Tests;
+
+public sealed class VoteRuleTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Vote_ForASecondCandidateOfATerm_IsRefused(bool restarts)
+    {
+        await using ScriptedMember member = await StartAsync();
+        (await member.VoteAsync(Third, term: 2, last: (1, 1))).Granted.Should().BeTrue();
+        if (restarts)
+            await member.RestartAsync();
+
+        (await member.VoteAsync(Second, term: 2, last: (1, 1))).Granted.Should().BeFalse();
+
+        (await member.VoteAsync(Third, term: 2, last: (1, 1))).Granted.Should().BeTrue("only the candidate differs");
+    }
+
+    [Theory]
+    [InlineData(9, 1, false)]
+    [InlineData(2, 2, false)]
+    [InlineData(3, 2, true)]
+    [InlineData(2, 3, true)]
+    public async Task Vote_ForALog_IsGrantedIfThatIsUpToDate(ulong lastIndex, ulong lastTerm, bool isGranted)
+    {
+        await using ScriptedMember member = await StartAsync();
+        await member.AppendAsync(Second, term: 3, previous: (1, 1), commit: 0, Command(2, 2, "a"), Command(3, 2, "b"));
+
+        (await member.VoteAsync(Third, term: 4, last: (lastIndex, lastTerm))).Granted.Should().Be(isGranted);
+    }
+
+    [Fact]
+    public async Task Vote_SyncIsHeld_IsAnsweredAfterIt()
+    {
+        await using ScriptedMember member = await StartAsync();
+        member.Disk.Hold();
+
+        Task<VoteResponse> vote = member.VoteAsync(Third, term: 2, last: (1, 1));
+
+        await member.UntilAsync(() => member.Disk.IsWaiting);
+        member.Sent.Should().NotContain(call => call.Body is VoteResponse);
+        member.Disk.Release();
+        (await vote).Granted.Should().BeTrue();
+    }
+
+    [Fact]
+    public async Task Campaign_SyncIsHeld_AsksForVotesAfterIt()
+    {
+        await using ScriptedMember member = await StartAsync();
+        member.Disk.Hold();
+
+        await member.CampaignAsync();
+
+        await member.UntilAsync(() => member.Disk.IsWaiting);
+        member.Sent.Select(call => call.Body).OfType<VoteRequest>().Should().OnlyContain(vote => vote.PreVote);
+        member.Disk.Release();
+        (await member.RequestAsync<VoteRequest>(vote => !vote.PreVote)).Term.Should().Be(new Term(2));
+    }
+
+    [Fact]
+    public async Task PreVote_Granted_ChangesNeitherTermNorVote()
+    {
+        await using ScriptedMember member = await StartAsync();
+
+        (await member.VoteAsync(Third, term: 1, last: (1, 1), preVote: true)).Granted.Should().BeTrue();
+
+        ((DotNextReplica)member.Replica).Log.HardState.Should().Be(new HardState(new Term(1), MemberId.None));
+    }
+
+    [Fact]
+    public async Task Vote_ForAReplicaThatIsNoMember_IsRefusedAndChangesNoTerm()
+    {
+        await using ScriptedMember member = await StartAsync();
+
+        (await member.VoteAsync(new MemberId(9), term: 2, last: (1, 1))).Granted.Should().BeFalse();
+
+        member.Replica.Status.Term.Should().Be(new Term(1));
+    }
+}
