@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
-"""Runs test projects side by side, and shows what they do and how long the rest will take. ./build.sh test and others call it.
+"""Runs test projects side by side, and shows their progress. ./build.sh test and others call it.
 
-run.py [--filter EXPRESSION] [--partial] [--first PROJECT=COMMAND] [--counts FILE] PROJECT...
+run.py [--filter EXPRESSION] [--partial] [--first PROJECT=COMMAND] [--pause SECONDS] --counts FILE PROJECT...
 
 A PROJECT is a directory of a test project that has been built. As many run at a time as there are processors. The end-to-end tests begin
 when the others have ended, because clusters exceed their deadlines if others keep the processors from them.
   --filter  an expression of dotnet test --filter
   --partial only some tests are wanted: a project may have none of them
   --first   a shell command on which a project waits; if it fails, so does the project
+  --pause   stop all processes of a project for so long, every 1 to 3 s, as a busy machine does
   --counts  where to write the numbers of passed, failed and skipped tests
 GALE_HANG_TIMEOUT is the number of minutes after which a project in which no test starts or ends has failed.
 """
@@ -17,6 +18,7 @@ import atexit
 import json
 import os
 import pathlib
+import random
 import shutil
 import signal
 import subprocess
@@ -47,6 +49,7 @@ class Project:
 
     def __init__(self, path, options):
         self.path, self.name, self.options = path, pathlib.Path(path).name, options
+        self.short = self.name.removeprefix("GaleLb.").removesuffix(".Tests")
         self.report = REPORTS / self.name
         self.log = LOGS / f"test-{self.name}.log"
         self.is_last = self.path.startswith("e2e/")
@@ -57,16 +60,13 @@ class Project:
         self.classes = {}  # when the first test of each began, and the last one ended
         self.started = self.ended = None
         self.process = None
+        self.pauses = 0
 
     def done(self):
         return sum(self.counts.values())
 
-    def remaining(self):
-        """Seconds, as far as the last run tells."""
-        if self.ended:
-            return 0
-        share = self.done() / self.planned if self.planned else 0
-        return self.usual * (1 - min(share, 0.99))
+    def is_running(self):
+        return self.process is not None and self.process.returncode is None
 
     def run(self):
         self.started = self.changed = clock()
@@ -98,23 +98,33 @@ class Project:
         self.ended = clock()
         if self.done():
             say(f"  {self.name:44} {self.counts['passed']} passed, {self.counts['failed']} failed, {self.counts['skipped']} skipped "
-                f"({self.ended - self.started:.1f} s)")
+                f"({self.ended - self.started:.1f} s{f', {self.pauses} pauses' if self.options.pause else ''})")
 
     def execute(self, command, log):
         with open(log, "wb") as output:
             # Most tests run too briefly for code that is optimized by its profile.
             environment = os.environ | {"GALE_TEST_REPORTS": str(REPORTS), "DOTNET_TieredPGO": "0"}
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment, cwd=ROOT, start_new_session=True)
+        pause_at = 0
         while True:
             try:
                 return self.process.wait(INTERVAL)
             except subprocess.TimeoutExpired:
                 self.read()
+            if self.options.pause and self.planned and clock() > pause_at:
+                self.pause()
+                pause_at = clock() + random.uniform(1, 3)
             if self.planned and clock() - self.changed > HANG:
                 for name, method in list(self.running.items()) or [(self.name, "")]:
                     self.fail(name, f"nothing has happened for {HANG / 60:.0f} minutes", method)
                 self.running.clear()
                 self.stop()
+
+    def pause(self):
+        os.killpg(self.process.pid, signal.SIGSTOP)
+        interrupted.wait(self.options.pause)
+        os.killpg(self.process.pid, signal.SIGCONT)
+        self.pauses += 1
 
     def stop(self):
         """Ends the process with all that it has started."""
@@ -155,8 +165,7 @@ class Project:
     def fail(self, name, text, method="", again=""):
         self.counts["failed"] += 1
         root = "sudo " if os.geteuid() == 0 else ""
-        short = self.name.removeprefix("GaleLb.").removesuffix(".Tests")
-        again = again or f"{root}./build.sh test {short}" + (f" --filter {method}" if method else "")
+        again = again or f"{root}./build.sh test {self.short}" + (f" --filter {method}" if method else "")
         failures.append((name, again))
         # A fixture that fails, fails all tests of its class by the same text.
         lines = ["as above"] if text in said else text.strip().splitlines()
@@ -174,18 +183,17 @@ def say(text):
 
 
 def show_status(projects, began):
-    """One line about what runs now. On a terminal the next one replaces it."""
-    running = [".".join(method.split(".")[-2:]) for project in projects for method in list(project.running.values())]
-    running += [project.first for project in projects if project.first and project.started and not project.planned and not project.ended]
-    left = sum(project.remaining() / (1 if project.is_last else os.cpu_count()) for project in projects)
-    rest = f"about {left / 60:.0f} min" if left > 90 else f"about {left:.0f} s"
+    """One line with the time, the count and what runs now. On a terminal the next one replaces it."""
+    running = ["build" if project.first else project.short for project in projects if project.is_running()]
     minutes, seconds = divmod(int(clock() - began), 60)
-    text = f"{minutes}:{seconds:02} {sum(project.done() for project in projects)} tests done, {rest} left: {', '.join(running) or 'starting'}"
+    failed = sum(project.counts["failed"] for project in projects)
+    text = f"  {minutes}:{seconds:02} {sum(project.done() for project in projects)} tests done, {failed} failed; running: {', '.join(running)}"
+    text = text[:shutil.get_terminal_size().columns - 1]
     if sys.stdout.isatty():
         with output:
-            print(f"\r\033[K{text[:shutil.get_terminal_size().columns - 1]}", end="", flush=True)
+            print(f"\r\033[K{text}", end="", flush=True)
     else:
-        say(f"  {text}")
+        say(text)
 
 
 def main():
@@ -193,6 +201,7 @@ def main():
     usage.add_argument("--filter", default="")
     usage.add_argument("--partial", action="store_true")
     usage.add_argument("--first", action="append", default=[])
+    usage.add_argument("--pause", type=float, default=0)
     usage.add_argument("--counts", type=pathlib.Path, required=True)
     usage.add_argument("projects", nargs="+")
     options = usage.parse_args()
@@ -229,7 +238,7 @@ def main():
 
     if failures:
         say("\n".join(["Failed:", *(f"    {name}: {again}" for name, again in failures)]))
-    if not options.partial:
+    if not options.partial and not options.pause:
         complete = [project for project in projects if not project.counts["failed"]]
         times = {project.name: project.ended - project.started for project in complete}
         times |= {name: ended - began for project in complete for name, (began, ended) in project.classes.items()}
