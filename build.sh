@@ -25,6 +25,9 @@ usage: ./build.sh VERB [arguments]
   check                         before a commit: build, formatting, shell scripts, and the unit tests that need no root
   test [NAME...] [--filter F]   every test and check, or the tests of the projects whose name contains a NAME; e2e needs root.
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
+  paused [NAME...]              the tests that need no root, while their processes are stopped for 3 s at random moments
+  nightly [--list] [--part K/N] [TEXT...]
+                                every command of CONTRIBUTING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
   demo [--once]                 three replicas, three nodes and a client in network namespaces; needs root
   e2e [FILTER]                  the tests against real processes; needs root
   e2e --hosts systemd|INVENTORY [--keep] [-K] [--source | FILTER]
@@ -438,8 +441,21 @@ totals() {
 	((failed == 0))
 }
 
+# named_projects NAMES PROJECT_DIRECTORY... : those whose name contains one of the words in NAMES; all if there is none
+named_projects() {
+	local project name wanted names
+	read -ra names <<<"${1,,}"
+	for project in "${@:2}"; do
+		name=${project##*/}
+		for wanted in "${names[@]:-}"; do
+			[[ ${name,,} == *"$wanted"* ]] && echo "$project" && break
+		done
+	done
+	return 0
+}
+
 verb_test() { # [NAME...] [--filter FILTER]
-	local project name wanted names=() selected=() filter=$no_campaigns options=()
+	local names=() selected=() filter=$no_campaigns options=()
 	while (($#)); do
 		case $1 in
 		--filter)
@@ -452,19 +468,7 @@ verb_test() { # [NAME...] [--filter FILTER]
 		esac
 		shift
 	done
-	for project in tests/*.Tests e2e/*.Tests; do
-		name=$(basename "$project")
-		if ((${#names[@]} == 0)); then
-			selected+=("$project")
-			continue
-		fi
-		for wanted in "${names[@]}"; do
-			if [[ ${name,,} == *"${wanted,,}"* ]]; then
-				selected+=("$project")
-				break
-			fi
-		done
-	done
+	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests e2e/*.Tests)
 	((${#selected[@]})) || die 2 "test: no test project's name contains: ${names[*]}"
 	if ((EUID == 0 && ${#names[@]} == 0)); then
 		(install_all) || echo "build.sh: not everything could be installed; tests that need it are skipped" >&2
@@ -537,8 +541,21 @@ verb_check() {
 	totals
 }
 
+# A test that fails here depends on the real clock.
+verb_paused() { # [NAME...]
+	local selected
+	mapfile -t selected < <(named_projects "$*" tests/*.Tests)
+	((${#selected[@]})) || die 2 "paused: no test project's name contains: $*"
+	build_bpf
+	if (($#)); then build_tests "${selected[@]}"; else build_tests; fi
+	GALE_WITHOUT_ROOT=1 run_tests --pause 3 --filter "$no_campaigns" "${selected[@]}"
+	totals
+}
+
+verb_nightly() { spawn tests/nightly.py "$@"; }
+
 # Tests that run for as long as one lets them have a verb of their own.
-no_campaigns='Category!=Soak&Category!=Faults&Category!=Routing&Category!=Release&Category!=Pictures'
+no_campaigns='Category!=Soak&Category!=Faults&Category!=Routing&Category!=Release&Category!=Pictures&Category!=Search&Category!=Long'
 verb_soak() {
 	need_root soak
 	local minutes=${1:-60} seed=${2:-1}
@@ -804,7 +821,9 @@ trap leave EXIT
 trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
-deps | build | package | check | test | demo | e2e | kernels | bench | sim | soak | upgrade | fuzz | fmt | clean) "verb_$verb" "$@" ;;
+deps | build | package | check | test | paused | nightly | demo | e2e | kernels | bench | sim | soak | upgrade | fuzz | fmt | clean)
+	"verb_$verb" "$@"
+	;;
 help | -h | --help) usage ;;
 *)
 	usage >&2

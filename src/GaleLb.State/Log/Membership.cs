@@ -17,8 +17,8 @@ public enum MemberRole : byte
 
 /// <summary>
 /// One member of the configuration. The engine does not interpret <paramref name="Address"/>, which is "ip:port". A <em>vacant</em> member
-/// is a placeholder for a configured address from which no replica has joined yet. It has a random id, counts in the size of the quorum, and
-/// never responds.
+/// is a placeholder for a configured address from which no replica has joined yet. It has a random id, counts in the size of the quorum,
+/// and never responds.
 /// </summary>
 public sealed record Member(MemberId Id, string Address, MemberRole Role, bool Vacant = false);
 

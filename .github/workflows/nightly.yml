@@ -1,0 +1,30 @@
+name: Nightly
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  nightly:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4]
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with:
+          fetch-depth: 0 # upgrades begin with released commits
+          persist-credentials: false
+      - run: sudo --preserve-env=CI ./build.sh deps
+      - run: sudo --preserve-env=CI ./build.sh nightly --part ${{ matrix.part }}/4
+      - name: Keep the logs
+        if: always()
+        uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
+        with:
+          name: nightly-${{ matrix.part }}
+          path: .build/nightly
+          include-hidden-files: true
+          retention-days: 30
