@@ -56,6 +56,22 @@ public sealed class HeldDiskTests : IAsyncLifetime
         await ReleaseAndCommitAsync(write);
     }
 
+    /// <summary>If the leader asked only for its newest entry, nothing would be committed for as long as writes arrive.</summary>
+    [Fact]
+    public async Task ProposeAsync_EachSyncOutlastsTheRequest_IsCommittedWhileLaterWritesWait()
+    {
+        await StartAsync(3);
+        Task<ProposalResult> first = await HoldAndWriteAsync(_followers);
+        Task<ProposalResult> second = Propose("three");
+        await LeadAsync(LongTime);
+
+        foreach (TestCluster.Node follower in _followers)
+            _disks[follower.Number].ReleaseOne();
+
+        await CommittedAsync(first);
+        await ReleaseAndCommitAsync(second);
+    }
+
     /// <summary>DotNext counts a member as unavailable that is many rounds behind.</summary>
     [Fact]
     public async Task Leader_OneFollowerIsFarBehindAndTheOtherIsLost_Stays()
@@ -181,6 +197,11 @@ public sealed class HeldDiskTests : IAsyncLifetime
     {
         write.IsCompleted.Should().BeFalse();
         ReleaseAll();
+        await CommittedAsync(write);
+    }
+
+    private async Task CommittedAsync(Task<ProposalResult> write)
+    {
         for (Stopwatch waited = Stopwatch.StartNew(); !write.IsCompleted && waited.Elapsed < ScriptedMember.Patience; await Task.Delay(20))
             await LeadAsync(Heartbeat);
         (await write.WaitAsync(TimeSpan.Zero)).Outcome.Should().Be(ProposalOutcome.Committed);

@@ -15,6 +15,9 @@ internal sealed class HeldSyncs
 
     public void Release() => Interlocked.Exchange(ref _released, null)?.SetResult();
 
+    /// <summary>Ends the sync that waits, and holds the next one.</summary>
+    public void ReleaseOne() => Interlocked.Exchange(ref _released, new TaskCompletionSource())?.SetResult();
+
     public IDisk Wrap(IDisk disk) => new HookedDisk(disk)
     {
         Before = operation =>
