@@ -106,6 +106,27 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
                 : default;
     });
 
+    /// <summary>The other nodes have checks of their own, which pass.</summary>
+    [RootFact]
+    public Task Service_IsAddedAndChanged_HasOnlyTheNodesThatPassItsCheck() => WithNodeAsync(async _ =>
+    {
+        const string Service = "/api/v1/services/second", Wait = "?wait=applied&timeout=60s";
+        const int Closed = 9;
+        string[] others = ["node-1", "node-2", "node-3"];
+
+        await Cluster.Api(2).OrderAsync(HttpMethod.Post, $"/api/v1/services{Wait}", Second(Closed));
+        (await Cluster.Api(3).RingAsync("second")).Keys.Should().BeEquivalentTo(others);
+
+        await Cluster.Api(3).OrderAsync(HttpMethod.Put, Service + Wait, Second(Topology.ClientsPort));
+        (await Cluster.Api(1).RingAsync("second")).Keys.Should().BeEquivalentTo([.. others, "node-4"]);
+
+        await Cluster.Api(1).OrderAsync(HttpMethod.Put, Service + Wait, Second(Closed));
+        (await Cluster.Api(2).RingAsync("second")).Keys.Should().BeEquivalentTo(others);
+        await Cluster.Api(1).OrderAsync(HttpMethod.Delete, Service);
+
+        static object Second(int targetPort) => new { name = "second", port = 81, target_port = targetPort };
+    });
+
     /// <summary>The node has a maintenance page, for instance.</summary>
     [RootFact]
     public Task Node_BackupOfTheService_AnswersWhileNoOtherCan() => WithNodeAsync(async _ =>

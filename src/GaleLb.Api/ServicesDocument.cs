@@ -40,6 +40,12 @@ public sealed record ServiceDocument : AnswerDocument
     public IReadOnlyList<string> BackupNodes { get; set; } = [];
     public int MinNodes { get; set; }
 
+    /// <summary>
+    /// Whether the service waits for the first results of its check. Meanwhile, a new one has no nodes, and a changed one keeps its nodes
+    /// and its former target port.
+    /// </summary>
+    public bool Checking { get; set; }
+
     /// <summary>Whether backup nodes get connections now.</summary>
     public bool OnBackup { get; set; }
 

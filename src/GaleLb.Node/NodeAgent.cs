@@ -54,6 +54,9 @@ internal sealed class NodeAgent(
         options.Load.CountsConnections ? new ConnectionLoad() : new NodeLoad(options.Load), time, log.Write);
     private long _answers;
 
+    /// <summary>That of the configuration for which the checks have a result.</summary>
+    private ulong _checksIndex;
+
     /// <summary>Shows whether the heartbeat loop is running.</summary>
     public LoopProgress Progress { get; } = new(time);
 
@@ -141,10 +144,10 @@ internal sealed class NodeAgent(
             // Configure the host first, because the check may use the service addresses, and replicas may route packets here afterwards.
             TakeServices(own, config.Services);
             Channel<NodeEvent> events = _events = Channel.CreateUnbounded<NodeEvent>();
-            ServiceReport report = await checks.UseAsync(config.Services, own, giveUp);
+            ServiceReport report = await CheckAsync(checks, config, own, giveUp);
             using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = client.Heartbeat(
                 metadata, cancellationToken: giveUp);
-            HeartbeatSession session = new(interval, WithUnheld(report), _isLeaving);
+            HeartbeatSession session = new(interval, report, _isLeaving);
             TaskCompletionSource outdated = new(TaskCreationOptions.RunContinuationsAsynchronously);
             ulong newest = config.ConfigVersion;
             HeartbeatStream stream = new(call, session, events, time, Progress, beat => identity.Form(beat, _load.Read()), response =>
@@ -205,7 +208,7 @@ internal sealed class NodeAgent(
                 {
                     GetConfigResponse next = await AskConfigAsync(ended.Token);
                     TakeServices(own, next.Services);
-                    events.Writer.TryWrite(new NodeEvent.Reported(WithUnheld(await checks.UseAsync(next.Services, own, ended.Token))));
+                    events.Writer.TryWrite(new NodeEvent.Reported(await CheckAsync(checks, next, own, ended.Token)));
                     config = next;
                 }
                 catch (Exception e) when (ended.IsCancellationRequested && e is OperationCanceledException or RpcException)
@@ -229,6 +232,14 @@ internal sealed class NodeAgent(
             TakeFailure(replica, e.Message);
         }
         return false;
+    }
+
+    /// <summary>Starts the checks of a configuration, and returns the first report for it.</summary>
+    private async Task<ServiceReport> CheckAsync(NodeChecks checks, GetConfigResponse config, IPAddress own, CancellationToken cancellation)
+    {
+        ServiceReport report = await checks.UseAsync(config.Services, own, cancellation);
+        Volatile.Write(ref _checksIndex, config.ChecksIndex);
+        return WithUnheld(report) with { ChecksIndex = config.ChecksIndex };
     }
 
     /// <summary>Adds services to the report for which this host is not configured, so that they are not routed to this node.</summary>
@@ -264,7 +275,7 @@ internal sealed class NodeAgent(
     {
         log.Checked(_report, report);
         _report = report;
-        _events.Writer.TryWrite(new NodeEvent.Reported(WithUnheld(report)));
+        _events.Writer.TryWrite(new NodeEvent.Reported(WithUnheld(report) with { ChecksIndex = Volatile.Read(ref _checksIndex) }));
     }
 
     private void TakeAnswer(LoadBalancerAddress replica, GetConfigResponse config, HeartbeatSession session, HeartbeatResponse response)

@@ -28,6 +28,7 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
             MaxConnections = (uint)Options.MaxConnections,
             Status = beat.Status,
             Detail = beat.Report.Detail,
+            ChecksIndex = beat.Report.ChecksIndex,
         };
         if (load is { } value)
             request.Load = value;

@@ -142,6 +142,9 @@ public sealed record ClusterState
 
     public ServiceRecord? FindService(string name) => Services.GetValueOrDefault(name);
 
+    /// <summary>Returns the highest <see cref="ServiceRecord.CheckChange"/>. Results of checks name the one that they are for.</summary>
+    public LogIndex FindChecksIndex() => new(Services.Values.Select(service => service.CheckChange.Value).DefaultIfEmpty().Max());
+
     /// <summary>Whether a node asks for a drain and serves nothing else.</summary>
     internal bool AsksForDrain(NodeRecord node) =>
         !node.DrainRequests.IsEmpty && !ServicesOf(node).Any(service => node.Serves(service.Name));

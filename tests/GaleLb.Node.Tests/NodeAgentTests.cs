@@ -55,7 +55,35 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
             Port = 0,
             Weight = 70,
             Status = ServingStatus.Serving,
+            ChecksIndex = 0,
         });
+    }
+
+    [Fact]
+    public async Task RunAsync_TargetPortChanges_ReportsTheFirstFailureThereWithTheIndexOfTheChange()
+    {
+        using LocalPort closed = new();
+        _first.Config = Config(version: 1, _service.Number);
+        await using Running node = Start(TestOptions.Create([_first.Port], fall: 3));
+        (await _first.NextAsync()).Should().Match<HeartbeatRequest>(beat => beat.Status == ServingStatus.Serving && beat.ChecksIndex == 10);
+
+        _first.Config = Config(version: 2, closed.Number);
+        _first.Answer = beat => new HeartbeatResponse { Sequence = beat.Sequence, ConfigVersion = 2 };
+        _time.Advance(Second);
+
+        HeartbeatRequest heartbeat;
+        do
+            heartbeat = await _first.NextAsync();
+        while (heartbeat.ChecksIndex != 20);
+        heartbeat.Status.Should().Be(ServingStatus.NotServing);
+
+        static GetConfigResponse Config(ulong version, int port) => new()
+        {
+            HeartbeatIntervalMs = 1000,
+            ConfigVersion = version,
+            ChecksIndex = 10 * version,
+            Services = { new ServiceConfig { Name = "web", Protocol = "tcp", Forwarding = "l4", Port = 80, TargetPort = (uint)port } },
+        };
     }
 
     [Fact]

@@ -74,6 +74,11 @@ internal sealed class Cluster
 
     public CommandAnswer Register(string name, string address) => Apply(new NodeRegister(name, Seen(name), At(address), Serving: true));
 
+    /// <summary>Lets all nodes pass the check that a new or changed service waits for.</summary>
+    public void Pass(string service) =>
+        Apply(new ServiceChecked(service, State.Services[service].CheckChange, [.. State.Nodes.Values.Select(node => node.Place!.Index)]))
+            .IsOk.Should().BeTrue();
+
     public CommandAnswer Expire(string name) => Apply(new BlacklistExpired(name, State.Blacklist[name].LastChange));
 
     public CommandAnswer Down(string name, DownReason reason = DownReason.Timeout) => Apply(new NodeDown(name, Seen(name), reason));

@@ -39,6 +39,11 @@ internal static class ServicesCommand
         }
 
         table.Write(call.Output);
+        foreach (ServiceDocument s in services.Services.Where(s => s.Checking))
+        {
+            call.Output.WriteLine($"{s.Name}: the service is new or changed, and waits for the checks of its nodes", Tone.Attention);
+        }
+
         foreach (ServiceDocument s in services.Services.Where(s => s.OnBackup))
         {
             call.Output.WriteLine($"{s.Name}: backup nodes get connections, because fewer than {s.MinNodes} others can", Tone.Attention);

@@ -31,6 +31,18 @@ internal sealed class AppliedWait(
         }
     }
 
+    /// <summary>Also waits for a later entry that completes the change.</summary>
+    /// <param name="findCompletion">Returns an index at which the change is complete; null if there is none yet.</param>
+    public async Task<AppliedReport> WaitAsync(
+        LogIndex index, Func<LogIndex?> findCompletion, TimeSpan limit, CancellationToken cancellation)
+    {
+        long started = time.GetTimestamp();
+        LogIndex? completion;
+        while ((completion = findCompletion()) is null && time.GetElapsedTime(started) < limit)
+            await askAgain([], cancellation);
+        return await WaitAsync(completion ?? index, limit - time.GetElapsedTime(started), cancellation);
+    }
+
     /// <summary>
     /// Counts reachable members that still forward by an earlier state. Does not wait, but requests their indexes again for the next call.
     /// </summary>

@@ -20,6 +20,12 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>Passed, failed or draining; null without enough results.</summary>
     public CheckOutcome? State { get; private set; } = state;
 
+    /// <summary>The index of the change of the service that waits for this check; 0 if none did when the check began.</summary>
+    public ulong AwaitedBy { get; init; }
+
+    /// <summary>Whether a new or changed service waits for the result.</summary>
+    public bool IsAwaited => AwaitedBy > 0 && State is null;
+
     /// <summary>Whether the server expects a PROXY protocol header.</summary>
     public bool ExpectsHeader { get; set; }
 

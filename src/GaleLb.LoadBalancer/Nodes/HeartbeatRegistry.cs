@@ -111,6 +111,7 @@ internal sealed class HeartbeatRegistry(
             observation.Node, description, (State.Health.ServingStatus)observation.Status, notServing, observation.Detail)
         {
             Load = observation.HasLoad ? observation.Load : null,
+            ChecksIndex = observation.HasChecksIndex ? observation.ChecksIndex : null,
             IsCheck = observation.Check,
             Unreached = [.. observation.Unreached],
             Silent = [.. observation.Silent],

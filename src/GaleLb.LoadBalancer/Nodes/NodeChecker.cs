@@ -26,10 +26,14 @@ internal sealed class NodeChecker(
     ILogger<NodeChecker> log)
     : PeriodicWork(RoundThread.Interval, time, log)
 {
+    /// <summary>The time between the passed checks that a new or changed service waits for.</summary>
+    private static readonly TimeSpan AwaitedInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly Lock _gate = new();
     private readonly long _startedAt = time.GetTimestamp();
     private readonly Dictionary<string, CheckedNode> _nodes = new(StringComparer.Ordinal);
     private ClusterState _followed = ClusterState.Empty;
+    private ulong _checksIndex;
 
     /// <summary>The services of which a node answers this replica; null if a result has changed that since.</summary>
     private HashSet<string>? _reached;
@@ -85,6 +89,8 @@ internal sealed class NodeChecker(
                 CheckOutcome? before = service.State;
                 service.Take(result);
                 _reached = null;
+                if (service.IsAwaited)
+                    service.NextAt = Now + AwaitedInterval;
                 if (before == service.State)
                     return;
                 if (service.State == CheckOutcome.Draining)
@@ -113,17 +119,22 @@ internal sealed class NodeChecker(
         }
     }
 
-    /// <summary>Reports the results of a node, as soon as there is one. Services without a result get no connections yet.</summary>
+    /// <summary>
+    /// Reports the results of a node, as soon as there is one. Services without a result get no connections yet, except that those which
+    /// wait for it stay as they are.
+    /// </summary>
     private void Report(CheckedNode node)
     {
+        // A routable node must not fall silent while its changed check runs.
+        bool isRoutable = node.Record.Phase == NodePhase.Routable;
         if (!_nodes.TryGetValue(node.Record.Name, out CheckedNode? present) || present != node
-            || (!node.Services.IsEmpty && node.Services.All(s => s.State is null)))
+            || (!node.Services.IsEmpty && node.Services.All(s => s.State is null && !(s.IsAwaited && isRoutable))))
         {
             return;
         }
 
         node.ReportAt = Now + TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs);
-        CheckedService[] failing = [.. node.Services.Where(s => s.State != CheckOutcome.Passed)];
+        CheckedService[] failing = [.. node.Services.Where(s => s.State != CheckOutcome.Passed && !s.IsAwaited)];
         if (failing.Length > 0)
         {
             _reached ??= [.. _nodes.Values.SelectMany(n => n.Services).Where(s => s.Last is { Outcome: not CheckOutcome.Unreached })
@@ -136,6 +147,7 @@ internal sealed class NodeChecker(
             string.Join("; ", failing.Select(s => s.Last?.Detail).Where(detail => detail?.Length > 0).Distinct().Take(3)))
         {
             IsCheck = true,
+            ChecksIndex = node.Services.Where(s => s.IsAwaited).Select(s => s.AwaitedBy - 1).Append(_checksIndex).Min(),
             ForwardsNothing = ForwardsNothing,
             Silent = [.. failing.Where(s => s.Last is null or { Outcome: CheckOutcome.Unreached }).Select(s => s.Service)],
             Draining = [.. failing.Where(s => s.State == CheckOutcome.Draining).Select(s => s.Service)],
@@ -148,6 +160,7 @@ internal sealed class NodeChecker(
         if (ReferenceEquals(state.Nodes, _followed.Nodes) && ReferenceEquals(state.Services, _followed.Services))
             return;
         _followed = state;
+        _checksIndex = state.FindChecksIndex().Value;
         _reached = null;
         foreach (string name in _nodes.Keys.Where(name => state.FindNode(name) is not { IsDefined: true, Place: not null }).ToArray())
             _nodes.Remove(name);
@@ -169,8 +182,9 @@ internal sealed class NodeChecker(
                 IPEndPoint target = new(place.Address, check.Port != 0 ? check.Port : defined.PortOn(record.Port));
                 CheckedService one = known?.Services.FirstOrDefault(
                     s => s.Service == service.Name && s.Check == check && s.Target.Equals(target))
-                    ?? new CheckedService(service.Name, check, target, StateOf(record, service.Name))
+                    ?? new CheckedService(service.Name, check, target, service.Pending is null ? StateOf(record, service.Name) : null)
                     {
+                        AwaitedBy = service.Pending is null ? 0 : service.CheckChange.Value,
                         // A thousand new nodes are not checked at the same moment.
                         NextAt = Now + TimeSpan.FromMilliseconds(started++ % check.IntervalMs),
                     };

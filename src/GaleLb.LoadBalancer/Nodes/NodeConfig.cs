@@ -52,6 +52,7 @@ internal sealed class NodeConfig(ClusterMachine machine)
             ChecksTimeoutMs = (uint)state.NodeHealth.ChecksTimeoutMs,
             ChecksBeforeRouting = (uint)state.NodeHealth.ChecksBeforeRouting,
             ConfigVersion = version,
+            ChecksIndex = state.FindChecksIndex().Value,
         };
         foreach (ServiceRecord service in state.Services.Values)
         {

@@ -94,6 +94,7 @@ internal sealed class NodeService(ClusterMachine machine, HeartbeatRegistry obse
         return new Heartbeat(request.Node, description, (State.Health.ServingStatus)request.Status, notServing, Cut(request.Detail))
         {
             Load = request.HasLoad ? request.Load : null,
+            ChecksIndex = request.HasChecksIndex ? request.ChecksIndex : null,
             Draining = [.. notServing.Intersect(request.Draining)],
         };
     }

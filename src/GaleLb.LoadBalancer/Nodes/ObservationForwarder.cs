@@ -162,6 +162,8 @@ internal sealed class ObservationForwarder(
         };
         if (heard.Heartbeat.Load is { } load)
             observation.Load = load;
+        if (heard.Heartbeat.ChecksIndex is { } checksIndex)
+            observation.ChecksIndex = checksIndex;
         observation.Services.AddRange(description.Services);
         observation.NotServing.AddRange(notServing);
         observation.Draining.AddRange(heard.Heartbeat.Draining);

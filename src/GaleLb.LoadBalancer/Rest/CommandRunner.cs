@@ -7,6 +7,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Preview;
 using GaleLb.State.Rules;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Rest;
 
@@ -54,23 +55,44 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
     }
 
     /// <summary>
-    /// Answers a completed request. With <c>?wait=applied</c>, it first waits until the kernels of all replicas have the change.
+    /// Answers a completed request. With <c>?wait=applied</c>, it first waits until the kernels of all replicas have the change. That of a
+    /// service includes the first results of its check.
     /// </summary>
     public async Task<IResult> RespondAsync(CommandAnswer answer, string outcome, RequestOptions terms, CancellationToken aborted)
     {
-        AppliedReport? report = terms.Wait is { } limit ? await applied.WaitAsync(answer.Index, limit, aborted) : null;
+        AppliedReport? report = terms.Wait is { } limit
+            ? await applied.WaitAsync(answer.Index, () => FindCompletion(answer.Index), limit, aborted)
+            : null;
+        string detail = report is not null && ServiceChangedAt(states.State, answer.Index) is { Pending: not null }
+            ? "the service still waits for the checks of its nodes"
+            : answer.Message;
         return Results.Json(
             new OrderDocument
             {
                 Index = answer.Index.Value,
                 Outcome = outcome,
-                Detail = answer.Message.Length > 0 ? answer.Message : null,
+                Detail = detail.Length > 0 ? detail : null,
                 AppliedOn = report?.AppliedOn,
                 Missing = report?.Missing,
                 Unreachable = report?.Unreachable,
             },
             RestJson.Answers.OrderDocument);
     }
+
+    /// <summary>Returns an index at which the change of an entry is complete; null if there is none yet.</summary>
+    private LogIndex? FindCompletion(LogIndex index)
+    {
+        State.ClusterState state = states.State;
+        return state.AppliedIndex < index ? null : ServiceChangedAt(state, index) switch
+        {
+            null => index,
+            { Pending: null } => state.AppliedIndex,
+            _ => null,
+        };
+    }
+
+    private static ServiceRecord? ServiceChangedAt(State.ClusterState state, LogIndex index) =>
+        state.Services.Values.FirstOrDefault(service => service.CheckChange == index && index != LogIndex.Zero);
 
     /// <summary>
     /// Checks the conditions of a request. The state machine can compare only one index; if there is a result, it must still do so.

@@ -72,6 +72,7 @@ internal sealed class ServiceApi(ServiceRequestParser requests, IDataPlane dataP
             Check = definition.HealthCheck is { } check ? StateDocuments.Of(check) : null,
             BackupNodes = definition.BackupNodes,
             MinNodes = definition.MinNodes,
+            Checking = service.Pending is not null,
             OnBackup = service.IsOnBackup,
             SlowStart = definition.SlowStartMs > 0 ? DurationText.Format(TimeSpan.FromMilliseconds(definition.SlowStartMs)) : null,
             Starting = [.. service.SlowStart.Nodes.Keys],

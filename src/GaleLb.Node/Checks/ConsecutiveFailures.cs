@@ -46,6 +46,16 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
             : new ServiceReport(ServingStatus.Serving, counted, result.Detail) { Draining = draining };
     }
 
+    /// <summary>Forgets the results of all other services, whose checks have changed. Their next failure counts at once.</summary>
+    public void Keep(IEnumerable<string> services)
+    {
+        foreach (string service in _failures.Keys.Except(services).ToArray())
+        {
+            _failures.Remove(service);
+            _draining.Remove(service);
+        }
+    }
+
     private void LogPending(ServiceReport result, ImmutableArray<string> failing, ImmutableArray<string> counted)
     {
         bool wasPending = _isPending;

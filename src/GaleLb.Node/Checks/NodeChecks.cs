@@ -17,7 +17,7 @@ namespace GaleLb.Node.Checks;
 internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<ServiceReport> changed, Action<string> log)
     : IAsyncDisposable
 {
-    // Kept when the ports change, so that services that are still checked keep their counts.
+    // Kept when the ports change, so that services that are still checked in the same way keep their counts.
     private readonly ConsecutiveFailures _failures = new(options.HealthCheck.Fall, log);
     private ImmutableArray<PortTarget> _ports;
     private ImmutableArray<IPAddress> _own;
@@ -37,6 +37,8 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         if (_running is null || !ports.SequenceEqual(_ports) || !addresses.SequenceEqual(_own) || !proxyPorts.SequenceEqual(_proxyPorts))
         {
             await DisposeAsync();
+            if (!_ports.IsDefault && !ports.SequenceEqual(_ports))
+                _failures.Keep(ports.Intersect(_ports).Select(port => port.Service));
             (_ports, _own, _proxyPorts) = (ports, addresses, proxyPorts);
             _running = Start(settings);
         }

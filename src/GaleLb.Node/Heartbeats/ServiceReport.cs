@@ -13,7 +13,11 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     /// <summary>Those of <see cref="NotServing"/> that work, and only ask for a drain.</summary>
     public ImmutableArray<string> Draining { get; init; } = [];
 
+    /// <summary>Names the services and checks that the report is for, as the cluster's configuration does.</summary>
+    public ulong ChecksIndex { get; init; }
+
     /// <summary>Whether two reports have the same state. The text of the reason is ignored.</summary>
     public bool IsAlike(ServiceReport other) =>
-        Status == other.Status && NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining);
+        Status == other.Status && NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining)
+        && ChecksIndex == other.ChecksIndex;
 }

@@ -33,6 +33,7 @@ public static partial class CommandCodec
             new DeparturesExpired(codec.Text(((DeparturesExpired?)value)?.Node)),
         CommandKind.AdvanceSlowStart when codec.StateVersion >= SlowStart.VersionMin =>
             new AdvanceSlowStart(codec.Text(((AdvanceSlowStart?)value)?.Service)),
+        CommandKind.ServiceChecked when codec.StateVersion >= PendingCheck.VersionMin => Fields(ref codec, (ServiceChecked?)value),
         CommandKind.DrainNode => Fields(ref codec, (DrainNode?)value),
         CommandKind.UndrainNode => new UndrainNode(codec.Text(((UndrainNode?)value)?.Node)),
         CommandKind.SetNodeWeight => Fields(ref codec, (SetNodeWeight?)value),
@@ -102,6 +103,10 @@ public static partial class CommandCodec
 
     private static SetLoadShare Fields(scoped ref FieldCodec codec, SetLoadShare? value) =>
         new(codec.Text(value?.Node), codec.U8(value?.Percent));
+
+    private static ServiceChecked Fields(scoped ref FieldCodec codec, ServiceChecked? value) => new(
+        codec.Text(value?.Service), codec.Index(value?.Seen),
+        codec.List(value?.Passed, ForwardingTable.NodesMax, 2, static (scoped ref c, index) => new NodeIndex(c.U16(index.Value))));
 
     private static DrainNode Fields(scoped ref FieldCodec codec, DrainNode? value) =>
         new(codec.Text(value?.Node), codec.Bool(value?.Force));

@@ -41,6 +41,9 @@ public enum CommandKind : byte
     NodeFailureConfirmed = 25,
 
     /// <summary>Requires state version 7.</summary>
+    ServiceChecked = 26,
+
+    /// <summary>Requires state version 7.</summary>
     DeparturesExpired = 27,
     DrainNode = 30,
     UndrainNode = 31,

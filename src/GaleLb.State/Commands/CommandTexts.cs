@@ -44,6 +44,7 @@ public static class CommandTexts
         DeparturesExpired expired => [Node(expired.Node)],
         SetLoadShare share => [Node(share.Node)],
         AdvanceSlowStart advance => [Service("service", advance.Service)],
+        ServiceChecked results => [Service("service", results.Service)],
         AddService add => Definition(add.Definition),
         ReplaceService replace => Definition(replace.Definition),
         RemoveService remove => [Service("name", remove.Name)],

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -23,6 +24,12 @@ public sealed record AdvanceSlowStart(string Service) : Command(CommandKind.Adva
 
 /// <summary>Moves the flows of the UDP services that a node has left for flow_grace.</summary>
 public sealed record DeparturesExpired(string Node) : Command(CommandKind.DeparturesExpired);
+
+/// <summary>
+/// Ends the wait of a new or changed service for its checks. Only the nodes with the indexes in <paramref name="Passed"/> serve it then.
+/// </summary>
+/// <param name="Seen">The <see cref="Services.ServiceRecord.CheckChange"/> that the results are for.</param>
+public sealed record ServiceChecked(string Service, LogIndex Seen, ImmutableArray<NodeIndex> Passed) : Command(CommandKind.ServiceChecked);
 
 /// <summary>Removes an expired client block. <paramref name="Seen"/> is the index of its last change.</summary>
 public sealed record BlockExpired(ClientPrefix Prefix, LogIndex Seen) : Command(CommandKind.BlockExpired);

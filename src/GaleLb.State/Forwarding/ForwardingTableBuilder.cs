@@ -70,7 +70,7 @@ public sealed class ForwardingTableBuilder
         bool knowsSetPorts = state.StateVersion >= ServiceDefinition.TargetPortSetVersionMin;
         foreach (ServiceRecord service in state.Services.Values)
         {
-            ServiceDefinition defined = service.Definition;
+            ServiceDefinition defined = service.Forwarded;
             foreach (ServiceEndpoint endpoint in service.Endpoints)
             {
                 rows.Add(new ServiceRow(

@@ -38,7 +38,8 @@ internal sealed class CheckVotes
     /// Returns the heartbeat of the whole cluster; null if fewer than <paramref name="quorum"/> replicas have checked the node lately.
     /// </summary>
     /// <param name="since">Earlier results do not count: their replica may be lost.</param>
-    public Heartbeat? Combine(ClusterState state, NodeRecord node, int quorum, TimeSpan since, TimeSpan now)
+    /// <param name="checksIndex">The result of <see cref="ClusterState.FindChecksIndex"/>.</param>
+    public Heartbeat? Combine(ClusterState state, ulong checksIndex, NodeRecord node, int quorum, TimeSpan since, TimeSpan now)
     {
         Vote[] votes = [.. _latest.Where(vote => vote.Value.At >= since).Select(vote => new Vote(vote.Key, vote.Value.Result))];
         List<(CheckDisagreement Difference, TimeSpan LastingAt)> before = _differences;
@@ -46,8 +47,12 @@ internal sealed class CheckVotes
             _differences = [];
         if (votes.Length < quorum)
             return null;
-        Heartbeat combined = new(node.Name, votes[0].Result.Description, ServingStatus.Serving, [], "") { IsCombined = true };
-        if (votes.All(vote => vote.Result.NotServing.IsEmpty))
+        Heartbeat combined = new(node.Name, votes[0].Result.Description, ServingStatus.Serving, [], "")
+        {
+            IsCombined = true,
+            ChecksIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1)),
+        };
+        if (combined.ChecksIndex == checksIndex && votes.All(vote => vote.Result.NotServing.IsEmpty))
             return combined;
         ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.Definition.EffectiveCheck is not null)];
         List<string> notServing = [], draining = [];
@@ -56,9 +61,20 @@ internal sealed class CheckVotes
         foreach (ServiceRecord service in services)
         {
             string name = service.Name;
-            Vote[] voters = Voters(votes, name);
-            bool isOut = IsOut(voters, votes, node, name);
-            NoteDifferences(votes, node, service, isOut, before, now);
+            if (combined.ChecksIndex < service.CheckChange.Value)
+            {
+                // Too few replicas have results of its present check, so nothing changes.
+                if (!IsIn(node, name))
+                    notServing.Add(name);
+                if (node.DrainRequests.Contains(name))
+                    draining.Add(name);
+                continue;
+            }
+
+            Vote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
+            Vote[] voters = Voters(current, name);
+            bool isOut = IsOut(voters, current, node, name);
+            NoteDifferences(current, node, service, isOut, before, now);
             if (!isOut)
                 continue;
             notServing.Add(name);
@@ -71,7 +87,8 @@ internal sealed class CheckVotes
 
         if (notServing.Count == 0)
             return combined;
-        string detail = votes.OrderBy(vote => vote.Result.ForwardsNothing).First(vote => notServing.Any(vote.Fails)).Result.Detail;
+        string detail = votes.OrderBy(vote => vote.Result.ForwardsNothing).Where(vote => notServing.Any(vote.Fails))
+            .Select(vote => vote.Result.Detail).FirstOrDefault("");
         return notServing.Count - draining.Count == services.Length
             ? combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail }
             : combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
@@ -94,9 +111,10 @@ internal sealed class CheckVotes
             return 2 * failures > voters.Length;
         // A tie changes nothing, except that a node returns if most of all replicas find it healthy. Otherwise a firewall that rejects one
         // of two balancers would keep all nodes out.
-        bool isOut = node.Phase != NodePhase.Routable || node.NotServing.Contains(service);
-        return isOut && 2 * all.Count(vote => !vote.Fails(service)) <= all.Length;
+        return !IsIn(node, service) && 2 * all.Count(vote => !vote.Fails(service)) <= all.Length;
     }
+
+    private static bool IsIn(NodeRecord node, string service) => node.Phase == NodePhase.Routable && node.Serves(service);
 
     private void NoteDifferences(
         Vote[] votes, NodeRecord node, ServiceRecord service, bool isOut, List<(CheckDisagreement Difference, TimeSpan LastingAt)> before,
@@ -116,6 +134,8 @@ internal sealed class CheckVotes
 
     private readonly record struct Vote(string Replica, Heartbeat Result)
     {
+        public ulong ChecksIndex => Result.ChecksIndex ?? 0;
+
         public bool Fails(string service) => Result.NotServing.Contains(service);
     }
 }

@@ -40,6 +40,12 @@ public sealed record Heartbeat(
     /// <summary>Of a defined node: whether the replica forwards no packets, as a witness.</summary>
     public bool ForwardsNothing { get; init; }
 
+    /// <summary>
+    /// The results are for the services whose <see cref="Services.ServiceRecord.CheckChange"/> is at most this. Null if the sender does not
+    /// say, as nodes of earlier releases.
+    /// </summary>
+    public ulong? ChecksIndex { get; init; }
+
     /// <summary>Whether it is the combined result of all replicas. They have counted passed checks in a row already.</summary>
     internal bool IsCombined { get; init; }
 }

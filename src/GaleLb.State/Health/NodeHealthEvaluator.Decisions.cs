@@ -73,7 +73,7 @@ public sealed partial class NodeHealthEvaluator
     private Command? DecideUp(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
     {
-        if (silent || holder is { Last: not null, IsServing: false })
+        if (silent || Counted(holder, record) is { Status: not ServingStatus.Serving })
         {
             // A node that was put on probation without a heartbeat has not failed again.
             bool neverHeard = record.Phase == NodePhase.Probing && (holder.Last is null || holder.HeardAt <= tracker.ProbationAt);
@@ -146,8 +146,9 @@ public sealed partial class NodeHealthEvaluator
     /// </summary>
     private NodeDecision? DecideServices(NodeRecord record, NodeInstance holder)
     {
-        ImmutableArray<string> reported = holder.NotServing;
-        ImmutableArray<string> asking = _state.StateVersion >= NodeDrainRequests.VersionMin ? holder.Draining : [];
+        Heartbeat last = Counted(holder, record)!;
+        ImmutableArray<string> reported = last.NotServing;
+        ImmutableArray<string> asking = _state.StateVersion >= NodeDrainRequests.VersionMin ? last.Draining : [];
         if (asking.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
             return null;
         bool calm = holder.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;

@@ -47,6 +47,7 @@ public sealed partial class NodeHealthEvaluator
     {
         _trackers.Clear();
         _disputed.Clear();
+        _awaited = [];
         _queue = [];
         _wheel = new DeadlineWheel(now);
         _state = ClusterState.Empty;
@@ -108,7 +109,7 @@ public sealed partial class NodeHealthEvaluator
         if (defined is not null)
         {
             order = process.Votes.Take(via ?? "", heartbeat, at, order ?? at);
-            Heartbeat? combined = process.Votes.Combine(_state, defined, Quorum, since: at - Interval - Interval - Interval, at);
+            Heartbeat? combined = process.Votes.Combine(_state, _checksIndex, defined, Quorum, since: at - (3 * Interval), at);
             if (process.Votes.HasDifferences)
                 _disputed.Add(defined.Name);
             if (combined is null)
@@ -165,6 +166,7 @@ public sealed partial class NodeHealthEvaluator
                 commands.Add(command);
         }
 
+        ProposeCheckResults(commands, now);
         ProposeExpirations(commands, logTimeNow, now);
         _loadShares.Decide(state, commands, now);
         return commands.DrainToImmutable();
@@ -175,6 +177,8 @@ public sealed partial class NodeHealthEvaluator
     {
         foreach (Command command in commands)
         {
+            if (command is ServiceChecked results && _awaited.Find(awaited => awaited.Service == results.Service) is { } lost)
+                lost.InFlight = null;
             if (command is not NodeDecision decision || _trackers.GetValueOrDefault(decision.Node) is not { } tracker)
                 continue;
             tracker.InFlight = null;
@@ -235,6 +239,7 @@ public sealed partial class NodeHealthEvaluator
         ImmutableSortedDictionary<string, NodeRecord> before = _state.Nodes;
         bool sameNodes = ReferenceEquals(before, state.Nodes);
         bool sameSettings = !_timeout.Note(state, now) && ReferenceEquals(_state.NodeHealth, state.NodeHealth);
+        sameSettings &= !NoteChecks(state, now);
         _state = state;
         if (sameNodes && sameSettings)
             return;

@@ -28,7 +28,6 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     public Heartbeat? Last { get; private set; }
     public NodeDescription? Description => Last?.Description;
     public ImmutableArray<string> NotServing => Last?.NotServing ?? [];
-    public ImmutableArray<string> Draining => Last?.Draining ?? [];
 
     /// <summary>The address of the replica that received the last heartbeat.</summary>
     public string? Via { get; private set; }
@@ -107,7 +106,8 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     }
 
     private static bool Differs(Heartbeat a, Heartbeat b) =>
-        a.Status != b.Status || a.Description.Port != b.Description.Port || a.Description.Weight != b.Description.Weight
+        a.Status != b.Status || a.ChecksIndex != b.ChecksIndex
+        || a.Description.Port != b.Description.Port || a.Description.Weight != b.Description.Weight
         || a.Description.MaxConnections != b.Description.MaxConnections
         || !a.Description.Address.Equals(b.Description.Address)
         || !a.Description.Services.AsSpan().SequenceEqual(b.Description.Services.AsSpan())

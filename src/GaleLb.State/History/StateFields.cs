@@ -44,6 +44,7 @@ internal static class StateFields
         Add(fields, "allow", string.Join(',', defined.Allow));
         Add(fields, "addresses", string.Join(',', defined.Addresses));
         Add(fields, "check", defined.HealthCheck?.ToString());
+        Add(fields, "checking", service.Pending is null ? null : "true");
         Add(fields, "backup_nodes", string.Join(',', defined.BackupNodes));
         Add(fields, "slow_start_ms", defined.SlowStartMs > 0 ? Text((ulong)defined.SlowStartMs) : null);
         Add(

@@ -99,10 +99,8 @@ public sealed record NodeRecord
         _ => NodeState.Probing,
     };
 
-    public bool Serves(string service)
-    {
-        if (!Services.IsEmpty && Services.BinarySearch(service, StringComparer.Ordinal) < 0)
-            return false;
-        return NotServing.IsEmpty || NotServing.BinarySearch(service, StringComparer.Ordinal) < 0;
-    }
+    public bool BelongsTo(string service) => Services.IsEmpty || Services.BinarySearch(service, StringComparer.Ordinal) >= 0;
+
+    public bool Serves(string service) =>
+        BelongsTo(service) && (NotServing.IsEmpty || NotServing.BinarySearch(service, StringComparer.Ordinal) < 0);
 }

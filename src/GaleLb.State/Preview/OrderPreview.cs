@@ -35,7 +35,21 @@ public sealed record OrderPreview(CommandAnswer Answer, ImmutableArray<ServiceIm
     public static OrderPreview Of(ClusterState state, CommandEnvelope order)
     {
         (ClusterState after, CommandAnswer answer) = CommandRules.Apply(state, state.AppliedIndex.Next(), order);
-        return new OrderPreview(answer, Moves(state, after));
+        return new OrderPreview(answer, Moves(AssumeChecked(state), AssumeChecked(after)));
+    }
+
+    /// <summary>Returns the state in which new services have their nodes. A preview cannot know which of them would fail.</summary>
+    private static ClusterState AssumeChecked(ClusterState state)
+    {
+        foreach (ServiceRecord service in state.Services.Values.Where(service => service.Pending is { IsNew: true }))
+        {
+            ServiceChecked passed = new(
+                service.Name, service.CheckChange,
+                [.. state.Nodes.Values.Where(node => node.Place is not null && node.Serves(service.Name)).Select(n => n.Place!.Index)]);
+            state = CommandRules.Apply(state, state.AppliedIndex.Next(), new CommandEnvelope(passed)).State;
+        }
+
+        return state;
     }
 
     /// <summary>Returns the moved slots of each service whose ring differs between the two states.</summary>

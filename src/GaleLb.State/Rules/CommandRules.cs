@@ -67,6 +67,7 @@ public static class CommandRules
             SetLoadShare share => HealthRules.SetLoadShare(transition, share),
             DeparturesExpired expired => DepartureRules.Expire(transition, expired),
             AdvanceSlowStart advance => ServiceRules.AdvanceSlowStart(transition, advance),
+            ServiceChecked results => ServiceCheckRules.Finish(transition, results),
             PlaceReleased released => RegistrationRules.Release(transition, released),
             _ => ClusterRules.Apply(transition, command),
         };

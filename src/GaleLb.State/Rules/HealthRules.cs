@@ -139,7 +139,7 @@ internal static class HealthRules
         return t.Ok();
     }
 
-    private static CommandAnswer SetServiceHealth(
+    public static CommandAnswer SetServiceHealth(
         Transition t, NodeRecord node, ImmutableArray<string> notServing, ImmutableArray<string> draining)
     {
         if ((NodeDescription.CheckServices("not_serving", notServing) ?? NodeDescription.CheckServices("draining", draining)) is { } wrong)

@@ -61,7 +61,8 @@ internal static class LastNodeRules
         (int everywhere, Dictionary<string, int> suspects) = CountSuspects(state);
         foreach (ServiceRecord service in state.Services.Values)
         {
-            if (service.Regular.Nodes <= Suspects(service))
+            // A new service is not deserted before its nodes have been checked.
+            if (service.Pending is not { IsNew: true } && service.Regular.Nodes <= Suspects(service))
                 deserted.Add(service.Name);
         }
 

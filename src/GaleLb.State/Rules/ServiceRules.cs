@@ -26,13 +26,14 @@ internal static class ServiceRules
     /// <summary>Adds a service that was already checked.</summary>
     public static CommandAnswer Add(Transition t, ServiceDefinition definition)
     {
-        t.PutService(new ServiceRecord
+        ServiceRecord added = new()
         {
             Definition = definition,
             Endpoints = Number(t.State, definition, []),
             LastChange = t.Index,
             SlowStart = definition.SlowStartMs > 0 ? new SlowStart { EmptyAt = t.Now } : SlowStart.None,
-        }.Count(t.State.Nodes.Values));
+        };
+        t.PutService(ServiceCheckRules.Await(t, before: null, added).Count(t.State.Nodes.Values));
         t.Record(EventKind.ServiceAdded, definition.Name, definition.Describe());
         return t.Ok();
     }
@@ -44,13 +45,14 @@ internal static class ServiceRules
             return Add(t, definition);
         if (service.Definition.Equals(definition))
             return t.Ok(TextCode.NothingToChange);
-        ServiceRecord changed = service with
+        ServiceRecord changed = ServiceCheckRules.Await(t, service, service with
         {
             Definition = definition,
             Endpoints = Number(t.State, definition, service.Endpoints),
             LastChange = t.Index,
-        };
-        bool hasSameNodes = definition.Scheduler == service.Definition.Scheduler
+        });
+        bool hasSameNodes = changed.Pending is { IsNew: true } == service.Pending is { IsNew: true }
+            && definition.Scheduler == service.Definition.Scheduler
             && definition.SlowStartMs == service.Definition.SlowStartMs
             && definition.BackupNodes.AsSpan().SequenceEqual(service.Definition.BackupNodes.AsSpan());
         t.PutService(hasSameNodes ? changed : (changed with { SlowStart = SlowStart.None }).Count(t.State.Nodes.Values));

@@ -47,6 +47,18 @@ public sealed record ServiceRecord
     /// <summary>The index of the entry that last changed the definition; the service's ETag.</summary>
     public required LogIndex LastChange { get; init; }
 
+    /// <summary>
+    /// The index of the entry that added the service, or last changed how or where it is checked. Earlier results do not count. Zero before
+    /// state version <see cref="PendingCheck.VersionMin"/>.
+    /// </summary>
+    public LogIndex CheckChange { get; init; }
+
+    /// <summary>Not null while the results for <see cref="CheckChange"/> are awaited.</summary>
+    public PendingCheck? Pending { get; init; }
+
+    /// <summary>The definition by which packets are forwarded.</summary>
+    public ServiceDefinition Forwarded => Pending?.ApplyTo(Definition) ?? Definition;
+
     public string Name => Definition.Name;
 
     public bool HasInRing(NodeRecord node) => CanServe(node)
@@ -97,7 +109,7 @@ public sealed record ServiceRecord
     }
 
     /// <summary>Whether a node can get connections if it is needed.</summary>
-    public bool CanServe(NodeRecord node) => node.InRing && (node.Serves(Name) || AsksForDrain(node));
+    public bool CanServe(NodeRecord node) => Pending is not { IsNew: true } && node.InRing && (node.Serves(Name) || AsksForDrain(node));
 
     private ref RingInput Of(NodeRecord node, ref RingInput regular, ref RingInput backups, ref RingInput draining) =>
         ref AsksForDrain(node) ? ref draining : ref IsBackup(node) ? ref backups : ref regular;

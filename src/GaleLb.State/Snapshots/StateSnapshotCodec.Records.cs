@@ -99,11 +99,18 @@ public static partial class StateSnapshotCodec
     private static ServiceRecord Service(scoped ref FieldCodec codec, ServiceRecord? value)
     {
         ServiceRecord service = WithoutStart(ref codec, value);
-        return service.Definition.SlowStartMs == 0 ? service : service with
+        if (service.Definition.SlowStartMs != 0)
+            service = service with { SlowStart = Start(ref codec, value?.SlowStart).WithToken(service.Definition.SlowStartMs) };
+        return codec.StateVersion < PendingCheck.VersionMin ? service : service with
         {
-            SlowStart = Start(ref codec, value?.SlowStart).WithToken(service.Definition.SlowStartMs),
+            CheckChange = codec.Index(value?.CheckChange),
+            Pending = codec.Bool(value?.Pending is not null) ? Pending(ref codec, value?.Pending) : null,
         };
     }
+
+    private static PendingCheck Pending(scoped ref FieldCodec codec, PendingCheck? value) => codec.Bool(value?.IsNew)
+        ? PendingCheck.New
+        : new PendingCheck(IsNew: false, codec.U16(value?.TargetPort), codec.Bool(value?.TargetPortSet), codec.Bool(value?.ProxyProtocol));
 
     private static SlowStart Start(scoped ref FieldCodec codec, SlowStart? value) => new()
     {

@@ -47,6 +47,7 @@ internal static class CurrentTexts
         TextCode.FiveTuple => "five_tuple",
         TextCode.Source => "source",
         TextCode.ProxyProtocol => "proxy_protocol",
+        TextCode.ServiceChecked => "{0} of {1} nodes pass its check",
 
         TextCode.BadTime => "a replicated time of 0 or more expected, {0} found",
         TextCode.RedundantFlags => "flags that add no information",

@@ -100,6 +100,7 @@ public enum TextCode : byte
     Unblocked = 110,
     BlockExpired = 111,
     ProxyProtocol = 112,
+    ServiceChecked = 113,
 
     // Service addresses.
     AssignedTo = 120,

@@ -19,6 +19,17 @@ public sealed class ServiceOrderTests : IAsyncLifetime
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
     [Fact]
+    public async Task Post_NodesAreNotCheckedYet_SaysSoAfterTheWait()
+    {
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+
+        ApiAnswer answer = await _api.SendAsync("POST", "services?wait=applied", """{"name":"shop","port":80}""");
+
+        answer.Being(200)["detail"].Should().Be("the service still waits for the checks of its nodes");
+        (await _api.GetAsync("services/shop")).Should().Match<ApiAnswer>(shop => shop["checking"] == "true" && shop["nodes"] == "0");
+    }
+
+    [Fact]
     public async Task Post_AService_IsCommittedAndServed()
     {
         ApiAnswer answer = await _api.SendAsync(

@@ -55,6 +55,7 @@ internal static class CommandSamples
         new SetLoadShare("node-1", 55),
         new AdvanceSlowStart("web"),
         new DeparturesExpired("node-1"),
+        new ServiceChecked("web", Seen, [new NodeIndex(3), new NodeIndex(9)]),
         new DrainNode("node-1", Force: true),
         new UndrainNode("node-1"),
         new SetNodeWeight("node-1", 5, Force: false),

@@ -13,6 +13,9 @@ internal enum Finding
     Passes,
     Refused,
     NoAnswer,
+
+    /// <summary>The replica has no result for the last change of the service yet.</summary>
+    Nothing,
 }
 
 /// <summary>Defined nodes n1, n2, … and the replicas that check them, in a <see cref="HealthSimulation"/>.</summary>
@@ -21,12 +24,12 @@ internal sealed class CheckedNodes
     /// <summary>Starts when all nodes are routable.</summary>
     public CheckedNodes(uint version, int nodes, params ServiceDefinition[] services)
     {
-        Simulation = new HealthSimulation(version, health: null, services.Select(service => service.For(1) ?? Cluster.Web).ToArray());
+        Simulation = new HealthSimulation(version, health: null, Cluster.Web);
         foreach (ServiceDefinition service in services)
             Simulation.Apply(new ReplaceService(service)).IsOk.Should().BeTrue();
         Simulation.Check.Quorum = 2;
         for (int i = 1; i <= nodes; i++)
-            Simulation.Apply(new DefineNode(new NodeDefinition($"n{i}", IPAddress.Parse($"10.0.0.{i}"), 0, 100, []))).IsOk.Should().BeTrue();
+            Simulation.Apply(new DefineNode(new($"n{i}", IPAddress.Parse($"10.0.0.{i}"), 0, 100, []))).IsOk.Should().BeTrue();
         Run(6);
     }
 
@@ -54,10 +57,13 @@ internal sealed class CheckedNodes
 
     private Heartbeat Result(string replica, NodeRecord node)
     {
-        ImmutableArray<string> failing = [.. Simulation.State.Services.Keys.Where(s => Finds(replica, node.Name, s) != Finding.Passes)];
+        ImmutableArray<string> failing =
+            [.. Simulation.State.Services.Keys.Where(s => Finds(replica, node.Name, s) is Finding.Refused or Finding.NoAnswer)];
         return new Heartbeat(node.Name, node.Definition!.Describe(node.Instance), ServingStatus.Serving, failing, $"seen by {replica}")
         {
             IsCheck = true,
+            ChecksIndex = Simulation.State.Services.Values.Where(s => Finds(replica, node.Name, s.Name) == Finding.Nothing)
+                .Select(s => s.CheckChange.Value - 1).Append(Simulation.State.FindChecksIndex().Value).Min(),
             ForwardsNothing = replica.StartsWith("witness", StringComparison.Ordinal),
             Silent = [.. failing.Where(s => Finds(replica, node.Name, s) == Finding.NoAnswer)],
             Unreached = [.. failing.Where(s => Simulation.State.Nodes.Keys.All(other => Finds(replica, other, s) == Finding.NoAnswer))],

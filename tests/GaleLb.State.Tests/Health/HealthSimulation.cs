@@ -134,7 +134,8 @@ internal sealed class HealthSimulation
 
     private void Beat(SimulatedNode simulated)
     {
-        Check.Observe(simulated.Heartbeat(), Now);
+        ulong? checksIndex = simulated.NamesChecks ? simulated.ChecksIndex ?? State.FindChecksIndex().Value : null;
+        Check.Observe(simulated.Heartbeat() with { ChecksIndex = checksIndex }, Now);
         simulated.NextAt = Now + TimeSpan.FromMilliseconds(State.NodeHealth.HeartbeatIntervalMs);
     }
 
@@ -164,6 +165,12 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
     public ImmutableArray<string> Draining { get; set; } = [];
     public uint? Load { get; set; }
     public bool Silent { get; set; }
+
+    /// <summary>False for a node of an earlier release.</summary>
+    public bool NamesChecks { get; set; } = true;
+
+    /// <summary>Null if it has results for each change of a service at once.</summary>
+    public ulong? ChecksIndex { get; set; }
     public TimeSpan NextAt { get; set; }
 
     public Heartbeat Heartbeat() =>

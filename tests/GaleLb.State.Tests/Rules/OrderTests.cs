@@ -287,6 +287,7 @@ public sealed class OrderTests
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(2);
 
         cluster.Apply(new AddService(Cluster.Service("more", 99))).IsOk.Should().BeTrue();
+        cluster.Pass("more");
 
         ForwardingTable table = cluster.Table();
         table.Services.Select(s => (s.Name, s.Id.Value)).Should().Equal(("web", 1), ("more", 2));
@@ -311,6 +312,7 @@ public sealed class OrderTests
         cluster.Apply(new RemoveService("a")).IsOk.Should().BeTrue();
 
         cluster.Apply(new AddService(Cluster.Service("c", 3))).IsOk.Should().BeTrue();
+        cluster.Pass("c");
 
         cluster.Table().Services.Select(r => (r.Name, r.Id.Value)).Should().Equal(("c", 1), ("b", 2));
         cluster.State.Rings.Values.Should().ContainSingle().Which.Services.Should().Be(2);

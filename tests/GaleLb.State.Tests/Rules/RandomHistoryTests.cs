@@ -166,7 +166,7 @@ public sealed class RandomHistoryTests
         LogIndex seen = random.Next(10) == 0 ? new LogIndex((ulong)random.Next(50)) : state.FindNode(name)?.LastChange ?? LogIndex.Zero;
         string service = $"s{random.Next(1, 5)}";
         ClientPrefix prefix = new(IPAddress.Parse($"192.0.{random.Next(3)}.0"), 24);
-        return random.Next(27) switch
+        return random.Next(state.StateVersion >= PendingCheck.VersionMin ? 30 : 27) switch
         {
             0 or 1 or 2 => new NodeRegister(name, seen, Description(random), random.Next(4) != 0),
             3 or 4 => new NodeReturned(name, seen),
@@ -198,6 +198,10 @@ public sealed class RandomHistoryTests
             24 or 25 => new DefineNode(Definition(random, name)),
             23 => random.Next(2) == 0 || state.StateVersion < SlowStart.VersionMin
                 ? new SetLoadShare(name, (byte)(10 * random.Next(12))) : new AdvanceSlowStart(service),
+            27 => new NodeFailureConfirmed(name, seen),
+            28 or 29 => new ServiceChecked(
+                service, state.FindService(service)?.CheckChange ?? seen,
+                [.. state.Nodes.Values.Where(node => node.Place is not null && random.Next(4) != 0).Select(node => node.Place!.Index)]),
             _ => random.Next(2) == 0 ? new BlockClients(prefix, 1_000, "") : new UnblockClients(prefix),
         };
     }

@@ -105,6 +105,8 @@ internal static class StateInvariants
         foreach (string service in state.Services.Keys)
         {
             ImmutableArray<string> backups = state.Services[service].Definition.BackupNodes;
+            if (state.Services[service].Pending is { IsNew: true })
+                continue;
             if (state.Nodes.Values.Any(n => n.InRing && !n.IsSuspect && n.Serves(service) && !backups.Contains(n.Name)))
                 continue;
             foreach (NodeRecord node in state.Nodes.Values)
@@ -120,6 +122,8 @@ internal static class StateInvariants
     private static string[] Members(ClusterState state, string service)
     {
         ServiceDefinition defined = state.Services[service].Definition;
+        if (state.Services[service].Pending is { IsNew: true })
+            return [];
         bool usesLoad = defined.Scheduler == Scheduler.LeastLoad;
         NodeRecord[] able =
             [.. state.Nodes.Values.Where(

@@ -94,6 +94,7 @@ public sealed class LeastLoadTests
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
         cluster.Apply(new AddService(Balanced)).IsOk.Should().BeTrue();
+        cluster.Pass(Balanced.Name);
         return cluster;
     }
 }

@@ -133,6 +133,8 @@ internal sealed class TextHistory
             Do(new ReplaceService(Cluster.Service("one", 8000) with { Scheduler = Scheduler.LeastLoad }));
         if (_cluster.State.StateVersion >= ServiceDefinition.ProxyProtocolVersionMin)
             Do(new ReplaceService(Cluster.Service("one", 8000) with { ProxyProtocol = true }));
+        if (_cluster.State.StateVersion >= PendingCheck.VersionMin)
+            Do(new ServiceChecked("one", _cluster.State.Services["one"].CheckChange, []));
         Do(new RemoveService("one"));
         ClientPrefix prefix = new(IPAddress.Parse("198.51.100.0"), 24);
         Do(new BlockClients(prefix, 5000, "noise"));

@@ -1,0 +1,129 @@
+using System.Collections.Immutable;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+
+namespace GaleLb.State.Health;
+
+// Collects the first results of the checks of new and changed services.
+public sealed partial class NodeHealthEvaluator
+{
+    /// <summary>
+    /// A node that does not say which checks its results are for learns of a change within an interval. Then it gets this time for them.
+    /// </summary>
+    private static readonly TimeSpan UnnamedChecksTime = TimeSpan.FromSeconds(3);
+
+    /// <summary>The services with a <see cref="ServiceRecord.Pending"/> check.</summary>
+    private List<AwaitedCheck> _awaited = [];
+    private ulong _checksIndex;
+
+    /// <summary>Follows the checks of the services. Returns true if other results count now.</summary>
+    private bool NoteChecks(ClusterState state, TimeSpan now)
+    {
+        if (ReferenceEquals(_state.Services, state.Services))
+            return false;
+        List<AwaitedCheck> before = _awaited;
+        _checksIndex = state.FindChecksIndex().Value;
+        _awaited =
+        [
+            .. state.Services.Values.Where(service => service.Pending is not null).Select(service =>
+                before.Find(awaited => awaited.Service == service.Name && awaited.Change == service.CheckChange)
+                ?? new AwaitedCheck(service.Name, service.CheckChange, now)),
+        ];
+        return !before.SequenceEqual(_awaited);
+    }
+
+    /// <summary>
+    /// Returns the last heartbeat as far as it counts. A service keeps its nodes while its changed check is pending, because it still
+    /// forwards as before. The result of a former check brings no node into a ring.
+    /// </summary>
+    private Heartbeat? Counted(NodeInstance holder, NodeRecord record)
+    {
+        if (holder.Last is not { } last || (_awaited.Count == 0 && !(last.ChecksIndex < _checksIndex)))
+            return holder.Last;
+        string[] frozen =
+        [
+            .. _state.ServicesOf(record)
+                .Where(s => s.Pending is { IsNew: false } || (last.ChecksIndex < s.CheckChange.Value && !IsUsed(s.Name)))
+                .Select(s => s.Name),
+        ];
+        bool isServing = last.Status == ServingStatus.Serving;
+        if (frozen.Length == 0 || (!isServing && !frozen.Any(IsUsed)))
+            return last;
+        IEnumerable<string> failing = isServing ? last.NotServing : _state.ServicesOf(record).Select(service => service.Name);
+        return last with
+        {
+            Status = ServingStatus.Serving,
+            NotServing = NodeDescription.Canonical(
+                [.. failing.Except(frozen), .. frozen.Where(service => !IsUsed(service) || !record.Serves(service))]),
+            Draining = [.. last.Draining.Except(frozen), .. record.DrainRequests.Intersect(frozen)],
+        };
+
+        bool IsUsed(string service) =>
+            record.Phase == NodePhase.Routable && (record.Serves(service) || record.DrainRequests.Contains(service));
+    }
+
+    private void ProposeCheckResults(ImmutableArray<Command>.Builder commands, TimeSpan now)
+    {
+        foreach (AwaitedCheck awaited in _awaited)
+        {
+            if (now < awaited.InFlight?.RetryAt || FindPassed(awaited, now) is not { } passed)
+                continue;
+            awaited.InFlight = InFlight.After(awaited.InFlight, awaited.Change, now);
+            commands.Add(new ServiceChecked(awaited.Service, awaited.Change, passed));
+        }
+    }
+
+    /// <summary>
+    /// Returns the nodes that pass the check; null while results are missing. Otherwise the first node with a result would get all
+    /// connections. After twice checks_timeout, one node that can take them is enough.
+    /// </summary>
+    private ImmutableArray<NodeIndex>? FindPassed(AwaitedCheck awaited, TimeSpan now)
+    {
+        ServiceRecord service = _state.Services[awaited.Service];
+        bool isLate = now - awaited.Since >= 2 * Timeout, takesUnnamed = now - awaited.Since >= Interval + UnnamedChecksTime;
+        bool isComplete = true, isServed = false;
+        List<NodeIndex> passed = [];
+        foreach (NodeRecord node in _state.Nodes.Values.Where(node => node.BelongsTo(service.Name)))
+        {
+            if (node.Place is null || _trackers.GetValueOrDefault(node.Name)?.Find(node.Instance) is not { IsLeaving: false } process)
+                continue;
+            if (IsSilent(process, now))
+            {
+                // A guard keeps it, because the fault may be that of this leader.
+                isComplete &= !node.InRing;
+            }
+            else if (process.Last is not { } last || (last.ChecksIndex is { } index ? index < awaited.Change.Value : !takesUnnamed))
+            {
+                isComplete = false;
+            }
+            else if (IsPassed(last, node, service.Name))
+            {
+                passed.Add(node.Place.Index);
+                isServed |= node.InRing;
+                // The node may be the only one that passes the changed check. It must be back before the others leave.
+                isComplete &= service.Pending!.IsNew || node.Phase is not (NodePhase.Down or NodePhase.Probing);
+            }
+
+            if (!isComplete && !isLate)
+                return null;
+        }
+
+        return isComplete || isServed ? [.. passed] : null;
+    }
+
+    /// <summary>A node that asks for a drain works. It stays until the next decision about it, in case all nodes ask.</summary>
+    private static bool IsPassed(Heartbeat last, NodeRecord node, string service) => last.Status == ServingStatus.Serving
+        && (!last.NotServing.Contains(service) || (last.Draining.Contains(service) && node.Serves(service)));
+
+    /// <param name="since">When this leader first saw the change.</param>
+    private sealed class AwaitedCheck(string service, LogIndex change, TimeSpan since)
+    {
+        public string Service => service;
+        public LogIndex Change => change;
+        public TimeSpan Since => since;
+        public InFlight? InFlight { get; set; }
+    }
+}

@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using GaleLb.State.Commands;
+using GaleLb.State.Events;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+using GaleLb.State.Texts;
+
+namespace GaleLb.State.Rules;
+
+/// <summary>
+/// Keeps the connections of a new or changed service from nodes that have not passed its check. A new service has no nodes until the
+/// results are known. A changed one forwards as before, and then changes its nodes and its target port with one entry.
+/// </summary>
+internal static class ServiceCheckRules
+{
+    /// <summary>Returns the service with the checks that it has to wait for.</summary>
+    /// <param name="before">Null if the service is new.</param>
+    public static ServiceRecord Await(Transition t, ServiceRecord? before, ServiceRecord after)
+    {
+        if (t.State.StateVersion < PendingCheck.VersionMin)
+            return after;
+        NodeRecord[] nodes = [.. t.State.Nodes.Values.Where(node => node.BelongsTo(after.Name))];
+        if (after.Definition.EffectiveCheck is null || nodes.Length == 0)
+            return after with { Pending = null };
+        if (before is null)
+            return after with { CheckChange = t.Index, Pending = PendingCheck.New };
+        if (before.Pending is null && HasSameCheck(before.Definition, after.Definition, nodes))
+            return after;
+        ServiceDefinition former = before.Forwarded;
+        PendingCheck kept = new(IsNew: false, former.TargetPort, former.TargetPortSet, former.ProxyProtocol);
+        // If the former target does not fit the new definition, it is another service under the same name.
+        bool fits = former.Protocol == after.Definition.Protocol && kept.ApplyTo(after.Definition).Check() is null;
+        return after with { CheckChange = t.Index, Pending = fits && before.Pending is not { IsNew: true } ? kept : PendingCheck.New };
+    }
+
+    public static CommandAnswer Finish(Transition t, ServiceChecked command)
+    {
+        if (t.State.FindService(command.Service) is not { } service)
+            return t.NotFound($"no service is named '{command.Service}'");
+        if (service.Pending is null || service.CheckChange != command.Seen)
+            return t.Stale($"service '{service.Name}' does not wait for the checks of index {command.Seen}");
+        HashSet<NodeIndex> passed = [.. command.Passed];
+        ILookup<bool, NodeRecord> nodes = t.State.Nodes.Values.Where(node => node.BelongsTo(service.Name))
+            .ToLookup(node => node.Place is { } place && passed.Contains(place.Index));
+        foreach (NodeRecord node in nodes[true].Where(node => !node.Serves(service.Name)))
+            SetHealth(t, node, node.NotServing.Remove(service.Name));
+        // Nodes in other phases are checked before they return.
+        foreach (NodeRecord node in nodes[false].Where(n => n.Serves(service.Name) && n.Phase is (NodePhase.Routable or NodePhase.Probing)))
+            SetHealth(t, node, node.NotServing.Add(service.Name));
+        t.PutService((t.State.Services[service.Name] with { Pending = null }).Count(t.State.Nodes.Values));
+        StateText cause = new(TextCode.ServiceChecked, nodes[true].Count(), nodes[true].Count() + nodes[false].Count());
+        t.Record(EventKind.ServiceChanged, service.Name, cause);
+        return t.Ok();
+    }
+
+    /// <summary>Omits the names of removed services, so that the list cannot become too long.</summary>
+    private static void SetHealth(Transition t, NodeRecord node, ImmutableArray<string> notServing)
+    {
+        notServing = NodeDescription.Canonical([.. notServing.Where(t.State.Services.ContainsKey)]);
+        HealthRules.SetServiceHealth(t, node, notServing, [.. node.DrainRequests.Where(notServing.Contains)]);
+    }
+
+    /// <summary>Whether the results so far stay valid. How often and how patiently a check runs does not matter for that.</summary>
+    private static bool HasSameCheck(ServiceDefinition before, ServiceDefinition after, NodeRecord[] nodes)
+    {
+        ServiceCheck check = after.EffectiveCheck!;
+        return before.EffectiveCheck is { } former
+            && check == former with { IntervalMs = check.IntervalMs, TimeoutMs = check.TimeoutMs, Rise = check.Rise, Fall = check.Fall }
+            && (check.Port != 0 || nodes.All(node => before.PortOn(node.Port) == after.PortOn(node.Port)));
+    }
+}

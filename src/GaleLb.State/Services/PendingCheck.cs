@@ -1,0 +1,19 @@
+namespace GaleLb.State.Services;
+
+/// <summary>
+/// Says how a service forwards until its nodes have been checked for its present definition. <see cref="Commands.ServiceChecked"/> ends
+/// that time.
+/// </summary>
+/// <param name="IsNew">Whether the service has no nodes meanwhile. Otherwise it keeps its nodes and its former target port.</param>
+/// <param name="TargetPort">The former target port; 0 for a new service.</param>
+/// <param name="ProxyProtocol">Whether the servers at that port expect a PROXY protocol header.</param>
+public sealed record PendingCheck(bool IsNew, ushort TargetPort, bool TargetPortSet, bool ProxyProtocol)
+{
+    public const uint VersionMin = 7;
+
+    public static readonly PendingCheck New = new(IsNew: true, 0, TargetPortSet: false, ProxyProtocol: false);
+
+    /// <summary>Returns a definition that sends its packets to the former target port.</summary>
+    internal ServiceDefinition ApplyTo(ServiceDefinition definition) =>
+        IsNew ? definition : definition with { TargetPort = TargetPort, TargetPortSet = TargetPortSet, ProxyProtocol = ProxyProtocol };
+}

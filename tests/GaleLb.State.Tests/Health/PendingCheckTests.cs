@@ -1,0 +1,240 @@
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Health;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+using GaleLb.State.Preview;
+using GaleLb.State.Services;
+using GaleLb.State.Settings;
+
+namespace GaleLb.State.Tests.Health;
+
+/// <summary>Services are added or changed while their nodes are routable.</summary>
+public sealed class PendingCheckTests
+{
+    private static readonly ServiceDefinition Write = Cluster.Service("write", 5432);
+    private static readonly ServiceDefinition Moved = Cluster.Web with { TargetPort = 9000 };
+    private static readonly ServiceDefinition Stricter = Cluster.Web with { HealthCheck = new ServiceCheck { Type = CheckType.Http } };
+
+    [Theory]
+    [InlineData(6, "5432: n1 n2 n3", "5432: n1")]
+    [InlineData(7, "5432: ", "5432: n1")]
+    public void Add_OneDefinedNodePasses_OnlyItGetsConnections(uint version, params string[] expected)
+    {
+        CheckedNodes nodes = new(version, nodes: 3);
+        nodes.Finds = (_, node, service) => service == "web" || node == "n1" ? Finding.Passes : Finding.Refused;
+
+        Watch(nodes.Simulation, new AddService(Write), nodes.Run).Should().Equal(expected);
+    }
+
+    [Theory]
+    [InlineData(6, "5432: n1 n2 n3", "5432: n1")]
+    [InlineData(7, "5432: ", "5432: n1")]
+    public void Add_OneNodeReportsThatItPasses_OnlyItGetsConnections(uint version, params string[] expected)
+    {
+        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(3);
+        simulation["n2"].NotServing = simulation["n3"].NotServing = ["write"];
+
+        Watch(simulation, new AddService(Write)).Should().Equal(expected);
+    }
+
+    [Theory]
+    [InlineData(6, "8080: n1 n2", "9000: n1 n2", "9000: n1")]
+    [InlineData(7, "8080: n1 n2", "9000: n1")]
+    public void Replace_TargetPort_ChangesTogetherWithTheNodes(uint version, params string[] expected)
+    {
+        CheckedNodes nodes = new(version, nodes: 2) { Finds = (_, node, _) => node == "n1" ? Finding.Passes : Finding.Refused };
+
+        Watch(nodes.Simulation, new ReplaceService(Moved), nodes.Run).Should().Equal(expected);
+    }
+
+    [Fact]
+    public void Replace_OnlyANodeThatIsDownPassesTheNewCheck_TheServiceAlwaysHasANode()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation["n2"].Status = ServingStatus.NotServing;
+        simulation.Run(2);
+        (simulation["n1"].Status, simulation["n2"].Status) = (ServingStatus.NotServing, ServingStatus.Serving);
+
+        Watch(simulation, new ReplaceService(Stricter with { TargetPort = 9000 })).Should().Equal("8080: n1", "9000: n2");
+        simulation.Record("n1").Phase.Should().Be(NodePhase.Down);
+    }
+
+    [Fact]
+    public void Replace_NoNodePassesTheNewCheck_NoneGetsConnections()
+    {
+        CheckedNodes nodes = new(7, nodes: 4) { Finds = (_, _, _) => Finding.Refused };
+
+        Watch(nodes.Simulation, new ReplaceService(Stricter), nodes.Run).Should().Equal("8080: n1 n2 n3 n4", "8080: ");
+    }
+
+    [Fact]
+    public void Replace_ResultsComeOneAfterTheOther_TheRingNeverChanges()
+    {
+        CheckedNodes nodes = new(7, nodes: 3);
+        TimeSpan start = nodes.Simulation.Now;
+        nodes.Finds = (_, node, _) => (nodes.Simulation.Now - start).TotalSeconds < node[1] - '0' ? Finding.Nothing : Finding.Passes;
+
+        Watch(nodes.Simulation, new ReplaceService(Moved), nodes.Run).Should().Equal("8080: n1 n2 n3", "9000: n1 n2 n3");
+    }
+
+    [Fact]
+    public void Replace_OneReplicaIsBehind_TheOthersDecide()
+    {
+        CheckedNodes nodes = new(7, nodes: 2);
+        nodes.Finds = (replica, node, _) => replica == "lb-1" ? Finding.Nothing : node == "n1" ? Finding.Passes : Finding.Refused;
+
+        Watch(nodes.Simulation, new ReplaceService(Moved), nodes.Run).Should().Equal("8080: n1 n2", "9000: n1");
+    }
+
+    [Fact]
+    public void Replace_OneNodeNeverHasAResult_LeavesUntilItHasOne()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation["n2"].ChecksIndex = 0;
+
+        Watch(simulation, new ReplaceService(Moved)).Should().Equal("8080: n1 n2", "9000: n1");
+
+        simulation["n2"].ChecksIndex = null;
+        simulation.Run(1.1).Ring("web").Should().Equal("n1", "n2");
+    }
+
+    [Fact]
+    public void Replace_NoNodeHasAResult_ForwardsAsBeforeAlsoAfterARestart()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        simulation["n1"].ChecksIndex = 0;
+        simulation.Apply(new ReplaceService(Cluster.Web with { TargetPort = 1 })).IsOk.Should().BeTrue();
+        Watch(simulation, new ReplaceService(Moved)).Should().Equal("8080: n1");
+
+        simulation.RestartAll(TimeSpan.FromSeconds(1));
+        Forwarding(simulation, "web").Should().Be("8080: n1");
+
+        simulation["n1"].ChecksIndex = null;
+        Forwarding(simulation.Run(1.1), "web").Should().Be("9000: n1");
+    }
+
+    [Fact]
+    public void Add_NodesOfAnEarlierRelease_GetTimeForTheirChecks()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation["n1"].NamesChecks = simulation["n2"].NamesChecks = false;
+        simulation.Apply(new AddService(Write)).IsOk.Should().BeTrue();
+
+        simulation.Run(2.5).Ring("write").Should().BeEmpty();
+        simulation["n2"].NotServing = ["write"];
+
+        simulation.Run(2).Ring("write").Should().Equal("n1");
+    }
+
+    [Fact]
+    public void Add_NodeIsDownAndHasNoResultYet_StaysDown()
+    {
+        CheckedNodes nodes = new(7, nodes: 1) { Finds = (_, _, _) => Finding.Refused };
+        nodes.Run(1);
+        nodes.Finds = (_, _, service) => service == "web" ? Finding.Refused : Finding.Nothing;
+
+        Watch(nodes.Simulation, new AddService(Write), nodes.Run);
+
+        nodes.Simulation.Record("n1").Should().Match<NodeRecord>(n => n.Phase == NodePhase.Down && n.Fails == 1);
+    }
+
+    [Fact]
+    public void Add_NodeIsBlacklisted_StaysSo()
+    {
+        Cluster cluster = Cluster.Bootstrapped(new NodeHealthSettings { BlackListAfterFails = 1 }).WithRoutable(2);
+        cluster.Down("node-1");
+
+        cluster.Apply(new AddService(Write)).IsOk.Should().BeTrue();
+
+        cluster.Node("node-1").Phase.Should().Be(NodePhase.Blacklisted, "a service that waits for its checks is not deserted");
+    }
+
+    [Fact]
+    public void Switch_StagedSettingsAddAndChangeServices_BothWait()
+    {
+        Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
+        cluster.Apply(new StageSettings(cluster.State.Baseline with { Services = [Moved, Write] })).IsOk.Should().BeTrue();
+
+        cluster.Apply(new SwitchSettings(cluster.State.Staged!.Index)).IsOk.Should().BeTrue();
+
+        cluster.State.Services.Values.Select(s => s.Pending).Should().Equal(new PendingCheck(false, 8080, false, false), PendingCheck.New);
+    }
+
+    [Fact]
+    public void Order_NothingNewToCheck_TakesEffectAtOnce()
+    {
+        Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
+        Command[] orders =
+        [
+            new AddService(Write with { Protocol = Protocol.Udp }),
+            new ReplaceService(Cluster.Web with { Hash = HashPolicy.Source, HealthCheck = new() { IntervalMs = 9000, Rise = 5 } }),
+            new ReplaceService(Cluster.Web with { Port = 80 }),
+        ];
+
+        foreach (Command order in orders)
+        {
+            cluster.Apply(order).IsOk.Should().BeTrue();
+            cluster.State.Services.Values.Should().OnlyContain(service => service.Pending == null && service.Ring != null);
+        }
+    }
+
+    [Fact]
+    public void Table_TargetPortChanges_HasTheFormerOneUntilTheNodesAreChecked()
+    {
+        Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
+        string before = cluster.Table().Digest;
+
+        LogIndex change = cluster.Apply(new ReplaceService(Moved with { ProxyProtocol = true })).Index;
+        cluster.Table().Digest.Should().Be(before);
+
+        cluster.Apply(new ServiceChecked("web", change, [cluster.Node("node-1").Place!.Index])).IsOk.Should().BeTrue();
+        cluster.Table().Services.Single().Should().Match<ServiceRow>(row => row.TargetPort == 9000 && row.Ring != null);
+        cluster.State.Services["web"].LastChange.Should().Be(change, "the definition has the same ETag");
+        cluster.State.Events[^1].Cause.Should().Be("1 of 1 nodes pass its check");
+    }
+
+    [Fact]
+    public void Checked_ServiceHasChangedAgain_HasNoEffect()
+    {
+        Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
+        LogIndex first = cluster.Apply(new ReplaceService(Moved)).Index;
+        cluster.Apply(new ReplaceService(Stricter));
+
+        cluster.Apply(new ServiceChecked("web", first, [])).Outcome.Should().Be(CommandOutcome.PreconditionFailed);
+    }
+
+    [Fact]
+    public void Decide_ResultsAreLost_AreProposedAgain()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        simulation.Losing = command => simulation.Proposed.OfType<ServiceChecked>().Count() == 1;
+
+        Watch(simulation, new AddService(Write)).Should().Equal("5432: ", "5432: n1");
+        simulation.Proposed.OfType<ServiceChecked>().Should().HaveCount(2);
+    }
+
+    [Fact]
+    public void Preview_NewService_ShowsItsNodes() =>
+        OrderPreview.Of(Cluster.Bootstrapped().WithRoutable(2).State, new CommandEnvelope(new AddService(Write)))
+            .Impacts.Should().ContainSingle().Which.Moves.Select(move => move.To).Should().BeEquivalentTo("node-1", "node-2");
+
+    /// <summary>Applies an order, and returns each way in which its service forwards before it, if at all, and in the next 15 s.</summary>
+    private static List<string> Watch(HealthSimulation simulation, ServiceOrder order, Action<double>? run = null)
+    {
+        List<string> seen = order is AddService ? [] : [Forwarding(simulation, order.Service)];
+        simulation.Apply(order).IsOk.Should().BeTrue();
+        for (int step = 0; step < 150; step++)
+        {
+            if (Forwarding(simulation, order.Service) is var now && now != seen.LastOrDefault())
+                seen.Add(now);
+            (run ?? (seconds => simulation.Run(seconds)))(0.1);
+        }
+
+        return seen;
+    }
+
+    /// <summary>Returns the target port and the nodes of a service.</summary>
+    private static string Forwarding(HealthSimulation simulation, string service) =>
+        $"{simulation.State.Services[service].Forwarded.TargetPort}: {string.Join(' ', simulation.Ring(service))}";
+}
