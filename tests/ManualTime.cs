@@ -86,7 +86,7 @@ public sealed class ManualTime : TimeProvider
                 due = _timers.Where(timer => timer.Due <= until).MinBy(timer => timer.Due);
                 if (due is null)
                 {
-                    _now = until;
+                    _now = until > _now ? until : _now;
                     return;
                 }
                 _now = due.Due > _now ? due.Due : _now;
