@@ -165,7 +165,7 @@ def to_client_cases(f):
                 world(f, UDP_NUMBER, extra=[ring(0, 0), ring(1, 1), cursor(1, 7)]))
     case.step(PUBLIC, udp.from_client(Raw(b"q")), "redirect", udp.to_node(Raw(b"q")), FORWARDED)
     for _ in range(2):
-        case.step(PRIVATE, udp.from_node(Raw(b"a")), "redirect", udp.to_client(Raw(b"a")), RETURNED)
+        case.step(PRIVATE, udp.from_node(Raw(b"a")), "redirect", udp.to_client(Raw(b"a")), RETURNED, later=1100)
     turned = [service(f.vip, 80, UDP_NUMBER, 1)]
     case.step(PUBLIC, udp.from_client(Raw(b"q")), "redirect", udp.to_node(Raw(b"q")), FORWARDED, given=turned, flows=["UDP", "UDP"])
     expired = error_frame(f, (MAC_NODE[0], MAC_PRIVATE), f.nodes[0], f.source, "expired", quote(udp.to_node(Raw(b"q"))))

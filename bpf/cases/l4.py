@@ -480,12 +480,15 @@ def udp_cases(f):
         return case.step(PRIVATE, talk.from_node(reply), "redirect", talk.to_client(reply), RETURNED,
                          half_open=both("UDP_ONE_WAY"), flows=[])
 
-    case = answered(Case("udp exchange is half-open until the client asks again", world(f, UDP_NUMBER)))
-    case.step(PUBLIC, talk.from_client(query), "redirect", talk.to_node(query), FORWARDED, half_open=[], flows=both("UDP"))
+    case = answered(Case("udp exchange is half-open until the client asks again after two seconds", world(f, UDP_NUMBER)))
+    case.step(PUBLIC, talk.from_client(query), "redirect", talk.to_node(query), FORWARDED, later=1000, flows=[])
+    case.step(PUBLIC, talk.from_client(query), "redirect", talk.to_node(query), FORWARDED, later=1100, half_open=[], flows=both("UDP"))
     case.step(PRIVATE, talk.from_node(reply), "redirect", talk.to_client(reply), RETURNED, flows=both("UDP"))
     yield case
 
-    case = answered(Case("udp exchange is settled by a second answer too", world(f, UDP_NUMBER)))
+    case = answered(Case("udp exchange is confirmed by its seventh datagram", world(f, UDP_NUMBER)))
+    for _ in range(3):
+        case.step(PRIVATE, talk.from_node(reply), "redirect", talk.to_client(reply), RETURNED, flows=[])
     case.step(PRIVATE, talk.from_node(reply), "redirect", talk.to_client(reply), RETURNED, half_open=[], flows=both("UDP"))
     case.step(PUBLIC, talk.from_client(query), "redirect", talk.to_node(query), FORWARDED, flows=both("UDP"))
     yield case
@@ -518,7 +521,7 @@ def udp_cases(f):
         case = Case("udp flow of %d answers goes to another node at once when its own is about to stop" % answers, left)
         case.step(PUBLIC, talk.from_client(query), "redirect", talk.to_node(query), FORWARDED)
         for _ in range(answers):
-            case.step(PRIVATE, talk.from_node(reply), "redirect", talk.to_client(reply), RETURNED)
+            case.step(PRIVATE, talk.from_node(reply), "redirect", talk.to_client(reply), RETURNED, later=1100)
         case.step(PUBLIC, other.from_client(query), "redirect", other.to_node(query), FORWARDED, given=leaves)
         if answers == 2:
             case.step(PRIVATE, talk.from_node(reply), "redirect", talk.to_client(reply), RETURNED, note="what it still says arrives")

@@ -93,4 +93,18 @@ static __always_inline int flow_settle(__u8 state, __u32 now_ms)
 	return port_set(order, GALE_PORT_HELD) || flow_change(FLOW_ADVANCE, state, now_ms) ? -1 : 0;
 }
 
+/*
+ * Handles a datagram of the half-open flow that was found last. Most UDP flows are brief exchanges, such as DNS. They stay half-open, so
+ * that others can take their ports. An answered flow that goes on is confirmed.
+ */
+static __always_inline void flow_note_datagram(const struct packet *packet, const struct gale_flow *flow, __u32 now_ms)
+{
+	if (packet->traits & PACKET_FRAGMENT_LATER)
+		return;
+	if (flow->fin_node && (1 + flow->fin_client + flow->fin_node >= BRIEF_DATAGRAMS || ms_since(flow->created_ms, now_ms) >= BRIEF_MS))
+		flow_settle(GALE_FLOW_UDP, now_ms);
+	else
+		flow_change(FLOW_DATAGRAM, flow->direction & GALE_FLOW_REVERSE, now_ms);
+}
+
 #endif

@@ -46,21 +46,53 @@ static __always_inline int port_is_over(const struct gale_config *settings, __u6
 	return slot->state == GALE_FLOW_TIME_WAIT && (__s32)(now_ms - slot->last_seen_ms) >= LAST_WORDS_MS;
 }
 
+enum { HARM_CLAIM_SHIFT = 16 };
+
+/*
+ * How harmful it is to take a port with GALE_PORT_HALF_OPEN. 0 if no UDP flow may still get an answer there. Otherwise the enum flow_claim
+ * that it needs, above the time for which it would still be kept.
+ */
+static __always_inline __u32 port_harm(const struct flow_order *order, __u64 word, __u32 place)
+{
+	__u32 slot_number = word, number = slot_number >> SLOT_BITS, claim = CLAIM_WAITING, age, seen_ms;
+	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+	struct gale_flow_slot *slot;
+
+	if (!set)
+		return 0;
+	slot = slot_at(set, slot_number);
+	seen_ms = slot->last_seen_ms;
+	if (slot->protocol && slot->port_place == place) {
+		if (slot->protocol != IPPROTO_UDP)
+			return 0;
+		if (slot->fin_node > slot->fin_client)
+			claim = CLAIM_ANSWERED;
+	} else if (order->key.protocol != IPPROTO_UDP) {
+		return 0;
+	} else if (slot->protocol) {
+		seen_ms = slot->created_ms; /* The flow was deleted or evicted before this one took its slot. */
+	}
+	age = ms_since(seen_ms, order->flow.last_seen_ms);
+	return age < QUESTION_MS ? claim << HARM_CLAIM_SHIFT | (QUESTION_MS - age) : 0;
+}
+
 /*
  * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's place in the order,
- * or -EEXIST. If it was that of a flow in TIME_WAIT, fin_node of the new flow says so.
+ * or -EEXIST. If it was that of a flow in TIME_WAIT, fin_node of the new flow says so. If it is or was that of a recent UDP flow, port_harm
+ * of the order does.
  */
 __attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
 {
 	struct flow_order *order = flow_order(order_place);
 	struct gale_config *settings = config_lookup();
 	__u64 *word, found, expected = 0, spare = 0;
-	__u32 place, free = 0, mark, spare_place = 0;
+	__u32 place, free = 0, mark, harm, spare_place = 0;
 	struct port_places places;
 	int has_free = 0;
 
 	if (!settings || !order)
 		return -EINVAL;
+	order->port_harm = 0;
 	port_places(settings, &order->other_key, &places);
 #pragma clang loop unroll(disable)
 	for (int n = 0; n < PORT_PLACES; n++) {
@@ -101,6 +133,27 @@ __attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
 		free = spare_place;
 		expected = spare;
 	}
+	/* A SYN that takes the very port of a half-open flow takes that of a SYN. */
+	if (expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN && (!has_free || order->key.protocol == IPPROTO_UDP)) {
+		order->port_harm = port_harm(order, expected, free);
+		if (has_free && order->port_harm >> HARM_CLAIM_SHIFT > claim)
+			return -EEXIST;
+	}
+	/* All places are those of other ports. Another port would be no better, so this one takes the place that does the least harm. */
+#pragma clang loop unroll(disable)
+	for (int n = 0; n < PORT_PLACES && !has_free && order->port_harm; n++) {
+		place = port_place(&places, n);
+		word = bpf_map_lookup_elem(&flow_ports, &place);
+		found = word ? *(volatile __u64 *)word : 0;
+		if (found >> PORT_MARK_SHIFT != GALE_PORT_HALF_OPEN)
+			continue;
+		harm = port_harm(order, found, place);
+		if (harm < order->port_harm) {
+			order->port_harm = harm;
+			free = place;
+			expected = found;
+		}
+	}
 	order->port_place = free;
 	return port_replace(free, expected, order->slot | places.tag | (__u64)port_mark(order->flow.state) << PORT_MARK_SHIFT);
 }
@@ -126,7 +179,7 @@ static __always_inline int port_set(const struct flow_order *order, enum gale_po
 }
 
 enum flow_change {
-	FLOW_ADVANCE = 0, /* sets the state (and FLOW_ANSWERED) and the time of a half-open flow; a confirmed one stays as it is */
+	FLOW_ADVANCE = 0, /* sets the state, fin_node (shifted by 8) and the time of a half-open flow; a confirmed one stays as it is */
 	FLOW_CLOSE = 1,	  /* value: enum flow_close */
 	FLOW_DELETE = 2,
 	FLOW_EXPIRE = 3,   /* deletes it if it has been idle for longer than value, in ms */
@@ -134,9 +187,8 @@ enum flow_change {
 	FLOW_WITHDRAW = 5, /* deletes it if its SYN has not been answered */
 	FLOW_REPLACE = 6,  /* keeps it for packets of the node, and its port from others, but the client opens another one */
 	FLOW_PROXY = 7,	   /* value: bits of enum gale_flow_proxy to set, and shifted by 8 those to clear */
+	FLOW_DATAGRAM = 8, /* counts a datagram of a half-open flow, and sets its time. value: enum gale_flow_direction */
 };
-
-enum { FLOW_ANSWERED = 1 << 8 }; /* beside GALE_FLOW_UDP_ONE_WAY */
 
 enum flow_close {
 	CLOSE_CLIENT_FIN = 1,
@@ -191,7 +243,17 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 	} else if (change == FLOW_ADVANCE) {
 		if (state_is_half_open(slot->state)) {
 			slot->state = value;
+			slot->fin_client = 0;
 			slot->fin_node = value >> 8;
+			slot->last_seen_ms = now_ms;
+			*mark_at(set->rank, slot_number) = flow_rank(slot->state, now_ms);
+		}
+	} else if (change == FLOW_DATAGRAM) {
+		if (slot->state == GALE_FLOW_UDP_ONE_WAY) {
+			if (value == GALE_FLOW_REVERSE)
+				slot->fin_node++;
+			else if (slot->fin_client < BRIEF_DATAGRAMS)
+				slot->fin_client++;
 			slot->last_seen_ms = now_ms;
 			*mark_at(set->rank, slot_number) = flow_rank(slot->state, now_ms);
 		}
@@ -227,6 +289,9 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 	bpf_spin_unlock(&lock->lock);
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && !error && before != after)
 		limit_count(node_index, slot_number, before, after);
+	/* The port of a deleted UDP flow waits for late answers too. */
+	if (after == GALE_FLOW_NONE && before >= GALE_FLOW_UDP_ONE_WAY && ms_since(slot->last_seen_ms, clock_ms()) < QUESTION_MS)
+		mark = GALE_PORT_HALF_OPEN;
 	if (marks)
 		port_set(order, mark);
 	return error;

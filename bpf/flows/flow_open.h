@@ -223,11 +223,11 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 			return 0;
 		return -1;
 	}
-	if (packet->key.protocol == IPPROTO_UDP && flow->fin_node) {
-		flow_settle(GALE_FLOW_UDP, now_ms);
+	if (packet->key.protocol == IPPROTO_UDP) {
+		flow_note_datagram(packet, flow, now_ms);
 		return 0;
 	}
-	if (packet->key.protocol == IPPROTO_UDP || packet->tcp_flags & TCP_SYN) {
+	if (packet->tcp_flags & TCP_SYN) {
 		if (flow_is_stale(flow, now_ms))
 			flow_change(FLOW_ADVANCE, flow->state | flow->fin_node << 8, now_ms);
 		return 0;

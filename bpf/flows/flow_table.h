@@ -115,14 +115,21 @@ enum flow_syn {
 
 /* When a new flow may take a source port that another flow has. */
 enum flow_claim {
-	CLAIM_FREE = 0,	 /* never */
-	CLAIM_TAKEN = 1, /* if that flow is half-open, has been in TIME_WAIT for LAST_WORDS_MS, or half-closed and silent for long */
-	CLAIM_OWN = 2,	 /* if that flow is half-open or closed: it belonged to the same client, or is older */
+	CLAIM_FREE = 0,	    /* never */
+	CLAIM_TAKEN = 1,    /* if that flow is half-open, has been in TIME_WAIT for LAST_WORDS_MS, or half-closed and silent for long */
+	CLAIM_ANSWERED = 2, /* also within QUESTION_MS of the last datagram of a UDP flow, if it has all its answers */
+	CLAIM_WAITING = 3,  /* also if it has not */
+	CLAIM_OWN = 4,	    /* if that flow is half-open or closed: it belonged to the same client, or is older */
 };
 
 enum {
 	/* After its FIN, a node may retransmit lost segments for this long: three times the minimum timeout of Linux. */
 	LAST_WORDS_MS = 2000 + LAST_SEEN_GRAIN_MS,
+	/* A node may answer a datagram for this long: resolvers wait 5 s. */
+	QUESTION_MS = 5000 + LAST_SEEN_GRAIN_MS,
+	/* A UDP flow is a brief exchange, such as the questions for all kinds of addresses of a name, until it exceeds one of these. */
+	BRIEF_MS = 2000,
+	BRIEF_DATAGRAMS = 6,
 };
 
 static __always_inline struct flow_lock *flow_lock(__u32 number)
@@ -180,6 +187,7 @@ __attribute__((noinline)) int flow_reserve_order(__u32 order_place)
 			evicted = slot->state;
 			evicted_node = slot->node_index;
 		}
+		order->evicted = evicted;
 		*(volatile __u32 *)&slot->version += 1;
 		barrier();
 		slot->client = key->source.word[3];

@@ -8,6 +8,7 @@
 #define GALELB_SOURCE_H
 
 #include "flows/conntrack.h"
+#include "packets/stats.h"
 #include "services/lease.h"
 #include "services/node.h"
 
@@ -15,6 +16,9 @@ enum {
 	SOURCE_TRIES_MAX = 64,
 	SOURCE_TRIES_FREE = 4, /* ports after the cursor, if they are free */
 	SOURCE_TRIES_NEXT = 8, /* then the same ports also if their flows are half-open or over; then random ones */
+	/* After a multiple of this many tries, the port of the oldest recent UDP flow is taken: of an answered one, or of any. */
+	SOURCE_TRIES_ANSWERED = 16,
+	SOURCE_TRIES_WAITING = 32,
 };
 
 /*
@@ -112,6 +116,28 @@ static __always_inline int source_finish(struct flow_order *order, struct flow_o
 	return 0;
 }
 
+/*
+ * Frees the port of the UDP flow that had the reserved slot, unless it may still get an answer. Its age cannot be told later. A global
+ * function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int source_free_evicted(void)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_flow_slot *slot;
+	struct gale_flow_set *set;
+	__u32 number;
+
+	if (!order)
+		return 0;
+	number = order->slot >> SLOT_BITS;
+	set = bpf_map_lookup_elem(&flow_table, &number);
+	if (!set)
+		return 0;
+	slot = slot_at(set, order->slot);
+	order->port_place = slot->port_place;
+	return ms_since(slot->last_seen_ms, order->flow.last_seen_ms) < QUESTION_MS ? 0 : port_set(order, GALE_PORT_FREE);
+}
+
 /* Reserves a slot for the flow of the opening. 0, or the reason why not. */
 static __always_inline int source_begin(struct flow_order *order, const struct flow_opening *opening)
 {
@@ -120,6 +146,8 @@ static __always_inline int source_begin(struct flow_order *order, const struct f
 	order->key = opening->packet.key;
 	order->flow = opening->flow;
 	error = is_explaining() ? 0 : flow_reserve_order(FLOW_ORDER_PACKET);
+	if (!error && !is_explaining() && order->evicted == GALE_FLOW_UDP_ONE_WAY)
+		source_free_evicted();
 	if (likely(!error))
 		return 0;
 	/* A client must not get a reset because its SYN arrived twice at the same time. */
@@ -147,7 +175,19 @@ __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 	source_address(settings, hop, address_is_ipv4(&order->flow.destination), cursor / ports, &order->flow.source);
 	order->flow.source_port = bpf_htons(settings->port_first + cursor % ports);
 	reason = unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&order->flow.source) : 0;
-	return reason ? reason : source_claim(order, claim);
+	if (reason)
+		return reason;
+	reason = source_claim(order, claim);
+	if (likely(!order->port_harm) || is_explaining())
+		return reason;
+	if (!reason) {
+		count_reason(order->port_harm >> HARM_CLAIM_SHIFT == CLAIM_ANSWERED ? GALE_PORT_REUSED_ANSWERED : GALE_PORT_REUSED_WAITING,
+			     0);
+	} else if (!order->resort_harm || order->port_harm < order->resort_harm) {
+		order->resort_harm = order->port_harm;
+		order->resort_cursor = cursor;
+	}
+	return reason;
 }
 
 /*
@@ -158,7 +198,7 @@ __attribute__((noinline)) int source_choose(void)
 	struct flow_opening *opening = flow_opening();
 	struct gale_config *settings = config_lookup();
 	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
-	__u32 node_index, candidates, cursor, start;
+	__u32 node_index, candidates, cursor, start, claim;
 	struct gale_next_hop *hop;
 	__u32 *stored;
 	int reason, refusal = GALE_DROP_PORTS;
@@ -179,6 +219,7 @@ __attribute__((noinline)) int source_choose(void)
 		return reason;
 	/* After a first start, the node may still have ports of an earlier process in TIME_WAIT. */
 	start = *stored ? *stored : bpf_get_prandom_u32();
+	order->resort_harm = 0;
 
 #pragma clang loop unroll(disable)
 	for (int try = 1; try <= SOURCE_TRIES_MAX; try++) {
@@ -187,7 +228,14 @@ __attribute__((noinline)) int source_choose(void)
 		try : try
 			<= SOURCE_TRIES_NEXT ? start + try - SOURCE_TRIES_FREE : bpf_get_prandom_u32();
 		cursor %= candidates;
-		reason = source_try(cursor, try > SOURCE_TRIES_FREE ? CLAIM_TAKEN : CLAIM_FREE);
+		claim = try > SOURCE_TRIES_FREE ? CLAIM_TAKEN : CLAIM_FREE;
+		if (try % SOURCE_TRIES_ANSWERED == 0 && order->resort_harm &&
+		    (try % SOURCE_TRIES_WAITING == 0 || order->resort_harm >> HARM_CLAIM_SHIFT == CLAIM_ANSWERED)) {
+			cursor = order->resort_cursor;
+			claim = order->resort_harm >> HARM_CLAIM_SHIFT;
+			order->resort_harm = 0;
+		}
+		reason = source_try(cursor, claim);
 		if (reason > 0)
 			refusal = reason;
 		if (reason)

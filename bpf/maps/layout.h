@@ -113,13 +113,13 @@ enum gale_flow_state {
 	GALE_FLOW_TIME_WAIT = 5, /* both have; the source port is quarantined until swept */
 	GALE_FLOW_CLOSED = 6,	 /* reset by either; quarantined as well */
 	GALE_FLOW_UDP_ONE_WAY = 7,
-	GALE_FLOW_UDP = 8, /* the node has answered */
+	GALE_FLOW_UDP = 8, /* the node has answered, and the flow is more than a brief exchange */
 	GALE_FLOW_STATES = 9,
 };
 
 /*
  * The result of a packet: the index into stats, and the label of the metrics. Each packet counts exactly one reason. RESET_SENT and
- * UNREACHABLE_SENT are counted in addition, if a refusal was answered.
+ * UNREACHABLE_SENT are counted in addition, if a refusal was answered, and so are PORT_REUSED_ANSWERED and PORT_REUSED_WAITING.
  */
 enum gale_reason {
 	/* passed to the kernel untouched */
@@ -163,7 +163,10 @@ enum gale_reason {
 	GALE_DROP_NOT_ALLOWED = 32, /* the service is for other clients */
 	GALE_DROP_NODE_FULL = 33,   /* every node that was found has as many connections as it may have */
 	GALE_DROP_PROXY = 34, /* data that could take the place of a PROXY protocol header, or a reset because a node has missed one */
-	GALE_REASONS = 35,
+	/* counted besides: as a last resort, a new flow took the source port of a UDP flow within 5 s of its last question */
+	GALE_PORT_REUSED_ANSWERED = 35, /* that flow had an answer for each question */
+	GALE_PORT_REUSED_WAITING = 36,	/* it had not: a late answer may reach another client */
+	GALE_REASONS = 37,
 };
 
 struct gale_address {
@@ -298,8 +301,8 @@ struct gale_flow {
 	__u32 created_ms;
 	__u8 state;		 /* enum gale_flow_state */
 	__u8 direction;		 /* enum gale_flow_direction, with the bits of enum gale_flow_proxy */
-	__u8 fin_client;	 /* 1 once the client's FIN was seen */
-	__u8 fin_node;		 /* UDP: the node has answered; in SYN_SENT: enum flow_port and enum flow_syn */
+	__u8 fin_client;	 /* 1 once the client's FIN was seen; in UDP_ONE_WAY: its datagrams after the first */
+	__u8 fin_node;		 /* in UDP_ONE_WAY: the node's datagrams; in SYN_SENT: enum flow_port and enum flow_syn */
 	__u32 address_csum_diff; /* ones-complement sum: new addresses less the key's */
 	__u32 port_csum_diff;
 } __attribute__((aligned(8)));
@@ -325,8 +328,8 @@ struct gale_flow_slot {
 	__u8 protocol;	 /* 0: the slot is free or being replaced */
 	__u8 traits;	 /* enum gale_flow_trait */
 	__u8 state;	 /* enum gale_flow_state */
-	__u8 fin_client; /* 1 once the client's FIN was seen */
-	__u8 fin_node;	 /* UDP: the node has answered; in SYN_SENT: enum flow_port */
+	__u8 fin_client; /* 1 once the client's FIN was seen; in UDP_ONE_WAY: its datagrams after the first */
+	__u8 fin_node;	 /* in UDP_ONE_WAY: the node's datagrams; in SYN_SENT: enum flow_port */
 	__u8 proxy;	 /* enum gale_flow_proxy */
 	__u16 copied;	 /* not 0: another replica has reported the flow, and no packet has come here since. User space gives the number */
 	__u32 version;	 /* odd while the slot is being written; another one afterwards, and once the flow is deleted */
@@ -387,7 +390,7 @@ struct gale_proxy_checks {
  */
 enum gale_port_mark {
 	GALE_PORT_FREE = 0,
-	GALE_PORT_HALF_OPEN = 1, /* another flow may take it at once */
+	GALE_PORT_HALF_OPEN = 1, /* another flow may take it: at once, or with UDP some seconds after the last question */
 	GALE_PORT_ENDED = 2,	 /* the flow is in TIME_WAIT or half-closed: another one may take it when both sides have been silent */
 	GALE_PORT_HELD = 3,
 };

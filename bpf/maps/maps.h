@@ -159,8 +159,12 @@ struct flow_order {
 	__u32 slot;    /* of found, or reserved for flow */
 	__u32 version; /* of that slot */
 	__u32 port_place;
-	__u32 copied;	   /* of flow; see gale_flow_slot */
-	__u32 proxy_start; /* of flow; see gale_proxy_starts */
+	__u32 evicted;	     /* enum gale_flow_state: of the flow that had the reserved slot */
+	__u32 port_harm;     /* of the port that was claimed or tried last; see port_harm */
+	__u32 resort_harm;   /* the least one of the ports that were tried for flow; 0: there is none */
+	__u32 resort_cursor; /* the port with that harm */
+	__u32 copied;	     /* of flow; see gale_flow_slot */
+	__u32 proxy_start;   /* of flow; see gale_proxy_starts */
 };
 
 /*

@@ -63,14 +63,14 @@ static __always_inline struct gale_trace_scratch *trace_scratch_lookup(void)
 	return bpf_map_lookup_elem(&trace_scratch, &zero);
 }
 
-/* The first reason is the decision. A second one is the answer that was sent. */
+/* The first reason is the decision. A second one is the answer that was sent. A port is reused before the decision. */
 static __always_inline void trace_reason(__u32 reason)
 {
 	struct gale_trace_scratch *scratch = trace_scratch_lookup();
 
 	if (!scratch)
 		return;
-	if (scratch->packet.reason == GALE_REASONS)
+	if (scratch->packet.reason == GALE_REASONS && reason != GALE_PORT_REUSED_ANSWERED && reason != GALE_PORT_REUSED_WAITING)
 		scratch->packet.reason = reason;
 	else
 		scratch->packet.answer = reason;

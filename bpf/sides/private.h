@@ -90,15 +90,8 @@ static __noinline int flow_answer(struct packet *packet, struct gale_flow *flow)
 		return GALE_DROP_NODE_REFUSED;
 	}
 	now_ms = clock_ms();
-	/*
-	 * Many UDP flows have only one request and one response, such as DNS. They stay half-open, so that others can take their ports. The
-	 * next datagram in either direction confirms the flow, but not a later fragment of the same one. If there is no room for a removed
-	 * entry, the flow stays half-open.
-	 */
-	if (packet->key.protocol == IPPROTO_UDP && flow->fin_node && !(packet->traits & PACKET_FRAGMENT_LATER))
-		flow_settle(GALE_FLOW_UDP, now_ms);
-	else if (packet->key.protocol == IPPROTO_UDP)
-		flow_change(FLOW_ADVANCE, GALE_FLOW_UDP_ONE_WAY | FLOW_ANSWERED, now_ms);
+	if (packet->key.protocol == IPPROTO_UDP)
+		flow_note_datagram(packet, flow, now_ms);
 	else if (packet->tcp_flags & TCP_RST)
 		return flow_refuse(&packet->key, flow);
 	else if ((packet->tcp_flags & (TCP_SYN | TCP_ACK)) == (TCP_SYN | TCP_ACK))

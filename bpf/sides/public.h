@@ -64,7 +64,11 @@ static __noinline int flow_goes_one_way(struct packet *packet, struct gale_flow 
 	if (!packet || !flow || !order || flow->state != GALE_FLOW_UDP_ONE_WAY || flow->fin_node || flow_is_stale(flow, clock_ms()))
 		return 0;
 	node = node_lookup(flow->node_index);
-	return node && node_takes(node, flow->node_generation, flow->service_id, packet) && flow_has_port(order);
+	if (!node || !node_takes(node, flow->node_generation, flow->service_id, packet) || !flow_has_port(order))
+		return 0;
+	if (flow->fin_client < BRIEF_DATAGRAMS)
+		flow_note_datagram(packet, flow, clock_ms());
+	return 1;
 }
 
 /* Whether a packet with the requested key belongs to a flow as a node's. A global function, for the reason given at flow_reserve_order. */

@@ -137,7 +137,7 @@ public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : Clu
         Task<long>[] downloads = [.. Services.Select(service => DownloadAsync(service, stop.Token))];
         ImmutableArray<Socket> datagrams = [.. Services.SelectMany(service => Topology.Client.OpenDatagrams(service, Flows))];
         var senders = await WhenceAsync(datagrams);
-        await WhenceAsync(datagrams);
+        for (var n = 0; n < 3; n++) await WhenceAsync(datagrams); // Brief exchanges are not copied.
         await Task.Delay(CopyTime);
 
         await test(connections);

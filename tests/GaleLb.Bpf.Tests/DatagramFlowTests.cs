@@ -60,6 +60,7 @@ public sealed class DatagramFlowTests(PacketRig rig) : IClassFixture<PacketRig>
     {
         SetUp();
         ParsedFrame sent = Forward();
+        rig.Age(2 * SecondMs); // A second answer then confirms the flow.
         for (int n = 0; n < answers; n++)
             rig.Run(GaleObject.TcPrivate, PacketBuilder.Build(sent.Destination, sent.Source, PacketBuilder.Udp));
 

@@ -204,6 +204,7 @@ public sealed class FloodTests
         IPEndPoint talking = World.Client(ipv4: true, 0);
         ParsedFrame held = Ask(rig, talking);
         Answer(rig, held, PacketBuilder.Udp);
+        rig.Age(2_000);
         Ask(rig, talking);
         for (int number = 1; number < 20 * Ports; number++)
         {

@@ -72,7 +72,7 @@ public sealed class FlowChangeTests
     }
 
     [RootFact]
-    public void Datagrams_AnsweredOnce_AreMarkedWithTheNextOne()
+    public void Datagrams_AnsweredOnce_AreMarkedWithOneAfterTwoSeconds()
     {
         using PacketRig rig = PacketRig.LoadCopying(PublicHook.Xdp);
         World.SetUp(rig, 1, _ => 0);
@@ -82,6 +82,7 @@ public sealed class FlowChangeTests
         FromNode(rig, atNode, 0, PacketBuilder.Udp);
         TakeMarked(rig).Should().BeEmpty("most of such flows are over");
 
+        rig.Age(2_000);
         ToNode(rig, client, 0, PacketBuilder.Udp);
         TakeMarked(rig).Should().Equal(GaleFlowState.Udp);
     }

@@ -123,6 +123,7 @@ public sealed class NodeLimitTests : IDisposable
         {
             byte[] asked = Send(client, protocol: PacketBuilder.Udp)!;
             Answer(ParsedFrame.From(asked), protocol: PacketBuilder.Udp);
+            _rig.Age(2_000);
             return NodeOf(Send(client, protocol: PacketBuilder.Udp));
         }
     }

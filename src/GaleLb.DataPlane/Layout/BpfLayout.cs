@@ -130,9 +130,9 @@ public partial record struct GaleFlow
     [FieldOffset(52)] public GaleFlowState State;
     /// <summary>with the bits of enum gale_flow_proxy</summary>
     [FieldOffset(53)] public GaleFlowDirection Direction;
-    /// <summary>1 once the client's FIN was seen</summary>
+    /// <summary>1 once the client's FIN was seen; in UDP_ONE_WAY: its datagrams after the first</summary>
     [FieldOffset(54)] public byte FinClient;
-    /// <summary>UDP: the node has answered; in SYN_SENT: enum flow_port and enum flow_syn</summary>
+    /// <summary>in UDP_ONE_WAY: the node's datagrams; in SYN_SENT: enum flow_port and enum flow_syn</summary>
     [FieldOffset(55)] public byte FinNode;
     /// <summary>ones-complement sum: new addresses less the key's</summary>
     [FieldOffset(56)] public uint AddressCsumDiff;
@@ -185,9 +185,9 @@ public partial record struct GaleFlowSlot
     [FieldOffset(24)] public byte Protocol;
     [FieldOffset(25)] public GaleFlowTrait Traits;
     [FieldOffset(26)] public GaleFlowState State;
-    /// <summary>1 once the client's FIN was seen</summary>
+    /// <summary>1 once the client's FIN was seen; in UDP_ONE_WAY: its datagrams after the first</summary>
     [FieldOffset(27)] public byte FinClient;
-    /// <summary>UDP: the node has answered; in SYN_SENT: enum flow_port</summary>
+    /// <summary>in UDP_ONE_WAY: the node's datagrams; in SYN_SENT: enum flow_port</summary>
     [FieldOffset(28)] public byte FinNode;
     [FieldOffset(29)] public GaleFlowProxy Proxy;
     /// <summary>not 0: another replica has reported the flow, and no packet has come here since. User space gives the number</summary>
@@ -538,7 +538,7 @@ public enum GaleFlowState : byte
     /// <summary>reset by either; quarantined as well</summary>
     Closed = 6,
     UdpOneWay = 7,
-    /// <summary>the node has answered</summary>
+    /// <summary>the node has answered, and the flow is more than a brief exchange</summary>
     Udp = 8,
 }
 
@@ -611,14 +611,14 @@ public enum GaleNodeFlag : byte
 public enum GalePortMark : uint
 {
     Free = 0,
-    /// <summary>another flow may take it at once</summary>
+    /// <summary>another flow may take it: at once, or with UDP some seconds after the last question</summary>
     HalfOpen = 1,
     /// <summary>the flow is in TIME_WAIT or half-closed: another one may take it when both sides have been silent</summary>
     Ended = 2,
     Held = 3,
 }
 
-/// <summary>The result of a packet: the index into stats, and the label of the metrics. Each packet counts exactly one reason. RESET_SENT and UNREACHABLE_SENT are counted in addition, if a refusal was answered.</summary>
+/// <summary>The result of a packet: the index into stats, and the label of the metrics. Each packet counts exactly one reason. RESET_SENT and UNREACHABLE_SENT are counted in addition, if a refusal was answered, and so are PORT_REUSED_ANSWERED and PORT_REUSED_WAITING.</summary>
 public enum GaleReason : byte
 {
     /// <summary>no service has this address, port and protocol</summary>
@@ -684,6 +684,10 @@ public enum GaleReason : byte
     DropNodeFull = 33,
     /// <summary>data that could take the place of a PROXY protocol header, or a reset because a node has missed one</summary>
     DropProxy = 34,
+    /// <summary>that flow had an answer for each question</summary>
+    PortReusedAnswered = 35,
+    /// <summary>it had not: a late answer may reach another client</summary>
+    PortReusedWaiting = 36,
 }
 
 [Flags]

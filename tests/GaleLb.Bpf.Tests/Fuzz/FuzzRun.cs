@@ -71,8 +71,8 @@ internal sealed class FuzzRun
         long Counted(Func<GaleReason, bool> which) =>
             after.Where(c => which(c.Key)).Sum(c => (long)(c.Value.Packets - _before[c.Key].Packets));
         Check(
-            Counted(r => r is not (GaleReason.ResetSent or GaleReason.UnreachableSent)) == Outcomes.Sum(), "counters",
-            $"{Counted(r => r is not (GaleReason.ResetSent or GaleReason.UnreachableSent))} reasons for {Outcomes.Sum()} packets");
+            Counted(r => !r.IsAdditional()) == Outcomes.Sum(), "counters",
+            $"{Counted(r => !r.IsAdditional())} reasons for {Outcomes.Sum()} packets");
         Same(FuzzOutcome.Passed, r => r <= GaleReason.PassFragment);
         Same(FuzzOutcome.ForwardedL4, r => r == GaleReason.ForwardedL4);
         Same(FuzzOutcome.ForwardedL3, r => r == GaleReason.ForwardedL3);

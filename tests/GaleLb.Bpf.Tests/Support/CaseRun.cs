@@ -40,7 +40,7 @@ internal static class CaseRun
         Verdict.Name(step.Program, verdict).Should().Be(step.Verdict, outcome);
         Convert.ToHexStringLower(frame).Should().Be(step.Out, outcome);
         counted.Should().Contain(expected, outcome);
-        counted.Where(c => c.Key is not (nameof(GaleReason.ResetSent) or nameof(GaleReason.UnreachableSent)))
+        counted.Where(c => !Enum.Parse<GaleReason>(c.Key).IsAdditional())
             .Sum(c => (long)c.Value).Should().Be(1, $"each packet has one reason: {outcome}");
         if (step.Counts.TryGetValue("RESET_SENT", out ulong resets))
             counted.GetValueOrDefault(nameof(GaleReason.ResetSent)).Should().Be(resets, outcome);
