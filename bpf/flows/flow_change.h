@@ -288,7 +288,7 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 	after = slot->protocol ? slot->state : GALE_FLOW_NONE;
 	bpf_spin_unlock(&lock->lock);
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && !error && before != after)
-		limit_count(node_index, slot_number, before, after);
+		limit_count(node_index, slot_number, limit_state(node_index, before, slot_seen_ms(slot)), after);
 	/* The port of a deleted UDP flow waits for late answers too. */
 	if (after == GALE_FLOW_NONE && before >= GALE_FLOW_UDP_ONE_WAY && ms_since(slot->last_seen_ms, clock_ms()) < QUESTION_MS)
 		mark = GALE_PORT_HALF_OPEN;

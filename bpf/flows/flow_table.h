@@ -205,7 +205,7 @@ __attribute__((noinline)) int flow_reserve_order(__u32 order_place)
 	}
 	bpf_spin_unlock(&lock->lock);
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && evicted != GALE_FLOW_NONE)
-		limit_count(evicted_node, order->slot, evicted, GALE_FLOW_NONE);
+		limit_count(evicted_node, order->slot, limit_state(evicted_node, evicted, slot_seen_ms(slot)), GALE_FLOW_NONE);
 	return result;
 }
 

@@ -49,7 +49,7 @@ static __always_inline void sweep_count(const struct gale_flow_slot *slot)
 	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
 
 	if (limit && node && node->generation == slot->node_generation)
-		__sync_fetch_and_add(&limit->swept, connections_of(slot->state));
+		__sync_fetch_and_add(&limit->swept, connections_of(limit_state(node_index, slot->state, slot_seen_ms(slot))));
 }
 
 /* Checks the flow in a slot. A global function, for the reason given at flow_reserve_order. */

@@ -10,6 +10,7 @@ extern const volatile struct gale_options options;
 enum {
 	LAST_SEEN_GRAIN_MS = 1000, /* so that the entry of a busy flow is mostly read and rarely written */
 	AHEAD_MAX_MS = 60000,
+	COPY_AHEAD_MS = 55000, /* the time stamp of another replica's flow is so far ahead, unless the flow has ended */
 };
 
 /*

@@ -262,6 +262,8 @@ struct gale_node_limit {
 	__u32 crowded_ms; /* since when handshakes take the last places; 0: they do not */
 };
 
+/* node_given_up: ARRAY of __u32 by node index: when user space last wrote a table in which the node was given up. 0: never. */
+
 /* Value of next_hops (ARRAY by node index): this replica's next hop to the node. */
 struct gale_next_hop {
 	__u32 ifindex;

@@ -9,6 +9,7 @@
 #include "maps/clock.h"
 #include "maps/maps.h"
 #include "packets/trace.h"
+#include "services/node.h"
 
 enum {
 	HANDSHAKES_MS = 900, /* less than clients wait before they repeat a SYN */
@@ -20,6 +21,37 @@ enum {
 static __always_inline __u64 connections_of(__u32 state)
 {
 	return (__u64)(STATES_CONFIRMED >> state & 1) << 32 | (STATES_HANDSHAKE >> state & 1);
+}
+
+/* When the flow in a slot last had a packet, here or at another replica. */
+static __always_inline __u32 slot_seen_ms(const struct gale_flow_slot *slot)
+{
+	return slot->last_seen_ms - (slot->copied ? COPY_AHEAD_MS : 0);
+}
+
+/*
+ * Returns the state with which a flow counts, or GALE_FLOW_NONE if its node has most likely forgotten it: it has been half-closed and
+ * silent for long, or silent since the node was given up. The flow stays in the table, and counts again if it goes on. A global function,
+ * for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int limit_state(__u32 node_index, __u32 state, __u32 seen_ms)
+{
+	struct gale_config *settings = config_lookup();
+	__u32 now_ms, silent_ms, *given_up_ms;
+
+	if (!settings || !connections_of(state))
+		return state;
+	now_ms = clock_ms();
+	silent_ms = ms_since(seen_ms, now_ms);
+	if (state == GALE_FLOW_FIN && silent_ms >= settings->timeout_ms[GALE_FLOW_FIN])
+		return GALE_FLOW_NONE;
+	given_up_ms = bpf_map_lookup_elem(&node_given_up, &node_index);
+	if (!given_up_ms || !*given_up_ms)
+		return state;
+	if ((__s32)ms_since(*given_up_ms, now_ms) >= 0)
+		return silent_ms >= ms_since(*given_up_ms, now_ms) ? GALE_FLOW_NONE : state;
+	*given_up_ms = 0; /* before the clock wraps around */
+	return state;
 }
 
 /*

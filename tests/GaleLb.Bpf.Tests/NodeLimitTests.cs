@@ -9,13 +9,16 @@ namespace GaleLb.Bpf.Tests;
 /// <summary>Tests max_connections: which node gets a new flow, and how many connections each node has.</summary>
 public sealed class NodeLimitTests : IDisposable
 {
+    private const uint HourMs = 3_600_000;
+
     private readonly PacketRig _rig = new();
     private readonly NodeLimits? _limits;
     private bool _ipv4 = true;
 
     public NodeLimitTests()
     {
-        if (Environment.IsPrivilegedProcess) _limits = new NodeLimits(_rig.Map("node_limits").MapMemory()) { AreCounted = true };
+        if (Environment.IsPrivilegedProcess)
+            _limits = new NodeLimits(_rig.Map("node_limits").MapMemory(), _rig.Map("node_given_up").MapMemory()) { AreCounted = true };
     }
 
     public void Dispose()
@@ -172,6 +175,55 @@ public sealed class NodeLimitTests : IDisposable
         Sweep();
 
         _limits!.ReadOpen(new NodeIndex(0)).Should().Be(0);
+    }
+
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Sweep_HalfClosedFlowsAreSilentForTheirTimeout_FreesTheirPlaces(bool isClosedByNode)
+    {
+        Begin(nodes: 1, limited: 1, limit: 2);
+        _rig.Map("config").TryLookUp(0u, out GaleConfig config);
+        config.TimeoutMs[(int)GaleFlowState.Fin] = HourMs / 4;
+        _rig.PutConfig(config);
+        ParsedFrame[] atNode = [Open(0), Open(1)];
+        if (isClosedByNode) Answer(atNode[0], PacketBuilder.Fin | PacketBuilder.Ack);
+        else Send(0, PacketBuilder.Fin | PacketBuilder.Ack);
+        _rig.Age(HourMs / 8);
+        Sweep();
+        Connect(2).Should().Be(-1);
+
+        _rig.Age(HourMs / 4);
+        Sweep();
+
+        Connect(2).Should().Be(0);
+        Answer(atNode[0], PacketBuilder.Rst);
+        Connect(3).Should().Be(-1, "the flow gives its place back only once, and the open one keeps its place");
+    }
+
+    [RootFact]
+    public void Sweep_NodeWasGivenUpAndHasReturned_CountsOnlyFlowsThatGoOn()
+    {
+        Begin(nodes: 1, limited: 1, limit: 3);
+        ParsedFrame[] atNode = [Open(0), Open(1), Open(2)];
+        _rig.Age(HourMs / 2);
+        _limits!.NoteGivenUp(
+            [new NodeRow(new NodeIndex(0), new Generation(1), "node", World.NodeFour(0), 0, NodeFlows.Refuse)],
+            unchecked((uint)Environment.TickCount64 - 10_000));
+
+        Send(0, PacketBuilder.Ack);
+        Sweep();
+
+        _limits.ReadOpen(new NodeIndex(0)).Should().Be(1);
+        Enumerable.Range(3, 3).Select(Connect).Should().Equal(0, 0, -1);
+        Answer(atNode[1], PacketBuilder.Rst);
+        Connect(6).Should().Be(-1, "a former flow has no place to give back");
+    }
+
+    private ParsedFrame Open(int client)
+    {
+        Connect(client).Should().Be(0);
+        return ParsedFrame.From(Send(client, PacketBuilder.Ack)!);
     }
 
     private void Begin(int nodes, int limited, uint limit, HashPolicy hash = HashPolicy.FiveTuple)

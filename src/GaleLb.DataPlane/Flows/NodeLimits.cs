@@ -10,7 +10,8 @@ namespace GaleLb.DataPlane.Flows;
 /// The limits of nodes and their open connections, in the map node_limits. Programs count each change of a flow. Each pass of gale_sweep
 /// counts all flows, and so corrects what is wrong, for instance after a node gets its first limit.
 /// </summary>
-internal sealed class NodeLimits(BpfMappedArray memory) : IDisposable
+/// <param name="givenUp">The map node_given_up.</param>
+internal sealed class NodeLimits(BpfMappedArray memory, BpfMappedArray givenUp) : IDisposable
 {
     private bool _isWholePass;
 
@@ -33,6 +34,15 @@ internal sealed class NodeLimits(BpfMappedArray memory) : IDisposable
         }
 
         return changed;
+    }
+
+    /// <summary>
+    /// Notes the nodes that a table gives up, once their packets are refused. If such a node returns, its former flows take no places.
+    /// </summary>
+    public void NoteGivenUp(ImmutableArray<NodeRow> nodes, uint nowMs)
+    {
+        foreach (NodeRow node in nodes.Where(node => node.Flows == NodeFlows.Refuse))
+            MemoryMarshal.Write(givenUp.Element(node.Index.Value), nowMs | 1);
     }
 
     /// <summary>The confirmed connections of a node.</summary>
@@ -62,7 +72,11 @@ internal sealed class NodeLimits(BpfMappedArray memory) : IDisposable
         }
     }
 
-    public void Dispose() => memory.Dispose();
+    public void Dispose()
+    {
+        memory.Dispose();
+        givenUp.Dispose();
+    }
 
     private Span<GaleNodeLimit> All => MemoryMarshal.Cast<byte, GaleNodeLimit>(memory.Bytes);
 }

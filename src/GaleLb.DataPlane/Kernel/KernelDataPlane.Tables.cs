@@ -39,6 +39,7 @@ public sealed partial class KernelDataPlane
             _counterPlaces.Prepare(_table, next, _image);
             int limits = WriteLimits(next);
             Execute(plan, next);
+            _programs.Maps.Limits.NoteGivenUp(next.Nodes, MonotonicClock.Milliseconds(_time));
             _counterPlaces.Settle(_table, next);
             _unserved = [.. Planner.Overlaps(next, bound), .. ServicesWithoutL2(next)];
             _table = next;

@@ -179,8 +179,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
     private static NodeLimits OpenLimits(BpfObject obj)
     {
-        using BpfMap map = obj.OpenMap("node_limits");
-        return new NodeLimits(map.MapMemory());
+        using BpfMap map = obj.OpenMap("node_limits"), givenUp = obj.OpenMap("node_given_up");
+        return new NodeLimits(map.MapMemory(), givenUp.MapMemory());
     }
 
     private static bool IsSamePlace(MapOperation first, MapOperation second) =>

@@ -52,6 +52,28 @@ public sealed class NodeLimitTests
         Wait.Until(() => third.Connected, "the client has repeated its SYN", seconds: 60);
     }
 
+    /// <summary>No sweep and no packet sees the node while it is given up.</summary>
+    [RootFact]
+    public void Connect_FullNodeWasGivenUpAndHasReturned_Succeeds()
+    {
+        using Lab lab = new();
+        lab.StartServers();
+        using KernelDataPlane plane = lab.StartAndApply(lab.Options());
+        Apply(2, NodeFlows.Keep);
+        using TcpClient former = lab.Open();
+        Wait.Until(() => OpenAt(plane) == 1, "the connection is counted", seconds: 60);
+
+        Apply(3, NodeFlows.Refuse);
+        Apply(4, NodeFlows.Keep);
+
+        Wait.Until(() => OpenAt(plane) == 0, "the sweeper has left out the former connection", seconds: 60);
+        lab.Connect(Lab.VipOne, 1).Should().Equal("node1");
+
+        void Apply(ulong index, NodeFlows flows) => lab.Balancer.Do(() => plane.Apply(Tables.Of(
+            index, [Tables.Service(0, null, Lab.ServicePort, 0)], [Tables.Ring(0, 0)],
+            [Tables.Node(0, Lab.NodeOne, flows: flows) with { MaxConnections = 1 }])));
+    }
+
     private static long? OpenAt(KernelDataPlane plane) => plane.ReadCounters().Nodes[0].Open;
 
     private static ForwardingTable Limited()
