@@ -135,12 +135,16 @@ __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32
  */
 __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32 l4_offset, __u32 tcp_length)
 {
-	__u32 next = sizeof(struct tcphdr), erased = 0;
+	volatile struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
 	__u8 *tcp, *end;
 
 	l4_offset &= HEADER_OFFSET_MASK;
+	if (!order)
+		return -1;
 	if (tcp_length <= sizeof(struct tcphdr))
 		return 0;
+	order->option_next = sizeof(struct tcphdr);
+	order->option_erased = 0;
 	if ((void *)(long)ctx->data + l4_offset + (tcp_length & OPTION_OFFSET_MASK) > (void *)(long)ctx->data_end &&
 	    public_pull(ctx, l4_offset + tcp_length))
 		return -1;
@@ -152,17 +156,17 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 
 		if (n >= tcp_length || at + 1 > end)
 			break;
-		if (n == next) {
+		if (n == order->option_next) {
 			if (at[0] == OPTION_END || n + 1 >= tcp_length || at + 2 > end || (at[0] != OPTION_PADDING && at[1] < 2))
 				break;
-			next += at[0] == OPTION_PADDING ? 1 : at[1];
+			order->option_next = n + (at[0] == OPTION_PADDING ? 1 : at[1]);
 			if (at[0] == TCP_OPTION_MULTIPATH)
-				erased = next;
+				order->option_erased = order->option_next;
 		}
-		if (n < erased)
+		if (n < order->option_erased)
 			*at = OPTION_PADDING;
 	}
-	return !!erased;
+	return !!order->option_erased;
 }
 
 /*

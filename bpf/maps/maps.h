@@ -173,6 +173,9 @@ struct flow_order {
 	__u32 resort_cursor; /* the port with that harm */
 	__u32 copied;	     /* of flow; see gale_flow_slot */
 	__u32 proxy_start;   /* of flow; see gale_proxy_starts */
+	/* Offsets in proxy_erase_multipath. In registers, the verifier of Linux 5.10 would follow each of their combinations. */
+	__u32 option_next;
+	__u32 option_erased;
 };
 
 /*
