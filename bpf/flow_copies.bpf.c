@@ -12,8 +12,8 @@ const volatile struct gale_options options SEC(".rodata.options") = {};
 
 enum {
 	COPIES_MAX = 1024,
-	COPY_KEPT_MS = 55000, /* The other replica reports each flow every 30 s. Until then a copy does not expire */
-	REOPENED_MS = 1000,   /* much more than the error of created_ms */
+	COPY_KEPT_MS = COPY_AHEAD_MS, /* The other replica reports each flow every 30 s. Until then a copy does not expire */
+	REOPENED_MS = 1000,	      /* much more than the error of created_ms */
 };
 
 _Static_assert(COPY_KEPT_MS < AHEAD_MAX_MS, "a time stamp that is further ahead is an old one");
