@@ -4,7 +4,8 @@
 # BIN has gale-lb, gale-node and galectl of that release. The result is NAME.tar.xz beside this script, and NAME.json, the state that it holds.
 # One replica in a network namespace gets services, nodes, writes of each kind and enough entries for a snapshot. PORTS='"10000-10999"' gives one
 # service a range of ports, which state version 4 brought, and SCHEDULER=least_load another one that scheduler, of version 5. FAILOVER=arp
-# assigns service addresses to the replica, also of version 5.
+# assigns service addresses to the replica, also of version 5. CHECKS=1 adds what version 7 brought: in the snapshot, a node has left UDP
+# services, and a new and a changed service wait for their checks. The log after it has their results and a confirmed failure.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -19,6 +20,9 @@ within() { # SECONDS COMMAND...
 	until "${@:2}"; do ((SECONDS < end)) || return 1; sleep 0.2; done
 }
 routable() { (in_ns lb-1 "$bin/galectl" status -o json) 2>/dev/null | grep -q "\"routable\": *$1\b"; }
+shows() { # RESOURCE CONDITION
+	(in_ns lb-1 "$bin/galectl" "$1" -o json) | jq -e "$2" >/dev/null
+}
 left() { # MEMBER
 	local members
 	members=$( (in_ns lb-1 "$bin/galectl" cluster -o json) 2>/dev/null) && ! grep -q "$1" <<<"$members"
@@ -45,18 +49,32 @@ port = ${PORTS:-10000}
 TOML
 sed -i '/^clients_port/d' "$work/lb.toml"
 [[ -z ${FAILOVER:-} ]] || sed -i "/^\[public_interface\]/a failover = \"$FAILOVER\"" "$work/lb.toml"
+[[ -z ${CHECKS:-} ]] || sed -i '/^\[node_health\]/a min_routable = 1' "$work/lb.toml"
 in_ns lb-1 "$bin/gale-lb" --config "$work/lb.toml" >"$work/log" 2>&1 &
 replica=$!
 for n in 1 2; do
 	topology node-config "$n" | sed '/^\[health_check\]/,$d' >"$work/node-$n.toml"
-	printf '[health_check]\nexec = ["/bin/true"]\n' >>"$work/node-$n.toml"
+	printf '[health_check]\nexec = ["/usr/bin/test", "!", "-e", "%s"]\n' "$work/broken" >>"$work/node-$n.toml"
 	in_ns "node-$n" "$bin/gale-node" --config "$work/node-$n.toml" >"$work/node-$n.log" 2>&1 &
+	nodes[n]=$!
 done
 within 30 routable 2 || { tail "$work"/*log; exit 1; }
 
 api services --json '{"name":"dns","port":53,"protocol":"udp","addresses":["2001:db8::53"]}'
 api nodes/node-1/weight -X PUT --json '{"weight":50}'
 api 'blacklist?force=true' --json '{"node":"node-2","duration":"30d","reason":"a ban"}'
+if [[ -n ${CHECKS:-} ]]; then
+	# The node leaves the UDP services.
+	kill -KILL "${nodes[1]}"
+	sed -i '/^\[node\]/a services = ["db", "mail", "web"]' "$work/node-1.toml"
+	in_ns node-1 "$bin/gale-node" --config "$work/node-1.toml" >"$work/node-1.log" 2>&1 &
+	nodes[1]=$!
+	within 30 shows nodes '.nodes[0].services != []'
+	# min_routable keeps the silent node, so the services wait for its results.
+	kill -STOP "${nodes[1]}"
+	api services --json '{"name":"mail","port":25}'
+	api services/web -X PUT --json '{"port":80,"target_port":8081,"scheduler":"'"${SCHEDULER:-maglev}"'"}'
+fi
 # A snapshot is taken every 50,000 entries.
 (in_ns lb-1 python3 - <<'PY'
 import concurrent.futures, http.client, json
@@ -75,6 +93,14 @@ with concurrent.futures.ThreadPoolExecutor(32) as clients:
     list(clients.map(write, range(32)))
 PY
 )
+if [[ -n ${CHECKS:-} ]]; then
+	kill -CONT "${nodes[1]}"
+	within 30 shows services '[.services[].checking] | any | not'
+	touch "$work/broken"
+	within 30 shows nodes '.nodes[0].suspect'
+	rm "$work/broken"
+	within 30 shows nodes '.nodes[0].suspect | not'
+fi
 # Another replica comes and goes.
 GALE_XDP_MODE=off topology -l 2 lb-config 2 "$work" | sed '/^clients_port/d' >"$work/lb-2.toml"
 in_ns lb-2 "$bin/gale-lb" --config "$work/lb-2.toml" >"$work/log-2" 2>&1 &
