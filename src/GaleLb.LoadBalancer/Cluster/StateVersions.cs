@@ -31,6 +31,13 @@ internal static class StateVersions
     }
 
     /// <summary>
+    /// Whether a follower has to propose the next version. A leader of a release up to version 6 does not while a placeholder member
+    /// exists.
+    /// </summary>
+    public static bool IsLeftToFollowers(Membership membership, MemberId leader, PeerDirectory directory) =>
+        directory.Find(leader)?.Introduction is { StateVersionMax: <= 6 } && membership.Members.Any(member => member.Vacant);
+
+    /// <summary>
     /// The highest version that all members support; null if it is not higher than the current one, or if a member is unknown.
     /// </summary>
     /// <remarks>

@@ -79,6 +79,17 @@ public sealed class StateVersionsTests
         Due(Old, WithPlaceholder, [.. _directory.All]).Should().Be(ClusterState.StateVersionMax);
     }
 
+    [Theory]
+    [InlineData(6, true, true)]
+    [InlineData(6, false, false)]
+    [InlineData(7, true, false)]
+    public void IsLeftToFollowers_OnlyIfAnEarlierLeaderWaitsForAPlaceholder(uint leaderMax, bool hasPlaceholder, bool expected)
+    {
+        Says(Two, leaderMax);
+
+        StateVersions.IsLeftToFollowers(hasPlaceholder ? WithPlaceholder : All, Two.Id, _directory).Should().Be(expected);
+    }
+
     [Fact]
     public void Due_Alone_IsTheHighestVersion() =>
         Due(Old, All.Without(Two.Id).Without(Three.Id)).Should().Be(ClusterState.StateVersionMax);
