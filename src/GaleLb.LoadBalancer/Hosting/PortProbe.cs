@@ -1,23 +1,21 @@
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Rpc.Server;
 
 namespace GaleLb.LoadBalancer.Hosting;
 
 /// <summary>Checks that the control ports are free before the packet programs are attached.</summary>
 internal static class PortProbe
 {
-    /// <exception cref="StartException">An address is in use, or does not belong to this machine. The message names the key.</exception>
+    /// <exception cref="StartException">A port is in use, or the kernel refused. The message names the key.</exception>
     public static void Check(string key, IEnumerable<IPEndPoint> endpoints)
     {
         foreach (IPEndPoint endpoint in endpoints)
         {
-            using Socket socket = new(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             try
             {
-                if (endpoint.AddressFamily == AddressFamily.InterNetworkV6)
-                    socket.DualMode = false;
-                socket.Bind(endpoint);
+                using Socket socket = ListenSocket.Bind(endpoint);
                 socket.Listen(1);
             }
             catch (SocketException error) when (error.SocketErrorCode == SocketError.AddressAlreadyInUse)

@@ -38,11 +38,15 @@ internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> 
         return NetworkSnapshot.Read(netlink);
     }
 
-    private static LocalInterface? Of(NetworkSnapshot network, string name) => network.Find(name) is { } link
+    /// <summary>
+    /// Leaves out addresses that expire within seconds. A killed process leaves those that it held, which may be another replica's source
+    /// addresses or those of services that no file names.
+    /// </summary>
+    internal static LocalInterface? Of(NetworkSnapshot network, string name) => network.Find(name) is { } link
         ? new LocalInterface(
             name,
             [
-                .. network.AddressesOf(link.Ifindex).Where(a => !a.Address.IsIPv6LinkLocal)
+                .. network.AddressesOf(link.Ifindex).Where(a => !a.Address.IsIPv6LinkLocal && !a.IsMoving)
                     .Select(a => new LocalAddress(a.Address, a.PrefixLength)),
             ])
         : null;

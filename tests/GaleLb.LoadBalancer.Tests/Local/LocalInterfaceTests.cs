@@ -1,4 +1,6 @@
 using System.Net;
+using GaleLb.DataPlane.Netlink;
+using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
 
@@ -14,6 +16,16 @@ public sealed class LocalInterfaceTests
         FluentActions.Invoking(() => LocalInterface.Find("private_interface.net_interface_private", "eth99")).Should()
             .Throw<StartException>()
             .WithMessage("private_interface.net_interface_private = \"eth99\": *no such interface*expected one of: *lo*");
+
+    [Fact]
+    public void Of_AddressExpiresWithinSeconds_IsLeftOut()
+    {
+        NetworkSnapshot network = new(
+            [new Link(2, "eth1", default, 1500, IsUp: true, 0, 0, 0)],
+            [new InterfaceAddress(2, Own, 24, true), new InterfaceAddress(2, Service, 32, true) { IsMoving = true }]);
+
+        LocalInterface.Of(network, "eth1")!.Addresses.Should().Equal(new LocalAddress(Own, 24));
+    }
 
     [Fact]
     public void Without_AddressLeftByAnEarlierProcess_IsNotItsOwn()

@@ -235,6 +235,22 @@ public sealed class RpcServerTests
         (await start.Should().ThrowAsync<IOException>()).Which.Message.Should().Contain(endPoint.ToString());
     }
 
+    /// <summary>The server only binds these addresses, which are reserved for documentation. Nothing is sent to them.</summary>
+    [Theory]
+    [InlineData(false, "192.0.2.77")]
+    [InlineData(true, "192.0.2.77")]
+    [InlineData(true, "2001:db8::77")]
+    public async Task StartAsync_AddressHasExpiredSinceItWasRead_ServesOnTheOthers(bool isShared, string expired)
+    {
+        ListenAddresses addresses = new([Replica.AnyPort, new IPEndPoint(IPAddress.Parse(expired), 0)], () => []);
+
+        await using RpcServer server = await new Replica().StartAsync(
+            new RpcServerOptions { EndPoints = addresses, ServeOther = isShared ? static _ => null : null });
+
+        using RpcChannel channel = Replica.ChannelTo(server);
+        (await Replica.CallAsync(channel, "abc")).Index.Should().Be(3);
+    }
+
     [Fact]
     public async Task Refresh_MachineHasAnotherAddressNow_ServesThereToo()
     {
