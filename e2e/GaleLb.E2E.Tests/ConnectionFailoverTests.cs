@@ -60,6 +60,33 @@ public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
         all.Where(c => c.Opened > cut + Second && c.Opened < back).Should().OnlyContain(c => c.Failure == null);
     });
 
+    /// <summary>Only the first replica has the connections of the others then, and it has no source address without a quorum.</summary>
+    [RootFact]
+    public Task TwoMachines_LosePowerAndOneBoots_OpenConnectionsContinue() => ObserveAsync(async () =>
+    {
+        await PrepareAsync();
+        await using var connections = new HeldConnections(Pause, patience: 120 * Second);
+        await connections.OpenAsync(Services.Length * 5, Services);
+        await Task.Delay(CopyTime);
+
+        await Task.WhenAll(Topology.PlugMachineAsync(2, plugged: false), Topology.PlugMachineAsync(3, plugged: false));
+        try
+        {
+            Daemon.KillTogether([Cluster.Replica(2), Cluster.Replica(3)]);
+            await Command.SucceedAsync(
+                "nsenter", $"--net={Topology.Replica(2).Path}", Repository.Binary("gale-lb"), "--config",
+                Path.Combine(Cluster.Directory, "lb-2", "lb.toml"), "--detach");
+            await Topology.PlugMachineAsync(2, plugged: true);
+            Cluster.StartReplica(2);
+
+            (await connections.StopAsync()).Where(c => c.Failure is not null).Should().BeEmpty();
+        }
+        finally
+        {
+            await Task.WhenAll(Topology.PlugMachineAsync(2, plugged: true), Topology.PlugMachineAsync(3, plugged: true));
+        }
+    });
+
     [RootFact]
     public Task Replica_Stops_OpenConnectionsContinue() => ObserveAsync(async () =>
     {

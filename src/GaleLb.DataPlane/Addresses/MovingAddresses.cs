@@ -58,6 +58,7 @@ internal sealed class MovingAddresses : IDisposable
     private IPAddress[]? _last;
     private ImmutableArray<GaleAddress> _lastKeys;
     private TimeSpan? _arrived;
+    private bool _hasApplied;
     private volatile string? _failure;
 
     /// <param name="flags">Of all leases.</param>
@@ -102,6 +103,15 @@ internal sealed class MovingAddresses : IDisposable
         {
             ulong now = (ulong)BootClock.Now.Ticks * 100;
             lock (_gate) return [.. _held.Keys.Where(a => _written[a].Flags.HasFlag(GaleLeaseFlag.Source) && _written[a].UntilNs >= now)];
+        }
+    }
+
+    /// <summary>The NAT source addresses of all replicas. Until leases are applied, those that an earlier process knew.</summary>
+    public ImmutableHashSet<GaleAddress> AllSources
+    {
+        get
+        {
+            lock (_gate) return [.. _written.Where(a => a.Value.Flags.HasFlag(GaleLeaseFlag.Source)).Select(a => a.Key)];
         }
     }
 
@@ -173,7 +183,9 @@ internal sealed class MovingAddresses : IDisposable
                 _epochs[address] = lease.Epoch;
             }
 
-            if (haveMoved) ExpectCopies(now);
+            // The programs expect copies from the start. The first leases are applied when this replica has them.
+            if (haveMoved || !_hasApplied) ExpectCopies(now);
+            _hasApplied = true;
             if (isOther)
             {
                 _maps.SetFlag(GaleConfigFlag.Leases, !keys.IsEmpty);

@@ -42,13 +42,15 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     private readonly BpfMap _progress;
     private readonly BpfMappedArray _copies;
     private readonly TimeProvider _time;
+    private readonly Func<ImmutableHashSet<GaleAddress>> _allSources;
     private Held _held = new([], TimeSpan.MaxValue);
     private ushort _number;
     private bool _disposed;
 
-    private FlowCopier(FlowTable table, BpfMappedArray changes, BpfObject obj, TimeProvider time)
+    private FlowCopier(
+        FlowTable table, BpfMappedArray changes, BpfObject obj, Func<ImmutableHashSet<GaleAddress>> allSources, TimeProvider time)
     {
-        (_table, _changes, _time) = (table, changes, time);
+        (_table, _changes, _allSources, _time) = (table, changes, allSources, time);
         _program = obj.OpenProgram(GaleObject.Copy);
         _progress = obj.OpenMap("copying");
         using BpfMap map = obj.OpenMap("copies");
@@ -57,12 +59,14 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         _number = (ushort)Random.Shared.Next();
     }
 
+    public ImmutableHashSet<GaleAddress> AllSources => _allSources();
+
     public int Sets => _table.Sets;
 
     public uint NowMs => MonotonicClock.Milliseconds(_time);
 
     /// <summary>Loads the program, and maps the pinned flow table.</summary>
-    internal static FlowCopier Open(PinDirectory pins, uint flowSeed, TimeProvider time)
+    internal static FlowCopier Open(PinDirectory pins, uint flowSeed, Func<ImmutableHashSet<GaleAddress>> allSources, TimeProvider time)
     {
         using BpfObject obj = GaleObject.OpenCopies();
         FlowTable flows = FlowTable.OpenPinned(pins.Root, flowSeed);
@@ -72,7 +76,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
             foreach (BpfMapDefinition map in ProgramSet.Pinned(obj).Where(m => m.Name != Changes)) map.SetPinPath(pins.Path(map.Name));
             obj.Load();
             using BpfMap pinned = BpfMap.OpenPinned(pins.Path(Changes));
-            return new FlowCopier(flows, pinned.MapMemory(), obj, time);
+            return new FlowCopier(flows, pinned.MapMemory(), obj, allSources, time);
         }
         catch
         {
@@ -115,7 +119,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         }
     }
 
-    public void ReadSets(int first, int count, ImmutableHashSet<GaleAddress> own, ICollection<FlowRecord> found)
+    public void ReadSets(int first, int count, ImmutableHashSet<GaleAddress> from, ICollection<FlowRecord> found)
     {
         lock (_reading)
         {
@@ -124,7 +128,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
             {
                 for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
                 {
-                    if (TryRead(set, slot, out FlowRecord flow) && (own.Contains(flow.Flow.Source) || IsOnlyUsedHere(set, slot, flow)))
+                    if (TryRead(set, slot, out FlowRecord flow) && (from.Contains(flow.Flow.Source) || IsOnlyUsedHere(set, slot, flow)))
                         found.Add(flow);
                 }
             }

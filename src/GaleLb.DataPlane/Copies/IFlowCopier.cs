@@ -12,6 +12,9 @@ public interface IFlowCopier
     /// <summary>The NAT source addresses that this replica has now: its own, and those that it has taken over.</summary>
     ImmutableHashSet<GaleAddress> Sources { get; }
 
+    /// <summary>The NAT source addresses of all replicas, whoever has them.</summary>
+    ImmutableHashSet<GaleAddress> AllSources { get; }
+
     /// <summary>The number of buckets of the flow table.</summary>
     int Sets { get; }
 
@@ -29,8 +32,8 @@ public interface IFlowCopier
     void ReadChanged(ICollection<FlowRecord> found, int ageMs);
 
     /// <summary>Adds all flows from some source addresses in a range of buckets, and UDP flows of others that clients use here.</summary>
-    /// <param name="own">Those at the beginning of a pass: <see cref="Sources"/> is empty while a lease is renewed late.</param>
-    void ReadSets(int first, int count, ImmutableHashSet<GaleAddress> own, ICollection<FlowRecord> found);
+    /// <param name="from">Those at the beginning of a pass: <see cref="Sources"/> is empty while a lease is renewed late.</param>
+    void ReadSets(int first, int count, ImmutableHashSet<GaleAddress> from, ICollection<FlowRecord> found);
 
     /// <summary>A new number for the flows of another replica, each time when that begins to report all of them.</summary>
     ushort NextNumber();

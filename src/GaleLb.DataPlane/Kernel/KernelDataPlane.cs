@@ -134,6 +134,8 @@ public sealed partial class KernelDataPlane : IDataPlane
             GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst | GaleConfigFlag.Limits;
         if (_moving is not null) kept |= GaleConfigFlag.Leases;
         config.Flags |= former.Flags & kept;
+        // After a boot, neighbours still send the packets of open connections here, and the copies of these have yet to arrive.
+        if (options.CopyFlows) config.Flags |= GaleConfigFlag.Moving;
         _looksForRemoved = config.Flags.HasFlag(GaleConfigFlag.Removed);
         _removedUntilPass = 1;
         maps.Limits.AreCounted = config.Flags.HasFlag(GaleConfigFlag.Limits);
@@ -176,7 +178,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         if (_redirectErrors is not null) rollback.OnFailure(_redirectErrors.Dispose);
         if (options.CopyFlows)
         {
-            _copier = FlowCopier.Open(_pins, _flowSeed, time);
+            _copier = FlowCopier.Open(_pins, _flowSeed, () => _moving?.AllSources ?? [], time);
             rollback.OnFailure(_copier.Dispose);
         }
 

@@ -23,8 +23,11 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     /// <summary>When the connections of each source address were last reported, or this replica had the address.</summary>
     private readonly Dictionary<GaleAddress, long> _reported = [];
 
-    /// <summary>The replicas that have sent all their flows since this one started, or was cut off.</summary>
+    /// <summary>The replicas that have sent all their flows and copies since this one started, or was cut off.</summary>
     private readonly HashSet<MemberId> _complete = [];
+
+    /// <summary>Those that have done so at least once.</summary>
+    private readonly HashSet<MemberId> _everComplete = [];
     private long? _heardAt;
     private bool _hasAll;
 
@@ -49,6 +52,13 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
         }
     }
 
+    /// <summary>Whether a replica has sent all its flows and copies since this process started.</summary>
+    public bool HasHeardAll(MemberId peer)
+    {
+        lock (_gate)
+            return _everComplete.Contains(peer);
+    }
+
     /// <summary>Begins a stream of another replica.</summary>
     public FlowIntake Begin(MemberId peer) => new(this, peer);
 
@@ -67,12 +77,31 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
             return;
         _complete.Clear();
         _hasAll = false;
+        // Without a quorum nobody has a source address, and its connections wait for one.
+        foreach (GaleAddress address in _reported.Keys.ToArray())
+            _reported[address] = time.GetTimestamp();
+    }
+
+    /// <summary>
+    /// Asks for copies until a pass has brought them. If this replica was only cut off, it knows the flows of the source addresses that it
+    /// has better than the other one, whose copies of them may have ended.
+    /// </summary>
+    private FlowsCopied Answer(MemberId peer)
+    {
+        lock (_gate)
+        {
+            FlowsCopied answer = new() { WantsCopies = !_complete.Contains(peer) };
+            if (answer.WantsCopies && _everComplete.Contains(peer))
+                answer.ExceptSources.AddRange(copier.Sources.Select(SourceCodec.Write));
+            return answer;
+        }
     }
 
     private void Complete(MemberId peer)
     {
         lock (_gate)
         {
+            _everComplete.Add(peer);
             if (_complete.Add(peer))
                 log.LogInformation("Replica {Peer} has copied its connections here", peer);
         }
@@ -115,22 +144,23 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     /// <summary>One stream. Not thread-safe.</summary>
     internal sealed class FlowIntake(FlowReceiver receiver, MemberId peer)
     {
-        private const int AddressSize = 16;
         private readonly IFlowCopier _copier = receiver.Copier;
         private readonly FlowDecoder _decoder = new();
         private HashSet<GaleAddress> _sources = [];
         private ushort _number;
         private uint _begunMs;
         private bool _hasRefused;
+        private bool _omitsCopies;
 
+        /// <summary>Inserts the flows of a message, and returns its answer.</summary>
         /// <exception cref="InvalidDataException">The message is malformed. The stream cannot continue.</exception>
-        public void Take(FlowBatch batch)
+        public FlowsCopied Take(FlowBatch batch)
         {
             receiver.NoteHeard();
             if (batch.Begins is { } pass)
             {
-                _sources = [.. pass.SourceAddresses.Select(bytes => Read(bytes.Span))];
-                (_number, _begunMs, _hasRefused) = (_copier.NextNumber(), _copier.NowMs, false);
+                _sources = [.. pass.SourceAddresses.Select(SourceCodec.Read)];
+                (_number, _begunMs, _hasRefused, _omitsCopies) = (_copier.NextNumber(), _copier.NowMs, false, pass.OmitsCopies);
             }
             else if (_number == 0)
             {
@@ -146,18 +176,20 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
             _hasRefused |= refused > 0;
             if (refused > 0)
                 receiver.NoteRefused(peer, refused);
-            if (!batch.Ends)
-                return;
+            if (batch.Ends)
+                EndPass();
+            return receiver.Answer(peer);
+        }
+
+        private void EndPass()
+        {
             if (!_hasRefused)
                 receiver.NoteRoom(peer);
             // An address may have moved here meanwhile.
             _copier.Forget(_sources.Except(_copier.Sources).Concat(receiver.TakeAbandoned(_sources)).ToHashSet(), _number, _begunMs);
-            receiver.Complete(peer);
+            if (!_omitsCopies)
+                receiver.Complete(peer);
         }
-
-        private static GaleAddress Read(ReadOnlySpan<byte> bytes) => bytes.Length == AddressSize
-            ? MemoryMarshal.Read<GaleAddress>(bytes)
-            : throw new InvalidDataException($"a source address of {bytes.Length} bytes; expected {AddressSize}");
     }
 
     private IFlowCopier Copier => copier;

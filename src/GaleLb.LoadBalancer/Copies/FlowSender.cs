@@ -41,6 +41,9 @@ internal sealed class FlowSender(
     private List<FlowRecord> _left = ReadLeft(copier, sources);
     private long? _flushed;
 
+    /// <summary>Whether another replica has sent all that it has since this process started.</summary>
+    public Func<MemberId, bool> HasHeardAll { get; init; } = static _ => true;
+
     /// <summary>
     /// Completes when all others have the flows that this replica has now, or cannot be reached. Called when an address is about to move.
     /// For the next second, other flows follow at once.
@@ -77,7 +80,7 @@ internal sealed class FlowSender(
                     continue;
                 if (_streams.TryGetValue(peer.Id, out (FlowStream Stream, long Begun) former))
                     ended.Add(former.Stream);
-                FlowStream stream = FlowStream.Start(copier, link, network.CallerHeader, Time, _stop.Token);
+                FlowStream stream = FlowStream.Start(copier, () => HasHeardAll(peer.Id), link, network.CallerHeader, Time, _stop.Token);
                 stream.Add(_left);
                 _streams[peer.Id] = (stream, Time.GetTimestamp());
             }

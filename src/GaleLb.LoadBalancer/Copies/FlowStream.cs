@@ -12,8 +12,13 @@ namespace GaleLb.LoadBalancer.Copies;
 
 /// <summary>
 /// Sends this replica's flows to one other: all of them, then those that change, and every <see cref="PassInterval"/> all again.
+/// On request, a pass also has the copies of other replicas' flows, since nobody else sends those of a replica that has failed.
 /// </summary>
-internal sealed class FlowStream(IFlowCopier copier, TimeProvider time) : IAsyncDisposable
+/// <param name="hasHeardAll">
+/// Whether the other replica has sent all that it has. Until then it may know flows of this replica's source addresses that are missing
+/// here. Passes name no source address meanwhile, so that it deletes none of them.
+/// </param>
+internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, TimeProvider time) : IAsyncDisposable
 {
     /// <summary>Less than COPY_KEPT_MS in bpf/flow_copies.bpf.c: copies do not expire in between.</summary>
     public static readonly TimeSpan PassInterval = TimeSpan.FromSeconds(30);
@@ -33,15 +38,20 @@ internal sealed class FlowStream(IFlowCopier copier, TimeProvider time) : IAsync
     private int _next, _end = copier.Sets;
     private long _stepped;
 
-    /// <summary>Those that the pass was begun with.</summary>
+    /// <summary>The source addresses that this replica had when the pass began, and whether the pass names them.</summary>
     private ImmutableHashSet<GaleAddress> _sources = copier.Sources;
+    private bool _namesSources = hasHeardAll();
+
+    /// <summary>The source addresses of the copies that the pass adds; null if the other replica has not asked for copies.</summary>
+    private ImmutableHashSet<GaleAddress>? _copied;
 
     /// <summary>Completes when the stream has ended, for whatever reason. The next one begins with everything.</summary>
     public Task Running { get; private set; } = Task.CompletedTask;
 
-    public static FlowStream Start(IFlowCopier copier, PeerLink link, Metadata caller, TimeProvider time, CancellationToken stop)
+    public static FlowStream Start(
+        IFlowCopier copier, Func<bool> hasHeardAll, PeerLink link, Metadata caller, TimeProvider time, CancellationToken stop)
     {
-        FlowStream stream = new(copier, time);
+        FlowStream stream = new(copier, hasHeardAll, time);
         stream.Running = Task.Run(() => stream.RunAsync(link, caller, stop), CancellationToken.None);
         return stream;
     }
@@ -128,7 +138,7 @@ internal sealed class FlowStream(IFlowCopier copier, TimeProvider time) : IAsync
                     (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = encoder.Encode(
                         CollectionsMarshal.AsSpan(flows), copier.NowMs);
                     (batch.Routes, batch.Flows) = (UnsafeByteOperations.UnsafeWrap(routes), UnsafeByteOperations.UnsafeWrap(bytes));
-                    await ExchangeAsync(call, batch).WaitAsync(AnswerTimeout, time, stop);
+                    Follow(await ExchangeAsync(call, batch).WaitAsync(AnswerTimeout, time, stop), batch.Ends);
                     sent = time.GetTimestamp();
                 }
             }
@@ -141,6 +151,17 @@ internal sealed class FlowStream(IFlowCopier copier, TimeProvider time) : IAsync
         }
     }
 
+    /// <summary>Begins a pass with copies at once if the other replica asks for them, unless one is under way.</summary>
+    private void Follow(FlowsCopied answer, bool hasEnded)
+    {
+        if (hasEnded)
+            _copied = null;
+        if (!answer.WantsCopies || _copied is not null)
+            return;
+        _copied = [.. copier.AllSources.Where(source => !answer.ExceptSources.Contains(SourceCodec.Write(source)))];
+        (_next, _end) = (0, copier.Sets);
+    }
+
     /// <summary>
     /// Adds the next flows of a pass over the table, if some are due. They are later than the changes, which were read before.
     /// </summary>
@@ -148,10 +169,11 @@ internal sealed class FlowStream(IFlowCopier copier, TimeProvider time) : IAsync
     {
         ImmutableHashSet<GaleAddress> sources = copier.Sources;
         TimeSpan passed = time.GetElapsedTime(_stepped);
-        if (!_sources.SetEquals(sources))
+        bool namesSources = hasHeardAll();
+        if (!_sources.SetEquals(sources) || namesSources != _namesSources)
         {
             // This replica has lost a source address, or has another's. The pass that has begun would report the wrong flows.
-            (_next, _end, _sources) = (0, copier.Sets, sources);
+            (_next, _end, _sources, _namesSources) = (0, copier.Sets, sources, namesSources);
         }
         else if (_next >= _end && passed >= StepInterval)
         {
@@ -162,10 +184,17 @@ internal sealed class FlowStream(IFlowCopier copier, TimeProvider time) : IAsync
             return;
         _stepped = time.GetTimestamp();
         if (_next == 0)
-            batch.Begins = new FlowPass { SourceAddresses = { sources.Select(Write) } };
+        {
+            batch.Begins = new FlowPass
+            {
+                SourceAddresses = { namesSources ? sources.Select(SourceCodec.Write) : [] },
+                OmitsCopies = _copied is null,
+            };
+        }
+        ImmutableHashSet<GaleAddress> from = _copied?.Union(sources) ?? sources;
         do
         {
-            copier.ReadSets(_next, SetsAtOnce, sources, flows);
+            copier.ReadSets(_next, SetsAtOnce, from, flows);
             _next += SetsAtOnce;
         }
         while (_next < _end && flows.Count < BatchMax);
@@ -173,13 +202,11 @@ internal sealed class FlowStream(IFlowCopier copier, TimeProvider time) : IAsync
         batch.Ends = _next >= copier.Sets && sources.SetEquals(copier.Sources);
     }
 
-    private static async Task ExchangeAsync(AsyncDuplexStreamingCall<FlowBatch, FlowsCopied> call, FlowBatch batch)
+    private static async Task<FlowsCopied> ExchangeAsync(AsyncDuplexStreamingCall<FlowBatch, FlowsCopied> call, FlowBatch batch)
     {
         await call.RequestStream.SendAsync(batch);
         if (!await call.ResponseStream.MoveNext())
             throw new RpcException(new Status(StatusCode.Unavailable, "the other replica ended the stream of flows"));
+        return call.ResponseStream.Current;
     }
-
-    private static ByteString Write(GaleAddress address) =>
-        ByteString.CopyFrom(MemoryMarshal.AsBytes(new ReadOnlySpan<GaleAddress>(in address)));
 }

@@ -49,7 +49,10 @@ internal sealed class AddressModule : IAsyncDisposable
             Copies = new FlowReceiver(copier, cluster.Network, time, logging.CreateLogger<FlowReceiver>());
             _sender = new FlowSender(
                 copier, [.. plane.Options.SourceAddresses.Select(GaleAddress.From)], cluster.Network, time,
-                logging.CreateLogger<FlowSender>());
+                logging.CreateLogger<FlowSender>())
+            {
+                HasHeardAll = Copies.HasHeardAll,
+            };
         }
         _holder = new AddressHolder(
             cluster.Replica, cluster.Machine, Leader, cluster.Network, plane.DataPlane, IsReady, time,

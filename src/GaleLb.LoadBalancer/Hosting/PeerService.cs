@@ -183,9 +183,10 @@ internal sealed class PeerService(
         FlowReceiver.FlowIntake intake = Copies.Begin(caller);
         await foreach (FlowBatch batch in batches.ReadAllAsync(context.CancellationToken))
         {
+            FlowsCopied answer;
             try
             {
-                intake.Take(batch);
+                answer = intake.Take(batch);
             }
             catch (InvalidDataException error)
             {
@@ -196,7 +197,7 @@ internal sealed class PeerService(
             {
                 throw new RpcException(new Status(StatusCode.Unavailable, "this replica stops", error));
             }
-            await answers.WriteAsync(new FlowsCopied(), context.CancellationToken);
+            await answers.WriteAsync(answer, context.CancellationToken);
         }
     }
 

@@ -47,6 +47,19 @@ public sealed class MovingAddressesTests : IDisposable
             _lab.Options(XdpMode.Tc) with { MovesAddresses = true, CopyFlows = true, SourceAddresses = [source] });
     }
 
+    /// <summary>After a boot, clients still send their segments here. The table may be in the kernel before the copies.</summary>
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Start_CopiesHaveYetToArrive_DropsSegmentsInsteadOfRefusingThem(bool copies)
+    {
+        using KernelDataPlane plane = _lab.StartDataPlane(_lab.Options(XdpMode.Tc) with { MovesAddresses = true, CopyFlows = copies });
+
+        using BpfMap config = BpfMap.OpenPinned($"{_lab.PinDirectory}/config");
+        config.TryLookUp(0u, out GaleConfig written).Should().BeTrue();
+        written.Flags.HasFlag(GaleConfigFlag.Moving).Should().Be(copies);
+    }
+
     [RootTheory]
     [InlineData(true)]
     [InlineData(false)]

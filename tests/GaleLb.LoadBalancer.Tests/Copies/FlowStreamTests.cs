@@ -30,6 +30,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
     private FlowReceiver _receiver = null!;
     private FlowSender _sender = null!;
     private bool _hasStreamFailed;
+    private volatile bool _hasHeardAll = true;
 
     public async Task InitializeAsync() => _peer = await PeerDouble.StartAsync(Second);
 
@@ -49,7 +50,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
         await _sender.FlushAsync();
         await UntilAsync(() => _there.Numbers.Count == 20_000);
         await UntilAsync(() => !_there.Forgotten.IsEmpty && _receiver.HasAll);
-        _there.Forgotten.Should().Equal(Source);
+        _there.Forgotten.Should().AllBeEquivalentTo(Source);
 
         _here.Change(20_000, 20_001);
         await _sender.FlushAsync();
@@ -81,6 +82,52 @@ public sealed class FlowStreamTests : IAsyncLifetime
 
         _here.Sources = [Source];
         await UntilAsync(() => _there.Copied[7] != 0);
+    }
+
+    /// <summary>Nobody has the source address: its replica has failed, or there is no quorum.</summary>
+    [Fact]
+    public async Task Copies_OfAReplicaThatHasFailed_ReachOneThatStartsBeforeItIsReady()
+    {
+        _here.Put(Enumerable.Range(0, 20_000));
+        (_here.Sources, _here.AllSources) = ([], [Source]);
+        await ConnectAsync(TakeAsync);
+
+        await UntilAsync(() => _receiver.HasAll);
+
+        _there.Numbers.Should().HaveCount(20_000);
+    }
+
+    /// <summary>The copies of a replica that was away may be of connections that have ended since.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Copies_OfConnectionsThatTheOtherKnowsBetter_AreNotSent(bool wasCutOff)
+    {
+        _here.Put([1, 2, 3]);
+        (_here.Sources, _here.AllSources, _there.Sources) = ([], [Source], wasCutOff ? [Source] : []);
+        await LinkAsync(TakeAsync);
+        _receiver.Begin(Second).Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
+        _time.Advance(TimeSpan.FromSeconds(wasCutOff ? 4 : 0));
+        _receiver.HasAll.Should().Be(!wasCutOff);
+        int passes = _there.Passes;
+
+        await UntilAsync(() => _there.Passes > passes && _receiver.HasAll);
+        await _sender.FlushAsync();
+
+        _there.Numbers.Should().BeEmpty();
+    }
+
+    /// <summary>This replica has booted and has its source address again. The other one may have the only copies of its flows.</summary>
+    [Fact]
+    public async Task Pass_BeforeTheOtherHasSentItsCopies_DeletesNoneOfThem()
+    {
+        _hasHeardAll = false;
+        await ConnectAsync(TakeAsync);
+        await UntilAsync(() => _receiver.HasAll);
+        _there.Forgotten.Should().BeEmpty();
+
+        _hasHeardAll = true;
+        await UntilAsync(() => _there.Forgotten.Contains(Source));
     }
 
     /// <summary>The other replica may have missed something, or lost its table.</summary>
@@ -171,14 +218,22 @@ public sealed class FlowStreamTests : IAsyncLifetime
                 Ends = true,
             });
         _there.Forgotten.Clear();
-        _time.Advance(TimeSpan.FromMinutes(9));
-        other.Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
-        _there.Forgotten.Should().BeEmpty("another replica may take the address over");
+        _time.Advance(TimeSpan.FromHours(1));
+        Report(minutes: 9);
+        _there.Forgotten.Should().BeEmpty("another replica may take the address over, and none could while this one was alone");
 
-        _time.Advance(TimeSpan.FromMinutes(1));
-        other.Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
+        Report(minutes: 2);
 
         _there.Forgotten.Should().Equal(Source);
+
+        void Report(int minutes)
+        {
+            for (int second = 0; second < 60 * minutes; second++)
+            {
+                other.Take(new FlowBatch { Begins = new FlowPass(), Ends = true });
+                _time.Advance(TimeSpan.FromSeconds(1));
+            }
+        }
     }
 
     [Fact]
@@ -215,8 +270,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
         FlowReceiver.FlowIntake intake = _receiver.Begin(Second);
         await foreach (FlowBatch batch in batches)
         {
-            intake.Take(batch);
-            await answers.WriteAsync(new FlowsCopied());
+            await answers.WriteAsync(intake.Take(batch));
         }
     }
 
@@ -244,7 +298,10 @@ public sealed class FlowStreamTests : IAsyncLifetime
         _peer.Copied = copied;
         _side = await NodeSide.LinkedToAsync(_peer);
         _receiver = new FlowReceiver(_there, _side.Network, _time, _log);
-        _sender = new FlowSender(_here, _own, _side.Network, _senderTime, new ToldLogger<FlowSender>());
+        _sender = new FlowSender(_here, _own, _side.Network, _senderTime, new ToldLogger<FlowSender>())
+        {
+            HasHeardAll = _ => _hasHeardAll,
+        };
     }
 
     /// <summary>Runs the sender again whenever the other replica has got something, or a stream has ended.</summary>
@@ -280,10 +337,15 @@ public sealed class FlowStreamTests : IAsyncLifetime
 
         public ImmutableHashSet<GaleAddress> Sources { get; set; } = [];
 
+        public ImmutableHashSet<GaleAddress> AllSources { get; set; } = [];
+
         public int Sets => 30_000;
 
         /// <summary>Later at each read, so that a flow is younger than the time that was read before it.</summary>
         public uint NowMs => Interlocked.Increment(ref _now);
+
+        /// <summary>The number of passes of another replica that have ended.</summary>
+        public int Passes { get; private set; }
 
         public int Reads { get; private set; }
 
@@ -320,12 +382,12 @@ public sealed class FlowStreamTests : IAsyncLifetime
                 found.Add(Flow(flow));
         }
 
-        public void ReadSets(int first, int count, ImmutableHashSet<GaleAddress> own, ICollection<FlowRecord> found)
+        public void ReadSets(int first, int count, ImmutableHashSet<GaleAddress> from, ICollection<FlowRecord> found)
         {
             OnRead?.Invoke(first);
             for (int set = first; set < Math.Min(first + count, Sets); set++)
             {
-                if (_flows.ContainsKey(set) && own.Contains(Source))
+                if (_flows.ContainsKey(set) && from.Contains(Source))
                     found.Add(Flow(set));
             }
         }
@@ -344,6 +406,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
         {
             foreach (GaleAddress address in from)
                 Forgotten.Enqueue(address);
+            Passes++;
             Tell();
         }
 
