@@ -107,6 +107,9 @@ public interface IDataPlane : IDisposable
     /// <summary>The addresses of either kind that this replica uses now.</summary>
     ImmutableArray<System.Net.IPAddress> HeldAddresses { get; }
 
+    /// <summary>Other machines that have lately answered for addresses for which this replica has a lease.</summary>
+    ImmutableArray<AddressConflict> AddressConflicts => [];
+
     /// <summary>Stops in order. The kernel continues to forward for <see cref="ForwardingOptions.ForwardAfterStop"/>.</summary>
     void Stop();
 }

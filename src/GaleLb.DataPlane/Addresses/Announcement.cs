@@ -5,48 +5,84 @@ using GaleLb.DataPlane.Layout;
 
 namespace GaleLb.DataPlane.Addresses;
 
-/// <summary>
-/// Builds the frame that tells all neighbours where an address is now: a gratuitous ARP request (RFC 5227, section 3), or an unsolicited
-/// neighbour advertisement with the override flag (RFC 4861, section 7.2.6). Pure.
-/// </summary>
+/// <summary>Builds and reads the frames of ARP and neighbour discovery that say who has an address. Pure.</summary>
 internal static class Announcement
 {
-    private const int EthernetSize = 14, ArpSize = 28, IPv6Size = 40, AdvertisementSize = 32;
-    private const byte Icmpv6 = 58;
+    public const ushort ArpType = 0x0806, IPv6Type = 0x86DD;
+    public const byte Icmpv6 = 58, AdvertisementType = 136;
 
+    private const int EthernetSize = 14, ArpSize = 28, IPv6Size = 40, TargetEnd = 24, MessageSize = 32;
+    private const byte SolicitationType = 135;
+
+    /// <summary>Ethernet, IPv4, and the lengths of both addresses.</summary>
+    private static ReadOnlySpan<byte> ArpHead => [0, 1, 8, 0, 6, 4];
+
+    /// <summary>
+    /// Tells all neighbours where an address is now: a gratuitous ARP request (RFC 5227, section 3), or an unsolicited neighbour
+    /// advertisement with the override flag (RFC 4861, section 7.2.6).
+    /// </summary>
     public static byte[] Frame(IPAddress address, MacAddress mac) =>
         address.AddressFamily == AddressFamily.InterNetwork
-            ? Arp(address.GetAddressBytes(), mac.ToBytes())
-            : Advertisement(address.GetAddressBytes(), mac.ToBytes());
+            ? Arp(address.GetAddressBytes(), address.GetAddressBytes(), mac.ToBytes())
+            : Neighbour(
+                AdvertisementType, address.GetAddressBytes(), address.GetAddressBytes(), IPAddress.Parse("ff02::1").GetAddressBytes(),
+                mac.ToBytes());
 
-    private static byte[] Arp(ReadOnlySpan<byte> address, ReadOnlySpan<byte> mac)
+    /// <summary>Asks who has an address: an ARP request, or a neighbour solicitation (RFC 4861, section 7.2.2).</summary>
+    /// <param name="from">The sender. With 0.0.0.0 the request is an ARP probe (RFC 5227, section 2.1.1), which changes no cache.</param>
+    public static byte[] Question(IPAddress address, IPAddress from, MacAddress mac)
+    {
+        byte[] target = address.GetAddressBytes();
+        if (address.AddressFamily == AddressFamily.InterNetwork) return Arp(target, from.GetAddressBytes(), mac.ToBytes());
+        byte[] group = [.. IPAddress.Parse("ff02::1:ff00:0").GetAddressBytes()[..13], .. target[13..]];
+        return Neighbour(SolicitationType, target, from.GetAddressBytes(), group, mac.ToBytes());
+    }
+
+    /// <summary>Returns the sender of an ARP packet or the target of a neighbour advertisement; null for other frames.</summary>
+    public static (IPAddress Address, MacAddress By)? ReadClaim(ReadOnlySpan<byte> frame)
+    {
+        if (frame.Length < EthernetSize + ArpSize) return null;
+        ReadOnlySpan<byte> packet = frame[EthernetSize..];
+        return BinaryPrimitives.ReadUInt16BigEndian(frame[12..]) switch
+        {
+            ArpType when packet.StartsWith(ArpHead) => (new IPAddress(packet[14..18]), MacAddress.From(packet[8..14])),
+            IPv6Type when packet.Length >= IPv6Size + TargetEnd && packet[6] == Icmpv6 && packet[7] == byte.MaxValue
+                && packet[IPv6Size] == AdvertisementType =>
+                (new IPAddress(packet.Slice(IPv6Size + 8, 16)), MacAddress.From(frame[6..12])),
+            _ => null,
+        };
+    }
+
+    private static byte[] Arp(ReadOnlySpan<byte> target, ReadOnlySpan<byte> from, ReadOnlySpan<byte> mac)
     {
         byte[] frame = new byte[EthernetSize + ArpSize];
-        WriteEthernet(frame, [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF], mac, ethertype: 0x0806);
+        WriteEthernet(frame, [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF], mac, ArpType);
         Span<byte> arp = frame.AsSpan(EthernetSize);
-        ((ReadOnlySpan<byte>)[0, 1, 8, 0, 6, 4, 0, 1]).CopyTo(arp); // Ethernet, IPv4, lengths of both addresses, request
+        ArpHead.CopyTo(arp);
+        arp[7] = 1; // request
         mac.CopyTo(arp[8..]);
-        address.CopyTo(arp[14..]);
-        address.CopyTo(arp[24..]); // the target; its MAC address stays zero
+        from.CopyTo(arp[14..]);
+        target.CopyTo(arp[24..]); // its MAC address stays zero
         return frame;
     }
 
-    private static byte[] Advertisement(ReadOnlySpan<byte> address, ReadOnlySpan<byte> mac)
+    private static byte[] Neighbour(
+        byte type, ReadOnlySpan<byte> target, ReadOnlySpan<byte> from, ReadOnlySpan<byte> group, ReadOnlySpan<byte> mac)
     {
-        byte[] frame = new byte[EthernetSize + IPv6Size + AdvertisementSize];
-        WriteEthernet(frame, [0x33, 0x33, 0, 0, 0, 1], mac, ethertype: 0x86DD);
+        byte[] frame = new byte[EthernetSize + IPv6Size + MessageSize];
+        WriteEthernet(frame, [0x33, 0x33, .. group[12..]], mac, IPv6Type);
         Span<byte> ip = frame.AsSpan(EthernetSize);
         ip[0] = 0x60;
-        BinaryPrimitives.WriteUInt16BigEndian(ip[4..], AdvertisementSize);
+        BinaryPrimitives.WriteUInt16BigEndian(ip[4..], MessageSize);
         ip[6] = Icmpv6;
         ip[7] = 255; // receivers drop others, since those may have passed a router
-        address.CopyTo(ip[8..]);
-        IPAddress.Parse("ff02::1").TryWriteBytes(ip[24..], out _);
+        from.CopyTo(ip[8..]);
+        group.CopyTo(ip[24..]);
         Span<byte> message = ip[IPv6Size..];
-        message[0] = 136;
-        message[4] = 0x20; // override
-        address.CopyTo(message[8..]);
-        message[24] = 2; // option: the target's link-layer address
+        message[0] = type;
+        message[4] = type == AdvertisementType ? (byte)0x20 : (byte)0; // override
+        target.CopyTo(message[8..]);
+        message[24] = type == AdvertisementType ? (byte)2 : (byte)1; // option: the link-layer address of the target, or of the source
         message[25] = 1; // in units of 8 bytes
         mac.CopyTo(message[26..]);
         BinaryPrimitives.WriteUInt16BigEndian(message[2..], Checksum(ip[8..IPv6Size], message));

@@ -11,8 +11,9 @@ internal sealed class FrameSocket : IDisposable
     private FrameSocket(RawSocketHandle handle) => _handle = handle;
 
     /// <param name="received">The EtherType of the frames to receive; 0 for none.</param>
+    /// <param name="filter">Selects among these frames; empty for all. Frames that arrive during this call may pass it.</param>
     /// <exception cref="BpfException">The kernel refused.</exception>
-    public static FrameSocket Open(int ifindex, ushort received = 0)
+    public static FrameSocket Open(int ifindex, ushort received = 0, ReadOnlySpan<FilterInstruction> filter = default)
     {
         const int FamilyPacket = 17;
 
@@ -22,7 +23,11 @@ internal sealed class FrameSocket : IDisposable
         BinaryPrimitives.WriteUInt16BigEndian(address[2..], received);
         BinaryPrimitives.WriteInt32LittleEndian(address[4..], ifindex);
         // Protocol 0: it receives nothing before it is bound.
-        return new FrameSocket(RawSocketHandle.Open(FamilyPacket, protocol: 0, address, "open a packet socket (CAP_NET_RAW)"));
+        RawSocketHandle handle = RawSocketHandle.Open(FamilyPacket, protocol: 0, address, "open a packet socket (CAP_NET_RAW)");
+        if (filter.IsEmpty || TryAttach(handle, filter)) return new FrameSocket(handle);
+        BpfException failure = BpfException.LastError("attach a filter to a packet socket");
+        handle.Dispose();
+        throw failure;
     }
 
     /// <exception cref="BpfException">The interface is down, or the kernel refused.</exception>
@@ -42,4 +47,15 @@ internal sealed class FrameSocket : IDisposable
     }
 
     public void Dispose() => _handle.Dispose();
+
+    private static unsafe bool TryAttach(RawSocketHandle handle, ReadOnlySpan<FilterInstruction> filter)
+    {
+        const int LevelSocket = 1, AttachFilter = 26;
+        fixed (FilterInstruction* instructions = filter)
+        {
+            // struct sock_fprog: a length of 16 bits with padding, and a pointer.
+            nint* program = stackalloc nint[] { filter.Length, (nint)instructions };
+            return LibC.setsockopt(handle, LevelSocket, AttachFilter, program, (uint)(2 * sizeof(nint))) == 0;
+        }
+    }
 }

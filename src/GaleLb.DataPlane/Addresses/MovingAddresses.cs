@@ -30,9 +30,11 @@ internal sealed class MovingAddresses : IDisposable
     /// </summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromSeconds(1);
 
-    private sealed class Held(TimeSpan now, Link link)
+    private sealed class Held(TimeSpan now, Link link, ConflictWatch? watch)
     {
         public Link Link { get; } = link;
+
+        public ConflictWatch? Watch { get; } = watch;
 
         public AnnouncementSchedule Announcements { get; } = new(now);
     }
@@ -52,6 +54,7 @@ internal sealed class MovingAddresses : IDisposable
     private readonly TemporaryAddresses _addresses = new(Lifetime);
     private readonly FrameSocket _publicFrames;
     private readonly FrameSocket? _privateFrames;
+    private readonly ConflictWatch? _publicWatch, _privateWatch;
     private ImmutableHashSet<IPAddress> _known;
 
     /// <summary>The addresses that were applied last; null before the first time.</summary>
@@ -61,10 +64,12 @@ internal sealed class MovingAddresses : IDisposable
     private bool _hasApplied;
     private volatile string? _failure;
 
+    /// <param name="network">Without the addresses that move.</param>
     /// <param name="flags">Of all leases.</param>
     /// <param name="expectsCopies">Other replicas copy their connections to this one.</param>
     /// <exception cref="BpfException">The kernel refused.</exception>
-    public MovingAddresses(KernelMaps maps, Link publicLink, Link privateLink, GaleLeaseFlag flags, bool expectsCopies)
+    public MovingAddresses(
+        KernelMaps maps, NetworkSnapshot network, Link publicLink, Link privateLink, GaleLeaseFlag flags, bool expectsCopies)
     {
         (_maps, _publicLink, _privateLink, _expectsCopies) = (maps, publicLink, privateLink, expectsCopies);
         _flags = flags;
@@ -72,10 +77,14 @@ internal sealed class MovingAddresses : IDisposable
         {
             _publicFrames = FrameSocket.Open(publicLink.Ifindex);
             _privateFrames = privateLink.IsHeaderless ? null : FrameSocket.Open(privateLink.Ifindex);
+            _publicWatch = flags.HasFlag(GaleLeaseFlag.Routed) ? null : new ConflictWatch(publicLink, network);
+            _privateWatch = privateLink.IsHeaderless || !expectsCopies ? null : new ConflictWatch(privateLink, network);
         }
         catch
         {
             _publicFrames?.Dispose();
+            _privateFrames?.Dispose();
+            _publicWatch?.Dispose();
             _addresses.Dispose();
             _requests.Dispose();
             throw;
@@ -139,8 +148,17 @@ internal sealed class MovingAddresses : IDisposable
     /// <summary>Why an address could not be added or announced; null if that worked the last time.</summary>
     public string? Failure => _failure;
 
-    /// <summary>Announces NAT source addresses with the present MAC address of the private interface from now on.</summary>
-    public void FollowPrivate(Link link) => _privateLink = link;
+    /// <summary>Other machines that have lately answered for addresses of this replica.</summary>
+    public ImmutableArray<AddressConflict> Conflicts => [.. _publicWatch?.Conflicts ?? [], .. _privateWatch?.Conflicts ?? []];
+
+    /// <summary>Uses the present MAC addresses and permanent addresses of the interfaces from now on.</summary>
+    /// <param name="network">Without the addresses that move.</param>
+    public void Follow(NetworkSnapshot network)
+    {
+        if (network.Find(_privateLink.Name) is { } side && side.Ifindex == _privateLink.Ifindex) _privateLink = side;
+        _publicWatch?.Follow(network);
+        _privateWatch?.Follow(network);
+    }
 
     /// <summary>Applies the leases of all service addresses that move. Called often, also if nothing has changed.</summary>
     public void Apply(IReadOnlyList<ServiceAddressLease> leases)
@@ -200,7 +218,8 @@ internal sealed class MovingAddresses : IDisposable
                 _arrived = null;
             }
 
-            _failure = problem;
+            string? unasked = Run(_publicWatch, now), unaskedPrivate = Run(_privateWatch, now);
+            _failure = problem ?? unasked ?? unaskedPrivate;
         }
     }
 
@@ -210,8 +229,24 @@ internal sealed class MovingAddresses : IDisposable
         {
             _publicFrames.Dispose();
             _privateFrames?.Dispose();
+            _publicWatch?.Dispose();
+            _privateWatch?.Dispose();
             _addresses.Dispose();
             _requests.Dispose();
+        }
+    }
+
+    /// <summary>Returns what went wrong, or null.</summary>
+    private static string? Run(ConflictWatch? watch, TimeSpan now)
+    {
+        try
+        {
+            watch?.Run(now);
+            return null;
+        }
+        catch (BpfException e)
+        {
+            return e.Message;
         }
     }
 
@@ -247,10 +282,11 @@ internal sealed class MovingAddresses : IDisposable
         if (!isHeld || (now > lease.Until && (isClaimed || !_flags.HasFlag(GaleLeaseFlag.Keep)))) return Release(address);
         if (!_held.TryGetValue(address, out Held? mine))
         {
-            _held[address] = mine = new Held(now, lease.IsSource ? _privateLink : _publicLink);
+            _held[address] = mine = lease.IsSource ? new Held(now, _privateLink, _privateWatch) : new Held(now, _publicLink, _publicWatch);
             ExpectCopies(now);
         }
 
+        mine.Watch?.History.Hold(lease.Address, lease.Until, now);
         // This replica may be cut off, and others open connections meanwhile.
         if (now > lease.Until) ExpectCopies(now);
         try
@@ -312,6 +348,7 @@ internal sealed class MovingAddresses : IDisposable
     private string? Release(GaleAddress address)
     {
         if (!_held.Remove(address, out Held? mine)) return null;
+        mine.Watch?.History.Release(address.ToIPAddress());
         try
         {
             _addresses.Remove(mine.Link.Ifindex, address.ToIPAddress());

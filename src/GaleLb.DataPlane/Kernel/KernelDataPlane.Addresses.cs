@@ -30,6 +30,8 @@ public sealed partial class KernelDataPlane
 
     public ImmutableArray<IPAddress> HeldAddresses => [.. _moving?.InUse ?? [], .. _routed?.InUse ?? []];
 
+    public ImmutableArray<AddressConflict> AddressConflicts => _moving?.Conflicts ?? [];
+
     public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases) => _routed?.Apply(leases);
 
     public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases)
@@ -58,7 +60,7 @@ public sealed partial class KernelDataPlane
                 _fatal.TrySetResult($"interface {link.Name} was recreated and has no packet programs; restart gale-lb to attach them");
         }
 
-        if (network.Find(_privateLink.Name) is { } side && side.Ifindex == _privateLink.Ifindex) _moving?.FollowPrivate(side);
+        _moving?.Follow(network);
 
         // Addresses can change at any time, through router advertisements or DHCP. Services of self use all of them.
         lock (_gate)

@@ -113,7 +113,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             GaleLeaseFlag flags =
                 (options.KeepsAddresses ? GaleLeaseFlag.Keep : GaleLeaseFlag.None) | (options.RoutesAddresses ? GaleLeaseFlag.Routed
                     : GaleLeaseFlag.None);
-            _moving = new MovingAddresses(maps, _publicLink, _privateLink, flags, options.CopyFlows);
+            _moving = new MovingAddresses(maps, network, _publicLink, _privateLink, flags, options.CopyFlows);
             rollback.OnFailure(_moving.Dispose);
         }
 

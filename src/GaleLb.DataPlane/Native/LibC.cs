@@ -42,6 +42,9 @@ internal static unsafe partial class LibC
     public static partial int bind(RawSocketHandle socket, byte* address, uint length);
 
     [LibraryImport(Library, SetLastError = true)]
+    public static partial int setsockopt(RawSocketHandle socket, int level, int name, void* value, uint length);
+
+    [LibraryImport(Library, SetLastError = true)]
     public static partial nint send(RawSocketHandle socket, byte* data, nuint length, int flags);
 
     [LibraryImport(Library, SetLastError = true)]
