@@ -18,6 +18,9 @@ tests:
       - { series: 'galelb_raft_leader_contact{instance="a"}', values: 1x40 }
       - { series: 'galelb_raft_log_incomplete{instance="a"}', values: 0x40 }
       - { series: 'galelb_cluster_digests_agree{instance="a"}', values: 1x40 }
+      - { series: 'galelb_raft_disk_failed{instance="a"}', values: 0x40 }
+      - { series: 'galelb_services_unreached{instance="a"}', values: 0x40 }
+      - { series: 'galelb_service_address_conflict{instance="a",address="203.0.113.10"}', values: 0x40 }
       - { series: 'galelb_raft_applied_index{instance="a"}', values: 500+1x40 }
       - { series: 'galelb_raft_applied_index{instance="b"}', values: 490+1x40 }
       - { series: 'galelb_data_plane_attached{instance="a"}', values: 1x40 }
@@ -54,6 +57,9 @@ tests:
       - { series: 'galelb_raft_leader_contact{instance="a"}', values: "1 _ _ 1 _ _ 1 _ _ 0 _ _ 1 _ _ 1 _ _ 1 _ _ 1 _ _" }
       - { series: 'galelb_data_plane_attached{instance="a"}', values: "1 _ _ 1 _ _ 1 _ _ 0 _ _ 1 _ _ 1 _ _ 1 _ _ 1 _ _" }
       - { series: 'galelb_table_in_kernel{instance="a"}', values: "1 _ _ 1 _ _ 1 _ _ 0 _ _ 1 _ _ 1 _ _ 1 _ _ 1 _ _" }
+      - { series: 'galelb_raft_disk_failed{instance="a"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
+      - { series: 'galelb_services_unreached{instance="a"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
+      - { series: 'galelb_service_address_conflict{instance="a",address="203.0.113.10"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
       - { series: 'galelb_raft_log_incomplete{instance="a"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
       - { series: 'galelb_data_plane_unresolved_nodes{instance="a"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
       - { series: 'galelb_nodes{instance="a",state="routable"}', values: "1 _ _ 1 _ _ 1 _ _ 0 _ _ 1 _ _ 1 _ _ 1 _ _ 1 _ _" }
@@ -73,6 +79,9 @@ tests:
       - { series: 'galelb_raft_leader_contact{instance="a"}', values: 0x40 }
       - { series: 'galelb_raft_log_incomplete{instance="a"}', values: 1x40 }
       - { series: 'galelb_cluster_digests_agree{instance="a"}', values: 0x40 }
+      - { series: 'galelb_raft_disk_failed{instance="a"}', values: 1x40 }
+      - { series: 'galelb_services_unreached{instance="a"}', values: 2x40 }
+      - { series: 'galelb_service_address_conflict{instance="a",address="203.0.113.10"}', values: 1x40 }
       - { series: 'galelb_raft_applied_index{instance="a"}', values: 500x40 }
       - { series: 'galelb_raft_applied_index{instance="b"}', values: 300x40 }
       - { series: 'galelb_data_plane_attached{instance="a"}', values: 0x40 }
@@ -96,8 +105,10 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
+          - { labels: '{alertname="GaleLbAddressConflict"}', value: 1 }
           - { labels: '{alertname="GaleLbCertificateExpires"}', value: 1 }
           - { labels: '{alertname="GaleLbCertificateRejected"}', value: 1 }
+          - { labels: '{alertname="GaleLbDiskFailed"}', value: 1 }
           - { labels: '{alertname="GaleLbDown"}', value: 1 }
           - { labels: '{alertname="GaleLbFewNodes"}', value: 1 }
           - { labels: '{alertname="GaleLbFileDescriptors"}', value: 1 }
@@ -116,6 +127,7 @@ tests:
           - { labels: '{alertname="GaleLbRestarts"}', value: 1 }
           - { labels: '{alertname="GaleLbServiceAddress"}', value: 1 }
           - { labels: '{alertname="GaleLbServiceOnBackup"}', value: 1 }
+          - { labels: '{alertname="GaleLbServicesUnreached"}', value: 1 }
           - { labels: '{alertname="GaleLbSlowWatchers"}', value: 1 }
           - { labels: '{alertname="GaleLbSuspectNodes"}', value: 1 }
           - { labels: '{alertname="GaleLbTableNotInKernel"}', value: 1 }

@@ -70,6 +70,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no vote after damage to its disk"
           description: "It votes again when the others have restored its log."
+      - alert: GaleLbDiskFailed
+        expr: galelb_raft_disk_failed == 1
+        for: 90s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its log"
+          description: "Free space on the disk of its data directory. galectl status says why the writes fail."
       - alert: GaleLbTablesDiffer
         expr: galelb_cluster_digests_agree == 0
         labels: { severity: critical }
@@ -94,6 +101,20 @@ groups:
         annotations:
           summary: "{{ $value }} replicas use the service address {{ $labels.address }}"
           description: "One should. Without a quorum nobody does, or with without_quorum = \"keep\" perhaps several. See galectl addresses."
+      - alert: GaleLbAddressConflict
+        expr: max by (address) (galelb_service_address_conflict) == 1
+        for: 90s
+        labels: { severity: critical }
+        annotations:
+          summary: "Another machine answers for {{ $labels.address }}"
+          description: "galectl status on its holder names that machine's MAC address. Does keepalived still run there?"
+      - alert: GaleLbServicesUnreached
+        expr: galelb_services_unreached > 0
+        for: 90s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reaches no node of {{ $value }} services"
+          description: "galectl status names them. Check routes and firewalls between this replica and the nodes."
       - alert: GaleLbNotAttached
         expr: galelb_data_plane_attached == 0
         for: 90s

@@ -90,6 +90,27 @@ public sealed class FailoverTests(FailoverFixture fixture) : ClusterTests(fixtur
         }
     });
 
+    /// <summary>Heartbeats still arrive, so the nodes stay routable.</summary>
+    [RootFact]
+    public Task Holder_ReachesNoNode_HandsItsAddressesOverAndWarns() => WatchAsync(async () =>
+    {
+        try
+        {
+            foreach (var node in Cluster.Shape.Nodes)
+            {
+                await Partition.CutServicesAsync(2, node);
+            }
+
+            await Eventually.HoldsAsync("its addresses have moved", async () => !(await Cluster.Api(1).HoldersAsync()).ContainsValue(2));
+            (await Cluster.Api(2).GetTextAsync("/api/v1/status")).Should().Contain("this replica reaches no node of service");
+            await Eventually.HoldsAsync("they work again", async () => (await Task.WhenAll(Addresses.Select(ConnectsAsync))).All(c => c));
+        }
+        finally
+        {
+            await Partition.HealAsync();
+        }
+    });
+
     [RootFact]
     public Task Holder_Killed_AnotherServesItsAddresses() => WatchAsync(async () =>
     {

@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+
 namespace GaleLb.E2E.Tests.Harness;
 
 /// <summary>
@@ -17,6 +19,14 @@ public static class Partition
     /// <summary>Drops a replica's responses to heartbeats of a node.</summary>
     public static Task CutAnswersAsync(int replica, int node) =>
         DropAsync(Topology.Node(node), $"ip saddr {Topology.PrivateAddress(replica)} tcp sport {Topology.NodePort}");
+
+    /// <summary>Drops the connections that a replica opens to a node, for clients or for itself. Heartbeats are not affected.</summary>
+    public static async Task CutServicesAsync(int replica, int node)
+    {
+        await DropAsync(Topology.Node(node), $"ip saddr {Topology.PrivateAddress(replica)} tcp flags syn / syn,ack");
+        await DropAsync(
+            Topology.Node(node), $"ip6 saddr {Topology.Address(2, replica, AddressFamily.InterNetworkV6)} tcp flags syn / syn,ack");
+    }
 
     /// <summary>Drops packets in both directions.</summary>
     public static async Task CutBothAsync(int one, int other)

@@ -5,12 +5,14 @@ using GaleLb.DataPlane.Addresses;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
+using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Addresses;
 
 /// <summary>
-/// Offers all service addresses to the local routing daemon while this replica is ready. Runs only with failover = "bgp".
+/// Offers service addresses to the local routing daemon while this replica is ready, except those that another replica serves better. Runs
+/// only with failover = "bgp".
 /// </summary>
 /// <param name="forwardAfterStop">How long the kernel opens connections after this process has stopped.</param>
 internal sealed class AddressAnnouncer(
@@ -22,10 +24,18 @@ internal sealed class AddressAnnouncer(
 
     private readonly Lock _gate = new();
     private ImmutableSortedDictionary<string, ServiceRecord>? _services;
-    private ImmutableArray<IPAddress> _addresses = [];
+    private ImmutableArray<(IPAddress Address, IEnumerable<string> Services)> _addresses = [];
+
+    /// <summary>The addresses that are withdrawn because another replica serves them better.</summary>
+    private HashSet<IPAddress> _yielded = [];
     private bool _hasBeenReady;
-    private bool _isOffered;
+    private volatile bool _isOffered;
     private bool _isStopping;
+
+    public Func<FitnessView> Fitness { get; init; } = static () => FitnessView.Empty;
+
+    /// <summary>Whether this replica offers addresses.</summary>
+    public bool IsOffering => _isOffered;
 
     /// <summary>
     /// Called before this replica stops. If the kernel forwards long enough, the addresses stay: connections end when routers send them
@@ -72,12 +82,32 @@ internal sealed class AddressAnnouncer(
     {
         State.ClusterState state = machine.State;
         if (!ReferenceEquals(state.Services, _services))
-            (_services, _addresses) = (state.Services, [.. ServiceAddresses.Of(state).Values]);
+        {
+            ILookup<IpKey, string> services = ServiceAddresses.ServicesAt(state);
+            (_services, _addresses) = (state.Services, [.. ServiceAddresses.Of(state).Select(a => (a.Value, services[a.Key]))]);
+        }
+
+        Yield();
         TimeSpan until = isOffered ? dataPlane.LeaseClock + (Interval * 4) : TimeSpan.Zero;
-        dataPlane.RouteAddresses([.. _addresses.Select(a => new ServiceAddressLease(a, until))]);
+        dataPlane.RouteAddresses(
+            [.. _addresses.Select(a => new ServiceAddressLease(a.Address, _yielded.Contains(a.Address) ? TimeSpan.Zero : until))]);
         if (isOffered == _isOffered)
             return;
         _isOffered = isOffered;
         Log.LogInformation("Service addresses are {Where}", isOffered ? "on lo, for the routing daemon" : "not on lo any more");
+    }
+
+    private void Yield()
+    {
+        FitnessView fitness = Fitness();
+        if (_yielded.Count == 0 && !fitness.Own.IsImpaired)
+            return;
+        HashSet<IPAddress> yielded =
+            [.. _addresses.Where(a => fitness.IsReplaced(a.Services, _yielded.Contains(a.Address))).Select(a => a.Address)];
+        foreach (IPAddress address in yielded.Except(_yielded))
+            Log.LogWarning("Service address {Address} is withdrawn here, because another replica serves it better", address);
+        foreach (IPAddress address in _yielded.Except(yielded))
+            Log.LogInformation("Service address {Address} is no longer withdrawn in favour of another replica", address);
+        _yielded = yielded;
     }
 }

@@ -12,18 +12,27 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// Answers the lease requests of all replicas while this one leads, and proposes assignments. It works only when asked, so clusters whose
 /// addresses do not move pay nothing.
 /// </summary>
+/// <param name="fitness">Returns how well the replicas serve clients; null if that is unknown.</param>
 internal sealed class AddressLeader(
-    IReplica replica, ClusterMachine machine, CommandProposer orders, TimeProvider time, ILogger<AddressLeader> log)
+    IReplica replica, ClusterMachine machine, CommandProposer orders, TimeProvider time, ILogger<AddressLeader> log,
+    Func<FitnessView>? fitness = null)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>How often the leader looks for replicas that serve an address better than its holder.</summary>
+    private static readonly TimeSpan ComparisonInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Two heartbeats.</summary>
     private static readonly TimeSpan ConfirmedBeforeMax = AddressLeases.Interval * 2;
 
     private readonly Lock _gate = new();
-    private readonly AddressLeases _leases = new();
+    private readonly AddressLeases _leases = new() { FitnessOf = member => fitness?.Invoke().Of(member) ?? ReplicaFitness.Unknown };
     private readonly long _started = time.GetTimestamp();
     private bool _isProposing;
+
+    /// <summary>The proposal of moves has a task of its own, so that it never delays the assignments after a failure.</summary>
+    private Task _moving = Task.CompletedTask;
+    private TimeSpan _comparedAt;
 
     /// <summary>
     /// The last term in which a read barrier has succeeded. Since then, this replica has applied what earlier leaders committed.
@@ -84,21 +93,47 @@ internal sealed class AddressLeader(
             if (answer is not null && !_isProposing)
                 decided = _leases.Decide(state, () => replica.Status.Membership, Now);
             _isProposing |= !decided.IsEmpty;
+            if (answer is not null)
+                MoveToBetterHolders(state);
         }
 
         if (!decided.IsEmpty)
-            _ = ProposeAsync(decided);
+            _ = AssignAsync(decided);
         return answer;
     }
 
     private Term? LeadingTerm() => replica.Status is { Role: RaftRole.Leader } status ? status.Term : null;
 
-    private async Task ProposeAsync(ImmutableArray<AssignAddress> decided)
+    /// <summary>Called with the lock held.</summary>
+    private void MoveToBetterHolders(State.ClusterState state)
+    {
+        if (!_moving.IsCompleted || Now < _comparedAt + ComparisonInterval)
+            return;
+        _comparedAt = Now;
+        ImmutableArray<MoveAddress> moves = _leases.FindBetterHolders(state, () => replica.Status.Membership, Now);
+        if (moves.IsEmpty)
+            return;
+        _moving = Task.Run(() =>
+        {
+            foreach (MoveAddress move in moves)
+                log.LogWarning("Service address {Address} moves to replica {To}, which serves it better", move.Address, move.To);
+            return ProposeAsync([.. moves]);
+        });
+    }
+
+    private async Task AssignAsync(ImmutableArray<AssignAddress> decided)
+    {
+        await ProposeAsync([.. decided]);
+        lock (_gate) _isProposing = false;
+    }
+
+    /// <summary>Logs failures, and never throws.</summary>
+    private async Task ProposeAsync(ImmutableArray<Command> decided)
     {
         try
         {
             using CancellationTokenSource timeout = new(ProposalTimeout, time);
-            foreach (Command entry in Batch.Pack([.. decided]))
+            foreach (Command entry in Batch.Pack(decided))
             {
                 ProposalResult result = await orders.ProposeHereAsync(CommandCodec.Encode(new CommandEnvelope(entry)), timeout.Token);
                 if (result.Outcome != ProposalOutcome.Committed)
@@ -118,10 +153,6 @@ internal sealed class AddressLeader(
         catch (Exception error)
         {
             log.LogError(error, "Service addresses could not be assigned; retrying");
-        }
-        finally
-        {
-            lock (_gate) _isProposing = false;
         }
     }
 }

@@ -2,6 +2,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Copies;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
+using GaleLb.State.Addresses;
 using GaleAddress = GaleLb.DataPlane.Layout.GaleAddress;
 
 namespace GaleLb.LoadBalancer.Hosting;
@@ -20,15 +21,29 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly AddressHolder? _holder;
     private readonly AddressAnnouncer? _announcer;
+    private readonly ReachProbe? _reach;
+    private readonly FitnessMonitor _fitness;
+    private readonly AddressWarnings _warnings;
     private FlowSender? _sender;
-    private (long At, bool IsReady)? _ready;
+    private volatile Readout? _ready;
     private bool _canRoute;
+    private volatile bool _isStopping;
 
     public AddressModule(
         PublicInterfaceOptions options, ClusterModule cluster, DataPlaneModule plane, TimeProvider time, ILoggerFactory logging)
     {
         (_cluster, _plane, _time) = (cluster, plane, time);
-        Leader = new AddressLeader(cluster.Replica, cluster.Machine, cluster.Orders, time, logging.CreateLogger<AddressLeader>());
+        if (options.Failover != AddressFailover.None && !plane.Options.IsWitness)
+            _reach = new ReachProbe(() => plane.Tables.View, ReachProbe.ConnectAsync, time, logging.CreateLogger<ReachProbe>());
+        _fitness = new FitnessMonitor(
+            () => cluster.Replica.Status, () => plane.Tables.View, cluster.Network,
+            () => _reach is null ? ReplicaFitness.Unknown.Services : _reach.Services, TakesClients, time,
+            logging.CreateLogger<FitnessMonitor>());
+        cluster.PeerHandshake.Fitness = () => FitnessCodec.Write(Fitness.Own);
+        _warnings = new AddressWarnings(
+            () => Fitness, () => plane.DataPlane.AddressConflicts, time, logging.CreateLogger<AddressWarnings>());
+        Leader = new AddressLeader(
+            cluster.Replica, cluster.Machine, cluster.Orders, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
         IFlowCopier? copier = plane.DataPlane.Copier;
         Heartbeats = new LeaseHeartbeats(Leader, () => plane.DataPlane.LeaseClock);
         cluster.Network.Leaving += Heartbeats.Leaving;
@@ -37,7 +52,10 @@ internal sealed class AddressModule : IAsyncDisposable
             // Without its source addresses, this replica opens no connections. Others take them over when it stops.
             _announcer = new AddressAnnouncer(
                 cluster.Machine, plane.DataPlane, CanRoute, copier is null ? plane.Options.ForwardAfterStop : TimeSpan.Zero, time,
-                logging.CreateLogger<AddressAnnouncer>());
+                logging.CreateLogger<AddressAnnouncer>())
+            {
+                Fitness = () => Fitness,
+            };
         }
         if (options.Failover == AddressFailover.None
             || (options.Failover == AddressFailover.Bgp && copier is null && !plane.Options.IsWitness))
@@ -78,8 +96,15 @@ internal sealed class AddressModule : IAsyncDisposable
     /// <summary>Takes copies of other replicas' connections; null if they are not copied.</summary>
     public FlowReceiver? Copies { get; }
 
+    public FitnessView Fitness => _fitness.View;
+
+    public IEnumerable<string> Warnings => _warnings.Read();
+
     public void Start()
     {
+        _reach?.Start();
+        _fitness.Start();
+        _warnings.Start();
         _sender?.Start();
         _holder?.Start();
         _announcer?.Start();
@@ -88,6 +113,7 @@ internal sealed class AddressModule : IAsyncDisposable
     /// <summary>Called before this replica stops: others take its addresses over, if they are to.</summary>
     public async Task HandOverAsync(TimeSpan timeout)
     {
+        _isStopping = true;
         if (_announcer is not null)
             await WithdrawAsync(_announcer.StopAsync());
         if (_holder is not null)
@@ -97,6 +123,10 @@ internal sealed class AddressModule : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await _warnings.DisposeAsync();
+        await _fitness.DisposeAsync();
+        if (_reach is not null)
+            await _reach.DisposeAsync();
         if (_holder is not null)
             await _holder.DisposeAsync();
         if (_announcer is not null)
@@ -133,14 +163,22 @@ internal sealed class AddressModule : IAsyncDisposable
             source => _canRoute ? _plane.DataPlane.HeldAddresses.Contains(source) : copier.Sources.Contains(GaleAddress.From(source))));
     }
 
+    /// <summary>Whether another replica may leave its clients to this one.</summary>
+    private bool TakesClients() =>
+        !_isStopping && !_plane.Options.IsWitness && (_announcer?.IsOffering ?? (_holder is null ? Forwards() : IsReady()));
+
+    private bool Forwards() =>
+        _cluster.Settings.Refusal is null && _plane.DataPlane.TakesNewFlows && _plane.Missing(_cluster.Replica.Status.Bootstrap) is null;
+
     /// <summary>As /readyz, but it needs a link to clients and no vote. Leases are renewed more often than that changes.</summary>
     private bool IsReady()
     {
         if (_ready is { } last && _time.GetElapsedTime(last.At) < ReadinessInterval)
             return last.IsReady;
-        bool isReady = _cluster.Settings.Refusal is null && _plane.DataPlane.TakesNewFlows && _plane.DataPlane.CanHoldAddresses
-            && _plane.Missing(_cluster.Replica.Status.Bootstrap) is null && Copies is not { HasAll: false };
-        _ready = (_time.GetTimestamp(), isReady);
+        bool isReady = Forwards() && _plane.DataPlane.CanHoldAddresses && Copies is not { HasAll: false };
+        _ready = new Readout(_time.GetTimestamp(), isReady);
         return isReady;
     }
+
+    private sealed record Readout(long At, bool IsReady);
 }

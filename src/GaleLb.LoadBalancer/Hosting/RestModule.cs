@@ -31,7 +31,7 @@ internal sealed class RestModule : IAsyncDisposable
                 new ConfigApi(states, cluster.Settings, orders).Map,
                 new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, orders).Map,
                 new ServiceApi(services, plane.DataPlane, states, orders).Map,
-                new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, orders).Map,
+                new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, orders, options.Fitness).Map,
                 new BlockApi(plane.DataPlane, states, orders).Map,
                 new HistoryApi(cluster.Replica, cluster.Machine, states, watches, slow).Map,
                 new PacketApi(cluster.Machine, plane.Tables, states, plane.DataPlane, plane.Options, slow).Map,

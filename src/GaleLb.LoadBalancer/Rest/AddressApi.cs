@@ -2,6 +2,8 @@ using System.Net;
 using GaleLb.Api;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.State;
@@ -15,7 +17,8 @@ namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Service addresses and the replicas that hold them.</summary>
 internal sealed class AddressApi(
-    ReplicaIdentity identity, IReplica replica, PeerNetwork network, IDataPlane dataPlane, StateReader states, CommandRunner orders)
+    ReplicaIdentity identity, IReplica replica, PeerNetwork network, IDataPlane dataPlane, StateReader states, CommandRunner orders,
+    Func<FitnessView> fitness)
 {
     public void Map(ApiRoutes routes)
     {
@@ -29,8 +32,7 @@ internal sealed class AddressApi(
         ClusterState state = states.State;
         Membership members = replica.Status.Membership;
         HashSet<IPAddress> here = [.. dataPlane.HeldAddresses];
-        ILookup<IpKey, string> services = state.Services.Values
-            .SelectMany(s => s.Definition.Addresses.Select(a => (Key: IpKey.Of(a), s.Name))).ToLookup(s => s.Key, s => s.Name);
+        ILookup<IpKey, string> services = ServiceAddresses.ServicesAt(state);
         return Results.Json(
             states.Describe(state, new AddressesDocument
             {
@@ -62,9 +64,24 @@ internal sealed class AddressApi(
             throw Problem.Invalid("replica", $"the id or the address of a replica expected; not \"{body.Replica}\"");
         if (member.Id == replica.Self ? identity.IsWitness : network.Directory.IsWitness(member.Id))
             throw Problem.Invalid("replica", $"a replica that can hold addresses expected; {member.Id} at {member.Address} is a witness");
+        if (IsServedWorse(IpKey.Of(address), member.Id))
+        {
+            throw Problem.Invalid(
+                "replica",
+                $"a replica that serves {address} as well as its holder expected; galectl status on {member.Address} says why it does not");
+        }
+
         return member.Id == replica.Self || network.Directory.Find(member.Id) is { } peer && network.IsReachable(peer)
             ? new MoveAddress(address, member.Id)
             : throw Problem.Invalid("replica", $"a replica that responds expected; {member.Id} at {member.Address} does not");
+    }
+
+    /// <summary>Whether the leader would move a service address back from this replica.</summary>
+    private bool IsServedWorse(IpKey address, MemberId by)
+    {
+        (ClusterState state, FitnessView view) = (states.State, fitness());
+        return state.Addresses.GetValueOrDefault(address) is { IsSource: false } assigned
+            && view.Of(assigned.Holder).Replaces(view.Of(by), ServiceAddresses.ServicesAt(state)[address]);
     }
 
     /// <summary>By its id, its IP:PORT, or its IP if no other replica has that.</summary>

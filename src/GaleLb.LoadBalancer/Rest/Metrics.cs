@@ -23,8 +23,7 @@ internal static class Metrics
 
     private const int BlockSeriesMax = 100;
 
-    public static string Write(
-        ClusterModule cluster, DataPlaneModule plane, bool isReady, WatchHub watches, Refusals refusals, CertificateHealth? certificate)
+    public static string Write(ClusterModule cluster, DataPlaneModule plane, bool isReady, WatchHub watches, RestOptions options)
     {
         ReplicaStatus status = cluster.Replica.Status;
         ClusterState state = cluster.Machine.State;
@@ -38,6 +37,9 @@ internal static class Metrics
         Gauge(
             text, "galelb_raft_log_incomplete", "1 while entries that this replica acknowledged are, or may be, lost to its disk.",
             status.Loss == LogLoss.None ? 0UL : 1);
+        Gauge(
+            text, "galelb_raft_disk_failed", "1 while the data directory takes no writes, as when its disk is full.",
+            status.DiskFailure is null ? 0UL : 1);
         Gauge(text, "galelb_raft_commit_index", "The last committed log index known here.", status.CommitIndex.Value);
         Gauge(text, "galelb_raft_applied_index", "The last applied log index.", status.AppliedIndex.Value);
         Gauge(text, "galelb_raft_members", "Members of the configuration.", (ulong)status.Membership.Members.Length);
@@ -56,12 +58,15 @@ internal static class Metrics
         Gauge(
             text, "galelb_data_plane_unresolved_nodes", "Nodes without a resolved next hop here.",
             (ulong)forwarding.NextHops.Count(n => !n.Resolved));
+        Gauge(
+            text, "galelb_services_unreached", "Services of which this replica reaches no node.",
+            (ulong)options.Fitness().Unreached.Length);
         Gauge(text, "galelb_api_watchers", "Open streams of ?watch=true.", (ulong)watches.Open);
         Counter(
             text, "galelb_api_watchers_dropped_total", "Streams that were ended because their reader was too slow.",
             (ulong)watches.Dropped);
-        Refused(text, refusals);
-        if (certificate is not null)
+        Refused(text, options.Refusals);
+        if (options.Certificate() is { } certificate)
         {
             Gauge(
                 text, "galelb_certificate_expiration_timestamp_seconds",
@@ -87,6 +92,10 @@ internal static class Metrics
         Header(text, "galelb_service_address_held", "gauge", "1 while this replica uses a service address that moves between replicas.");
         foreach (AddressAssignment assigned in moving)
             Sample(text, "galelb_service_address_held", $"address=\"{assigned.Address}\"", held.Contains(assigned.Address) ? 1UL : 0);
+        HashSet<System.Net.IPAddress> shared = [.. dataPlane.AddressConflicts.Select(c => c.Address)];
+        Header(text, "galelb_service_address_conflict", "gauge", "1 while another machine answers for an address of this replica.");
+        foreach (AddressAssignment assigned in moving)
+            Sample(text, "galelb_service_address_conflict", $"address=\"{assigned.Address}\"", shared.Contains(assigned.Address) ? 1UL : 0);
     }
 
     private static void Nodes(StringBuilder text, NodeTally tally)

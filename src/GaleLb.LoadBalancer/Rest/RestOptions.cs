@@ -1,4 +1,6 @@
 using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.Rpc.Security;
 
@@ -18,6 +20,9 @@ internal sealed record RestOptions
 
     /// <summary>Warnings about the configuration, for the status.</summary>
     public Func<IReadOnlyList<string>> Warnings { get; init; } = () => [];
+
+    /// <summary>How well this replica and the others serve clients.</summary>
+    public Func<FitnessView> Fitness { get; init; } = () => FitnessView.Empty;
 
     public WatchOptions Watching { get; init; } = new();
 }

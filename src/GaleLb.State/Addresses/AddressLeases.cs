@@ -58,6 +58,7 @@ public sealed class AddressLeases
 
     /// <summary>All addresses that move, as of these parts of the state.</summary>
     private ImmutableSortedDictionary<IpKey, IPAddress> _addresses = ImmutableSortedDictionary<IpKey, IPAddress>.Empty;
+    private ILookup<IpKey, string> _servicesAt = ServiceAddresses.ServicesAt(ClusterState.Empty);
     private object? _servicesOf, _addressesOf;
     private Term? _term;
     private TimeSpan _leadsSince;
@@ -68,6 +69,9 @@ public sealed class AddressLeases
 
     /// <summary>The last term in which this replica granted leases; null before the first.</summary>
     public Term? Term => _term;
+
+    /// <summary>How well each replica serves clients. It decides only which replica gets an address, never when a lease is over.</summary>
+    public Func<MemberId, ReplicaFitness> FitnessOf { get; init; } = static _ => ReplicaFitness.Unknown;
 
     /// <summary>Begins to grant leases. Called once this replica is the leader, or later.</summary>
     public void BecomeLeader(Term term, TimeSpan now)
@@ -110,7 +114,8 @@ public sealed class AddressLeases
         ImmutableArray<AddressEpoch>.Builder granted = ImmutableArray.CreateBuilder<AddressEpoch>();
         ImmutableArray<AddressEpoch>.Builder recalled = ImmutableArray.CreateBuilder<AddressEpoch>();
         bool isLeaving = !request.TakesAddresses && CanAnotherTake(request.From, isSource: false, now);
-        bool sourcesLeave = !request.TakesAddresses && CanAnotherTake(request.From, isSource: true, now);
+        bool sourcesLeave = (!request.TakesAddresses && CanAnotherTake(request.From, isSource: true, now))
+            || IsUselessForSources(request.From, now);
         foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
         {
             if (assigned.Holder != request.From || IsClosed(key, assigned.Epoch) || (request.OnlySources && !assigned.IsSource))
@@ -139,9 +144,7 @@ public sealed class AddressLeases
         Membership membership = members();
         FollowEarlierLeaders(membership);
         ImmutableArray<AssignAddress>.Builder decided = ImmutableArray.CreateBuilder<AssignAddress>();
-        Dictionary<MemberId, int> load = [];
-        foreach (AddressAssignment assigned in state.Addresses.Values)
-            load[assigned.Holder] = load.GetValueOrDefault(assigned.Holder) + 1;
+        Dictionary<MemberId, int> load = Load(state);
         foreach ((IpKey key, IPAddress address) in _addresses)
         {
             AddressAssignment? present = state.Addresses.GetValueOrDefault(key);
@@ -154,7 +157,7 @@ public sealed class AddressLeases
                 : AssignmentReason.HolderLost;
             MemberId to = present is not null && IsWanted(present, now) ? present.Next
                 : present is { Holder.IsNone: true } ? MemberId.None // a new source address, which no connection has yet
-                : Taker(now, except: present?.Holder ?? MemberId.None, present is { IsSource: true }, load)
+                : Fittest(Takers(except: present?.Holder ?? MemberId.None, present is { IsSource: true }, now), key, present, load)
                 ?? (present is not null && CanHold(present.Holder, present.IsSource, now) ? present.Holder : MemberId.None);
             if (to.IsNone)
                 continue;
@@ -165,6 +168,36 @@ public sealed class AddressLeases
         }
 
         return decided.ToImmutable();
+    }
+
+    /// <summary>
+    /// The moves to propose now, of service addresses that another replica serves better than their holder. A holder gives an address up
+    /// only when such a move is committed. An address would then be down until its next assignment is committed too, so nothing moves
+    /// unless a quorum can write.
+    /// </summary>
+    public ImmutableArray<MoveAddress> FindBetterHolders(ClusterState state, Func<Membership> members, TimeSpan now)
+    {
+        if (!_asked.Keys.Any(m => FitnessOf(m).IsImpaired))
+            return [];
+        Membership membership = members();
+        if (membership.Voters.Count(v => FitnessOf(v).IsCurrent) < membership.Quorum)
+            return [];
+        Follow(state, now);
+        Dictionary<MemberId, int> load = Load(state);
+        ImmutableArray<MoveAddress>.Builder moves = ImmutableArray.CreateBuilder<MoveAddress>();
+        foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
+        {
+            if (assigned.IsSource || IsWanted(assigned, now) || IsClosed(key, assigned.Epoch))
+                continue;
+            MemberId[] better =
+                [.. Takers(assigned.Holder, isSource: false, now).Where(m => IsBetter(m, assigned.Holder, key, isSource: false))];
+            if (Fittest(better, key, assigned, load) is not { } to)
+                continue;
+            load[to] = load.GetValueOrDefault(to) + 1;
+            moves.Add(new MoveAddress(assigned.Address, to));
+        }
+
+        return moves.ToImmutable();
     }
 
     /// <summary>
@@ -239,6 +272,7 @@ public sealed class AddressLeases
             return;
         (_servicesOf, _addressesOf) = (state.Services, state.Addresses);
         _addresses = ServiceAddresses.AndSources(state);
+        _servicesAt = ServiceAddresses.ServicesAt(state);
         _withoutSource = [.. state.Addresses.Values.Where(a => a.IsSource && a.Holder != a.Home).Select(a => a.Home)];
         foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
         {
@@ -247,8 +281,25 @@ public sealed class AddressLeases
         }
     }
 
-    /// <summary>Whether an address is to move, and the replica that gets it is ready.</summary>
-    private bool IsWanted(AddressAssignment assigned, TimeSpan now) => CanTake(assigned.Next, assigned.IsSource, now);
+    /// <summary>Whether an address is to move, and the replica that gets it is ready and would not lose it again.</summary>
+    private bool IsWanted(AddressAssignment assigned, TimeSpan now)
+    {
+        if (!CanTake(assigned.Next, assigned.IsSource, now))
+            return false;
+        (ReplicaFitness holder, ReplicaFitness next) = (FitnessOf(assigned.Holder), FitnessOf(assigned.Next));
+        return !CanTake(assigned.Holder, assigned.IsSource, now) || !(assigned.IsSource
+            ? holder.ReplacesSourceOf(next, hasReplaced: true)
+            : holder.Replaces(next, _servicesAt[IpKey.Of(assigned.Address)]));
+    }
+
+    /// <summary>Whether a replica can continue no connection, and another one can.</summary>
+    private bool IsUselessForSources(MemberId holder, TimeSpan now) =>
+        FitnessOf(holder) is { ReachesNothing: true } fitness
+        && Takers(holder, isSource: true, now).Any(m => FitnessOf(m).ReplacesSourceOf(fitness));
+
+    private bool IsBetter(MemberId member, MemberId than, IpKey key, bool isSource) => isSource
+        ? FitnessOf(member).ReplacesSourceOf(FitnessOf(than))
+        : FitnessOf(member).Replaces(FitnessOf(than), _servicesAt[key]);
 
     private bool CanTake(MemberId member, bool isSource, TimeSpan now) =>
         CanHold(member, isSource, now) && _asked[member].Takes && (isSource || !_withoutSource.Contains(member));
@@ -259,18 +310,16 @@ public sealed class AddressLeases
         _asked.TryGetValue(member, out (TimeSpan At, bool Takes, bool OnlySources) asked) && now <= asked.At + Silence
         && (isSource || !asked.OnlySources);
 
-    /// <summary>The replica with the fewest addresses that is ready for one more.</summary>
-    private MemberId? Taker(TimeSpan now, MemberId except, bool isSource, Dictionary<MemberId, int> load)
-    {
-        MemberId? best = null;
-        int fewest = int.MaxValue;
-        foreach (MemberId member in _asked.Keys)
-        {
-            int count = load.GetValueOrDefault(member);
-            if (member != except && CanTake(member, isSource, now) && count < fewest)
-                (best, fewest) = (member, count);
-        }
+    /// <summary>The replicas that are ready for one more address.</summary>
+    private MemberId[] Takers(MemberId except, bool isSource, TimeSpan now) =>
+        [.. _asked.Keys.Where(m => m != except && CanTake(m, isSource, now))];
 
-        return best;
-    }
+    /// <summary>The candidate with the fewest addresses, among those that no other one serves better; null without candidates.</summary>
+    private MemberId? Fittest(MemberId[] candidates, IpKey key, AddressAssignment? present, Dictionary<MemberId, int> load) =>
+        candidates.Length == 0 ? null : candidates.MinBy(
+            m => (candidates.Any(other => IsBetter(other, m, key, present is { IsSource: true })), load.GetValueOrDefault(m)));
+
+    /// <summary>The number of addresses of each replica.</summary>
+    private static Dictionary<MemberId, int> Load(ClusterState state) =>
+        state.Addresses.Values.CountBy(a => a.Holder).ToDictionary();
 }

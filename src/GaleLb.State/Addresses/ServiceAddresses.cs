@@ -28,6 +28,10 @@ public static class ServiceAddresses
         return addresses.ToImmutable();
     }
 
+    /// <summary>The names of the services at each address.</summary>
+    public static ILookup<IpKey, string> ServicesAt(ClusterState state) => state.Services.Values
+        .SelectMany(s => s.Definition.Addresses.Select(a => (Key: IpKey.Of(a), s.Name))).ToLookup(s => s.Key, s => s.Name);
+
     public static bool Has(ClusterState state, IPAddress address) =>
         state.Services.Values.Any(s => s.Definition.Addresses.Contains(address));
 }

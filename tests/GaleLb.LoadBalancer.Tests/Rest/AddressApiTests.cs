@@ -56,6 +56,20 @@ public sealed class AddressApiTests : IAsyncLifetime
         address.GetProperty("reason").GetString().Should().Be("first");
     }
 
+    [Fact]
+    public async Task Put_AReplicaThatWouldLoseTheAddress_IsRefused()
+    {
+        Assign();
+        _api.Replica.Membership = _api.Replica.Membership.With(new Member(Other, "127.0.0.2:9090", MemberRole.Voter));
+        _api.Fitness = new(
+            SoleReplica.Id, ReplicaFitness.Unknown with { TakesAddresses = true, IsCurrent = true },
+            _api.Fitness.Others.Add(Other, ReplicaFitness.Unknown with { IsOutdated = true }));
+
+        ApiAnswer answer = await _api.SendAsync("PUT", "addresses/192.0.2.1/holder", """{"replica":"127.0.0.2"}""");
+
+        answer["detail"].Should().Contain("a replica that serves 192.0.2.1 as well as its holder expected");
+    }
+
     [Theory]
     [InlineData(
         "addresses/192.0.2.1/holder", """{"replica":"10.0.0.9"}""", 422, "the id or the address of a replica expected; not \"10.0.0.9\"")]

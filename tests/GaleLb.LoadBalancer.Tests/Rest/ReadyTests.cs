@@ -49,6 +49,23 @@ public sealed class ReadyTests : IAsyncLifetime
         (await AskAsync()).Should().Be((HttpStatusCode.OK, "1"));
     }
 
+    [Fact]
+    public async Task Ready_DiskIsFull_WarnsAndIsNotReadyOnceAnotherReplicaServesBetter()
+    {
+        _api.Readiness.CaughtUp(_api.State.AppliedIndex);
+        _api.Tables.Release();
+        _api.Tables.Reconcile().Should().BeTrue();
+        (await _api.GetMetricsAsync()).Should().Contain("\ngalelb_raft_disk_failed 0\n").And.Contain("\ngalelb_services_unreached 0\n");
+
+        _api.Replica.DiskFailure = "The disk is full.";
+        (await _api.GetAsync("status")).Json.GetProperty("warnings").ToString().Should().Contain("The disk is full.");
+        (await AskAsync()).Should().Be((HttpStatusCode.OK, "1"));
+
+        _api.Fitness = _api.Fitness with { Unfitness = "another one is up to date", Unreached = ["web"] };
+        (await AskAsync()).Should().Be((HttpStatusCode.ServiceUnavailable, "0"));
+        (await _api.GetMetricsAsync()).Should().Contain("\ngalelb_raft_disk_failed 1\n").And.Contain("\ngalelb_services_unreached 1\n");
+    }
+
     /// <summary>Three machines from one image have the same member id. To add them to a cluster would not help.</summary>
     [Fact]
     public async Task Ready_OnACopiedMachine_SaysWhichDirectoryToEmpty()

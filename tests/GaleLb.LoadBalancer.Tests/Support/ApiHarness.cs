@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Hosting;
@@ -78,6 +79,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             Access = new ApiAccess(tokens, tls is not null, Refusals),
             Refusals = Refusals,
             Certificate = () => Certificate,
+            Fitness = () => Fitness,
             Watching = watching,
         };
         _rest = new RestModule(rest, _cluster, _plane, _nodes, Time, NullLoggerFactory.Instance);
@@ -94,6 +96,8 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     /// <summary>The result of the certificate check, or null if the replica has no certificate.</summary>
     public CertificateHealth? Certificate { get; set; }
+
+    public FitnessView Fitness { get; set; } = FitnessView.Empty;
 
     public PeerDirectory Directory => Network.Directory;
 

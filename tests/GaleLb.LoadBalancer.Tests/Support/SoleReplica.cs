@@ -49,12 +49,17 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
 
     public LogLoss Loss { get; set; }
 
+    public string? DiskFailure { get; set; }
+
     /// <summary>Whether the target of a transfer becomes leader in time.</summary>
     public bool HandsOver { get; set; } = true;
 
     public ReplicaStatus Status => new(
         Id, Role, new Term(1), Leader, new LogIndex(1), machine.AppliedIndex, machine.AppliedIndex, machine.AppliedIndex,
-        LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty: false, Bootstrap, Loss);
+        LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty: false, Bootstrap, Loss)
+    {
+        DiskFailure = DiskFailure,
+    };
 
     /// <summary>After a transfer, the status names the successor. The role stays, so that a test can go on.</summary>
     private MemberId Leader => Role != RaftRole.Leader ? Follows : _successor ?? Id;

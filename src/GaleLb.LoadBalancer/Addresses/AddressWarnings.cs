@@ -1,0 +1,42 @@
+using System.Collections.Immutable;
+using GaleLb.DataPlane.Addresses;
+using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Runtime;
+
+namespace GaleLb.LoadBalancer.Addresses;
+
+/// <summary>Describes why clients of a service address may get no answer here, and logs when that begins and ends.</summary>
+internal sealed class AddressWarnings(
+    Func<FitnessView> fitness, Func<ImmutableArray<AddressConflict>> conflicts, TimeProvider time, ILogger<AddressWarnings> log)
+    : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
+{
+    private const int NamesMax = 5;
+
+    private ImmutableArray<string> _logged = [];
+
+    public ImmutableArray<string> Read() =>
+    [
+        .. fitness().Unreached is { IsEmpty: false } services
+            ? [$"this replica reaches no node of {(services.Length == 1 ? "service" : "services")} {List(services)}; check routes and "
+                + "firewalls between it and the nodes"]
+            : Array.Empty<string>(),
+        .. conflicts().GroupBy(c => (c.Mac, c.Interface)).Select(
+            machine => $"another machine, {machine.Key.Mac} on {machine.Key.Interface}, also answers for "
+                + $"{List([.. machine.Select(c => c.Address.ToString()).Order(StringComparer.Ordinal)])}; remove the address there, or "
+                + "stop the program that adds it, such as keepalived"),
+    ];
+
+    protected override ValueTask RoundAsync(CancellationToken stop)
+    {
+        ImmutableArray<string> now = Read();
+        foreach (string warning in _logged.Except(now, StringComparer.Ordinal))
+            Log.LogInformation("This warning no longer applies: {Warning}", warning);
+        foreach (string warning in now.Except(_logged, StringComparer.Ordinal))
+            Log.LogWarning("{Warning}", warning);
+        _logged = now;
+        return ValueTask.CompletedTask;
+    }
+
+    private static string List(ImmutableArray<string> names) =>
+        string.Join(", ", names.Take(NamesMax)) + (names.Length > NamesMax ? $" and {names.Length - NamesMax} more" : "");
+}

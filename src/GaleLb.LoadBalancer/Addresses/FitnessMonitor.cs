@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Addresses;
+using GaleLb.State.Log;
+using ServiceReach = GaleLb.State.Addresses.ServiceReach;
+
+namespace GaleLb.LoadBalancer.Addresses;
+
+/// <summary>Determines the fitness of this replica, and reads that of the others from their introductions.</summary>
+/// <param name="reach">The results of the <see cref="ReachProbe"/>; null before the first ones.</param>
+/// <param name="takesAddresses">Whether this replica is ready for clients, whatever its fitness.</param>
+internal sealed class FitnessMonitor(
+    Func<ReplicaStatus> status, Func<TableView> table, PeerNetwork network, Func<ImmutableDictionary<string, ServiceReach>?> reach,
+    Func<bool> takesAddresses, TimeProvider time, ILogger<FitnessMonitor> log)
+    : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
+{
+    /// <summary>Long enough for the introductions of replicas whose disks have failed at the same moment.</summary>
+    private static readonly TimeSpan DiskFailureTime = TimeSpan.FromSeconds(3);
+
+    /// <summary>A disk that has a little room now and then must not make routes flap.</summary>
+    private static readonly TimeSpan DiskRecoveryTime = TimeSpan.FromSeconds(10);
+
+    private readonly ConditionalWeakTable<Introduction, ReplicaFitness> _read = [];
+
+    /// <summary>The services of which a node has answered a probe of any replica.</summary>
+    private readonly HashSet<string> _answered = new(StringComparer.Ordinal);
+    private (bool HasFailed, long Since) _disk;
+    private volatile FitnessView _view = FitnessView.Empty;
+
+    public FitnessView View => _view;
+
+    protected override ValueTask RoundAsync(CancellationToken stop)
+    {
+        ReplicaStatus now = status();
+        LogIndex index = table().KernelIndex;
+        ImmutableDictionary<MemberId, ReplicaFitness> others = network.Directory.All
+            .Where(peer => peer is { Refusal: null, Introduction: not null } && network.IsReachable(peer))
+            .DistinctBy(peer => peer.Id)
+            .ToImmutableDictionary(peer => peer.Id, peer => _read.GetValue(peer.Introduction!, FitnessCodec.Read));
+        bool hasFailed = now.DiskFailure is not null;
+        bool isOutdated = IsOutdated(hasFailed, hasCaughtUp: others.Values.All(other => other.TableIndex <= index));
+        ImmutableDictionary<string, ServiceReach>? services = reach();
+        ReplicaFitness own = new(
+            services is not null && takesAddresses(), !hasFailed && !isOutdated && now.LeaderContact, isOutdated,
+            services ?? ReplicaFitness.Unknown.Services, index);
+        FitnessView view = new(now.Self, own, others) { Unreached = FindUnreached(own, others.Values) };
+        _view = view with { Unfitness = FindUnfitness(view, wasUnfit: _view.Unfitness is not null) };
+        return ValueTask.CompletedTask;
+    }
+
+    private static string? FindUnfitness(FitnessView view, bool wasUnfit)
+    {
+        ReplicaFitness own = view.Own;
+        bool reachesNothing = wasUnfit ? !own.Services.Keys.Any(own.Reaches) : own.ReachesNothing;
+        return !(own.IsOutdated || reachesNothing) || !view.IsReplaced(own.Services.Keys, wasUnfit) ? null
+            : own.IsOutdated ? "this replica falls behind because its disk takes no writes, and another one is up to date"
+            : "this replica reaches no node, and another one does";
+    }
+
+    private bool IsOutdated(bool hasFailed, bool hasCaughtUp)
+    {
+        if (hasFailed != _disk.HasFailed)
+            _disk = (hasFailed, Time.GetTimestamp());
+        TimeSpan lasted = Time.GetElapsedTime(_disk.Since);
+        return _view.Own.IsOutdated ? hasFailed || lasted < DiskRecoveryTime || !hasCaughtUp : hasFailed && lasted >= DiskFailureTime;
+    }
+
+    private ImmutableArray<string> FindUnreached(ReplicaFitness own, IEnumerable<ReplicaFitness> others)
+    {
+        _answered.RemoveWhere(service => !own.Services.ContainsKey(service));
+        _answered.UnionWith(own.Services.Keys.Where(service => own.Reaches(service) || others.Any(other => other.Reaches(service))));
+        return [.. _answered.Where(service => own.Services[service].IsUnreached).Order(StringComparer.Ordinal)];
+    }
+}

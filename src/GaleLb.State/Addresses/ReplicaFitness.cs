@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using GaleLb.State.Log;
+
+namespace GaleLb.State.Addresses;
+
+/// <summary>How many nodes of a service a replica reaches.</summary>
+/// <param name="Probed">The number of nodes to which it connects periodically.</param>
+/// <param name="Answering">The number of those that have answered each of the last attempts.</param>
+/// <param name="IsUnreached">No node has answered any of the last attempts.</param>
+public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnreached);
+
+/// <summary>How well a replica serves clients. An address leaves its holder only for a replica that serves its services better.</summary>
+/// <remarks>
+/// A fault counts against a holder only once it has lasted for several reports, but against a candidate at once. So nothing moves when all
+/// replicas get the same fault or recover from it, whichever of them notices that first.
+/// </remarks>
+/// <param name="TakesAddresses">It is ready to hold service addresses, or announces them.</param>
+/// <param name="IsCurrent">Its disk takes writes, and it follows a leader.</param>
+/// <param name="IsOutdated">Its disk has refused writes for some seconds, and it has not caught up since.</param>
+/// <param name="Services">The services that have nodes in its table.</param>
+/// <param name="TableIndex">The log index of the table in its kernel.</param>
+public sealed record ReplicaFitness(
+    bool TakesAddresses, bool IsCurrent, bool IsOutdated, ImmutableDictionary<string, ServiceReach> Services, LogIndex TableIndex)
+{
+    public static ReplicaFitness Unknown { get; } =
+        new(TakesAddresses: false, IsCurrent: false, IsOutdated: false, ImmutableDictionary<string, ServiceReach>.Empty, LogIndex.Zero);
+
+    /// <summary>Whether it has a fault for which an address may leave it.</summary>
+    public bool IsImpaired => IsOutdated || Services.Values.Any(s => s.IsUnreached);
+
+    /// <summary>Whether it reaches no node of any service.</summary>
+    public bool ReachesNothing => !Services.IsEmpty && Services.Values.All(s => s.IsUnreached);
+
+    /// <summary>Whether this replica is free of one of the holder's faults, and serves each of these services at least as well.</summary>
+    public bool Replaces(ReplicaFitness holder, IEnumerable<string> services) =>
+        TakesAddresses
+        && ((holder.IsOutdated && IsCurrent && TableIndex >= holder.TableIndex)
+            || services.Any(s => holder.Of(s).IsUnreached && Reaches(s)))
+        && services.All(s => HasNoNodes(s) || Share(Of(s)) >= Share(holder.Of(s)));
+
+    /// <summary>
+    /// Whether a replica that has withdrawn an address for this one should leave it withdrawn. Less is required than by
+    /// <see cref="Replaces"/>, so that routes do not flap. Two replicas never meet this condition for each other.
+    /// </summary>
+    public bool StillReplaces(ReplicaFitness holder, IEnumerable<string> services) =>
+        TakesAddresses
+        && ((holder.IsOutdated && !IsOutdated) || services.Any(s => holder.Services.ContainsKey(s) && !holder.Reaches(s) && Reaches(s)))
+        && services.All(s => HasNoNodes(s) || Reaches(s) || !holder.Reaches(s));
+
+    /// <summary>Whether this replica can continue connections from a NAT source address, and its holder can continue none.</summary>
+    /// <param name="hasReplaced">This replica has the address. The other one gets it back only when it reaches a node reliably.</param>
+    public bool ReplacesSourceOf(ReplicaFitness holder, bool hasReplaced = false) =>
+        TakesAddresses && Services.Keys.Any(Reaches)
+        && (hasReplaced ? !holder.Services.IsEmpty && !holder.Services.Keys.Any(holder.Reaches) : holder.ReachesNothing);
+
+    public bool Reaches(string service) => Of(service).Answering > 0;
+
+    private ServiceReach Of(string service) => Services.GetValueOrDefault(service);
+
+    /// <summary>A holder that still has nodes for such a service has an old table.</summary>
+    private bool HasNoNodes(string service) => !IsOutdated && !Services.ContainsKey(service);
+
+    private static double Share(ServiceReach reach) => reach.Probed == 0 ? 0 : (double)reach.Answering / reach.Probed;
+}

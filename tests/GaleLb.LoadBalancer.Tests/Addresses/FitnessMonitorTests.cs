@@ -1,0 +1,138 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.DataPlane.Addresses;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State.Addresses;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace GaleLb.LoadBalancer.Tests.Addresses;
+
+/// <summary>What a replica concludes from its disk, its probes and the introduction of another one, and what it warns of.</summary>
+public sealed class FitnessMonitorTests : IAsyncDisposable
+{
+    private static readonly ServiceReach Reached = new(2, 2, false), Recovering = new(2, 0, false), Unreached = new(2, 0, true);
+
+    private readonly NodeSide _side = new();
+    private readonly ToldLogger<AddressWarnings> _log = new();
+    private readonly FitnessMonitor _monitor;
+    private readonly AddressWarnings _warnings;
+    private ImmutableArray<AddressConflict> _conflicts = [];
+    private ServiceReach _reach = Reached;
+    private string? _disk;
+    private ulong _otherIndex = 7;
+
+    public FitnessMonitorTests()
+    {
+        TableView table = new(new ForwardingTable(new LogIndex(7), [], [], []) { Digest = "7" }, InKernel: true, null);
+        _monitor = new FitnessMonitor(
+            () => _side.Replica.Status with { DiskFailure = _disk }, () => table, _side.Network, () => Web(_reach), () => true, _side.Time,
+            NullLogger<FitnessMonitor>.Instance);
+        _warnings = new AddressWarnings(() => _monitor.View, () => _conflicts, _side.Time, _log);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _warnings.DisposeAsync();
+        await _monitor.DisposeAsync();
+        await _side.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Disk_FailsAndRecovers_IsOutdatedAfterSecondsAndUntilItHasCaughtUp()
+    {
+        (await RunAsync(1, Reached)).Own.IsCurrent.Should().BeTrue();
+        (_disk, _otherIndex) = ("full", 9);
+        (await RunAsync(2, Reached)).Own.Should().Match<ReplicaFitness>(own => !own.IsCurrent && !own.IsOutdated);
+        (await RunAsync(2, Reached)).Unfitness.Should().Contain("its disk takes no writes");
+
+        _disk = null;
+        (await RunAsync(20, Reached)).Own.IsOutdated.Should().BeTrue("it is still behind");
+        _otherIndex = 7;
+        (await RunAsync(1, Reached)).Should().Match<FitnessView>(view => view.Own.IsCurrent && view.Unfitness == null);
+    }
+
+    [Fact]
+    public async Task Disk_HasRoomNowAndThen_StaysOutdated()
+    {
+        _disk = "full";
+        await RunAsync(4, Reached);
+
+        _disk = null;
+
+        (await RunAsync(9, Reached)).Own.IsOutdated.Should().BeTrue();
+    }
+
+    /// <summary>The other one runs a release that reports no fitness.</summary>
+    [Fact]
+    public async Task Replica_HasFaultsButNoBetterOneIsKnown_WarnsAndStaysReady()
+    {
+        await RunAsync(1, other: null);
+        (_disk, _reach) = ("full", Unreached);
+
+        (await RunAsync(10, other: null)).Unfitness.Should().BeNull();
+        _warnings.Read().Should().ContainSingle().Which.Should().StartWith("this replica reaches no node of service web;");
+    }
+
+    [Fact]
+    public async Task Nodes_AnswerOnlyTheOtherReplica_IsUnfitUntilTheyAnswerReliably()
+    {
+        _reach = Unreached;
+        (await RunAsync(3, Reached)).Unfitness.Should().Be("this replica reaches no node, and another one does");
+        _log.Lines.Should().ContainSingle();
+
+        _reach = Recovering;
+        (await RunAsync(1, Reached)).Unfitness.Should().NotBeNull();
+        _reach = Reached;
+        (await RunAsync(1, Reached)).Unfitness.Should().BeNull();
+        _log.Lines.Last().Should().StartWith("This warning no longer applies: this replica reaches no node");
+    }
+
+    /// <summary>A firewall may pass only the packets of clients.</summary>
+    [Fact]
+    public async Task Nodes_HaveNeverAnsweredAnyReplica_AreNoWarning()
+    {
+        _reach = Unreached;
+
+        (await RunAsync(3, Unreached)).Unfitness.Should().BeNull();
+        _warnings.Read().Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Conflicts_OfOneMachine_AreOneWarning()
+    {
+        _conflicts =
+            [.. Enumerable.Range(1, 7).Select(n => new AddressConflict(IPAddress.Parse($"192.0.2.{n}"), "02:00:00:00:00:07", "pub"))];
+
+        await RunAsync(3, Reached);
+
+        _log.Lines.Should().ContainSingle().Which.Should()
+            .Match("another machine, 02:00:00:00:00:07 on pub, also answers for 192.0.2.1, *, 192.0.2.5 and 2 more; *");
+    }
+
+    private static ImmutableDictionary<string, ServiceReach> Web(ServiceReach reach) =>
+        ImmutableDictionary<string, ServiceReach>.Empty.Add("web", reach);
+
+    /// <param name="other">What the other replica reports each second.</param>
+    private async Task<FitnessView> RunAsync(int seconds, ServiceReach? other)
+    {
+        for (int second = 0; second < seconds; second++)
+        {
+            _side.Time.Advance(TimeSpan.FromSeconds(1));
+            _side.Meet(new Rpc.V1.Introduction
+            {
+                MemberId = 0x22,
+                Address = "127.0.0.2:9090",
+                KernelIndex = _otherIndex,
+                Fitness = other is { } reach ? FitnessCodec.Write(new ReplicaFitness(true, true, false, Web(reach), LogIndex.Zero)) : null,
+            });
+            await _monitor.RunOnceAsync(CancellationToken.None);
+            await _warnings.RunOnceAsync(CancellationToken.None);
+        }
+
+        return _monitor.View;
+    }
+}

@@ -1,0 +1,193 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.State.Addresses;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.State.Tests.Addresses;
+
+/// <summary>Addresses leave a holder that reaches no node or cannot write, but only for a replica that serves them better.</summary>
+public sealed class ReplicaFitnessTests
+{
+    private static readonly IPAddress Vip = IPAddress.Parse("192.0.2.1"), Source = IPAddress.Parse("10.0.0.51");
+    private static readonly MemberId One = new(0x11), Two = new(0x12), Three = new(0x13);
+    private static readonly ImmutableArray<MemberId> Voters = [One, Two, Three];
+    private static readonly Membership Members = new(Voters.Select(v => new Member(v, $"{v}", MemberRole.Voter)));
+    private static readonly Term Term = new(1);
+    private static readonly ServiceReach All = new(4, 4, false), Some = new(4, 1, false), Doubt = new(4, 0, false), None = new(4, 0, true);
+    private static readonly ReplicaFitness Good = With(All, All), Outdated = Good with { IsCurrent = false, IsOutdated = true };
+
+    private readonly Cluster _cluster = Cluster.Bootstrapped(
+        null, Cluster.Service("web", 80, "192.0.2.1"), Cluster.Service("db", 5432, "192.0.2.1"));
+    private readonly AddressLeases _leases;
+    private readonly Dictionary<MemberId, ReplicaFitness> _fitness = Voters.ToDictionary(v => v, _ => Good);
+    private readonly Dictionary<MemberId, HeldAddresses> _replicas = Voters.ToDictionary(v => v, v => new HeldAddresses(v, v.Value));
+    private TimeSpan _now = TimeSpan.FromSeconds(100);
+
+    public ReplicaFitnessTests()
+    {
+        _leases = new AddressLeases { FitnessOf = member => _fitness.GetValueOrDefault(member, ReplicaFitness.Unknown) };
+        _leases.BecomeLeader(Term, _now);
+        Run(One, Two, Three);
+        HolderOf(Vip).Should().Be(One);
+    }
+
+    public static TheoryData<string> Names => [.. Cases.Keys];
+
+    private static Dictionary<string, (ReplicaFitness Holder, ReplicaFitness Other, bool Moves)> Cases => new(StringComparer.Ordinal)
+    {
+        ["the holder reaches no node"] = (With(None, None), Good, true),
+        ["it reaches none of one service"] = (With(All, None), Good, true),
+        ["the other reaches a few of that service"] = (With(All, None), With(All, Some), true),
+        ["its disk is full"] = (Outdated, Good, true),
+        ["it still has a node that was drained"] = (Outdated, Good with { Services = Good.Services.Remove("db") }, true),
+        ["the other is outdated, but reaches the nodes"] = (With(None, None), Outdated, true),
+        ["the fault is new"] = (With(Doubt, Doubt), Good, false),
+        ["it reaches fewer nodes"] = (With(Some, Some), Good, false),
+        ["nobody reaches the nodes"] = (With(None, None), With(None, None), false),
+        ["the other has just lost them too"] = (With(None, None), With(Doubt, Doubt), false),
+        ["the other lacks the other service"] = (With(All, None), With(None, All), false),
+        ["the other serves the other service worse"] = (With(All, None), With(Some, All), false),
+        ["the other is not ready"] = (With(None, None), Good with { TakesAddresses = false }, false),
+        ["the other does not say"] = (With(None, None), ReplicaFitness.Unknown, false),
+        ["both disks are full"] = (Outdated, Outdated, false),
+        ["the other disk has just failed too"] = (Outdated, Good with { IsCurrent = false }, false),
+        ["the other is further behind"] = (Outdated, Good with { TableIndex = new LogIndex(6) }, false),
+        ["the other is up to date, but reaches no node"] = (Outdated, With(None, None), false),
+        ["the holder is only behind, as with a slow disk"] = (Good with { TableIndex = new LogIndex(1) }, Good, false),
+    };
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void Address_HolderHasAFault_MovesOnceIfTheOtherServesItBetter(string name)
+    {
+        (_fitness[One], _fitness[Two], bool moves) = Cases[name];
+        _fitness[Three] = Good with { TakesAddresses = false };
+        _fitness[Two].Replaces(_fitness[One], ["web", "db"]).Should().Be(moves);
+
+        Run(One, Two, Three);
+        HolderOf(Vip).Should().Be(moves ? Two : One);
+
+        LogIndex index = _cluster.State.AppliedIndex;
+        Run(One, Two, Three);
+        _fitness[One] = Good;
+        _fitness[Two] = Good;
+        Run(One, Two, Three);
+        _cluster.State.AppliedIndex.Should().Be(index, "the address neither flaps nor returns");
+    }
+
+    /// <summary>With BGP, both would withdraw their routes.</summary>
+    [Fact]
+    public void Replaces_AnyTwoReplicas_NeverHoldsForBoth()
+    {
+        ServiceReach[] reaches = [All, Some, Doubt, None];
+        ReplicaFitness[] all =
+        [
+            .. from web in reaches
+               from db in reaches
+               from disk in Enumerable.Range(0, 3)
+               select With(web, db) with { IsCurrent = disk == 0, IsOutdated = disk == 2 },
+        ];
+
+        (from one in all from other in all where Yields(one, other) && Yields(other, one) select (one, other)).Should().BeEmpty();
+
+        static bool Yields(ReplicaFitness holder, ReplicaFitness to) =>
+            to.Replaces(holder, ["web", "db"]) || to.StillReplaces(holder, ["web", "db"]);
+    }
+
+    [Fact]
+    public void Address_OnlyAnotherServiceIsUnreached_Stays()
+    {
+        _fitness[One] = Good with { Services = Good.Services.Add("mail", None) };
+        _fitness[Two] = Good with { Services = Good.Services.Add("mail", All) };
+
+        Run(One, Two, Three);
+
+        HolderOf(Vip).Should().Be(One);
+    }
+
+    /// <summary>The next assignment might not be committed, and nobody would have the address.</summary>
+    [Fact]
+    public void Address_NoQuorumCanWrite_Stays()
+    {
+        _fitness[One] = _fitness[Three] = Outdated;
+
+        Run(One, Two, Three);
+
+        HolderOf(Vip).Should().Be(One);
+    }
+
+    [Fact]
+    public void Holder_Fails_TheFittestTakesOverAndTheLastOneKeepsTheAddress()
+    {
+        _fitness[Two] = With(None, None);
+
+        Run(moves: false, Two, Three);
+        HolderOf(Vip).Should().Be(Three);
+
+        Run(Two);
+        HolderOf(Vip).Should().Be(Two);
+        _replicas[Two].Until(IpKey.Of(Vip)).Should().BeGreaterThan(_now);
+    }
+
+    [Fact]
+    public void Move_ToAReplicaThatWouldLoseTheAddress_Waits()
+    {
+        _fitness[Two] = With(None, None);
+        _cluster.Apply(new MoveAddress(Vip, Two)).IsOk.Should().BeTrue();
+
+        Run(moves: false, One, Two, Three);
+
+        HolderOf(Vip).Should().Be(One);
+    }
+
+    [Fact]
+    public void Source_ItsReplicaReachesNoNode_IsElsewhereUntilOneAnswersReliably()
+    {
+        _cluster.Apply(new SetSourceAddresses(One, [Source])).IsOk.Should().BeTrue();
+        _fitness[One] = With(All, None);
+        Run(One, Two, Three);
+        HolderOf(Source).Should().Be(One, "it still serves one service");
+
+        _fitness[One] = With(None, None);
+        Run(One, Two, Three);
+        MemberId other = HolderOf(Source);
+        other.Should().NotBe(One);
+
+        _cluster.Apply(new MoveAddress(Source, One)).IsOk.Should().BeTrue();
+        _fitness[One] = With(Doubt, Doubt);
+        Run(One, Two, Three);
+        HolderOf(Source).Should().Be(other);
+
+        _fitness[One] = Good;
+        Run(One, Two, Three);
+        HolderOf(Source).Should().Be(One);
+    }
+
+    private static ReplicaFitness With(ServiceReach web, ServiceReach db) => new(
+        TakesAddresses: true, IsCurrent: true, IsOutdated: false,
+        ImmutableDictionary<string, ServiceReach>.Empty.Add("web", web).Add("db", db), new LogIndex(7));
+
+    private MemberId HolderOf(IPAddress address) => _cluster.State.Addresses[IpKey.Of(address)].Holder;
+
+    private void Run(params MemberId[] asking) => Run(moves: true, asking);
+
+    /// <summary>These replicas ask in turn for two seconds. No address ever has two holders.</summary>
+    private void Run(bool moves, params MemberId[] asking)
+    {
+        for (TimeSpan end = _now + TimeSpan.FromSeconds(2); _now < end; _now += AddressLeases.Interval)
+        {
+            foreach (MemberId member in asking)
+            {
+                LeaseRequest request = _replicas[member].Ask(true, Term, null);
+                _replicas[member].Answered(request, _leases.Answer(Term, _cluster.State, request, _now)!, _now);
+                foreach (AssignAddress decided in _leases.Decide(_cluster.State, () => Members, _now))
+                    _cluster.Apply(decided);
+                foreach (MoveAddress move in moves ? _leases.FindBetterHolders(_cluster.State, () => Members, _now) : [])
+                    _cluster.Apply(move);
+                _replicas.Values.SelectMany(r => r.All).Where(h => h.Until > _now).Should().OnlyHaveUniqueItems(h => h.Address.Address);
+            }
+        }
+    }
+}
