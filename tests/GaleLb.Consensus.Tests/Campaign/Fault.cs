@@ -50,6 +50,9 @@ internal sealed record Fault(FaultKind Kind, int At, int? Lasts, ImmutableArray<
 {
     public const int Leader = -1;
 
+    /// <summary>Whether damage hits the last byte of the log, as half of it does.</summary>
+    public bool DamagesEnd => Kind == FaultKind.Damage && At % 2 == 0;
+
     public override string ToString()
     {
         string machines = string.Join(", ", Machines.Select(machine => machine == Leader ? "leader" : $"{machine}"));

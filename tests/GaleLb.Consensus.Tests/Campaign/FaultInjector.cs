@@ -47,7 +47,7 @@ internal sealed class FaultInjector(
                 if (target.HadPowerFailure || target.Stops > 0)
                     return null;
                 restart = await StopAsync(targets);
-                target.Disk.Damage(random, atEnd: random.Next(2) == 0);
+                target.Disk.Damage(random, fault.DamagesEnd);
                 return restart;
             case FaultKind.ReplaceDisk:
                 // Empty replicas that cannot reach the others may form another cluster (docs/decisions/0004).

@@ -60,7 +60,8 @@ internal sealed class Planter(PlantedBug bug)
     {
         PlantedBug.LogNotSynced or PlantedBug.AnswerBeforeDisk or PlantedBug.DirectoryNeverSynced => plan.Has(FaultKind.PowerFailure),
         PlantedBug.VoteForgotten => plan.Has(FaultKind.Kill),
-        PlantedBug.MarkNotWritten or PlantedBug.IncompleteNotWritten => plan.Has(FaultKind.Damage),
+        PlantedBug.MarkNotWritten or PlantedBug.IncompleteNotWritten =>
+            !plan.Has(FaultKind.PowerFailure) && plan.Faults.Any(f => f is { DamagesEnd: true, Machines: not [Fault.Leader] }),
         PlantedBug.ApplyDependsOnReplica => plan.HasState,
         PlantedBug.QuorumAssumed or PlantedBug.EarlierLeaderForgotten or PlantedBug.ReassignEarly =>
             plan is { HasState: true, LeaseReads: false } && plan.Has(FaultKind.Isolate),
