@@ -8,6 +8,7 @@ namespace GaleLb.Consensus.Tests.Campaign;
 internal sealed class CampaignRunner(CampaignOptions options, Action<string> print)
 {
     private const int ParallelMin = 3;
+    private const string Summary = "fuzz consensus:";
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _unfinished = [];
@@ -30,19 +31,18 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
         IEnumerable<StormPlan> plans = Enumerable.Range(options.Seed, options.Seeds).Select(StormPlan.Draw)
             .Where(plan => !options.ProvePlants || Planter.MayShow(options.Plant, plan))
             .SelectMany(plan => Enumerable.Repeat(plan, options.Times));
-        await Parallel.ForEachAsync(plans, parallel, async (plan, _) =>
+        await Parallel.ForEachAsync(plans, parallel, async (plan, ended) =>
         {
-            await WaitForCapacityAsync(clock);
-            cancellation.ThrowIfCancellationRequested();
+            await WaitForCapacityAsync(clock, ended);
             Interlocked.Increment(ref _running);
-            StormResult result = await Storm.RunAsync(plan, options.Plant, clock, options.Trace ? print : null);
+            StormResult result = await Storm.RunAsync(plan, options.Plant, clock, options.Trace ? print : null, ended);
             Interlocked.Decrement(ref _running);
             Report(result);
         });
         double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
         string unfinished = string.Concat(_unfinished.Select(u => $", {u.Value} not checked to the end ({u.Key})"));
         print(
-            $"fuzz consensus: {_runs} seeds, {_failed} failed{unfinished}, {_acknowledged:N0} writes acknowledged, {_leaders:N0} leaders "
+            $"{Summary} {_runs} seeds, {_failed} failed{unfinished}, {_acknowledged:N0} writes acknowledged, {_leaders:N0} leaders "
             + $"elected, {_taken:N0} addresses taken, {_compared:N0} digests compared, "
             + $"{seconds:F0} s, {Environment.CpuUsage.TotalTime.TotalSeconds / _runs:F2} s of processor time per seed");
         return _failed;
@@ -54,7 +54,7 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
         bool areFound = true;
         foreach (PlantedBug bug in options.Plant == PlantedBug.None ? Enum.GetValues<PlantedBug>()[1..] : [options.Plant])
         {
-            string found = await FindAsync(options, bug);
+            string found = await FindAsync(options, bug, print);
             areFound &= found.Length > 0;
             print($"{bug,-24}{(found.Length > 0 ? found : "NOT FOUND")}");
         }
@@ -63,12 +63,15 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
     }
 
     /// <summary>Returns the first failure with a planted bug; empty if there is none.</summary>
-    public static async Task<string> FindAsync(CampaignOptions options, PlantedBug bug)
+    private static async Task<string> FindAsync(CampaignOptions options, PlantedBug bug, Action<string> print)
     {
         using CancellationTokenSource found = new();
         string first = "";
         CampaignRunner runner = new(options with { Plant = bug }, text =>
         {
+            // The summary comes only if the bug was not found, and says which runs were not checked to the end.
+            if (options.Trace || text.StartsWith(Summary, StringComparison.Ordinal))
+                print(text);
             if (!text.StartsWith("FAILED", StringComparison.Ordinal) || found.IsCancellationRequested)
                 return;
             first = string.Join(' ', text.Split('\n').Take(2));
@@ -87,10 +90,10 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
     }
 
     /// <summary>Waits until the clusters that already run leave enough processor time for another one.</summary>
-    private async Task WaitForCapacityAsync(PunctualClock clock)
+    private async Task WaitForCapacityAsync(PunctualClock clock, CancellationToken cancellation)
     {
         for (long timeouts = clock.Timeouts; clock.Timeouts == timeouts && Volatile.Read(ref _running) >= ParallelMin;)
-            await Task.Delay(50);
+            await Task.Delay(50, cancellation);
     }
 
     private void Report(StormResult result)

@@ -37,6 +37,9 @@ internal enum FaultKind
 
     /// <summary>The leader is asked to transfer leadership to the machine's replica.</summary>
     Transfer,
+
+    /// <summary>The process ends, and returns with a later term, like a candidate whose requests for votes were all lost.</summary>
+    LaterTerm,
 }
 
 /// <summary>One fault of a storm.</summary>

@@ -71,6 +71,12 @@ internal sealed class FaultInjector(
                 }
 
                 return null;
+            case FaultKind.LaterTerm:
+                if (target.DiskFaults > 0 || !cluster.Running.Any(n => n.Number == target.Number && !n.Replica.Status.DirectoryEmpty))
+                    return null;
+                restart = await StopAsync(targets);
+                target.Disk.RaiseTerm();
+                return restart;
             default:
                 throw new ArgumentOutOfRangeException(nameof(fault), fault.Kind, "Unknown fault.");
         }

@@ -1,3 +1,4 @@
+using GaleLb.State.Log;
 using GaleLb.Storage;
 using GaleLb.TestKit;
 
@@ -90,6 +91,15 @@ internal sealed class MemoryDisk(string location, Func<DiskOperation, DiskOperat
                 return;
             }
         }
+    }
+
+    /// <summary>Adds three to the term of a stopped replica.</summary>
+    public void RaiseTerm()
+    {
+        ReplicaStore store = ReplicaStore.Open(this, new StoreOptions(), () => throw new InvalidOperationException("It has no replica."));
+        List<DiskOperation> operations = [];
+        store.WriteHardState(new HardState(new Term(store.Recovery.HardState.Term.Value + 3), store.Self), operations);
+        operations.ForEach(operation => Execute(operation));
     }
 
     public void Dispose()

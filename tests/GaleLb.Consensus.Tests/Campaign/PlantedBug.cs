@@ -58,10 +58,12 @@ internal sealed class Planter(PlantedBug bug)
     /// <summary>Whether a plan has what a bug needs to show. The search for the bug leaves out other plans.</summary>
     public static bool MayShow(PlantedBug bug, StormPlan plan) => bug switch
     {
-        PlantedBug.LogNotSynced or PlantedBug.AnswerBeforeDisk or PlantedBug.DirectoryNeverSynced => plan.Has(FaultKind.PowerFailure),
+        PlantedBug.LogNotSynced or PlantedBug.AnswerBeforeDisk => plan.Has(FaultKind.PowerFailure),
+        PlantedBug.DirectoryNeverSynced => plan.Faults.Any(f => f.Kind == FaultKind.PowerFailure && f.Machines.Length == plan.Count),
         PlantedBug.VoteForgotten => plan.Has(FaultKind.Kill),
         PlantedBug.MarkNotWritten or PlantedBug.IncompleteNotWritten =>
             !plan.Has(FaultKind.PowerFailure) && plan.Faults.Any(f => f is { DamagesEnd: true, Machines: not [Fault.Leader] }),
+        PlantedBug.HigherTermIgnored => plan.Faults is [.., { Kind: FaultKind.LaterTerm }],
         PlantedBug.ApplyDependsOnReplica => plan.HasState,
         PlantedBug.QuorumAssumed or PlantedBug.EarlierLeaderForgotten or PlantedBug.ReassignEarly =>
             plan is { HasState: true, LeaseReads: false } && plan.Has(FaultKind.Isolate),

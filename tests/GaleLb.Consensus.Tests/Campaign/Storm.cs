@@ -56,11 +56,13 @@ internal sealed class Storm : IAsyncDisposable
     private readonly List<Func<Task>> _lasting = [];
     private readonly PunctualClock _clock;
     private readonly Action<string>? _trace;
+    private readonly CancellationToken _cancellation;
     private string _state = "";
     private int _disks;
 
-    private Storm(StormPlan plan, PlantedBug bug, PunctualClock clock, Action<string>? trace)
+    private Storm(StormPlan plan, PlantedBug bug, PunctualClock clock, Action<string>? trace, CancellationToken cancellation)
     {
+        _cancellation = cancellation;
         _clock = clock;
         _trace = trace;
         _plan = plan;
@@ -106,9 +108,10 @@ internal sealed class Storm : IAsyncDisposable
     /// </summary>
     private long Now { get; set; }
 
-    public static async Task<StormResult> RunAsync(StormPlan plan, PlantedBug bug, PunctualClock clock, Action<string>? trace = null)
+    public static async Task<StormResult> RunAsync(
+        StormPlan plan, PlantedBug bug, PunctualClock clock, Action<string>? trace = null, CancellationToken cancellation = default)
     {
-        await using Storm storm = new(plan, bug, clock, trace);
+        await using Storm storm = new(plan, bug, clock, trace, cancellation);
         return await storm.RunAsync();
     }
 
@@ -221,7 +224,7 @@ internal sealed class Storm : IAsyncDisposable
 
     private async Task StepAsync()
     {
-        await Task.Delay(StepTime);
+        await Task.Delay(StepTime, _cancellation);
         long now = Environment.TickCount64;
         Now += Math.Min(now - _stepped, StepTime * 3 / 2);
         _stepped = now;
@@ -299,11 +302,17 @@ internal sealed class Storm : IAsyncDisposable
 
     private async Task<string[]> ReadAsync(TestCluster.Node node)
     {
+        Task<ReadResult>? read = null;
         for (long start = _clock.Timeouts; _clock.Timeouts <= start + LivenessOracle.TimeoutsMax;)
         {
-            if ((await node.Replica.ReadBarrierAsync(CancellationToken.None)).Index is not null)
+            // A read that never ends must not block the run.
+            read ??= node.Replica.ReadBarrierAsync(CancellationToken.None);
+            await Task.Delay(StepTime, _cancellation);
+            if (!read.IsCompleted)
+                continue;
+            if ((await read).Index is not null)
                 return [.. node.Machine.Commands];
-            await Task.Delay(20);
+            read = null;
         }
 
         throw new LivenessException($"liveness: replica {node.Number} answers no read");
