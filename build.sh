@@ -18,7 +18,7 @@ usage() {
 usage: ./build.sh VERB [arguments]
   deps [--build]                install what is missing (Debian 12 or newer, Ubuntu 24.04 or newer; needs root); --build: without what
                                 only tests and the demo need
-  build                         the BPF programs, bin/gale-lb, bin/gale-node, bin/galectl
+  build [--unoptimized]         the BPF programs, bin/gale-lb, bin/gale-node, bin/galectl; --unoptimized: sooner, as test uses them
   package [--check] [--suffix S] [--rpm] [--image]
                                 Debian packages and a tarball in .build/packages; --check: as lintian and others see them;
                                 --rpm: RPM packages too; --image: an OCI image too, without a registry
@@ -351,7 +351,8 @@ build_bpf() {
 	mark_fresh bpf "$now"
 }
 
-# publish PROJECT BINARY KIND : KIND is release or quick (for tests by hand: starts more slowly and is larger)
+# publish PROJECT BINARY KIND : KIND is release, unoptimized (native code that is compiled sooner, for tests), or quick (no native code,
+# for the demo: starts more slowly and is larger)
 publish() {
 	# Analyzers run when tests are built.
 	local project=$1 binary=$2 kind=$3 inputs now out=$root/.build/publish/$2 options=(-p:RunAnalyzers=false) linker
@@ -360,10 +361,13 @@ publish() {
 	if [[ -d bpf ]]; then inputs+=(bpf); fi
 	now=$(digest "$binary $kind" "${inputs[@]}")
 	[[ -x bin/$binary ]] && is_fresh "$binary" "$now" && return
-	if [[ $kind == quick ]]; then
+	if [[ $kind != release ]]; then
+		# A better kind will do.
 		[[ -x bin/$binary ]] && is_fresh "$binary" "$(digest "$binary release" "${inputs[@]}")" && return
-		out+=-quick
+		[[ -x bin/$binary ]] && is_fresh "$binary" "$(digest "$binary unoptimized" "${inputs[@]}")" && return
+		out+=-$kind
 	fi
+	if [[ $kind == unoptimized ]]; then options+=(-p:OptimizeNative=false -p:NativeDebugSymbols=false); fi
 	linker=$(command -v "clang-$(clang_version)" || echo clang)
 	if [[ $kind == quick ]]; then
 		# Restored as for a release, since lock files name what that needs.
@@ -380,8 +384,11 @@ publish() {
 }
 
 verb_build() {
-	(($# == 0)) || die 2 "build: takes no arguments"
-	build_all release
+	case $* in
+	"") build_all release ;;
+	--unoptimized) build_all unoptimized ;;
+	*) die 2 "build: unknown argument $*; --unoptimized is known" ;;
+	esac
 }
 
 build_all() { # KIND, as for publish
@@ -482,7 +489,7 @@ verb_test() { # [NAME...] [--filter FILTER]
 	else
 		build_tests "${selected[@]}"
 	fi
-	run_tests "${options[@]}" --filter "$filter" --first 'e2e/GaleLb.E2E.Tests=./build.sh build' "${selected[@]}"
+	run_tests "${options[@]}" --filter "$filter" --first 'e2e/GaleLb.E2E.Tests=./build.sh build --unoptimized' "${selected[@]}"
 	totals
 }
 
