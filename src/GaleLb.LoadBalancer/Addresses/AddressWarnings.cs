@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Addresses;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Addresses;

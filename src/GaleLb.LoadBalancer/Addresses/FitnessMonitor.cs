@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
 using GaleLb.State.Forwarding;

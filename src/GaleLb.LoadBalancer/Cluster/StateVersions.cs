@@ -1,4 +1,5 @@
 using System.Globalization;
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.State;
 using GaleLb.State.Log;
@@ -8,25 +9,22 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// <summary>Decides which state versions this replica supports and when the leader may raise the cluster's version.</summary>
 internal static class StateVersions
 {
-    /// <summary>
-    /// If set, a replica behaves like an older release that supports state versions up to this one. Tests use it to rehearse upgrades.
-    /// </summary>
-    public const string RehearsalVariable = "GALE_STATE_VERSION_MAX";
-
     /// <summary>The highest version that this process may apply.</summary>
     /// <exception cref="InvalidDataException">The value is not a state version that this program supports.</exception>
     public static uint Rehearsed(Func<string, string?> variable, ILogger log)
     {
-        if (variable(RehearsalVariable) is not { Length: > 0 } text)
+        if (variable(ClusterMachine.RehearsalVariable) is not { Length: > 0 } text)
             return ClusterState.StateVersionMax;
         if (!uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint version)
             || version is 0 or > ClusterState.StateVersionMax)
         {
-            throw new InvalidDataException($"{RehearsalVariable}: \"{text}\"; expected 1 to {ClusterState.StateVersionMax}");
+            throw new InvalidDataException(
+                $"{ClusterMachine.RehearsalVariable}: \"{text}\"; expected 1 to {ClusterState.StateVersionMax}");
         }
 
         log.LogWarning(
-            "{Variable} is set: like an older release, this replica supports state versions up to {Version}", RehearsalVariable, version);
+            "{Variable} is set: like an older release, this replica supports state versions up to {Version}",
+            ClusterMachine.RehearsalVariable, version);
         return version;
     }
 

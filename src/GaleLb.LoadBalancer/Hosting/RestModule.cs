@@ -22,11 +22,14 @@ internal sealed class RestModule : IAsyncDisposable
             () => cluster.Machine.State);
         NodeRequestParser definitions = new(nodes.Access, nodes.Observations, () => cluster.Machine.State);
         SlowReads slow = new();
+        ReplicaParts parts = new(
+            cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
+            cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Missing);
         Server = ApiServer.Build(
             options,
             [
-                new StatusApi(cluster, plane, states, watches, options, time).Map,
-                new ClusterApi(cluster, plane, states, orders).Map,
+                new StatusApi(parts, states, watches, options, time).Map,
+                new ClusterApi(parts, cluster.Members, states, orders).Map,
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(states, cluster.Settings, orders).Map,
                 new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, orders).Map,

@@ -1,5 +1,4 @@
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Cluster;
 using GaleLb.State;
 using GaleLb.State.History;
 using GaleLb.State.Log;
@@ -14,6 +13,11 @@ namespace GaleLb.LoadBalancer.Local;
 /// <param name="versionMax">The highest state version that this replica supports and advertises.</param>
 internal sealed class ClusterMachine(LogClock clock, uint versionMax = ClusterState.StateVersionMax) : IReplicatedStateMachine
 {
+    /// <summary>
+    /// If set, a replica behaves like an older release that supports state versions up to this one. Tests use it to rehearse upgrades.
+    /// </summary>
+    public const string RehearsalVariable = "GALE_STATE_VERSION_MAX";
+
     private readonly ClusterStateMachine _machine = new(versionMax);
     private volatile StateHistory _history = StateHistory.Empty;
     private Action _changed = static () => { };
@@ -76,7 +80,7 @@ internal sealed class ClusterMachine(LogClock clock, uint versionMax = ClusterSt
     private UnfitMachineException Unfit(UnsupportedStateVersionException error) => new(
         error.Version > ClusterState.StateVersionMax
             ? error.Message
-            : $"The cluster's state has version {error.Version}, but {StateVersions.RehearsalVariable} limits this replica to version "
+            : $"The cluster's state has version {error.Version}, but {RehearsalVariable} limits this replica to version "
             + $"{versionMax}. Unset it.",
         error);
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Options;
-using GaleLb.LoadBalancer.Hosting;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Local;
@@ -43,7 +43,7 @@ internal sealed record ReplicaIdentity(IPEndPoint Endpoint, ImmutableArray<strin
         IPEndPoint endpoint = own[0].ToEndPoint();
         return new ReplicaIdentity(
             endpoint, [.. list.Select(a => a.ToString())], new IPEndPoint(endpoint.Address, options.PrivateInterface.ApiPort).ToString(),
-            CommandLine.Version)
+            ProgramCommandLine.Version.Split('+')[0])
         {
             IsWitness = options.Quorum.IsWitness,
         };

@@ -4,7 +4,6 @@ using GaleLb.Api;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -19,7 +18,7 @@ namespace GaleLb.LoadBalancer.Rest;
 /// Members have no ETag, so <c>If-Match</c> is refused. Adding a member again, or removing one that is gone, changes nothing. With an
 /// Idempotency-Key a transfer can be repeated.
 /// </remarks>
-internal sealed class ClusterApi(ClusterModule cluster, DataPlaneModule plane, StateReader states, CommandRunner orders)
+internal sealed class ClusterApi(ReplicaParts parts, MembershipService membership, StateReader states, CommandRunner orders)
 {
     public void Map(ApiRoutes routes)
     {
@@ -31,9 +30,9 @@ internal sealed class ClusterApi(ClusterModule cluster, DataPlaneModule plane, S
 
     private ClusterDocument Describe()
     {
-        ReplicaStatus status = cluster.Replica.Status;
+        ReplicaStatus status = parts.Replica.Status;
         ImmutableArray<MemberDocument> members = [.. status.Membership.Members.Select(m => Describe(m, status))];
-        var nonMembers = cluster.Network.Directory.All
+        var nonMembers = parts.Network.Directory.All
             .Where(p => p.Introduction is not null && status.Membership.Find(p.Id) is null)
             .ToLookup(p => p.Refusal is not null);
         var atEqualIndex = members
@@ -47,9 +46,9 @@ internal sealed class ClusterApi(ClusterModule cluster, DataPlaneModule plane, S
             Term = status.Term.Value,
             Members = members,
             Waiting = [.. nonMembers[false].Select(p => NonMember(p, "not a member; to add it: POST /api/v1/cluster/members"))],
-            Refused = [.. cluster.Network.Directory.All.Where(p => p.Refusal is not null).Select(p => NonMember(p, p.Refusal!))],
-            Founding = WaitingReason.Of(cluster) is { Waiting: true, Reason: var reason } ? reason : null,
-            DigestsAgree = cluster.Digests.Alarm is null
+            Refused = [.. parts.Network.Directory.All.Where(p => p.Refusal is not null).Select(p => NonMember(p, p.Refusal!))],
+            Founding = WaitingReason.Of(parts) is { Waiting: true, Reason: var reason } ? reason : null,
+            DigestsAgree = parts.Digests.Alarm is null
             && atEqualIndex.All(same => same.Select(m => m.TableDigest).Distinct(StringComparer.Ordinal).Count() == 1),
         });
     }
@@ -57,7 +56,7 @@ internal sealed class ClusterApi(ClusterModule cluster, DataPlaneModule plane, S
     private MemberDocument Describe(Member member, ReplicaStatus status)
     {
         // Read once: index and digest must belong to one table.
-        TableView own = plane.Tables.View;
+        TableView own = parts.Tables.View;
         if (member.Id == status.Self)
         {
             return new MemberDocument
@@ -66,21 +65,21 @@ internal sealed class ClusterApi(ClusterModule cluster, DataPlaneModule plane, S
                 Address = member.Address,
                 Role = RoleName(member, status),
                 Vacant = member.Vacant,
-                Witness = cluster.Identity.IsWitness,
+                Witness = parts.Identity.IsWitness,
                 Reachable = true,
                 MatchIndex = status.LastIndex.Value,
-                ConfigDigest = cluster.File.Digest,
+                ConfigDigest = parts.File.Digest,
                 AppliedIndex = own.Index.Value,
                 TableDigest = own.Digest,
-                ApiAddress = cluster.Identity.ApiAddress,
-                Version = cluster.Identity.Version,
-                Differences = Differences(cluster.Settings.OwnDifferences, fromTheCluster: true),
+                ApiAddress = parts.Identity.ApiAddress,
+                Version = parts.Identity.Version,
+                Differences = Differences(parts.Settings.OwnDifferences, fromTheCluster: true),
             };
         }
 
-        PeerRecord? peer = cluster.Network.Directory.Find(member.Id);
+        PeerRecord? peer = parts.Network.Directory.Find(member.Id);
         ulong? match = status.Progress.FirstOrDefault(p => p.Id == member.Id)?.Match.Value;
-        bool reachable = peer is { Refusal: null } && cluster.Network.IsReachable(peer);
+        bool reachable = peer is { Refusal: null } && parts.Network.IsReachable(peer);
         return new MemberDocument
         {
             Id = member.Id.ToString(),
@@ -172,7 +171,7 @@ internal sealed class ClusterApi(ClusterModule cluster, DataPlaneModule plane, S
     {
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         timeout.CancelAfter(CommandRunner.OrderTimeout);
-        CommandResult result = await cluster.Members.SubmitAsync(order, timeout.Token);
+        CommandResult result = await membership.SubmitAsync(order, timeout.Token);
         if (result.Answer is not { } answer)
             return Problem.NoLeader(result.Failure + (result.Unknown ? "; GET /api/v1/cluster shows the result." : "."));
         if (!answer.IsOk)

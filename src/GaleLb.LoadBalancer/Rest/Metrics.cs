@@ -4,7 +4,6 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.Rpc.Security;
 using GaleLb.State;
@@ -23,17 +22,17 @@ internal static class Metrics
 
     private const int BlockSeriesMax = 100;
 
-    public static string Write(ClusterModule cluster, DataPlaneModule plane, bool isReady, WatchHub watches, RestOptions options)
+    public static string Write(ReplicaParts parts, bool isReady, WatchHub watches, RestOptions options)
     {
-        ReplicaStatus status = cluster.Replica.Status;
-        ClusterState state = cluster.Machine.State;
-        TableView table = plane.Tables.View;
-        DataPlaneStatus forwarding = plane.DataPlane.Status;
+        ReplicaStatus status = parts.Replica.Status;
+        ClusterState state = parts.Machine.State;
+        TableView table = parts.Tables.View;
+        DataPlaneStatus forwarding = parts.DataPlane.Status;
         StringBuilder text = new();
         Gauge(text, "galelb_ready", "1 while clients may be sent to this replica, as /readyz says.", isReady ? 1UL : 0);
         Gauge(text, "galelb_raft_term", "The current term.", status.Term.Value);
         Gauge(text, "galelb_raft_is_leader", "1 on the replica that leads.", status.Role == RaftRole.Leader ? 1UL : 0);
-        Gauge(text, "galelb_raft_leader_contact", "1 while a leader is in contact.", cluster.Contact.IsPresent ? 1UL : 0);
+        Gauge(text, "galelb_raft_leader_contact", "1 while a leader is in contact.", parts.Contact.IsPresent ? 1UL : 0);
         Gauge(
             text, "galelb_raft_log_incomplete", "1 while entries that this replica acknowledged are, or may be, lost to its disk.",
             status.Loss == LogLoss.None ? 0UL : 1);
@@ -45,7 +44,7 @@ internal static class Metrics
         Gauge(text, "galelb_raft_members", "Members of the configuration.", (ulong)status.Membership.Members.Length);
         Gauge(
             text, "galelb_cluster_digests_agree", "0 while another replica has a different forwarding table at the same index.",
-            cluster.Digests.Alarm is null ? 1UL : 0);
+            parts.Digests.Alarm is null ? 1UL : 0);
         Nodes(text, state.Tally);
         OnBackup(text, state);
         Gauge(text, "galelb_table_applied_index", "The log index of the table derived last.", table.Index.Value);
@@ -53,7 +52,7 @@ internal static class Metrics
             text, "galelb_table_in_kernel", "1 while the kernel forwards by that table.",
             table is { InKernel: true, Error: null } ? 1UL : 0);
         // A witness has no packet programs, and nobody should be warned of that.
-        if (!cluster.Identity.IsWitness)
+        if (!parts.Identity.IsWitness)
             Gauge(text, "galelb_data_plane_attached", "1 while the packet programs are attached.", forwarding.Attached ? 1UL : 0);
         Gauge(
             text, "galelb_data_plane_unresolved_nodes", "Nodes without a resolved next hop here.",
@@ -75,10 +74,10 @@ internal static class Metrics
             Gauge(
                 text, "galelb_certificate_accepted", "0 while others reject this replica's certificate.", certificate.IsAccepted ? 1UL : 0);
         }
-        Traffic(text, plane.DataPlane.ReadCounters());
-        Blocks(text, state, plane.DataPlane);
-        if (plane.Options.MovesAddresses)
-            Addresses(text, state.Addresses.Values.Where(a => a.IsSource || !plane.Options.RoutesAddresses), plane.DataPlane);
+        Traffic(text, parts.DataPlane.ReadCounters());
+        Blocks(text, state, parts.DataPlane);
+        if (parts.Options.MovesAddresses)
+            Addresses(text, state.Addresses.Values.Where(a => a.IsSource || !parts.Options.RoutesAddresses), parts.DataPlane);
         ProcessMetrics.Write(text);
         return text.ToString();
     }

@@ -1,6 +1,5 @@
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Addresses;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.Rpc.Security;
 

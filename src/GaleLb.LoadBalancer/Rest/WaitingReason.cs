@@ -1,5 +1,4 @@
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Peers;
 
 namespace GaleLb.LoadBalancer.Rest;
@@ -11,16 +10,16 @@ internal static class WaitingReason
     /// The consensus engine only knows that it hears no other replica, and recommends to add this one to a cluster. That does not help if
     /// they refuse each other, if they use another engine, or if this machine is a copy.
     /// </summary>
-    public static BootstrapStatus Of(ClusterModule cluster)
+    public static BootstrapStatus Of(ReplicaParts parts)
     {
-        ReplicaStatus status = cluster.Replica.Status;
+        ReplicaStatus status = parts.Replica.Status;
         if (status.LeaderContact)
             return status.Bootstrap;
-        string own = cluster.Identity.Address;
+        string own = parts.Identity.Address;
         if (status.Membership.Find(status.Self)?.Address is { } original && original != own)
             return Copy(own, original);
-        PeerRecord[] refusing = [.. cluster.Network.Directory.All.Where(
-            peer => peer.Refusal is not null && cluster.Network.IsReachable(peer))];
+        PeerRecord[] refusing = [.. parts.Network.Directory.All.Where(
+            peer => peer.Refusal is not null && parts.Network.IsReachable(peer))];
         if (refusing.FirstOrDefault(peer => peer.Id == status.Self) is { } twin)
             return Copy(own, twin.Address);
         if (refusing.Select(peer => peer.Introduction is { } theirs ? PeerHandshake.EngineObstacle(theirs, status) : null)

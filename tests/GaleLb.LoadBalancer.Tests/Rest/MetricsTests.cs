@@ -16,6 +16,8 @@ namespace GaleLb.LoadBalancer.Tests.Rest;
 /// <summary>Tests GET /metrics with the format that Prometheus expects.</summary>
 public sealed partial class MetricsTests : IAsyncLifetime
 {
+    private static readonly string Release = GaleLb.Executable.ProgramCommandLine.Version.Split('+')[0];
+
     /// <summary>
     /// Names, types and labels that dashboards and alerts may depend on. Metrics may be added here, but never changed or removed.
     /// </summary>
@@ -101,7 +103,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         values["dotnet_gc_collections_total{gc_heap_generation=\"gen2\"}"].Should().BePositive();
         values["dotnet_gc_heap_total_allocated_bytes_total"].Should().BePositive();
         values.Should().ContainSingle(
-            value => value.Key.StartsWith($"galelb_build_info{{version=\"{CommandLine.Version}\",revision=\"") && value.Value == 1);
+            value => value.Key.StartsWith($"galelb_build_info{{version=\"{Release}\",revision=\"") && value.Value == 1);
     }
 
     /// <summary>Parses the text format, version 0.0.4, strictly: HELP, TYPE, then all samples of that metric.</summary>

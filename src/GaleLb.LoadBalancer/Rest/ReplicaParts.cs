@@ -1,0 +1,15 @@
+using GaleLb.Consensus;
+using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Peers;
+
+namespace GaleLb.LoadBalancer.Rest;
+
+/// <summary>The parts of this replica that its status, its metrics and the list of members are read from.</summary>
+/// <param name="Missing">Returns why clients' packets cannot be forwarded here yet; null if they can.</param>
+internal sealed record ReplicaParts(
+    ReplicaIdentity Identity, FileSettings File, ClusterMachine Machine, IReplica Replica, PeerNetwork Network, LeaderContact Contact,
+    ConfigurationDriftMonitor Settings, TableDivergenceMonitor Digests, IDataPlane DataPlane, DataPlaneOptions Options,
+    TableReconciler Tables, Func<BootstrapStatus, string?> Missing);
