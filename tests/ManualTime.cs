@@ -5,9 +5,14 @@ namespace GaleLb.Testing;
 /// </summary>
 public sealed class ManualTime : TimeProvider
 {
+    private static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    /// <summary>The first timestamp. Like a real one it is not zero, and small enough for exact conversions to TimeSpan.</summary>
+    private static readonly TimeSpan Uptime = TimeSpan.FromDays(1);
+
     private readonly Lock _lock = new();
     private readonly List<ManualTimer> _timers = [];
-    private DateTimeOffset _now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    private DateTimeOffset _now = Start;
     private TimeSpan _wrong;
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -42,7 +47,7 @@ public sealed class ManualTime : TimeProvider
     public override long GetTimestamp()
     {
         lock (_lock)
-            return _now.UtcTicks;
+            return (_now - Start + Uptime).Ticks;
     }
 
     /// <summary>Changes the wall-clock time, which affects neither timers nor timestamps.</summary>
@@ -65,6 +70,13 @@ public sealed class ManualTime : TimeProvider
             await changed;
         }
     }
+
+    /// <summary>Waits until the given number of timers are due after exactly <paramref name="due"/>.</summary>
+    public Task UntilDueAsync(TimeSpan due, int timers = 1) => UntilAsync(() =>
+    {
+        lock (_lock)
+            return _timers.Count(timer => timer.Due - _now == due) >= timers;
+    });
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {

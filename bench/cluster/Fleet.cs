@@ -37,7 +37,8 @@ internal sealed class Fleet : IAsyncDisposable
     {
         _alive = [.. Enumerable.Range(0, count).Select(_ => CancellationTokenSource.CreateLinkedTokenSource(_stop.Token))];
         _channels = [.. Replicas.All.Select(
-            replica => new RpcChannel(new RpcChannelOptions { Host = $"{Site.Address(replica)}", Port = 7070 }))];
+            replica => new RpcChannel(
+                new RpcChannelOptions { Host = $"{Site.Address(replica)}", Port = 7070, Time = TimeProvider.System }))];
         _clients = [.. _channels.Select(channel => new NodeService.NodeServiceClient(channel))];
         _answering = [.. _channels.Select(_ => CancellationTokenSource.CreateLinkedTokenSource(_stop.Token))];
         _probing = [.. Enumerable.Range(0, _channels.Length).Select(ProbeAsync)];
@@ -140,7 +141,8 @@ internal sealed class Fleet : IAsyncDisposable
     /// <summary>Ends the streams to a replica that has not answered for two intervals, as each gale-node would do.</summary>
     private async Task ProbeAsync(int replica)
     {
-        using RpcChannel channel = new(new RpcChannelOptions { Host = $"{Site.Address(replica + 1)}", Port = 7070 });
+        using RpcChannel channel = new(
+            new RpcChannelOptions { Host = $"{Site.Address(replica + 1)}", Port = 7070, Time = TimeProvider.System });
         NodeService.NodeServiceClient client = new(channel);
         while (!_stop.IsCancellationRequested)
         {

@@ -29,7 +29,7 @@ internal sealed class Gale(Site site, TimeSpan election) : Contender(site, elect
     /// <summary>Registers nodes with one heartbeat each.</summary>
     public override async Task FillAsync(int leader, int records)
     {
-        using RpcChannel channel = new(new RpcChannelOptions { Host = $"{Site.Address(leader)}", Port = 7070 });
+        using RpcChannel channel = new(new RpcChannelOptions { Host = $"{Site.Address(leader)}", Port = 7070, Time = TimeProvider.System });
         NodeService.NodeServiceClient nodes = new(channel);
         foreach (int[] some in Enumerable.Range(0, records).Chunk(64))
             await Task.WhenAll(some.Select(RegisterAsync));

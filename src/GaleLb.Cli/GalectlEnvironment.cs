@@ -3,7 +3,8 @@ namespace GaleLb.Cli;
 /// <summary>The environment of galectl: variables, streams and time.</summary>
 /// <param name="Variable">Returns the value of an environment variable; null if it is not set.</param>
 /// <param name="IsTerminal">The output is a terminal, so colors and screen updates can be used.</param>
-internal sealed record GalectlEnvironment(Func<string, string?> Variable, TextWriter Output, TextWriter Error, bool IsTerminal)
+internal sealed record GalectlEnvironment(
+    Func<string, string?> Variable, TextWriter Output, TextWriter Error, bool IsTerminal, TimeProvider Time)
 {
     /// <summary>Creates an idempotency key, with which a request takes effect only once, even if it is sent repeatedly.</summary>
     public Func<string> NewKey { get; init; } = () => Guid.NewGuid().ToString("N");
@@ -11,9 +12,10 @@ internal sealed record GalectlEnvironment(Func<string, string?> Variable, TextWr
     /// <summary>The timeout for completions from the cluster.</summary>
     public TimeSpan CompletionPatience { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The clock for the validity of certificates.</summary>
-    public TimeProvider Time { get; init; } = TimeProvider.System;
-
     /// <summary>Waits between two requests.</summary>
-    public Func<TimeSpan, CancellationToken, Task> Delay { get; init; } = Task.Delay;
+    public Func<TimeSpan, CancellationToken, Task> Delay
+    {
+        get => field ?? ((pause, cancellation) => Task.Delay(pause, Time, cancellation));
+        init;
+    }
 }

@@ -5,4 +5,6 @@ bool isTerminal = !Console.IsOutputRedirected
     && Environment.GetEnvironmentVariable("NO_COLOR") is null or ""
     && Environment.GetEnvironmentVariable("TERM") is not (null or "" or "dumb");
 await using StreamWriter output = new(new StandardOutput(Console.OpenStandardOutput(), descriptor: 1), bufferSize: 32 * 1024);
-return await Galectl.RunAsync(args, new GalectlEnvironment(Environment.GetEnvironmentVariable, output, Console.Error, isTerminal));
+#pragma warning disable RS0030 // The entry point chooses the clock.
+return await Galectl.RunAsync(
+    args, new GalectlEnvironment(Environment.GetEnvironmentVariable, output, Console.Error, isTerminal, TimeProvider.System));

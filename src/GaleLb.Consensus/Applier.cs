@@ -22,6 +22,7 @@ internal sealed class Applier : IDisposable
     private readonly ReplicaOptions _options;
     private readonly IReplicaObserver _observer;
     private readonly VacantMembers _vacantMembers;
+    private readonly TimeProvider _time;
     private readonly Action<string> _fail;
     private readonly Dictionary<LogIndex, Proposal> _proposals = [];
     private readonly PriorityQueue<TaskCompletionSource, LogIndex> _waiting = new();
@@ -42,13 +43,14 @@ internal sealed class Applier : IDisposable
     /// <exception cref="InvalidDataException">The state machine cannot read the snapshot.</exception>
     public Applier(
         DurableLog log, IReplicatedStateMachine machine, ReplicaOptions options, IReplicaObserver observer, VacantMembers vacantMembers,
-        Action<string> fail)
+        TimeProvider time, Action<string> fail)
     {
         _log = log;
         _machine = machine;
         _options = options;
         _observer = observer;
         _vacantMembers = vacantMembers;
+        _time = time;
         _fail = fail;
         if (log.Snapshot is { } snapshot && snapshot.Metadata.Index >= machine.AppliedIndex)
             Restore(snapshot);
@@ -339,7 +341,7 @@ internal sealed class Applier : IDisposable
         {
             Snapshot snapshot = new(metadata, capture.Encode());
             while (!_log.TrySave(snapshot) && !Volatile.Read(ref _stopping))
-                await Task.Delay(_options.DiskRetry);
+                await Task.Delay(_options.DiskRetry, _time);
         }
         catch (Exception e)
         {

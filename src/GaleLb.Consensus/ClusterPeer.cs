@@ -281,7 +281,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
         bool isWon = false;
         try
         {
-            isWon = await ballot.Decided.WaitAsync(_replica.ElectionTimeMax, token).ConfigureAwait(false);
+            isWon = await ballot.Decided.WaitAsync(_replica.ElectionTimeMax, _replica.Time, token).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

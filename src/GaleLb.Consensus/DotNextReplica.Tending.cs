@@ -158,7 +158,9 @@ public sealed partial class DotNextReplica
     {
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(
             _stop.Token, Volatile.Read(ref _interruption).Token);
+#pragma warning disable RS0030 // It does not wait.
         if (!await _changing.WaitAsync(0))
+#pragma warning restore RS0030
             return;
         try
         {

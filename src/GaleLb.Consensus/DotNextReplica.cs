@@ -66,7 +66,7 @@ public sealed partial class DotNextReplica : IReplica
         {
             Membership membership = _log.Members.Membership;
             options.CheckAddress(Self, membership);
-            _applier = new Applier(_log, machine, options, _observer, _vacantMembers, Fail);
+            _applier = new Applier(_log, machine, options, _observer, _vacantMembers, time, Fail);
             _consensusLog = new ConsensusLog(_log, _applier, Path.Combine(disk.Location, "dotnext")) { Campaigning = BeginCandidacy };
         }
         catch
@@ -96,6 +96,8 @@ public sealed partial class DotNextReplica : IReplica
     public RecoveryReport Recovery => _log.Report;
 
     internal PeerCalls Calls => _calls ?? throw new InvalidOperationException("The replica has not been started.");
+
+    internal TimeProvider Time => _time;
 
     internal Term Term => _log.HardState.Term;
 
@@ -139,7 +141,9 @@ public sealed partial class DotNextReplica : IReplica
     {
         try
         {
-            return new DotNextReplica(options, disk, machine, time, randomness);
+            DotNextReplica replica = new(options, disk, machine, time, randomness);
+            replica._log.Start();
+            return replica;
         }
         catch
         {

@@ -1,3 +1,4 @@
 using GaleLb.LoadBalancer.Hosting;
 
-return await CommandLine.RunAsync(args, Console.Out, Console.Error);
+#pragma warning disable RS0030 // The entry point chooses the clock.
+return await CommandLine.RunAsync(args, Console.Out, Console.Error, TimeProvider.System);

@@ -123,6 +123,7 @@ internal sealed class NodeAgent(
             {
                 Host = replica.Host,
                 Port = replica.Port,
+                Time = time,
                 SourceAddress = options.Node.Ip,
                 Tls = credentials.Tls,
                 ConnectTimeout = _connectTimeout,

@@ -1,3 +1,4 @@
 using GaleLb.Node.Hosting;
 
-return await NodeProgram.RunAsync(args, Console.Out, Console.Error);
+#pragma warning disable RS0030 // The entry point chooses the clock.
+return await NodeProgram.RunAsync(args, Console.Out, Console.Error, TimeProvider.System);

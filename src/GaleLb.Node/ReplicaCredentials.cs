@@ -11,10 +11,10 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
     public TlsIdentity? Tls { get; } = tls;
 
     /// <exception cref="InvalidDataException">A file cannot be read or used; the message names it.</exception>
-    public static ReplicaCredentials Load(NodeSecurityOptions options)
+    public static ReplicaCredentials Load(NodeSecurityOptions options, TimeProvider time)
     {
         TlsIdentity? tls = options is { CaFile: { } ca, CertificateFile: { } certificate, KeyFile: { } key }
-            ? TlsIdentity.Load(ca, certificate, key)
+            ? TlsIdentity.Load(ca, certificate, key, time)
             : null;
         ReplicaCredentials credentials = new(tls, options.NodeTokenFile);
         credentials.Metadata();
@@ -22,8 +22,8 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
     }
 
     /// <summary>
-    /// Logs warnings about the credentials, and reloads renewed certificates for new connections. Returns null if there are no
-    /// certificates.
+    /// Logs warnings about the credentials. The result, once started, reloads renewed certificates for new connections; it is null if
+    /// there are no certificates.
     /// </summary>
     public CertificateWatch? Watch(TimeProvider time, NodeLog log)
     {

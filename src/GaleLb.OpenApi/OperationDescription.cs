@@ -123,6 +123,6 @@ internal static partial class OperationDescription
         },
     };
 
-    [GeneratedRegex("[^a-z0-9]+", RegexOptions.None, 1000)]
+    [GeneratedRegex("[^a-z0-9]+", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex OtherCharacters();
 }

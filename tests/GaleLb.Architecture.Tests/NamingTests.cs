@@ -36,13 +36,13 @@ public sealed partial class NamingTests
 
     [GeneratedRegex(
         @"^(?!\s*//).*?\b(?:class|struct|record|interface|enum)\s+(?<name>[A-Z]\w*)", RegexOptions.Multiline | RegexOptions.ExplicitCapture,
-        1000)]
+        Timeout.Infinite)]
     private static partial Regex Declaration();
 
-    [GeneratedRegex("(Manager|Helper|Util|Common)s?$", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("(Manager|Helper|Util|Common)s?$", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex VagueEnding();
 
     // Split, so that the rule does not match this file.
-    [GeneratedRegex(@"\b(TO" + @"DO|FIX" + @"ME)\b", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(@"\b(TO" + @"DO|FIX" + @"ME)\b", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Unfinished();
 }

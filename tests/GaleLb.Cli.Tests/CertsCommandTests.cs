@@ -74,7 +74,7 @@ public sealed class CertsCommandTests : IDisposable
         await IssueAsync(foreign, "lb-2", "--ip", "127.0.0.1");
         // This side trusts the other certificate, so that only the other side can reject the connection.
         TlsIdentity two = TlsIdentity.Load(
-            Path.Combine(own, "ca.pem"), Path.Combine(foreign, "lb-2.pem"), Path.Combine(foreign, "lb-2-key.pem"));
+            Path.Combine(own, "ca.pem"), Path.Combine(foreign, "lb-2.pem"), Path.Combine(foreign, "lb-2-key.pem"), TimeProvider.System);
 
         (await CallAsync(one, two)).Should().Be(StatusCode.Unavailable);
         (await CallAsync(two, one)).Should().Be(StatusCode.Unavailable);
@@ -165,7 +165,8 @@ public sealed class CertsCommandTests : IDisposable
     {
         await RunAsync(now, ["certs", "issue", directory, name, .. options]);
         return TlsIdentity.Load(
-            Path.Combine(directory, "ca.pem"), Path.Combine(directory, $"{name}.pem"), Path.Combine(directory, $"{name}-key.pem"));
+            Path.Combine(directory, "ca.pem"), Path.Combine(directory, $"{name}.pem"), Path.Combine(directory, $"{name}-key.pem"),
+            TimeProvider.System);
     }
 
     private static async Task RunAsync(DateTimeOffset now, string[] args)
@@ -173,17 +174,20 @@ public sealed class CertsCommandTests : IDisposable
         using StringWriter output = new(), error = new();
         GalectlEnvironment environment = GalectlRun.EnvironmentOf(
             new Dictionary<string, string>(StringComparer.Ordinal), false, output, error);
-        GalectlRun run = await GalectlRun.OfAsync(environment with { Time = new StandingTime(now) }, args);
+        ManualTime time = new();
+        time.SetWrong(now - time.GetUtcNow());
+        GalectlRun run = await GalectlRun.OfAsync(environment with { Time = time }, args);
         run.ExitCode.Should().Be(0, run.Error);
     }
 
     private static async Task<StatusCode> CallAsync(TlsIdentity server, TlsIdentity client)
     {
         await using RpcServer port = new(
-            new RpcServerOptions { EndPoints = [new(System.Net.IPAddress.Loopback, 0)], Tls = server },
+            new RpcServerOptions { EndPoints = [new(System.Net.IPAddress.Loopback, 0)], Tls = server, Time = new ManualTime() },
             binder => NodeService.BindService(binder, new Service()));
         await port.StartAsync();
-        using RpcChannel channel = new(new RpcChannelOptions { Host = "127.0.0.1", Port = port.EndPoints[0].Port, Tls = client });
+        using RpcChannel channel = new(
+            new RpcChannelOptions { Host = "127.0.0.1", Port = port.EndPoints[0].Port, Tls = client, Time = new ManualTime() });
         try
         {
             await new NodeService.NodeServiceClient(channel).GetConfigAsync(new GetConfigRequest { Node = "node-1" });
@@ -200,10 +204,5 @@ public sealed class CertsCommandTests : IDisposable
     {
         public override Task<GetConfigResponse> GetConfig(GetConfigRequest request, ServerCallContext context) =>
             Task.FromResult(new GetConfigResponse());
-    }
-
-    private sealed class StandingTime(DateTimeOffset now) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => now;
     }
 }

@@ -15,7 +15,9 @@ internal sealed record GalectlRun(int ExitCode, string Output, string Error)
     /// <summary>Creates an environment with fixed keys and with a timeout that is long enough for a very busy machine.</summary>
     public static GalectlEnvironment EnvironmentOf(
         IReadOnlyDictionary<string, string> variables, bool isTerminal, StringWriter output, StringWriter error) =>
-        new(name => variables.GetValueOrDefault(name) ?? (name == "GALECTL_TIMEOUT" ? "10m" : null), output, error, isTerminal)
+        new(
+            name => variables.GetValueOrDefault(name) ?? (name == "GALECTL_TIMEOUT" ? "10m" : null),
+            output, error, isTerminal, TimeProvider.System)
         {
             NewKey = () => "key-1",
             CompletionPatience = TimeSpan.FromMinutes(10),

@@ -57,7 +57,7 @@ internal static class ConfigurationReference
     }
 
     private static string Wrap(string text) =>
-        Regex.Replace(text, "(?<line>.{1,120})(?: |$)", "${line}\n", RegexOptions.None, TimeSpan.FromSeconds(1));
+        Regex.Replace(text, "(?<line>.{1,120})(?: |$)", "${line}\n", RegexOptions.None, Regex.InfiniteMatchTimeout);
 
     private static string Cell(string text) => text.Replace("|", "\\|", StringComparison.Ordinal);
 }

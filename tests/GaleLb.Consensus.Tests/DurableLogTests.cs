@@ -102,8 +102,12 @@ public sealed class DurableLogTests : IDisposable
     private static Snapshot SnapshotAt(ulong index) =>
         new(new SnapshotMetadata(new LogIndex(index), new Term(1), Membership.Empty), "state"u8.ToArray());
 
-    private static DurableLog Open(IDisk disk) =>
-        DurableLog.Open(disk, Options, TimeProvider.System, () => new MemberId(1), static _ => { }, Fail);
+    private static DurableLog Open(IDisk disk)
+    {
+        DurableLog log = DurableLog.Open(disk, Options, TimeProvider.System, () => new MemberId(1), static _ => { }, Fail);
+        log.Start();
+        return log;
+    }
 
     private static void Fail(string reason) => throw new InvalidOperationException(reason);
 

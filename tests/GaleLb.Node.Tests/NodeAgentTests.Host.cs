@@ -6,7 +6,6 @@ using GaleLb.Node.Heartbeats;
 using GaleLb.Node.Hosting;
 using GaleLb.Node.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.Testing;
 using Grpc.Core;
 
 namespace GaleLb.Node.Tests;

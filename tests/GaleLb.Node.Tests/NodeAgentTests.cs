@@ -6,7 +6,6 @@ using GaleLb.Node.Heartbeats;
 using GaleLb.Node.Hosting;
 using GaleLb.Node.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.Testing;
 using Grpc.Core;
 
 namespace GaleLb.Node.Tests;
@@ -16,7 +15,7 @@ namespace GaleLb.Node.Tests;
 /// </summary>
 public sealed partial class NodeAgentTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Watchdog = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Watchdog = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
     private readonly ManualTime _time = new();
     private readonly StringWriter _output = new();
@@ -470,9 +469,9 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
             new NodeAgent(
                 options,
                 new NodeIdentity("node-1", 77, options.Node),
-                ReplicaCredentials.Load(options.Security),
+                ReplicaCredentials.Load(options.Security, _time),
                 new HostSetup(
-                    options, new NodeServiceAddresses(options, _network, log),
+                    options, new NodeServiceAddresses(options, _network, log, _time),
                     new TunnelDecapsulation(options.Forwarding, _network, _tunnels, log), log),
                 new FirstRandom(),
                 _time,

@@ -7,6 +7,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
 using GaleLb.Configuration;
+using GaleLb.Executable;
 
 namespace GaleLb.Cli.Api;
 
@@ -38,12 +39,14 @@ internal sealed class ApiClient : IDisposable
 
     private readonly IReadOnlyList<Uri> _addresses;
     private readonly TimeSpan _timeout;
+    private readonly TimeProvider _time;
     private readonly HttpClient _http;
 
-    public ApiClient(IReadOnlyList<Uri> addresses, TimeSpan timeout, string? token, SslClientAuthenticationOptions tls)
+    public ApiClient(IReadOnlyList<Uri> addresses, TimeSpan timeout, string? token, SslClientAuthenticationOptions tls, TimeProvider time)
     {
         _addresses = addresses;
         _timeout = timeout;
+        _time = time;
 
         // Do not use a proxy: replicas are on a private network, which proxies usually cannot reach.
         _http = new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false, SslOptions = tls })
@@ -69,8 +72,7 @@ internal sealed class ApiClient : IDisposable
         foreach (Uri address in request.Address is { } only ? [only] : _addresses)
         {
             string? failure;
-            using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            deadline.CancelAfter(_timeout + request.ExtraTime);
+            using TimeLimit deadline = new(_timeout + request.ExtraTime, _time, cancellation);
             try
             {
                 using HttpRequestMessage message = Message(request, address);
@@ -128,8 +130,7 @@ internal sealed class ApiClient : IDisposable
     /// <exception cref="ApiException">The request was rejected, and other replicas would reject it too.</exception>
     public async Task<string> StreamAsync(Uri address, string path, Action<ServerEvent> receive, CancellationToken cancellation)
     {
-        using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        deadline.CancelAfter(_timeout);
+        using TimeLimit deadline = new(_timeout, _time, cancellation);
         try
         {
             using HttpRequestMessage message = Message(new ApiRequest(HttpMethod.Get, path), address);
@@ -152,7 +153,7 @@ internal sealed class ApiClient : IDisposable
             await ServerEvent.ReadAllAsync(
                 () =>
                 {
-                    deadline.CancelAfter(silence);
+                    deadline.Restart(silence);
                     return lines.ReadLineAsync(deadline.Token);
                 },
                 receive);

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using GaleLb.Configuration;
+using GaleLb.Executable;
 
 namespace GaleLb.Cli.Commands;
 
@@ -97,15 +98,14 @@ internal sealed class AddressCalls(
 }
 
 /// <summary>The program of <c>galectl addresses --exec</c>. Its output goes to that of galectl.</summary>
-internal sealed class AddressProgram(string path, Action<string> log)
+internal sealed class AddressProgram(string path, TimeProvider time, Action<string> log)
 {
     /// <summary>A call that takes longer is ended and repeated.</summary>
     private static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(1);
 
     public async Task<bool> CallAsync(ReportedAddress held, CancellationToken stop)
     {
-        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(TimeMax);
+        using TimeLimit limit = new(TimeMax, time, stop);
         try
         {
             using Process process = Process.Start(

@@ -4,6 +4,7 @@ using System.Net;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
+using GaleLb.Executable;
 
 namespace GaleLb.Cli.Commands;
 
@@ -46,12 +47,12 @@ internal static class AddressesCommand
         }
 
         string? failure = null;
-        await new AddressCalls(ReadAsync, new AddressProgram(path, Log).CallAsync, environment.Delay, Log).RunAsync(cancellation);
+        AddressProgram program = new(path, environment.Time, Log);
+        await new AddressCalls(ReadAsync, program.CallAsync, environment.Delay, Log).RunAsync(cancellation);
 
         async Task<IReadOnlyCollection<ReportedAddress>> ReadAsync(CancellationToken stop)
         {
-            using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            limit.CancelAfter(ConfirmationTimeMax);
+            using TimeLimit limit = new(ConfirmationTimeMax, environment.Time, stop);
             string? before = failure;
             try
             {

@@ -39,7 +39,7 @@ internal sealed class Completions(GlobalOptions globals)
     {
         try
         {
-            using CancellationTokenSource deadline = new(globals.Environment.CompletionPatience);
+            using CancellationTokenSource deadline = new(globals.Environment.CompletionPatience, globals.Environment.Time);
             using ApiClient api = globals.Client(context.ParseResult);
             IEnumerable<string> names = Task.Run(() => ask(api, deadline.Token)).GetAwaiter().GetResult();
             return [.. names.Where(n => n.StartsWith(context.WordToComplete, StringComparison.Ordinal)).Select(n => new CompletionItem(n))];

@@ -128,7 +128,7 @@ internal sealed class GlobalOptions
     }
 
     public ApiClient Client(ParseResult parsed) =>
-        new(Addresses(parsed), TimeoutOf(parsed), Token(parsed.GetValue(_tokenFile)), Trust(parsed));
+        new(Addresses(parsed), TimeoutOf(parsed), Token(parsed.GetValue(_tokenFile)), Trust(parsed), Environment.Time);
 
     private SslClientAuthenticationOptions Trust(ParseResult parsed) => ApiTrust.Of(
         FileOf(parsed, _ca, CaVariable), FileOf(parsed, _certificate, CertificateVariable), FileOf(parsed, _key, KeyVariable));

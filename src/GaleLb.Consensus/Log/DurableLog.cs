@@ -124,6 +124,9 @@ internal sealed class DurableLog : IDisposable
         IDisk disk, ReplicaOptions options, TimeProvider time, Func<MemberId> newId, Action<string> note, Action<string> fail) =>
         new(ReplicaStore.Open(disk, options.Store, newId), disk, options, time, note, fail);
 
+    /// <summary>Starts the thread that writes to the disk.</summary>
+    public void Start() => _writer.Start();
+
     /// <summary>Changes term and vote. The returned task completes when they are on disk.</summary>
     /// <exception cref="InvalidOperationException">The term would decrease, or an existing vote would change.</exception>
     public Task WriteAsync(HardState state)

@@ -21,7 +21,7 @@ internal sealed class LogWriter : IDisposable
     private readonly Thread _thread;
     private PendingWrite _pending = new();
     private PendingWrite? _writing;
-    private readonly ManualResetEventSlim _stop = new();
+    private volatile bool _isStopping;
     private long _operationBegun;
     private long _spareAsked;
     private bool _spareRefused;
@@ -40,7 +40,6 @@ internal sealed class LogWriter : IDisposable
         _note = note;
         _fail = fail;
         _thread = new Thread(Run) { IsBackground = true, Name = "dotnext-log" };
-        _thread.Start();
     }
 
     /// <summary>Why the log cannot grow, while the writer retries; otherwise null.</summary>
@@ -65,6 +64,8 @@ internal sealed class LogWriter : IDisposable
                 return (_writing ?? _pending).Written.Task;
         }
     }
+
+    public void Start() => _thread.Start();
 
     /// <summary>Adds changes to the next batch. The returned task completes when the batch is durable.</summary>
     public Task Post(Action<PendingWrite> add)
@@ -102,12 +103,12 @@ internal sealed class LogWriter : IDisposable
     {
         lock (_gate)
         {
-            _stop.Set();
+            _isStopping = true;
             Monitor.Pulse(_gate);
         }
 
-        _thread.Join();
-        _stop.Dispose();
+        if (_thread.IsAlive)
+            _thread.Join();
         _pending.Written.TrySetCanceled();
         _writing?.Written.TrySetCanceled();
     }
@@ -124,7 +125,7 @@ internal sealed class LogWriter : IDisposable
     {
         try
         {
-            while (!_stop.IsSet)
+            while (!_isStopping)
             {
                 if (Next() is { } work)
                     Write(work);
@@ -146,13 +147,11 @@ internal sealed class LogWriter : IDisposable
     {
         lock (_gate)
         {
-            while (_pending.IsEmpty && !_stop.IsSet)
-            {
-                if (!Monitor.Wait(_gate, _spareRefused ? _retry : Timeout.InfiniteTimeSpan))
-                    return null;
-            }
-
-            if (_stop.IsSet)
+            if (_spareRefused)
+                WaitForRetry(endsWithChanges: true);
+            while (_pending.IsEmpty && !_isStopping && !_spareRefused)
+                Monitor.Wait(_gate);
+            if (_pending.IsEmpty || _isStopping)
                 return null;
             _writing = _pending;
             _pending = new PendingWrite();
@@ -167,7 +166,8 @@ internal sealed class LogWriter : IDisposable
         while (_batch.Execute(_disk, BeginOperation) is { } failure)
         {
             Refused(failure);
-            if (_stop.Wait(_retry))
+            WaitForRetry(endsWithChanges: false);
+            if (_isStopping)
                 return;
         }
 
@@ -176,6 +176,27 @@ internal sealed class LogWriter : IDisposable
             _writing = null;
         work.Written.SetResult();
         Accepted();
+    }
+
+    /// <summary>Waits until it is time for another attempt, or the process stops.</summary>
+    private void WaitForRetry(bool endsWithChanges)
+    {
+        bool isDue = false;
+        using ITimer timer = _time.CreateTimer(Elapse, null, _retry, Timeout.InfiniteTimeSpan);
+        lock (_gate)
+        {
+            while (!isDue && !_isStopping && (!endsWithChanges || _pending.IsEmpty))
+                Monitor.Wait(_gate);
+        }
+
+        void Elapse(object? state)
+        {
+            lock (_gate)
+            {
+                isDue = true;
+                Monitor.Pulse(_gate);
+            }
+        }
     }
 
     private void BeginOperation() => Volatile.Write(ref _operationBegun, _time.GetTimestamp());

@@ -45,12 +45,12 @@ public sealed class RoutedAddresses : IDisposable
 
     /// <summary>Removes the addresses of a stopped process. Returns when routers know.</summary>
     /// <exception cref="DataPlaneException">The kernel refused.</exception>
-    public static void RemoveLeft()
+    public static void RemoveLeft(TimeProvider time)
     {
         try
         {
             using TemporaryAddresses left = new(Lifetime);
-            if (left.RemoveAll(Loopback)) Thread.Sleep(Withdrawal);
+            if (left.RemoveAll(Loopback)) Task.Delay(Withdrawal, time).GetAwaiter().GetResult();
         }
         catch (BpfException e)
         {

@@ -148,7 +148,9 @@ internal sealed class FlowSweeper : IDisposable
             long began = _time.GetTimestamp();
             ulong seenPackets = _packets();
             bool walks = false, isEmpty = false;
+#pragma warning disable RS0030 // A timer would wake three threads for each pause. The given clock decides when a pass begins.
             while (!_stop.Wait(walks ? _pause : Rest))
+#pragma warning restore RS0030
             {
                 if (!walks)
                 {

@@ -31,8 +31,10 @@ public readonly record struct TcHook(int Ifindex, TcAttachPoint Point)
         using LibBpfLog.Scope log = LibBpfLog.Begin();
         TcHookStruct hook = Native() with { AttachPoint = (int)(TcAttachPoint.Ingress | TcAttachPoint.Egress) };
         int result;
+#pragma warning disable RS0030 // It waits for the kernel.
         long started = Stopwatch.GetTimestamp();
         while ((result = LibBpf.bpf_tc_hook_destroy(&hook)) == -Errno.EBUSY && Stopwatch.GetElapsedTime(started) < BusyMax) Thread.Sleep(1);
+#pragma warning restore RS0030
         if (result < 0) throw BpfException.Create($"remove clsact from interface {Ifindex}", -result, log.Text);
     }
 

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
@@ -183,8 +184,7 @@ internal sealed class AddressHolder(
         {
             if (status.Role == RaftRole.Leader)
             {
-                using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                timeout.CancelAfter(AnswerTimeout);
+                using TimeLimit timeout = new(AnswerTimeout, Time, stop);
                 return await leader.AnswerAsync(request, timeout.Token);
             }
 

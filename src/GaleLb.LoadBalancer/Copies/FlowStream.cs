@@ -147,7 +147,7 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
                 waiting.ForEach(drained => drained.TrySetResult());
             }
             if (_next >= _end)
-                await _wake.WaitAsync(StepInterval, stop);
+                await WaitForWorkAsync(stop);
         }
     }
 
@@ -160,6 +160,13 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
             return;
         _copied = [.. copier.AllSources.Where(source => !answer.ExceptSources.Contains(SourceCodec.Write(source)))];
         (_next, _end) = (0, copier.Sets);
+    }
+
+    /// <summary>Waits until flows have changed, or the next step of a pass is due.</summary>
+    private async Task WaitForWorkAsync(CancellationToken stop)
+    {
+        using ITimer step = time.CreateTimer(static stream => ((FlowStream)stream!).Add([]), this, StepInterval, Timeout.InfiniteTimeSpan);
+        await _wake.WaitAsync(stop);
     }
 
     /// <summary>

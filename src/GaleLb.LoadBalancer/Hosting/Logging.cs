@@ -9,7 +9,7 @@ namespace GaleLb.LoadBalancer.Hosting;
 internal static class Logging
 {
     /// <remarks>Without LoggerFactory.Create, whose container of services takes a twentieth of the time of a start.</remarks>
-    public static ILoggerFactory Create()
+    public static ILoggerFactory Create(TimeProvider time)
     {
         ConfigureOptions<ConsoleLoggerOptions> console = new(o => o.FormatterName = LineFormatter.FormatterName);
         LoggerFactory factory = new([], new LoggerFilterOptions
@@ -19,7 +19,7 @@ internal static class Logging
         });
         OptionsMonitor<ConsoleLoggerOptions> options = new(
             new OptionsFactory<ConsoleLoggerOptions>([console], []), [], new OptionsCache<ConsoleLoggerOptions>());
-        factory.AddProvider(new ConsoleLoggerProvider(options, [new LineFormatter(TimeProvider.System)]));
+        factory.AddProvider(new ConsoleLoggerProvider(options, [new LineFormatter(time)]));
         return factory;
     }
 }

@@ -16,7 +16,7 @@ internal sealed class RestModule : IAsyncDisposable
         EventStreamEndpoints watches = new(Watchers, cluster.Replica, cluster.Contact, time, logging.CreateLogger<EventStreamEndpoints>());
         StateReader states = new(
             cluster.Replica, cluster.Machine, new ForwardingTableCache(() => plane.Tables.View), cluster.Contact, time);
-        CommandRunner orders = new(cluster.Orders, cluster.Replica, states, cluster.Applied);
+        CommandRunner orders = new(cluster.Orders, cluster.Replica, states, cluster.Applied, time);
         ServiceRequestParser services = new(
             plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership,
             () => cluster.Machine.State);
@@ -29,19 +29,20 @@ internal sealed class RestModule : IAsyncDisposable
             options,
             [
                 new StatusApi(parts, states, watches, options, time).Map,
-                new ClusterApi(parts, cluster.Members, states, orders).Map,
+                new ClusterApi(parts, cluster.Members, states, orders, time).Map,
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(states, cluster.Settings, orders).Map,
                 new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, orders).Map,
                 new ServiceApi(services, plane.DataPlane, states, orders).Map,
                 new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, orders, options.Fitness).Map,
                 new BlockApi(plane.DataPlane, states, orders).Map,
-                new HistoryApi(cluster.Replica, cluster.Machine, states, watches, slow).Map,
+                new HistoryApi(cluster.Machine, states, watches, slow).Map,
                 new PacketApi(cluster.Machine, plane.Tables, states, plane.DataPlane, plane.Options, slow).Map,
                 new TraceApi(plane.Tables, plane.DataPlane, watches, time).Map,
             ],
             () => LocalInterface.ReadAddresses(plane.Options.PrivateInterface).Except(plane.DataPlane.HeldAddresses),
             plane.DataPlane.WhenNetworkChanged,
+            time,
             logging);
     }
 

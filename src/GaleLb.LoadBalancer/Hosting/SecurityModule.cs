@@ -29,7 +29,7 @@ internal sealed class SecurityModule : IAsyncDisposable
         Refusals = new Refusals(logging.CreateLogger<Refusals>());
         _tokenFiles = [.. new[] { options.ApiTokenFile, options.NodeTokenFile }.OfType<string>()];
         if (options is { CaFile: { } ca, CertificateFile: { } certificate, KeyFile: { } key })
-            Tls = TlsIdentity.Load(ca, certificate, key);
+            Tls = TlsIdentity.Load(ca, certificate, key, time);
         Api = new ApiAccess(options.ApiTokenFile is { } tokens ? ApiTokens.Load(tokens) : null, Tls is not null, Refusals);
         _interfaceOfNodes = options.AllowedNodes.IsEmpty && Tls is null ? privateSide.Name : null;
         IReadOnlyCollection<IPNetwork>? nodes = !options.AllowedNodes.IsEmpty
@@ -55,6 +55,9 @@ internal sealed class SecurityModule : IAsyncDisposable
 
     /// <summary>Token files that others on this machine can read.</summary>
     public IEnumerable<string> Warnings => _tokenFiles.Select(path => FileExposure.Find(path, isSecret: true)).OfType<string>();
+
+    /// <summary>Begins to reload renewed certificates.</summary>
+    public void Start() => _certificates?.Start();
 
     /// <summary>Called when an address of this machine may have changed.</summary>
     public void FollowNetwork()

@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.Executable;
 
 namespace GaleLb.LoadBalancer.Local;
 
@@ -9,14 +10,13 @@ internal static class ReadBarrier
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Returns false if no leader confirmed the read in time.</summary>
-    public static async Task<bool> PassAsync(IReplica replica, CancellationToken cancellation)
+    public static async Task<bool> PassAsync(IReplica replica, TimeProvider time, CancellationToken cancellation)
     {
-        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        timeout.CancelAfter(Timeout);
+        using TimeLimit timeout = new(Timeout, time, cancellation);
         try
         {
             while ((await replica.ReadBarrierAsync(timeout.Token)).Index is null)
-                await Task.Delay(RetryDelay, timeout.Token);
+                await Task.Delay(RetryDelay, time, timeout.Token);
             return true;
         }
         catch (OperationCanceledException)

@@ -7,7 +7,8 @@ using GaleLb.State.Nodes;
 namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>Finds the nodes of a name in DNS.</summary>
-internal sealed class DnsReader(NodeSource source) : ISourceReader
+/// <param name="timeout">The time for one attempt at one name server.</param>
+internal sealed class DnsReader(NodeSource source, TimeSpan timeout) : ISourceReader
 {
     private static readonly TimeSpan ValidMin = TimeSpan.FromSeconds(1), ValidMax = TimeSpan.FromMinutes(1);
 
@@ -15,7 +16,7 @@ internal sealed class DnsReader(NodeSource source) : ISourceReader
     private readonly LookupClient _client = new(new LookupClientOptions([.. source.NameServers.Select(server => new NameServer(server))])
     {
         UseCache = false,
-        Timeout = TimeSpan.FromSeconds(1),
+        Timeout = timeout,
         Retries = 1,
     });
 

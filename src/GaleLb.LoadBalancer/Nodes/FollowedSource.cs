@@ -6,7 +6,7 @@ using GaleLb.State.Nodes;
 namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>A source of nodes with its last good answer, which stays while there is no other.</summary>
-internal sealed class FollowedSource(NodeSource source)
+internal sealed class FollowedSource(NodeSource source, TimeSpan dnsTimeout)
 {
     private static readonly TimeSpan RefusedRetry = TimeSpan.FromMinutes(1);
 
@@ -15,7 +15,7 @@ internal sealed class FollowedSource(NodeSource source)
 
     public NodeSource Source => source;
 
-    public ISourceReader Reader { get; } = source.IsFile ? new FileReader(source) : new DnsReader(source);
+    public ISourceReader Reader { get; } = source.IsFile ? new FileReader(source) : new DnsReader(source, dnsTimeout);
 
     /// <summary>Empty until there was a good answer.</summary>
     public ImmutableArray<NodeDefinition> Nodes { get; private set; } = [];

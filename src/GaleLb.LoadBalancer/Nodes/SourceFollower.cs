@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
@@ -26,6 +27,9 @@ internal sealed class SourceFollower(
     /// <summary>What is wrong with the sources, if this replica leads.</summary>
     public IEnumerable<string> Warnings => _followed.Where(followed => followed.Problem is not null).Select(Describe);
 
+    /// <summary>The time for one attempt at one name server. The DNS library measures it with the real clock.</summary>
+    public TimeSpan DnsTimeout { get; set; } = TimeSpan.FromSeconds(1);
+
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
@@ -37,7 +41,7 @@ internal sealed class SourceFollower(
             return;
         }
         _followed = [.. machine.State.Baseline.Sources.Select(
-            source => before.FirstOrDefault(f => ReferenceEquals(f.Source, source)) ?? new FollowedSource(source))];
+            source => before.FirstOrDefault(f => ReferenceEquals(f.Source, source)) ?? new FollowedSource(source, DnsTimeout))];
         await Task.WhenAll(_followed.Select(followed => FollowAsync(followed, stop)));
     }
 
@@ -52,8 +56,7 @@ internal sealed class SourceFollower(
             return;
         foreach (NodeOrder order in followed.Decide(state, Now).ToArray())
         {
-            using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            timeout.CancelAfter(ProposalTimeout);
+            using TimeLimit timeout = new(ProposalTimeout, Time, stop);
             CommandResult result = await orders.SubmitAsync(
                 new CommandEnvelope(order) { Origin = $"source {followed.Source.Name}" }, timeout.Token);
             if (result.Answer is not { } answer)

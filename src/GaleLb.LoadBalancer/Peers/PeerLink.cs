@@ -35,8 +35,8 @@ internal sealed class PeerLink : IAsyncDisposable
     private readonly Lock _gate = new();
     private HeartbeatConnection? _heartbeats;
 
-    /// <summary>When the next connection for heartbeats may be opened, in milliseconds.</summary>
-    private long _connectAt;
+    /// <summary>When the last connection for heartbeats was opened.</summary>
+    private long? _connectedAt;
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<Message> _outgoing = Channel.CreateBounded<Message>(
         new BoundedChannelOptions(QueuedMessagesMax) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
@@ -44,27 +44,29 @@ internal sealed class PeerLink : IAsyncDisposable
 
     /// <summary>Completed when the next introduction should follow at once.</summary>
     private TaskCompletionSource _returned = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Task _introducing;
+    private Task _introducing = Task.CompletedTask;
     private volatile bool _isLost;
     private Task _exchanging = Task.CompletedTask;
 
     /// <summary>False before the end of an exchange wakes the introductions. <see cref="_exchanging"/> completes only later.</summary>
     private volatile bool _isExchanging;
 
-    public PeerLink(string address, RpcChannelOptions options, PeerNetwork network, TimeProvider time)
+    public PeerLink(string address, RpcChannelOptions options, PeerNetwork network)
     {
-        _time = time;
+        _time = options.Time;
         Address = address;
         _network = network;
         _options = options;
         _channel = new RpcChannel(options);
         Client = new PeerServiceClient(_channel);
-        _introducing = IntroduceForeverAsync(_stop.Token);
     }
 
     public string Address { get; }
 
     public PeerServiceClient Client { get; }
+
+    /// <summary>Begins the introductions. Returns at once.</summary>
+    public void Start() => _introducing = IntroduceForeverAsync(_stop.Token);
 
     /// <summary>The peer has called this replica. If it could not be reached before, the next attempt follows at once.</summary>
     public void Returned()
@@ -112,9 +114,10 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private void Connect(MemberId peer)
     {
-        if (_stop.IsCancellationRequested || Environment.TickCount64 < _connectAt || !_network.TakesHeartbeats(peer))
+        bool isTooEarly = _connectedAt is { } last && _time.GetElapsedTime(last) < RetryDelayMax;
+        if (_stop.IsCancellationRequested || isTooEarly || !_network.TakesHeartbeats(peer))
             return;
-        _connectAt = Environment.TickCount64 + (long)RetryDelayMax.TotalMilliseconds;
+        _connectedAt = _time.GetTimestamp();
         _heartbeats?.Dispose();
         _heartbeats = new HeartbeatConnection(_options, _network.Self, peer, answer => _network.HeartbeatAnswered(peer, answer));
         _heartbeats.Start();
@@ -122,7 +125,7 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private async Task IntroduceForeverAsync(CancellationToken stop)
     {
-        // The replica's constructor must not wait for a connection.
+        // The caller holds a lock, and must not wait for a connection.
         await Task.Yield();
         TimeSpan delay = RetryDelayMin;
         while (!stop.IsCancellationRequested)

@@ -16,7 +16,7 @@ internal static class ApiServer
     /// <param name="whenChanged">Has its argument called when these may have changed.</param>
     public static WebApplication Build(
         RestOptions options, IEnumerable<Action<ApiRoutes>> resources, Func<IEnumerable<IPAddress>> present, Action<Action> whenChanged,
-        ILoggerFactory logging)
+        TimeProvider time, ILoggerFactory logging)
     {
         ApiListener? outside = options.Listeners.FirstOrDefault(l => !IPAddress.IsLoopback(l.EndPoint.Address));
         ListenAddresses addresses = new(
@@ -37,12 +37,15 @@ internal static class ApiServer
             {
                 listen.Protocols = HttpProtocols.Http1;
                 if ((options.Listeners.FirstOrDefault(l => l.EndPoint.Equals(listen.IPEndPoint)) ?? outside)?.Tls is { } tls)
-                    listen.UseTls(tls, SslApplicationProtocol.Http11, required: false, options.Refusals.OfHandshakes(ListenerKind.Api));
+                {
+                    listen.UseTls(
+                        tls, SslApplicationProtocol.Http11, required: false, time, options.Refusals.OfHandshakes(ListenerKind.Api));
+                }
             });
         });
         WebApplication application = builder.Build();
         ILogger log = logging.CreateLogger("gale-lb.rest");
-        ResponseBuffers buffers = new(TimeProvider.System, log);
+        ResponseBuffers buffers = new(time, log);
         application.UseDashboard();
         application.Use(async (context, next) =>
         {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Api;
 using GaleLb.Consensus;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Peers;
@@ -18,7 +19,8 @@ namespace GaleLb.LoadBalancer.Rest;
 /// Members have no ETag, so <c>If-Match</c> is refused. Adding a member again, or removing one that is gone, changes nothing. With an
 /// Idempotency-Key a transfer can be repeated.
 /// </remarks>
-internal sealed class ClusterApi(ReplicaParts parts, MembershipService membership, StateReader states, CommandRunner orders)
+internal sealed class ClusterApi(
+    ReplicaParts parts, MembershipService membership, StateReader states, CommandRunner orders, TimeProvider time)
 {
     public void Map(ApiRoutes routes)
     {
@@ -169,8 +171,7 @@ internal sealed class ClusterApi(ReplicaParts parts, MembershipService membershi
 
     private async Task<IResult> CarryOutAsync(MembersRequest order, string outcome, RequestOptions terms, CancellationToken aborted)
     {
-        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        timeout.CancelAfter(CommandRunner.OrderTimeout);
+        using TimeLimit timeout = new(CommandRunner.OrderTimeout, time, aborted);
         CommandResult result = await membership.SubmitAsync(order, timeout.Token);
         if (result.Answer is not { } answer)
             return Problem.NoLeader(result.Failure + (result.Unknown ? "; GET /api/v1/cluster shows the result." : "."));

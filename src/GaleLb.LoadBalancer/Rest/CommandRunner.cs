@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Api;
 using GaleLb.Consensus;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State.Commands;
@@ -15,7 +16,7 @@ namespace GaleLb.LoadBalancer.Rest;
 /// Runs write requests: checks conditions, submits the command and answers. With <c>?dry_run=true</c> it only shows what would
 /// change.
 /// </summary>
-internal sealed class CommandRunner(CommandProposer orders, IReplica replica, StateReader states, AppliedWait applied)
+internal sealed class CommandRunner(CommandProposer orders, IReplica replica, StateReader states, AppliedWait applied, TimeProvider time)
 {
     // Less than the 5 s that galectl waits, so that it gets the reason instead of a timeout.
     public static readonly TimeSpan OrderTimeout = TimeSpan.FromSeconds(4);
@@ -33,7 +34,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
         RequestOptions terms = RequestOptions.Read(request);
         CancellationToken aborted = request.HttpContext.RequestAborted;
         // Fields that the request omits keep their values from the version in If-Match, which this replica may not have applied yet.
-        if (terms.Conditions.Index > states.State.AppliedIndex && !await ReadBarrier.PassAsync(replica, aborted))
+        if (terms.Conditions.Index > states.State.AppliedIndex && !await ReadBarrier.PassAsync(replica, time, aborted))
             return Problem.NoLeader("No leader could confirm that this replica is up to date, so it cannot check If-Match.");
         Command command = order(terms);
         CommandEnvelope envelope = new(command)
@@ -101,7 +102,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
     {
         if (terms.Conditions.IsEmpty || terms.Conditions.Index is not null)
             return terms.Conditions.Index;
-        if (!await ReadBarrier.PassAsync(replica, aborted))
+        if (!await ReadBarrier.PassAsync(replica, time, aborted))
         {
             throw Problem.NoLeader(
                 "No leader could confirm that this replica is up to date, so it cannot check If-Match and If-None-Match.");
@@ -122,8 +123,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
 
     private async Task<IResult> SubmitAsync(CommandEnvelope envelope, RequestOptions terms, CancellationToken aborted)
     {
-        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        timeout.CancelAfter(OrderTimeout);
+        using TimeLimit timeout = new(OrderTimeout, time, aborted);
         CommandResult result = await orders.SubmitAsync(envelope, timeout.Token);
         if (result.Answer is not { } answer)
             return Problem.NoLeader(result.Failure + (result.Unknown ? ". To be sure, repeat it with the same Idempotency-Key." : "."));
@@ -133,7 +133,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
     /// <summary>Evaluates the request against the current state without changing it.</summary>
     private async Task<IResult> PreviewAsync(CommandEnvelope envelope, CancellationToken aborted)
     {
-        if (!await ReadBarrier.PassAsync(replica, aborted))
+        if (!await ReadBarrier.PassAsync(replica, time, aborted))
         {
             return Problem.NoLeader(
                 "No leader could confirm that this replica is up to date, so it cannot show what the request would change.");

@@ -7,13 +7,13 @@ namespace GaleLb.LoadBalancer.Rest;
 internal static class Consistency
 {
     /// <summary>Answers a read after a read barrier, or at once with <c>consistency=local</c>.</summary>
-    public static Task<IResult> ReadAsync(IReplica replica, HttpRequest request, Func<IResult> read) =>
-        ReadAsync(replica, request, () => Task.FromResult(read()));
+    public static Task<IResult> ReadAsync(IReplica replica, TimeProvider time, HttpRequest request, Func<IResult> read) =>
+        ReadAsync(replica, time, request, () => Task.FromResult(read()));
 
-    /// <inheritdoc cref="ReadAsync(IReplica, HttpRequest, Func{IResult})"/>
-    public static async Task<IResult> ReadAsync(IReplica replica, HttpRequest request, Func<Task<IResult>> read)
+    /// <inheritdoc cref="ReadAsync(IReplica, TimeProvider, HttpRequest, Func{IResult})"/>
+    public static async Task<IResult> ReadAsync(IReplica replica, TimeProvider time, HttpRequest request, Func<Task<IResult>> read)
     {
-        return IsLocal(request) || await ReadBarrier.PassAsync(replica, request.HttpContext.RequestAborted)
+        return IsLocal(request) || await ReadBarrier.PassAsync(replica, time, request.HttpContext.RequestAborted)
             ? await read()
             : Problem.NoLeader(
                 "No leader could confirm that this replica is up to date. With ?consistency=local, it answers from its own state, which "

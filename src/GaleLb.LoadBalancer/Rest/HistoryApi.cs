@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using GaleLb.Api;
-using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.State;
@@ -12,14 +11,14 @@ namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Events, earlier states, and the differences between two states.</summary>
 /// <remarks>Each replica keeps the newest states that it has applied since its start. All replicas answer the same for one index.</remarks>
-internal sealed class HistoryApi(IReplica replica, ClusterMachine machine, StateReader states, EventStreamEndpoints watches, SlowReads slow)
+internal sealed class HistoryApi(ClusterMachine machine, StateReader states, EventStreamEndpoints watches, SlowReads slow)
 {
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Events, request => watches.ReadAsync(
             request, () => Events(request), after => BeginEvents(request, after)));
-        routes.Map(ApiEndpoints.State, request => Consistency.ReadAsync(replica, request, () => slow.RunAsync(request, State)));
-        routes.Map(ApiEndpoints.Differences, request => Consistency.ReadAsync(replica, request, () => slow.RunAsync(request, Differences)));
+        routes.Map(ApiEndpoints.State, request => states.ReadAsync(request, () => slow.RunAsync(request, State)));
+        routes.Map(ApiEndpoints.Differences, request => states.ReadAsync(request, () => slow.RunAsync(request, Differences)));
     }
 
     private IResult Events(HttpRequest request)

@@ -18,7 +18,10 @@ internal sealed class StateReader(
     public long AgeMs => (long)contact.Age.TotalMilliseconds;
 
     /// <summary>Answers a request that is linearizable unless it asks for <c>consistency=local</c>.</summary>
-    public Task<IResult> ReadAsync(HttpRequest request, Func<IResult> read) => Consistency.ReadAsync(replica, request, read);
+    public Task<IResult> ReadAsync(HttpRequest request, Func<IResult> read) => Consistency.ReadAsync(replica, time, request, read);
+
+    /// <inheritdoc cref="ReadAsync(HttpRequest, Func{IResult})"/>
+    public Task<IResult> ReadAsync(HttpRequest request, Func<Task<IResult>> read) => Consistency.ReadAsync(replica, time, request, read);
 
     /// <summary>
     /// Adds index, age and table digest. The table is derived if the kernel has another one: index and digest always belong together.

@@ -9,15 +9,21 @@ namespace GaleLb.LoadBalancer.Runtime;
 /// </summary>
 internal sealed class EngineTime : BootTime
 {
-    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        period > TimeSpan.Zero ? new ThreadTimer(callback, state, period) : base.CreateTimer(callback, state, dueTime, period);
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        if (period <= TimeSpan.Zero)
+            return base.CreateTimer(callback, state, dueTime, period);
+        ThreadTimer timer = new(callback, state);
+        timer.Start(period);
+        return timer;
+    }
 
-    private sealed class ThreadTimer : ITimer
+    private sealed class ThreadTimer(TimerCallback callback, object? state) : ITimer
     {
         private volatile bool _isOver;
         private volatile int _interval;
 
-        public ThreadTimer(TimerCallback callback, object? state, TimeSpan period)
+        public void Start(TimeSpan period)
         {
             Change(period, period);
             ThreadSignal pause = new();

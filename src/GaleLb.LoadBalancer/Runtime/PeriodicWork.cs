@@ -11,6 +11,8 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
 
     /// <summary>Held while a round begins.</summary>
     private readonly Lock _beginning = new();
+    private readonly RoundThread? _thread = RoundThread.For(interval, time);
+    private ITimer? _timer;
     private volatile Task _round = Task.CompletedTask;
     private volatile bool _isWoken;
 
@@ -23,13 +25,26 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
 
     protected ILogger Log { get; } = log;
 
-    public void Start() => RoundThread.For(interval).Add(this);
+    /// <summary>Begins the first round at once, on another thread.</summary>
+    public void Start()
+    {
+        if (_thread is not null)
+        {
+            _thread.Add(this);
+            return;
+        }
+        TimeSpan period = TimeSpan.FromMilliseconds(IntervalMs);
+        _timer = Time.CreateTimer(static work => ((PeriodicWork)work!).Wake(), this, period, period);
+        Wake();
+    }
 
     public virtual async ValueTask DisposeAsync()
     {
         if (_stop.IsCancellationRequested)
             return;
-        RoundThread.For(interval).Remove(this);
+        _thread?.Remove(this);
+        if (_timer is not null)
+            await _timer.DisposeAsync();
         Task last;
         await _stop.CancelAsync();
         lock (_beginning)
@@ -55,7 +70,10 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
     public void Hasten()
     {
         _isWoken = true;
-        RoundThread.For(interval).Hasten();
+        if (_thread is null)
+            Wake();
+        else
+            _thread.Hasten();
     }
 
     /// <summary>Runs one round now, also if it has not been started.</summary>

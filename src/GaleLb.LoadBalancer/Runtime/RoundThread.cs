@@ -28,12 +28,16 @@ internal sealed class RoundThread(string name)
     private bool _runs;
     private bool _isHastened;
 
+#pragma warning disable RS0030 // These threads are the timers of the real clock.
     /// <summary>
     /// A monotonic time in milliseconds. That of Environment is up to 4 ms behind, so a thread that waits for it would often wake twice.
     /// </summary>
     public static long Now => (long)Stopwatch.GetElapsedTime(0).TotalMilliseconds;
 
-    public static RoundThread For(TimeSpan interval) => interval <= Interval ? Frequent : Others;
+    /// <summary>The thread for rounds on the system's clock. Returns null for another clock, which has its own timers.</summary>
+    public static RoundThread? For(TimeSpan interval, TimeProvider time) =>
+        time != TimeProvider.System ? null : interval <= Interval ? Frequent : Others;
+#pragma warning restore RS0030
 
     public void Add(PeriodicWork work)
     {

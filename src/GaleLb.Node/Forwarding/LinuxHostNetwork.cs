@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Runtime.InteropServices;
@@ -8,7 +7,7 @@ using GaleLb.DataPlane.Native;
 namespace GaleLb.Node.Forwarding;
 
 /// <summary>The network settings of this host through rtnetlink and /proc/sys. Needs CAP_NET_ADMIN.</summary>
-internal sealed partial class LinuxHostNetwork : IHostNetwork
+internal sealed partial class LinuxHostNetwork(TimeProvider time) : IHostNetwork
 {
     /// <summary>How long service addresses stay after a crash. A restart takes much less, and connections survive it.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(30);
@@ -17,7 +16,7 @@ internal sealed partial class LinuxHostNetwork : IHostNetwork
     private TemporaryAddresses? _addresses;
 
     public KeptAddress KeepAddress(IPAddress address, string device) =>
-        Change(device, (all, index) => all.Keep(index, address, Stopwatch.GetElapsedTime(0)));
+        Change(device, (all, index) => all.Keep(index, address, time.GetElapsedTime(0)));
 
     public bool RemoveAddress(IPAddress address, string device) => Change(device, (all, index) => all.Remove(index, address));
 

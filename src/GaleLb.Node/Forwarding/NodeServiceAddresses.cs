@@ -16,8 +16,7 @@ namespace GaleLb.Node.Forwarding;
 /// Does not touch existing settings: an address of the host's own configuration is not removed, and a stricter setting is kept. An address
 /// that another program removes is added again.
 /// </remarks>
-/// <param name="time">By default that of the system.</param>
-internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork network, NodeLog log, TimeProvider? time = null) : IDisposable
+internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork network, NodeLog log, TimeProvider time) : IDisposable
 {
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(1);
 
@@ -90,7 +89,7 @@ internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork net
         Refused = [.. refused];
         _held = [.. wanted.Except(refused)];
         if (!_held.IsEmpty)
-            _renewal ??= (time ?? TimeProvider.System).CreateTimer(_ => Renew(), null, RenewalInterval, RenewalInterval);
+            _renewal ??= time.CreateTimer(_ => Renew(), null, RenewalInterval, RenewalInterval);
     }
 
     /// <summary>Removes the added addresses, then restores the settings.</summary>

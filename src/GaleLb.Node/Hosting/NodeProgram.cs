@@ -20,11 +20,11 @@ internal static class NodeProgram
 
     private const int Failed = 1;
 
-    public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors) =>
+    public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time) =>
         new ServiceCommand<NodeOptions>("gale-node", Description, ConfigurationFile.LoadNode).RunAsync(
-            arguments, output, errors, (_, _, options) => ServeAsync(options, output, errors));
+            arguments, output, errors, (_, _, options) => ServeAsync(options, output, errors, time));
 
-    private static async Task<int> ServeAsync(NodeOptions options, TextWriter output, TextWriter errors)
+    private static async Task<int> ServeAsync(NodeOptions options, TextWriter output, TextWriter errors, TimeProvider time)
     {
         string name = options.Node.Name ?? Environment.MachineName;
         if (!NodeIdentity.IsName(name))
@@ -36,7 +36,7 @@ internal static class NodeProgram
         ReplicaCredentials credentials;
         try
         {
-            credentials = ReplicaCredentials.Load(options.Security);
+            credentials = ReplicaCredentials.Load(options.Security, time);
         }
         catch (InvalidDataException e)
         {
@@ -44,22 +44,23 @@ internal static class NodeProgram
             return Failed;
         }
 
-        NodeLog log = new(output, TimeProvider.System);
-        await using CertificateWatch? certificates = credentials.Watch(TimeProvider.System, log);
+        NodeLog log = new(output, time);
+        await using CertificateWatch? certificates = credentials.Watch(time, log);
+        certificates?.Start();
         using SystemdNotifier? systemd = SystemdNotifier.FromEnvironment(Environment.GetEnvironmentVariable, Environment.ProcessId);
         using CancellationTokenSource stop = new();
         using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         NodeIdentity identity = new(name, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))), options.Node);
         log.Write($"node {name} starting; replicas: {string.Join(", ", options.LoadBalancers)}");
-        LinuxHostNetwork network = new();
-        using NodeServiceAddresses addresses = new(options, network, log);
+        LinuxHostNetwork network = new(time);
+        using NodeServiceAddresses addresses = new(options, network, log, time);
         using TunnelDecapsulation tunnel = new(options.Forwarding, network, new KernelTunnelHost(), log);
-        NodeAgent agent = new(
-            options, identity, credentials, new HostSetup(options, addresses, tunnel, log), Random.Shared, TimeProvider.System, log);
+        NodeAgent agent = new(options, identity, credentials, new HostSetup(options, addresses, tunnel, log), Random.Shared, time, log);
         if (systemd?.Ready($"node {name}; replicas: {string.Join(", ", options.LoadBalancers)}") is { } unheard)
             log.Write(unheard);
-        using SystemdWatchdog? watch = systemd is null ? null : new SystemdWatchdog(systemd, agent.Progress, TimeProvider.System, log);
+        using SystemdWatchdog? watch = systemd is null ? null : new SystemdWatchdog(systemd, agent.Progress, time, log);
+        watch?.Start();
         bool isNoted = await agent.RunAsync(stop.Token);
         log.Write(
             isNoted

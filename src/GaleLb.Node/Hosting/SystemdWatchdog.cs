@@ -8,21 +8,17 @@ namespace GaleLb.Node.Hosting;
 /// Notifies the systemd watchdog while the heartbeat loop runs. Unreachable replicas or a failed service do not trigger the
 /// watchdog, since a restart would not help.
 /// </summary>
-internal sealed class SystemdWatchdog : IDisposable
+internal sealed class SystemdWatchdog(SystemdNotifier systemd, LoopProgress progress, TimeProvider time, NodeLog log) : IDisposable
 {
     /// <summary>The additional delay that is tolerated on a busy machine.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
-    private readonly SystemdNotifier _systemd;
-    private readonly LoopProgress _progress;
-    private readonly NodeLog _log;
-    private readonly ITimer? _timer;
+    private ITimer? _timer;
     private bool _isBehind;
     private bool _isUnheard;
 
-    public SystemdWatchdog(SystemdNotifier systemd, LoopProgress progress, TimeProvider time, NodeLog log)
+    public void Start()
     {
-        (_systemd, _progress, _log) = (systemd, progress, log);
         if (systemd.WatchdogTimeout is not null)
             _timer = time.CreateTimer(_ => Round(), null, systemd.WatchInterval, systemd.WatchInterval);
     }
@@ -31,16 +27,16 @@ internal sealed class SystemdWatchdog : IDisposable
 
     private void Round()
     {
-        TimeSpan overdue = _progress.Overdue;
+        TimeSpan overdue = progress.Overdue;
         bool isBehind = overdue >= Grace;
         if (isBehind && !_isBehind)
-            _log.Write($"the heartbeat loop is {DurationText.Format(overdue)} late; the systemd watchdog is not notified");
+            log.Write($"the heartbeat loop is {DurationText.Format(overdue)} late; the systemd watchdog is not notified");
         _isBehind = isBehind;
         if (isBehind)
             return;
-        string? failure = _systemd.Alive();
+        string? failure = systemd.Alive();
         if (failure is not null && !_isUnheard)
-            _log.Write(failure);
+            log.Write(failure);
         _isUnheard = failure is not null;
     }
 }

@@ -66,8 +66,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
-        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(_options.ConnectTimeout);
+        using TimeLimit limit = new(_options.ConnectTimeout, _options.Time, cancellationToken);
         try
         {
             Stream stream = new NetworkStream(await ConnectSocketAsync(context.DnsEndPoint, limit.Token), ownsSocket: true);
@@ -118,9 +117,8 @@ public sealed class RpcChannel : ChannelBase, IDisposable
                 if (_options.SourceAddress is { } source)
                     socket.Bind(new IPEndPoint(source, 0));
                 // Each address gets an equal part of the timeout, so that an unresponsive one does not use up all of it.
-                using CancellationTokenSource share = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-                if (addresses.Length > 1)
-                    share.CancelAfter(_options.ConnectTimeout / addresses.Length);
+                TimeSpan part = addresses.Length > 1 ? _options.ConnectTimeout / addresses.Length : Timeout.InfiniteTimeSpan;
+                using TimeLimit share = new(part, _options.Time, cancellationToken);
                 await socket.ConnectAsync(new IPEndPoint(address, target.Port), share.Token);
                 LocalEndPoint = (IPEndPoint?)socket.LocalEndPoint;
                 return socket;

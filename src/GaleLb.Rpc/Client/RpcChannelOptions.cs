@@ -11,6 +11,9 @@ public sealed class RpcChannelOptions
 
     public required int Port { get; init; }
 
+    /// <summary>The clock for <see cref="ConnectTimeout"/>. The HTTP library times pings with the real clock.</summary>
+    public required TimeProvider Time { get; init; }
+
     /// <summary>The identity for mutual TLS; null for plaintext with HTTP/2 prior knowledge.</summary>
     public TlsIdentity? Tls { get; init; }
 

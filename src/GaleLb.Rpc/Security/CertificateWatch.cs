@@ -17,9 +17,9 @@ public sealed class CertificateWatch : IAsyncDisposable
     private readonly Action<string> _warned;
     private readonly IPAddress? _address;
     private readonly TimeProvider _time;
-    private readonly ITimer _timer;
+    private ITimer? _timer;
 
-    /// <summary>Checks the files periodically until disposed.</summary>
+    /// <summary>Checks the present certificates once.</summary>
     /// <param name="identity">The identity whose files are checked.</param>
     /// <param name="time">Provides the time and the timer.</param>
     /// <param name="renewed">Called with a message after new files were loaded.</param>
@@ -37,7 +37,6 @@ public sealed class CertificateWatch : IAsyncDisposable
         _warned = warned;
         _address = address;
         Health = CheckHealth([]);
-        _timer = time.CreateTimer(_ => Look(), null, Interval, Interval);
     }
 
     /// <summary>The time between two checks.</summary>
@@ -50,7 +49,10 @@ public sealed class CertificateWatch : IAsyncDisposable
     public static string Describe(TlsIdentity identity) =>
         $"certificate {identity.Certificate.Subject}, valid until {CertificateHealth.Time(identity.Certificate.NotAfter)}";
 
-    public ValueTask DisposeAsync() => _timer.DisposeAsync();
+    /// <summary>Checks the files periodically until disposed.</summary>
+    public void Start() => _timer = _time.CreateTimer(_ => Look(), null, Interval, Interval);
+
+    public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     private void Look()
     {

@@ -16,12 +16,14 @@ public sealed class TlsIdentity
     private readonly string _caPath;
     private readonly string _certificatePath;
     private readonly string _keyPath;
+    private readonly TimeProvider _time;
     private readonly Lock _reading = new();
     private volatile Material _material;
     private string _seen;
 
-    private TlsIdentity(string caPath, string certificatePath, string keyPath)
+    private TlsIdentity(string caPath, string certificatePath, string keyPath, TimeProvider time)
     {
+        _time = time;
         _caPath = caPath;
         _certificatePath = certificatePath;
         _keyPath = keyPath;
@@ -37,7 +39,8 @@ public sealed class TlsIdentity
 
     /// <summary>Reads PEM files: trusted roots, the certificate followed by any intermediates, and the key.</summary>
     /// <exception cref="InvalidDataException">A file cannot be read or used; the message names it.</exception>
-    public static TlsIdentity Load(string caPath, string certificatePath, string keyPath) => new(caPath, certificatePath, keyPath);
+    public static TlsIdentity Load(string caPath, string certificatePath, string keyPath, TimeProvider time) =>
+        new(caPath, certificatePath, keyPath, time);
 
     /// <summary>Reads the files again. On failure, the previous ones stay in use.</summary>
     /// <exception cref="InvalidDataException">A file cannot be read or used; the message names it.</exception>
@@ -63,11 +66,11 @@ public sealed class TlsIdentity
     /// <summary>Whether a server's certificate contains the requested name and was issued by a trusted root.</summary>
     internal bool ValidateServer(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
         !errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) && certificate is X509Certificate2 leaf
-        && Check(leaf, Offered(chain), DateTimeOffset.UtcNow, ServerUsage).Fault is null;
+        && Check(leaf, Offered(chain), _time.GetUtcNow(), ServerUsage).Fault is null;
 
     /// <summary>Returns why a client's certificate is rejected; null if it is accepted.</summary>
     internal string? CheckClient(X509Certificate certificate, X509Chain? chain) =>
-        Check((X509Certificate2)certificate, Offered(chain), DateTimeOffset.UtcNow, ClientUsage).Fault;
+        Check((X509Certificate2)certificate, Offered(chain), _time.GetUtcNow(), ClientUsage).Fault;
 
     /// <summary>
     /// Checks this process's own certificate as others would. Returns the fault, or null, and the certificate of the chain that expires

@@ -25,15 +25,16 @@ public static class TlsListening
     /// <param name="required">
     /// Whether a client must have a certificate. If not, a certificate that it does present must still be valid.
     /// </param>
+    /// <param name="time">The clock that limits the wait for the first byte.</param>
     /// <param name="refused">Called for each client whose handshake failed.</param>
     public static void UseTls(
-        this ListenOptions listen, TlsIdentity tls, SslApplicationProtocol protocol, bool required,
+        this ListenOptions listen, TlsIdentity tls, SslApplicationProtocol protocol, bool required, TimeProvider time,
         Action<IPEndPoint?, TlsRefusal>? refused)
     {
         // One middleware before the handshake and one after it: a connection that does not reach the second one was rejected.
         listen.Use(next => async connection =>
         {
-            (bool isBegun, string fault) = await BeginAsync(connection);
+            (bool isBegun, string fault) = await BeginAsync(connection, time);
             Handshake handshake = new() { Refusal = new TlsRefusal(IsCertificate: false, fault) };
             connection.Features.Set(handshake);
             // Without a first byte, Kestrel would wait for the handshake timeout again.
@@ -78,11 +79,11 @@ public static class TlsListening
 
     /// <summary>Waits for the first byte without consuming it.</summary>
     /// <returns>Whether a byte arrived, and the likely fault if the handshake fails for a reason other than a certificate.</returns>
-    private static async Task<(bool IsBegun, string Fault)> BeginAsync(ConnectionContext connection)
+    private static async Task<(bool IsBegun, string Fault)> BeginAsync(ConnectionContext connection, TimeProvider time)
     {
         const byte handshakeRecord = 22;
         PipeReader input = connection.Transport.Input;
-        using CancellationTokenSource timeout = new(SilenceMax);
+        using CancellationTokenSource timeout = new(SilenceMax, time);
         try
         {
             ReadResult read = await input.ReadAsync(timeout.Token);

@@ -75,7 +75,8 @@ internal sealed class BlockingServer(RpcServerOptions options, Func<BlockingClie
     private Action? Greet(Socket socket)
     {
         // A timeout of the socket itself would make it wake a second thread from then on.
-        using Timer timeout = new(static late => ((Socket)late!).Dispose(), socket, GreetingTimeout, Timeout.InfiniteTimeSpan);
+        using ITimer timeout = options.Time.CreateTimer(
+            static late => ((Socket)late!).Dispose(), socket, GreetingTimeout, Timeout.InfiniteTimeSpan);
         IPEndPoint caller = (IPEndPoint)socket.RemoteEndPoint!;
         Stream stream = new NetworkStream(socket, ownsSocket: true);
         stream.ReadByte();

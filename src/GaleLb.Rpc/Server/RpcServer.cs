@@ -44,9 +44,9 @@ public sealed class RpcServer : IAsyncDisposable
     /// Loads the code that all servers need, by building one that never starts. Call this while the process waits for something else, so
     /// that the real servers start faster.
     /// </summary>
-    public static async Task PrepareAsync(Action<ServiceBinderBase> service)
+    public static async Task PrepareAsync(Action<ServiceBinderBase> service, TimeProvider time)
     {
-        RpcServer server = new(new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)] }, service);
+        RpcServer server = new(new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)], Time = time }, service);
         await using WebApplication application = server.Build();
         _ = application.Services.GetRequiredService<IServer>();
     }
@@ -129,7 +129,7 @@ public sealed class RpcServer : IAsyncDisposable
         listen.Protocols = HttpProtocols.Http2;
         listen.Use(shares.Guard);
         if (_options.Tls is { } tls)
-            listen.UseTls(tls, SslApplicationProtocol.Http2, required: true, _options.TlsRefused);
+            listen.UseTls(tls, SslApplicationProtocol.Http2, required: true, _options.Time, _options.TlsRefused);
     }
 
     /// <summary>Handles no signals: the executable controls the lifetime of the process.</summary>

@@ -13,6 +13,9 @@ public sealed class RpcServerOptions
     /// </summary>
     public required ListenAddresses EndPoints { get; init; }
 
+    /// <summary>The clock that limits the wait for a new client's first bytes. Kestrel times pings and stops with the real clock.</summary>
+    public required TimeProvider Time { get; init; }
+
     /// <summary>The identity for mutual TLS; null for plaintext. Clients need a certificate from one of its roots.</summary>
     public TlsIdentity? Tls { get; init; }
 

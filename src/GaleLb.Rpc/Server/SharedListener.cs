@@ -35,7 +35,6 @@ internal sealed class SharedListener : IConnectionListener
         _socket = socket;
         _others = others;
         EndPoint = socket.LocalEndPoint!;
-        new Thread(Run) { IsBackground = true, Name = "accept" }.Start();
     }
 
     public EndPoint EndPoint { get; }
@@ -59,6 +58,8 @@ internal sealed class SharedListener : IConnectionListener
         _connections.Dispose();
     }
 
+    private void Start() => new Thread(Run) { IsBackground = true, Name = "accept" }.Start();
+
     private void Run()
     {
         while (!_isClosed)
@@ -70,8 +71,10 @@ internal sealed class SharedListener : IConnectionListener
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
                 // There are too many open files, or the server stops.
+#pragma warning disable RS0030 // It waits for the kernel to have free descriptors.
                 if (!_isClosed)
                     Thread.Sleep(RetryDelay);
+#pragma warning restore RS0030
             }
         }
 
@@ -118,7 +121,9 @@ internal sealed class SharedListener : IConnectionListener
 
             socket.SetRawSocketOption((int)ProtocolType.Tcp, DeferAccept, BitConverter.GetBytes(DeferredSecondsMax));
             socket.Listen(Backlog);
-            return new ValueTask<IConnectionListener>(new SharedListener(socket, others()));
+            SharedListener listener = new(socket, others());
+            listener.Start();
+            return new ValueTask<IConnectionListener>(listener);
         }
     }
 }

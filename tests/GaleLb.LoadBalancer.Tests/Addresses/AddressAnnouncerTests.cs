@@ -10,7 +10,6 @@ using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using Microsoft.Extensions.Logging.Abstractions;
-using TimerTime = GaleLb.Testing.ManualTime;
 
 namespace GaleLb.LoadBalancer.Tests.Addresses;
 
@@ -19,7 +18,7 @@ public sealed class AddressAnnouncerTests : IAsyncDisposable
 {
     private static readonly IPAddress Vip = IPAddress.Parse("192.0.2.1"), Added = IPAddress.Parse("2001:db8::1");
 
-    private readonly TimerTime _time = new();
+    private readonly ManualTime _time = new();
     private readonly SoleReplica _replica;
     private readonly ClusterMachine _machine;
     private readonly MemoryDataPlane _dataPlane;

@@ -43,13 +43,14 @@ public sealed class AppliedWaitTests
     public async Task Wait_OneStaysBehind_EndsInTimeAndNamesIt()
     {
         _kernels["two"] = new LogIndex(42);
+        long begun = _time.GetTimestamp();
 
         AppliedReport report = await WaitAsync();
 
         report.AppliedOn.Should().BeEquivalentTo("one", "three");
         report.Missing.Should().Equal("two");
         report.Unreachable.Should().BeEmpty();
-        _time.GetElapsedTime(0).Should().Be(TimeSpan.FromSeconds(5));
+        _time.GetElapsedTime(begun).Should().Be(TimeSpan.FromSeconds(5));
     }
 
     [Fact]

@@ -12,7 +12,6 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using Microsoft.Extensions.Logging.Abstractions;
-using TimerTime = GaleLb.Testing.ManualTime;
 
 namespace GaleLb.LoadBalancer.Tests.Cluster;
 
@@ -24,7 +23,7 @@ public sealed class CommandProposerTests : IAsyncDisposable
     private static readonly MemberId Two = new(0x22);
 
     private readonly string _gone = NobodysAddress();
-    private readonly TimerTime _time = new();
+    private readonly ManualTime _time = new();
     private readonly PeerDirectory _directory = new();
     private readonly PeerNetwork _network;
     private readonly SoleReplica _replica;
@@ -39,7 +38,7 @@ public sealed class CommandProposerTests : IAsyncDisposable
         FileSettings file = new(SampleOptions.Of());
         _replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, file.Cluster)).IsOk.Should().BeTrue();
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address, _gone], "10.98.2.1:5555", "1.0");
-        _network = new PeerNetwork(identity, _directory, tls: null, new TimerTime(), NullLogger<PeerNetwork>.Instance);
+        _network = new PeerNetwork(identity, _directory, tls: null, new ManualTime(), NullLogger<PeerNetwork>.Instance);
         _network.Start(
             SoleReplica.Id,
             new PeerHandshake(

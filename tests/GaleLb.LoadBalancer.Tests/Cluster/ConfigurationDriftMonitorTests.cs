@@ -23,9 +23,9 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
 
     private readonly ManualTime _time = Started();
     private readonly PeerDirectory _directory = new();
-    private readonly ClusterMachine _machine = new(new LogClock(TimeProvider.System));
+    private readonly ClusterMachine _machine = new(new LogClock(new ManualTime()));
     private readonly MemoryDataPlane _dataPlane = new(
-        new DataPlaneOptions { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, TimeProvider.System);
+        new DataPlaneOptions { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, new ManualTime());
 
     private PeerNetwork? _network;
     private bool _hearsLeader;

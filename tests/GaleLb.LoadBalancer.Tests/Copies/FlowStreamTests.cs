@@ -10,7 +10,6 @@ using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
 using Google.Protobuf;
 using Grpc.Core;
-using TimerTime = GaleLb.Testing.ManualTime;
 
 namespace GaleLb.LoadBalancer.Tests.Copies;
 
@@ -23,7 +22,7 @@ public sealed class FlowStreamTests : IAsyncLifetime
     private readonly Table _here = new() { Sources = [Source] }, _there = new();
     private readonly ManualTime _time = new();
     private ImmutableHashSet<GaleAddress> _own = [];
-    private readonly TimerTime _senderTime = new();
+    private readonly ManualTime _senderTime = new();
     private PeerDouble _peer = null!;
     private NodeSide _side = null!;
     private readonly ToldLogger<FlowReceiver> _log = new();

@@ -10,7 +10,7 @@ public sealed class SystemdNotifierTests : IDisposable
     private const int OwnPid = 77;
 
     private readonly string _directory = Directory.CreateTempSubdirectory("gale-notify-").FullName;
-    private readonly Socket _systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 2000 };
+    private readonly Socket _systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 120_000 };
 
     private string Path => System.IO.Path.Combine(_directory, "notify");
 

@@ -19,9 +19,9 @@ public sealed class TableReconcilerTests
     [Fact]
     public async Task Reconcile_BeforeTheRelease_WritesNothing()
     {
-        using MemoryDataPlane plane = new(Options, TimeProvider.System);
+        using MemoryDataPlane plane = new(Options, new ManualTime());
         await using TableReconciler reconciler = new(
-            () => ClusterState.Empty, plane, TimeProvider.System, NullLogger<TableReconciler>.Instance);
+            () => ClusterState.Empty, plane, new ManualTime(), NullLogger<TableReconciler>.Instance);
 
         reconciler.Reconcile().Should().BeTrue();
 
@@ -40,11 +40,11 @@ public sealed class TableReconcilerTests
     [Fact]
     public async Task Reconcile_AfterAnUnexpectedError_TellsOfItAndGoesOn()
     {
-        using MemoryDataPlane plane = new(Options, TimeProvider.System);
+        using MemoryDataPlane plane = new(Options, new ManualTime());
         bool fails = true;
         await using TableReconciler reconciler = new(
             () => fails ? throw new InvalidOperationException("no table can be made of this") : ClusterState.Empty,
-            plane, TimeProvider.System, NullLogger<TableReconciler>.Instance);
+            plane, new ManualTime(), NullLogger<TableReconciler>.Instance);
         reconciler.Release();
 
         reconciler.Reconcile().Should().BeFalse();
@@ -61,7 +61,7 @@ public sealed class TableReconcilerTests
     [Fact]
     public async Task Reconcile_OfAStateReadBeforeTheRelease_WritesNothing()
     {
-        using MemoryDataPlane plane = new(Options, TimeProvider.System);
+        using MemoryDataPlane plane = new(Options, new ManualTime());
         TableReconciler? reconciler = null;
         await using TableReconciler owned = reconciler = new(
             () =>
@@ -69,7 +69,7 @@ public sealed class TableReconcilerTests
                 reconciler!.Release();
                 return ClusterState.Empty;
             },
-            plane, TimeProvider.System, NullLogger<TableReconciler>.Instance);
+            plane, new ManualTime(), NullLogger<TableReconciler>.Instance);
 
         reconciler.Reconcile();
         plane.Status.AppliedIndex.Should().BeNull("the state was read before the release");

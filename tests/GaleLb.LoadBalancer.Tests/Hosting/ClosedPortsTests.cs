@@ -139,7 +139,8 @@ public sealed class ClosedPortsTests : IDisposable
         _strangers.Issue("stranger");
         // This caller trusts the replica, so that only the replica can reject the connection.
         TlsIdentity stranger = TlsIdentity.Load(
-            _certificates.CaPath, Path.Combine(_strangers.Folder, "stranger.pem"), Path.Combine(_strangers.Folder, "stranger.key"));
+            _certificates.CaPath, Path.Combine(_strangers.Folder, "stranger.pem"), Path.Combine(_strangers.Folder, "stranger.key"),
+            TimeProvider.System);
 
         (await CallAsync(server, stranger)).Should().Be(StatusCode.Unavailable);
 
@@ -218,7 +219,14 @@ public sealed class ClosedPortsTests : IDisposable
     private async Task<RpcServer> StartAsync(ListenerKind port, Func<HttpContext, Status> checker, TlsIdentity? tls)
     {
         RpcServer server = new(
-            new RpcServerOptions { EndPoints = [AnyPort], Authorize = checker, Tls = tls, TlsRefused = _refusals.OfHandshakes(port) },
+            new RpcServerOptions
+            {
+                EndPoints = [AnyPort],
+                Authorize = checker,
+                Tls = tls,
+                TlsRefused = _refusals.OfHandshakes(port),
+                Time = new ManualTime(),
+            },
             binder => NodeService.BindService(binder, new Service(() => _served = true)));
         await server.StartAsync();
         return server;
@@ -226,7 +234,8 @@ public sealed class ClosedPortsTests : IDisposable
 
     private static async Task<StatusCode> CallAsync(RpcServer server, TlsIdentity? tls, string? authorization = null)
     {
-        using RpcChannel channel = new(new RpcChannelOptions { Host = "127.0.0.1", Port = server.EndPoints[0].Port, Tls = tls });
+        using RpcChannel channel = new(
+            new RpcChannelOptions { Host = "127.0.0.1", Port = server.EndPoints[0].Port, Tls = tls, Time = new ManualTime() });
         Metadata headers = authorization is null ? [] : new Metadata { { "authorization", authorization } };
         try
         {

@@ -67,7 +67,8 @@ public sealed class CommandLineTests : IDisposable
     private static async Task<(int Code, string Output, string Errors)> RunAsync(string arguments)
     {
         await using StringWriter output = new(), errors = new();
-        int code = await CommandLine.RunAsync(arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries), output, errors);
+        int code = await CommandLine.RunAsync(
+            arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries), output, errors, new ManualTime());
         return (code, output.ToString(), errors.ToString());
     }
 }

@@ -11,7 +11,7 @@ public sealed class DataPlaneWarningLoggerTests
     {
         ToldLogger<DataPlaneWarningLogger> log = new();
         ImmutableArray<string> warnings = [];
-        await using DataPlaneWarningLogger watch = new(() => warnings, TimeProvider.System, log);
+        await using DataPlaneWarningLogger watch = new(() => warnings, new ManualTime(), log);
         ImmutableArray<string>[] rounds = [["slow"], ["slow"], ["slow", "blind"], ["blind"], ["slow", "blind"]];
         foreach (ImmutableArray<string> now in rounds)
         {

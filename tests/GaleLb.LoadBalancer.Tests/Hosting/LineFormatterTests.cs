@@ -1,7 +1,6 @@
 using GaleLb.LoadBalancer.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using TimerTime = GaleLb.Testing.ManualTime;
 
 namespace GaleLb.LoadBalancer.Tests.Hosting;
 
@@ -16,7 +15,7 @@ public sealed class LineFormatterTests
             new InvalidDataException("one\ntwo"),
             (state, _) => state);
 
-        new LineFormatter(new TimerTime()).Write(entry, scopeProvider: null, output);
+        new LineFormatter(new ManualTime()).Write(entry, scopeProvider: null, output);
 
         output.ToString().Should().Be(
             "2026-01-01T00:00:00.000Z warn: gale-lb.rest[3] asked by x\\n2026-01-01T00:00:00.000Z info: forged\\x1b[2J "

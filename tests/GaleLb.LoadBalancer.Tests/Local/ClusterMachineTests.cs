@@ -45,5 +45,5 @@ public sealed class ClusterMachineTests
             .Should().Throw<UnfitMachineException>().WithMessage("*GALE_STATE_VERSION_MAX*");
     }
 
-    private static ClusterMachine Rehearsing() => new(new LogClock(TimeProvider.System), versionMax: 1);
+    private static ClusterMachine Rehearsing() => new(new LogClock(new ManualTime()), versionMax: 1);
 }

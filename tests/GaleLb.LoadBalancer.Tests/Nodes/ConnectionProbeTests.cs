@@ -25,7 +25,7 @@ public sealed class ConnectionProbeTests : IDisposable
     [InlineData(ForwardingMode.L2, "listening, refusing")]
     public async Task FindAnswering_ByMode_TakesARefusalForAnAnswerWhereTheServiceMayListenElsewhere(ForwardingMode mode, string expected)
     {
-        ConnectionProbe probe = new(() => Table(mode, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2")), TimeProvider.System);
+        ConnectionProbe probe = new(() => Table(mode, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2")), new ManualTime());
 
         IReadOnlySet<string> answering = await probe.FindAnsweringAsync(["listening", "refusing"], CancellationToken.None);
 
@@ -37,7 +37,7 @@ public sealed class ConnectionProbeTests : IDisposable
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("node", "127.0.0.2"));
         ConnectionProbe probe = new(
-            () => table with { Services = [.. table.Services.Select(s => s with { Protocol = Protocol.Udp })] }, TimeProvider.System);
+            () => table with { Services = [.. table.Services.Select(s => s with { Protocol = Protocol.Udp })] }, new ManualTime());
 
         (await probe.FindAnsweringAsync(["node", "unknown"], CancellationToken.None)).Should().BeEquivalentTo("node", "unknown");
     }
@@ -46,7 +46,7 @@ public sealed class ConnectionProbeTests : IDisposable
     [Fact]
     public async Task FindAnswering_NoOtherNodeAnswersEither_CannotTell()
     {
-        ConnectionProbe probe = new(() => Table(ForwardingMode.L4, ("one", "127.0.0.2"), ("two", "127.0.0.3")), TimeProvider.System);
+        ConnectionProbe probe = new(() => Table(ForwardingMode.L4, ("one", "127.0.0.2"), ("two", "127.0.0.3")), new ManualTime());
 
         (await probe.FindAnsweringAsync(["one", "two"], CancellationToken.None)).Should().BeEquivalentTo("one", "two");
     }
@@ -56,7 +56,7 @@ public sealed class ConnectionProbeTests : IDisposable
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
         ServiceRow dns = table.Services[0] with { Id = new ServiceId(2), Name = "dns", Protocol = Protocol.Udp };
-        ConnectionProbe probe = new(() => table with { Services = table.Services.Add(dns) }, TimeProvider.System);
+        ConnectionProbe probe = new(() => table with { Services = table.Services.Add(dns) }, new ManualTime());
 
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Should().BeEquivalentTo("refusing");
     }
@@ -69,7 +69,7 @@ public sealed class ConnectionProbeTests : IDisposable
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"));
         ConnectionProbe probe = new(
-            () => table with { Services = [table.Services[0] with { ProxyProtocol = proxyProtocol }] }, TimeProvider.System);
+            () => table with { Services = [table.Services[0] with { ProxyProtocol = proxyProtocol }] }, new ManualTime());
         int unseen = 0;
 
         for (int n = 0; n < 20; n++)

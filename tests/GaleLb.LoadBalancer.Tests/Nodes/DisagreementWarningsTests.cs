@@ -28,7 +28,7 @@ public sealed class DisagreementWarningsTests
     [Fact]
     public void Take_SameWarningsAgain_LogsThemOnceAndShowsThemWhileALeaderRepeatsThem()
     {
-        Testing.ManualTime time = new();
+        ManualTime time = new();
         ToldLogger<DisagreementWarnings> log = new();
         DisagreementWarnings warnings = new(time, log);
 

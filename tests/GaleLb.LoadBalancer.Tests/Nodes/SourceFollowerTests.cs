@@ -150,6 +150,7 @@ public sealed class SourceFollowerTests : IDisposable
     private static async Task<NodeSide> FollowAsync(string source, Action<NodeSide>? prepare = null)
     {
         NodeSide side = new(founded: false, services: $"[[nodes]]\nname = 'db'\n{source}\n");
+        side.Sources.DnsTimeout = TimeSpan.FromMinutes(2);
         await side.RunAsync(0.3);
         side.State.Baseline.Sources.Should().ContainSingle();
         prepare?.Invoke(side);

@@ -28,7 +28,7 @@ public sealed class UnansweredNodeMonitorTests
             [.. side.Replica.Membership.Members, .. Enumerable.Range(2, voters - 1)
                 .Select(n => new Member(new MemberId((ulong)n), $"10.98.2.{n}:9090", MemberRole.Voter))]);
         await using UnansweredNodeMonitor monitor = new(
-            side.Replica, side.Network, side.Health, _ => [], new ConnectionProbe(() => table, TimeProvider.System), side.Time,
+            side.Replica, side.Network, side.Health, _ => [], new ConnectionProbe(() => table, new ManualTime()), side.Time,
             NullLogger<UnansweredNodeMonitor>.Instance);
 
         await monitor.ConsiderAsync(["listening", "refusing"], CancellationToken.None);

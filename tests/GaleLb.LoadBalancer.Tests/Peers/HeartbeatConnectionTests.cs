@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Tests.Peers;
 /// <summary>A leader sends heartbeats to a follower, whose port also serves gRPC.</summary>
 public sealed class HeartbeatConnectionTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
     private static readonly MemberId Leader = new(0x11), Follower = new(0x22);
 
     private readonly TaskCompletionSource<RaftFrame> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -27,7 +27,12 @@ public sealed class HeartbeatConnectionTests : IAsyncLifetime
         _listener = new HeartbeatListener(
             (caller, _) => caller == Leader, (caller, frame) => _listener!.TryAnswer(caller, _reply(frame)).Should().BeTrue());
         _server = new RpcServer(
-            new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)], ServeOther = _listener.Greet },
+            new RpcServerOptions
+            {
+                EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)],
+                ServeOther = _listener.Greet,
+                Time = new ManualTime(),
+            },
             binder => Health.BindService(binder, new HealthServiceImpl()));
     }
 
@@ -116,7 +121,7 @@ public sealed class HeartbeatConnectionTests : IAsyncLifetime
     {
         IPEndPoint server = _server.EndPoints.Single();
         HeartbeatConnection connection = new(
-            new RpcChannelOptions { Host = server.Address.ToString(), Port = server.Port }, caller, Follower,
+            new RpcChannelOptions { Host = server.Address.ToString(), Port = server.Port, Time = new ManualTime() }, caller, Follower,
             answer => _answer.TrySetResult(answer));
         connection.Start();
         return connection;

@@ -128,7 +128,7 @@ public sealed class PeerHandshakeTests
     {
         ClusterMachine machine = Bootstrapped("5s");
         machine.Apply(2, new RaiseStateVersion(2));
-        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of(), new ClusterMachine(new LogClock(TimeProvider.System), versionMax: 1))
+        Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of(), new ClusterMachine(new LogClock(new ManualTime()), versionMax: 1))
             .Own();
 
         Of(One, AddressOne, SampleOptions.Of(), machine).Check(theirs).Refusal
@@ -260,7 +260,7 @@ public sealed class PeerHandshakeTests
     /// </summary>
     private static ClusterMachine Bootstrapped(string? checksTimeout, string? staged = null, bool switched = false)
     {
-        ClusterMachine machine = new(new LogClock(TimeProvider.System));
+        ClusterMachine machine = new(new LogClock(new ManualTime()));
         if (checksTimeout is not null)
             machine.Apply(1, new Bootstrap(new ClusterId(0xC1), 42, Settings(checksTimeout)));
         if (staged is not null)
@@ -280,7 +280,7 @@ public sealed class PeerHandshakeTests
         self, address, options, new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null), others);
 
     private static PeerHandshake Of(MemberId self, string address, LoadBalancerOptions options, TableView table, params Member[] others) =>
-        Of(self, address, options, table, new ClusterMachine(new LogClock(TimeProvider.System)), others);
+        Of(self, address, options, table, new ClusterMachine(new LogClock(new ManualTime())), others);
 
     private static PeerHandshake Of(
         MemberId self, string address, LoadBalancerOptions options, TableView table, ClusterMachine machine, params Member[] others)

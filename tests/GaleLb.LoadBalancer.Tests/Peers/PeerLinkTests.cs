@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Tests.Peers;
 public sealed class PeerLinkTests : IAsyncLifetime
 {
     private const string Own = "127.0.0.1:9090";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     private readonly StoppedTimers _time = new();
     private readonly SemaphoreSlim _introductions = new(0);

@@ -26,7 +26,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
     {
         // The list contains only this replica, so that it connects to no other.
         ReplicaIdentity identity = new(IPEndPoint.Parse(Own), [Own], "10.98.2.1:5555", "1.0");
-        _network = new PeerNetwork(identity, _directory, tls: null, _time, _told);
+        _network = new PeerNetwork(identity, _directory, tls: null, _time, _told) { ConnectionTimeout = TimeSpan.FromMinutes(2) };
         ClusterMachine machine = new(new LogClock(new ManualTime()));
         SoleReplica replica = new(machine) { Membership = Membership.Empty };
         _network.Start(

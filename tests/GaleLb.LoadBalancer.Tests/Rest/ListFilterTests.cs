@@ -5,7 +5,7 @@ namespace GaleLb.LoadBalancer.Tests.Rest;
 
 public sealed class ListFilterTests : IAsyncLifetime
 {
-    private static readonly WatchOptions Quick = new() { Gap = TimeSpan.Zero, Look = TimeSpan.FromMilliseconds(1) };
+    private static readonly WatchOptions Quick = new() { Gap = TimeSpan.Zero };
 
     private ApiHarness _api = null!;
 
@@ -85,7 +85,8 @@ public sealed class ListFilterTests : IAsyncLifetime
         (await drains.NextAsync())!.Json.GetProperty("events")[0].GetProperty("subject").GetString().Should().Be("node-2");
 
         await _api.SendAsync("POST", "nodes/node-2/undrain");
-        _api.Time.Advance(_api.Watchers.Options.Heartbeat);
+        await _api.Time.UntilDueAsync(Quick.Look);
+        _api.Time.Advance(Quick.Heartbeat);
 
         (await drains.NextAsync(comments: true))!.Id.Should().Be($"{_api.State.AppliedIndex}");
     }

@@ -132,14 +132,15 @@ public sealed partial class MetricsTests : IAsyncLifetime
         return [.. families];
     }
 
-    [GeneratedRegex(@"^# HELP (?<name>[a-z_]+) .+ # TYPE \k<name> (?<type>counter|gauge)$", RegexOptions.ExplicitCapture, 10_000)]
+    [GeneratedRegex(@"^# HELP (?<name>[a-z_]+) .+ # TYPE \k<name> (?<type>counter|gauge)$", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex HeaderLine();
 
     [GeneratedRegex(
-        """^(?<name>[a-z_]+)(?<labels>(\{([a-z_]+="([^"\\]|\\.)*",?)+\})?) (?<value>\S+)$""", RegexOptions.ExplicitCapture, 10_000)]
+        """^(?<name>[a-z_]+)(?<labels>(\{([a-z_]+="([^"\\]|\\.)*",?)+\})?) (?<value>\S+)$""", RegexOptions.ExplicitCapture,
+        Timeout.Infinite)]
     private static partial Regex SampleLine();
 
-    [GeneratedRegex("""[a-z_]+(?==")""", RegexOptions.None, 10_000)]
+    [GeneratedRegex("""[a-z_]+(?==")""", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex LabelName();
 
     private sealed record Family(string Name, string Type)

@@ -31,9 +31,9 @@ public sealed partial class MonitoringFilesTests
         exitCode.Should().Be(0, output);
     }
 
-    [GeneratedRegex(@"\b(galelb|process|dotnet)_[a-z_]+", RegexOptions.ExplicitCapture, 10_000)]
+    [GeneratedRegex(@"\b(galelb|process|dotnet)_[a-z_]+", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex MetricName();
 
-    [GeneratedRegex(@"\bdrop_[a-z_]+", RegexOptions.None, 10_000)]
+    [GeneratedRegex(@"\bdrop_[a-z_]+", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex Reason();
 }

@@ -157,6 +157,8 @@ public sealed class PacketApiTests : IAsyncLifetime
             "198.51.100.7:40000", "203.0.113.10:8080", "10.98.2.1:20000", "10.98.2.101:8080");
         Field(first, "tcp_flags", "verdict", "reason", "answer", "service", "node")
             .Should().Equal("SA", "redirect", "forwarded_l4", null, "web", "node-1");
+        await _api.Time.UntilDueAsync(TraceFeed.Interval);
+        _api.Time.Advance(TraceFeed.Interval);
         Field((await stream.NextAsync())!, "sent_source", "reason", "answer", "node")
             .Should().Equal(null, "drop_no_nodes", "reset_sent", null);
         (await stream.NextAsync())!.Name.Should().Be("packet");
@@ -171,6 +173,7 @@ public sealed class PacketApiTests : IAsyncLifetime
     {
         using EventReader stream = await _api.WatchAsync("trace?time=1m");
         (await _api.GetAsync("trace")).Being(409)["detail"].Should().Contain("one does at a time");
+        await _api.Time.UntilDueAsync(TraceFeed.Interval);
 
         _api.Time.Advance(TimeSpan.FromMinutes(1));
 

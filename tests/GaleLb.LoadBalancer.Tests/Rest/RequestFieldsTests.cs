@@ -164,6 +164,7 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
     }
 
     [GeneratedRegex(
-        @"System\.|GaleLb\.|Nullable|Int32|JsonElement|Exception|LineNumber|\$\.|\n\s+at |Change the reader", RegexOptions.None, 1000)]
+        @"System\.|GaleLb\.|Nullable|Int32|JsonElement|Exception|LineNumber|\$\.|\n\s+at |Change the reader", RegexOptions.None,
+        Timeout.Infinite)]
     private static partial Regex Inner();
 }

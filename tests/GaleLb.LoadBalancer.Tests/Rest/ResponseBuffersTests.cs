@@ -7,7 +7,6 @@ using GaleLb.State.Commands;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging.Abstractions;
-using TimerTime = GaleLb.Testing.ManualTime;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
@@ -15,7 +14,7 @@ public sealed class ResponseBuffersTests
 {
     private const int ResponseBytes = 100_000;
 
-    private readonly TimerTime _time = new();
+    private readonly ManualTime _time = new();
     private readonly ResponseBuffers _buffers;
 
     public ResponseBuffersTests() => _buffers = new ResponseBuffers(_time, NullLogger.Instance, bytesMax: 3 * ResponseBytes);

@@ -5,7 +5,7 @@ namespace GaleLb.LoadBalancer.Tests.Runtime;
 
 public sealed class PeriodicWorkTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     [Fact]
     public async Task Start_RoundFails_NextOneRuns()
@@ -18,6 +18,21 @@ public sealed class PeriodicWorkTests
 
         await work.ReachedAsync(3).WaitAsync(Patience);
         told.Lines.Should().ContainSingle().Which.Should().StartWith("Rounds failed");
+    }
+
+    [Fact]
+    public async Task Start_WithAnotherClock_RoundsFollowIt()
+    {
+        ManualTime time = new();
+        TimeSpan interval = TimeSpan.FromHours(1);
+        await using Rounds work = new(interval, new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask, time: time);
+        work.Start();
+        await work.ReachedAsync(1).WaitAsync(Patience);
+        time.NextDue.Should().Be(interval);
+
+        time.Advance(interval);
+
+        await work.ReachedAsync(1).WaitAsync(Patience);
     }
 
     [Fact]
@@ -76,8 +91,9 @@ public sealed class PeriodicWorkTests
     }
 
     private sealed class Rounds(
-        TimeSpan interval, ToldLogger<PeriodicWork> log, Func<int, ValueTask> round, Action<CancellationToken>? begun = null)
-        : PeriodicWork(interval, TimeProvider.System, log)
+        TimeSpan interval, ToldLogger<PeriodicWork> log, Func<int, ValueTask> round, Action<CancellationToken>? begun = null,
+        TimeProvider? time = null)
+        : PeriodicWork(interval, time ?? TimeProvider.System, log)
     {
         private readonly SemaphoreSlim _rounds = new(0);
         private int _count;

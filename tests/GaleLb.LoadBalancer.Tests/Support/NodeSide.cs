@@ -16,7 +16,6 @@ using GaleLb.State.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using NodeService = GaleLb.LoadBalancer.Nodes.NodeService;
 using ServingStatus = GaleLb.State.Health.ServingStatus;
-using TimerTime = GaleLb.Testing.ManualTime;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 
@@ -30,7 +29,7 @@ internal sealed class NodeSide : IAsyncDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     /// <summary>Never advances, so that no call has a deadline, and no introduction is repeated.</summary>
-    private readonly TimerTime _networkTime = new();
+    private readonly ManualTime _networkTime = new();
     private readonly DataPlaneModule _plane;
     private readonly ClusterModule _cluster;
     private readonly NodesModule _nodes;
@@ -82,7 +81,7 @@ internal sealed class NodeSide : IAsyncDisposable
         return side;
     }
 
-    public TimerTime Time { get; } = new();
+    public ManualTime Time { get; } = new();
 
     /// <summary>The delay with which the replica processes its input.</summary>
     public TimeSpan Lag { get; set; }

@@ -15,7 +15,8 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     {
         Id = id;
         _server = new RpcServer(
-            new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)] }, binder => PeerService.BindService(binder, this));
+            new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)], Time = new ManualTime() },
+            binder => PeerService.BindService(binder, this));
     }
 
     public MemberId Id { get; }

@@ -15,7 +15,8 @@ internal sealed class WaitingReplica(Introduction introduction) : PeerService.Pe
     public async Task<WaitingReplica> StartAsync()
     {
         _server = new RpcServer(
-            new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)] }, binder => PeerService.BindService(binder, this));
+            new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)], Time = new ManualTime() },
+            binder => PeerService.BindService(binder, this));
         await _server.StartAsync();
         Address = _server.EndPoints.Single().ToString();
         return this;

@@ -2,13 +2,12 @@ using System.Threading.Channels;
 using GaleLb.Node.Checks;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Rpc.V1;
-using GaleLb.Testing;
 
 namespace GaleLb.Node.Tests.Checks;
 
 public sealed class ServiceMonitorTests
 {
-    private static readonly TimeSpan Watchdog = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Watchdog = TimeSpan.FromMinutes(2);
     private static readonly ServiceReport Failing = new(ServingStatus.NotServing, [], "port closed");
 
     [Fact]

@@ -11,7 +11,7 @@ namespace GaleLb.Node.Tests.Forwarding;
 public sealed partial class LinuxHostNetworkTests
 {
     private const int NewNetworkNamespace = 0x40000000;
-    private readonly LinuxHostNetwork _host = new();
+    private readonly LinuxHostNetwork _host = new(new ManualTime());
 
     [RootTheory]
     [InlineData("203.0.113.10")]

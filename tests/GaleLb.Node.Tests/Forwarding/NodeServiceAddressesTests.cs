@@ -4,7 +4,6 @@ using GaleLb.Node.Forwarding;
 using GaleLb.Node.Hosting;
 using GaleLb.Node.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.Testing;
 
 namespace GaleLb.Node.Tests.Forwarding;
 

@@ -5,7 +5,6 @@ using GaleLb.DataPlane.Decapsulation;
 using GaleLb.Node.Forwarding;
 using GaleLb.Node.Hosting;
 using GaleLb.Node.Tests.Support;
-using GaleLb.Testing;
 
 namespace GaleLb.Node.Tests.Forwarding;
 

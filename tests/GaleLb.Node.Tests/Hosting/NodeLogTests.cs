@@ -1,7 +1,6 @@
 using GaleLb.Node.Heartbeats;
 using GaleLb.Node.Hosting;
 using GaleLb.Rpc.V1;
-using GaleLb.Testing;
 
 namespace GaleLb.Node.Tests.Hosting;
 

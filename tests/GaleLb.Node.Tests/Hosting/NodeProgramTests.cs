@@ -92,7 +92,7 @@ public sealed class NodeProgramTests : IDisposable
     {
         await using StringWriter output = new();
         await using StringWriter errors = new();
-        int code = await NodeProgram.RunAsync(arguments, output, errors);
+        int code = await NodeProgram.RunAsync(arguments, output, errors, new ManualTime());
         return (code, output.ToString(), errors.ToString());
     }
 }

@@ -3,7 +3,6 @@ using System.Text;
 using GaleLb.Executable;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Node.Hosting;
-using GaleLb.Testing;
 
 namespace GaleLb.Node.Tests.Hosting;
 
@@ -92,7 +91,12 @@ public sealed class SystemdWatchdogTests : IDisposable
     private SystemdNotifier Notifier(string? microseconds) =>
         SystemdNotifier.FromEnvironment(v => v == "NOTIFY_SOCKET" ? $"@{_name}" : v == "WATCHDOG_USEC" ? microseconds : null, 1)!;
 
-    private SystemdWatchdog Watch(SystemdNotifier notifier) => new(notifier, _progress, _time, new NodeLog(_output, _time));
+    private SystemdWatchdog Watch(SystemdNotifier notifier)
+    {
+        SystemdWatchdog watch = new(notifier, _progress, _time, new NodeLog(_output, _time));
+        watch.Start();
+        return watch;
+    }
 
     private List<string> Received()
     {

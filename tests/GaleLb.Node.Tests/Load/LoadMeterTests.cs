@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane;
 using GaleLb.Node.Load;
-using GaleLb.Testing;
 
 namespace GaleLb.Node.Tests.Load;
 
@@ -91,7 +90,7 @@ public sealed class LoadMeterTests
     private static async Task<uint?> ReadAsync(LoadMeter meter)
     {
         uint? load = meter.Read();
-        await meter.Measuring.WaitAsync(TimeSpan.FromSeconds(10));
+        await meter.Measuring.WaitAsync(TimeSpan.FromMinutes(2));
         return load;
     }
 

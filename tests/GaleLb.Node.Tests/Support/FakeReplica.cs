@@ -15,7 +15,8 @@ internal sealed class FakeReplica : NodeService.NodeServiceBase, IAsyncDisposabl
 
     private FakeReplica() =>
         _server = new RpcServer(
-            new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)] }, binder => NodeService.BindService(binder, this));
+            new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)], Time = new ManualTime() },
+            binder => NodeService.BindService(binder, this));
 
     public int Port => _server.EndPoints[0].Port;
 

@@ -24,6 +24,7 @@ public sealed class BlockingConnectionTests : IDisposable
         await using RpcServer server = await new Replica().StartAsync(new RpcServerOptions
         {
             EndPoints = [Replica.AnyPort],
+            Time = new ManualTime(),
             Tls = tls,
             ServeOther = client =>
             {
@@ -50,7 +51,13 @@ public sealed class BlockingConnectionTests : IDisposable
     {
         using Certificates strangers = new();
         await using RpcServer server = await new Replica().StartAsync(
-            new RpcServerOptions { EndPoints = [Replica.AnyPort], Tls = strangers.Issue("replica"), ServeOther = static _ => null });
+            new RpcServerOptions
+            {
+                EndPoints = [Replica.AnyPort],
+                Tls = strangers.Issue("replica"),
+                ServeOther = static _ => null,
+                Time = new ManualTime(),
+            });
 
         Action open = () => BlockingConnection.Open(OptionsFor(server, _certificates.Issue("node"))).Dispose();
 
@@ -63,6 +70,7 @@ public sealed class BlockingConnectionTests : IDisposable
         await using RpcServer server = await new Replica().StartAsync(new RpcServerOptions
         {
             EndPoints = [Replica.AnyPort],
+            Time = new ManualTime(),
             ServeOther = client => () => client.Stream.CopyTo(client.Stream),
         });
         List<Stream> open = [];
@@ -95,7 +103,7 @@ public sealed class BlockingConnectionTests : IDisposable
     public async Task ServeOther_AnotherClientIsSilent_ServesGrpc()
     {
         await using RpcServer server = await new Replica().StartAsync(
-            new RpcServerOptions { EndPoints = [Replica.AnyPort], ServeOther = static _ => null });
+            new RpcServerOptions { EndPoints = [Replica.AnyPort], ServeOther = static _ => null, Time = new ManualTime() });
         using TcpClient silent = new();
         await silent.ConnectAsync(server.EndPoints[0]);
 
@@ -104,5 +112,5 @@ public sealed class BlockingConnectionTests : IDisposable
     }
 
     private static RpcChannelOptions OptionsFor(RpcServer server, TlsIdentity? tls) =>
-        new() { Host = "127.0.0.1", Port = server.EndPoints[0].Port, Tls = tls };
+        new() { Host = "127.0.0.1", Port = server.EndPoints[0].Port, Tls = tls, Time = new ManualTime() };
 }

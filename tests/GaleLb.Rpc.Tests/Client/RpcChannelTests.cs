@@ -4,7 +4,6 @@ using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Server;
 using GaleLb.Rpc.Tests.Support;
 using GaleLb.Rpc.V1;
-using GaleLb.Testing;
 using Grpc.Core;
 using static GaleLb.Rpc.Tests.Support.Failures;
 
@@ -26,6 +25,7 @@ public sealed class RpcChannelTests : IDisposable
         using RpcChannel channel = new(new RpcChannelOptions
         {
             Host = "127.0.0.1",
+            Time = new ManualTime(),
             Port = ((IPEndPoint)closed.LocalEndPoint!).Port,
         });
 
@@ -42,15 +42,21 @@ public sealed class RpcChannelTests : IDisposable
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
         listener.Start();
+        ManualTime time = new();
         using RpcChannel channel = new(new RpcChannelOptions
         {
             Host = "127.0.0.1",
+            Time = time,
             Port = ((IPEndPoint)listener.LocalEndpoint).Port,
             Tls = _certificates.Issue("node"),
-            ConnectTimeout = TimeSpan.FromMilliseconds(50),
+            ConnectTimeout = TimeSpan.FromMinutes(1),
         });
+        Task call = Replica.CallAsync(channel);
+        using Socket silent = await listener.AcceptSocketAsync().WaitAsync(Watchdog);
 
-        RpcException e = await FailureOf(Replica.CallAsync(channel));
+        time.Advance(TimeSpan.FromMinutes(1));
+
+        RpcException e = await FailureOf(call);
 
         e.StatusCode.Should().Be(StatusCode.Unavailable);
         e.NeverLeft.Should().BeTrue();
@@ -71,7 +77,7 @@ public sealed class RpcChannelTests : IDisposable
             },
         }.StartAsync();
         using CuttableProxy proxy = new(server.EndPoints[0]);
-        using RpcChannel channel = new(new RpcChannelOptions { Host = "127.0.0.1", Port = proxy.Port });
+        using RpcChannel channel = new(new RpcChannelOptions { Host = "127.0.0.1", Port = proxy.Port, Time = new ManualTime() });
         Task call = Replica.CallAsync(channel);
         await entered.Task.WaitAsync(Watchdog);
 
@@ -152,7 +158,7 @@ public sealed class RpcChannelTests : IDisposable
         await FailureOf(during);
         await FailureOf(CallAsync());
 
-        Task CallAsync() => TimeProvider.System.CallAsync(
+        Task CallAsync() => new ManualTime().CallAsync(
             TimeSpan.FromMinutes(1),
             ended => new PeerService.PeerServiceClient(channel).ProposeAsync(new ProposeRequest(), cancellationToken: ended));
     }
@@ -162,7 +168,7 @@ public sealed class RpcChannelTests : IDisposable
     {
         await using RpcServer server = await new Replica().StartAsync();
         using CuttableProxy proxy = new(server.EndPoints[0]);
-        using RpcChannel channel = new(new RpcChannelOptions { Host = "127.0.0.1", Port = proxy.Port });
+        using RpcChannel channel = new(new RpcChannelOptions { Host = "127.0.0.1", Port = proxy.Port, Time = new ManualTime() });
         using AsyncDuplexStreamingCall<ObservationBatch, ObservationAnswers> call = Replica.Open(channel);
         await call.RequestStream.SendAsync(new ObservationBatch());
         await call.ResponseStream.MoveNext();
@@ -225,7 +231,13 @@ public sealed class RpcChannelTests : IDisposable
             },
         }.StartAsync();
         using RpcChannel channel = new(
-            new RpcChannelOptions { Host = "127.0.0.1", Port = server.EndPoints[0].Port, SourceAddress = IPAddress.Parse("127.0.0.9") });
+            new RpcChannelOptions
+            {
+                Host = "127.0.0.1",
+                Port = server.EndPoints[0].Port,
+                SourceAddress = IPAddress.Parse("127.0.0.9"),
+                Time = new ManualTime(),
+            });
 
         await Replica.CallAsync(channel);
 
@@ -237,7 +249,8 @@ public sealed class RpcChannelTests : IDisposable
     public async Task Call_ByHostName_ReachesTheServer()
     {
         await using RpcServer server = await new Replica().StartAsync();
-        using RpcChannel channel = new(new RpcChannelOptions { Host = "localhost", Port = server.EndPoints[0].Port });
+        using RpcChannel channel = new(
+            new RpcChannelOptions { Host = "localhost", Port = server.EndPoints[0].Port, Time = new ManualTime() });
 
         (await Replica.CallAsync(channel, "abc")).Index.Should().Be(3);
     }

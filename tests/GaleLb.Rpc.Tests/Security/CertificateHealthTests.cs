@@ -40,7 +40,8 @@ public sealed class CertificateHealthTests : IDisposable
     {
         _strangers.Issue("replica");
         TlsIdentity mixed = TlsIdentity.Load(
-            _certificates.CaPath, Path.Combine(_strangers.Folder, "replica.pem"), Path.Combine(_strangers.Folder, "replica.key"));
+            _certificates.CaPath, Path.Combine(_strangers.Folder, "replica.pem"), Path.Combine(_strangers.Folder, "replica.key"),
+            TimeProvider.System);
 
         CertificateHealth health = CertificateHealth.Of(mixed, DateTimeOffset.UtcNow, address: null);
 

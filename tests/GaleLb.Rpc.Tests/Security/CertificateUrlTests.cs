@@ -20,7 +20,7 @@ public sealed class CertificateUrlTests : IDisposable
     public async Task Connections_ChainsWithAnIntermediate_AreAcceptedWithoutAFetch()
     {
         using CertificatesWithUrls urls = new(withIntermediate: true);
-        TlsIdentity identity = TlsIdentity.Load(urls.RootPath, urls.CertificatePath, urls.KeyPath);
+        TlsIdentity identity = TlsIdentity.Load(urls.RootPath, urls.CertificatePath, urls.KeyPath, TimeProvider.System);
         await using RpcServer server = await StartAsync(identity);
         using RpcChannel channel = ChannelTo(server, identity);
 
@@ -36,7 +36,7 @@ public sealed class CertificateUrlTests : IDisposable
     {
         using CertificatesWithUrls urls = new(withIntermediate: false);
 
-        TlsIdentity identity = TlsIdentity.Load(urls.RootPath, urls.CertificatePath, urls.KeyPath);
+        TlsIdentity identity = TlsIdentity.Load(urls.RootPath, urls.CertificatePath, urls.KeyPath, TimeProvider.System);
 
         identity.CheckOwn(DateTimeOffset.UtcNow, isCalled: true).Fault.Should().NotBeNull();
         urls.Fetches.Should().Be(0);
@@ -48,7 +48,7 @@ public sealed class CertificateUrlTests : IDisposable
     public async Task Connections_ClientWithAnUnknownIssuer_AreRejectedWithoutAFetch(bool withIntermediate)
     {
         using CertificatesWithUrls urls = new(withIntermediate);
-        TlsIdentity client = TlsIdentity.Load(_own.CaPath, urls.CertificatePath, urls.KeyPath);
+        TlsIdentity client = TlsIdentity.Load(_own.CaPath, urls.CertificatePath, urls.KeyPath, TimeProvider.System);
         await using RpcServer server = await StartAsync(_own.Issue("replica"));
         using RpcChannel channel = ChannelTo(server, client);
 
@@ -63,7 +63,8 @@ public sealed class CertificateUrlTests : IDisposable
     {
         using CertificatesWithUrls urls = new(withIntermediate: false);
         TlsIdentity client = _own.Issue("node");
-        await using RpcServer server = await StartAsync(TlsIdentity.Load(_own.CaPath, urls.CertificatePath, urls.KeyPath));
+        await using RpcServer server = await StartAsync(
+            TlsIdentity.Load(_own.CaPath, urls.CertificatePath, urls.KeyPath, TimeProvider.System));
         using RpcChannel channel = ChannelTo(server, client);
 
         (await FailureOf(CallAsync(channel))).StatusCode.Should().Be(StatusCode.Unavailable);
@@ -73,13 +74,20 @@ public sealed class CertificateUrlTests : IDisposable
     }
 
     private static Task<RpcServer> StartAsync(TlsIdentity identity) => new Replica().StartAsync(
-        new RpcServerOptions { EndPoints = [AnyPort], Tls = identity, ServeOther = client => () => client.Stream.CopyTo(client.Stream) });
+        new RpcServerOptions
+        {
+            EndPoints = [AnyPort],
+            Tls = identity,
+            ServeOther = client => () => client.Stream.CopyTo(client.Stream),
+            Time = new ManualTime(),
+        });
 
     /// <summary>Sends a byte over a connection without gRPC, and returns the answer.</summary>
     private static byte Echo(RpcServer server, TlsIdentity client)
     {
         using Stream stream =
-            BlockingConnection.Open(new RpcChannelOptions { Host = "127.0.0.1", Port = server.EndPoints[0].Port, Tls = client });
+            BlockingConnection.Open(
+                new RpcChannelOptions { Host = "127.0.0.1", Port = server.EndPoints[0].Port, Tls = client, Time = new ManualTime() });
         byte[] bytes = [7];
         stream.Write(bytes);
         stream.ReadExactly(bytes);

@@ -2,7 +2,6 @@ using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;
 using GaleLb.Rpc.Tests.Support;
-using GaleLb.Testing;
 using Grpc.Core;
 
 namespace GaleLb.Rpc.Tests.Security;
@@ -22,6 +21,7 @@ public sealed class CertificateWatchTests : IAsyncDisposable
     {
         _replica = _certificates.Issue("replica");
         _watch = new CertificateWatch(_replica, _time, _renewed.Add, _failed.Add, _warned.Add);
+        _watch.Start();
     }
 
     public async ValueTask DisposeAsync()
@@ -42,7 +42,7 @@ public sealed class CertificateWatchTests : IAsyncDisposable
                 shown = context.GetHttpContext().Connection.ClientCertificate?.Thumbprint;
                 return Task.FromResult(Replica.Answer(request));
             },
-        }.StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], Tls = peer });
+        }.StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], Tls = peer, Time = new ManualTime() });
         string before = _replica.Certificate.Thumbprint;
         _certificates.Issue("replica");
 

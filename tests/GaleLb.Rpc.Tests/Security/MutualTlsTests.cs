@@ -45,7 +45,8 @@ public sealed class MutualTlsTests : IDisposable
         // The client trusts the server's root certificate, so that only the server can reject the connection.
         TlsIdentity stranger = _strangers.Issue("stranger");
         TlsIdentity mixed = TlsIdentity.Load(
-            _certificates.CaPath, Path.Combine(_strangers.Folder, "stranger.pem"), Path.Combine(_strangers.Folder, "stranger.key"));
+            _certificates.CaPath, Path.Combine(_strangers.Folder, "stranger.pem"), Path.Combine(_strangers.Folder, "stranger.key"),
+            TimeProvider.System);
         bool served = false;
         await using RpcServer server = await new Replica
         {
@@ -142,10 +143,11 @@ public sealed class MutualTlsTests : IDisposable
     [Fact]
     public void Load_MissingFile_NamesIt()
     {
-        Action load = () => TlsIdentity.Load("/nonexistent/ca.pem", "/nonexistent/a.pem", "/nonexistent/a.key");
+        Action load = () => TlsIdentity.Load("/nonexistent/ca.pem", "/nonexistent/a.pem", "/nonexistent/a.key", TimeProvider.System);
 
         load.Should().Throw<InvalidDataException>().WithMessage("/nonexistent/ca.pem: *");
     }
 
-    private static RpcServerOptions Options(TlsIdentity identity) => new() { EndPoints = [AnyPort], Tls = identity };
+    private static RpcServerOptions Options(TlsIdentity identity) =>
+        new() { EndPoints = [AnyPort], Tls = identity, Time = new ManualTime() };
 }

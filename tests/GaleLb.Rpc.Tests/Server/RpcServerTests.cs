@@ -16,7 +16,7 @@ public sealed class RpcServerTests
     public async Task StopAsync_WithAnOpenStream_CancelsItAndDoesNotWait()
     {
         RpcServer server = await new Replica().StartAsync(
-            new RpcServerOptions { EndPoints = [Replica.AnyPort], StopTimeout = TimeSpan.FromMinutes(10) });
+            new RpcServerOptions { EndPoints = [Replica.AnyPort], StopTimeout = TimeSpan.FromMinutes(10), Time = new ManualTime() });
         using RpcChannel channel = Replica.ChannelTo(server);
         using AsyncDuplexStreamingCall<ObservationBatch, ObservationAnswers> call = Replica.Open(channel);
         await call.RequestStream.WriteAsync(new ObservationBatch());
@@ -42,7 +42,7 @@ public sealed class RpcServerTests
                 await release.Task.WaitAsync(context.CancellationToken);
                 return Replica.Answer(request);
             },
-        }.StartAsync();
+        }.StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], StopTimeout = Watchdog, Time = new ManualTime() });
         using RpcChannel channel = Replica.ChannelTo(server);
         Task<ProposeResponse> call = Replica.CallAsync(channel, "abc");
         await entered.Task.WaitAsync(Watchdog);
@@ -69,6 +69,7 @@ public sealed class RpcServerTests
         }.StartAsync(new RpcServerOptions
         {
             EndPoints = [Replica.AnyPort],
+            Time = new ManualTime(),
             Authorize = http => new Status(StatusCode.PermissionDenied, $"100 % größer: {http.Connection.RemoteIpAddress}"),
         });
         using RpcChannel channel = Replica.ChannelTo(server);
@@ -85,6 +86,7 @@ public sealed class RpcServerTests
             new RpcServerOptions
             {
                 EndPoints = [Replica.AnyPort],
+                Time = new ManualTime(),
                 Failed = (method, error) => reported.SetResult($"{method}: {error.Message}"),
             });
         using RpcChannel channel = Replica.ChannelTo(server);
@@ -101,7 +103,12 @@ public sealed class RpcServerTests
     public async Task Call_OfAServiceThatIsNotThere_IsUnimplementedAlsoForThoseWhoMayNotCall()
     {
         await using RpcServer server = await new Replica().StartAsync(
-            new RpcServerOptions { EndPoints = [Replica.AnyPort], Authorize = _ => new Status(StatusCode.PermissionDenied, "") });
+            new RpcServerOptions
+            {
+                EndPoints = [Replica.AnyPort],
+                Authorize = _ => new Status(StatusCode.PermissionDenied, ""),
+                Time = new ManualTime(),
+            });
         using RpcChannel channel = Replica.ChannelTo(server);
 
         RpcException e = await FailureOf(new NodeService.NodeServiceClient(channel).GetConfigAsync(new GetConfigRequest()).ResponseAsync);
@@ -117,7 +124,7 @@ public sealed class RpcServerTests
     public async Task Call_MessageThatMayNotBeSent_IsRefused(string because, string body, string status)
     {
         await using RpcServer server = await new Replica()
-            .StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], MessageBytesMax = 1000 });
+            .StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], MessageBytesMax = 1000, Time = new ManualTime() });
         using HttpClient http = new();
         using HttpRequestMessage request = new(HttpMethod.Post, $"http://{server.EndPoints[0]}/galelb.v1.PeerService/Propose")
         {
@@ -137,7 +144,8 @@ public sealed class RpcServerTests
     [Fact]
     public async Task CallsMax_Reached_FurtherCallsAreResourceExhausted()
     {
-        await using RpcServer server = await new Replica().StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], CallsMax = 1 });
+        await using RpcServer server = await new Replica()
+            .StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], CallsMax = 1, Time = new ManualTime() });
         using RpcChannel channel = Replica.ChannelTo(server);
         using AsyncDuplexStreamingCall<ObservationBatch, ObservationAnswers> call = Replica.Open(channel);
         await call.RequestStream.WriteAsync(new ObservationBatch());
@@ -153,7 +161,7 @@ public sealed class RpcServerTests
     public async Task ConnectionsMax_Reached_FurtherConnectionsAreClosed()
     {
         await using RpcServer server = await new Replica()
-            .StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], ConnectionsMax = 1 });
+            .StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], ConnectionsMax = 1, Time = new ManualTime() });
         using RpcChannel first = Replica.ChannelTo(server);
         using RpcChannel second = Replica.ChannelTo(server);
         await Replica.CallAsync(first);
@@ -166,7 +174,7 @@ public sealed class RpcServerTests
     public async Task ConnectionsMax_WantedByOneAddress_OthersAreServed()
     {
         await using RpcServer server = await new Replica()
-            .StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], ConnectionsMax = 8 });
+            .StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], ConnectionsMax = 8, Time = new ManualTime() });
         List<Socket> greedy = [];
         try
         {
@@ -202,7 +210,7 @@ public sealed class RpcServerTests
                 await foreach (ObservationBatch _ in batches.ReadAllAsync(context.CancellationToken))
                     await answers.WriteAsync(new ObservationAnswers());
             },
-        }.StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], StreamsPerConnectionMax = 1 });
+        }.StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], StreamsPerConnectionMax = 1, Time = new ManualTime() });
         using RpcChannel channel = Replica.ChannelTo(server);
         // One after the other, because a client learns the limit with the first response.
         using AsyncDuplexStreamingCall<ObservationBatch, ObservationAnswers> first = Replica.Open(channel);
@@ -228,7 +236,7 @@ public sealed class RpcServerTests
         taken.Start();
         IPEndPoint endPoint = (IPEndPoint)taken.LocalEndpoint;
         await using RpcServer server = new(
-            new RpcServerOptions { EndPoints = [endPoint], ServeOther = isShared ? static _ => null : null });
+            new RpcServerOptions { EndPoints = [endPoint], ServeOther = isShared ? static _ => null : null, Time = new ManualTime() });
 
         Func<Task> start = () => server.StartAsync();
 
@@ -245,7 +253,7 @@ public sealed class RpcServerTests
         ListenAddresses addresses = new([Replica.AnyPort, new IPEndPoint(IPAddress.Parse(expired), 0)], () => []);
 
         await using RpcServer server = await new Replica().StartAsync(
-            new RpcServerOptions { EndPoints = addresses, ServeOther = isShared ? static _ => null : null });
+            new RpcServerOptions { EndPoints = addresses, ServeOther = isShared ? static _ => null : null, Time = new ManualTime() });
 
         using RpcChannel channel = Replica.ChannelTo(server);
         (await Replica.CallAsync(channel, "abc")).Index.Should().Be(3);
@@ -259,7 +267,8 @@ public sealed class RpcServerTests
         IPEndPoint later = (IPEndPoint)reserved.LocalEndpoint;
         List<IPEndPoint> present = [];
         ListenAddresses addresses = new([Replica.AnyPort], () => present);
-        await using RpcServer server = await new Replica().StartAsync(new RpcServerOptions { EndPoints = addresses });
+        await using RpcServer server = await new Replica()
+            .StartAsync(new RpcServerOptions { EndPoints = addresses, Time = new ManualTime() });
         present.Add(later);
         addresses.Refresh();
         addresses.Problems.Should().ContainSingle().Which.Should().StartWith($"cannot listen on {later}");
@@ -269,7 +278,8 @@ public sealed class RpcServerTests
 
         addresses.Problems.Should().BeEmpty();
         addresses.Should().Contain(later);
-        using RpcChannel channel = new(new RpcChannelOptions { Host = later.Address.ToString(), Port = later.Port });
+        using RpcChannel channel = new(
+            new RpcChannelOptions { Host = later.Address.ToString(), Port = later.Port, Time = new ManualTime() });
         (await Replica.CallAsync(channel, "abc")).Index.Should().Be(3);
     }
 
@@ -277,12 +287,14 @@ public sealed class RpcServerTests
     public async Task StartAsync_TwoEndPoints_ServesOnBoth()
     {
         await using RpcServer server = await new Replica()
-            .StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort, new IPEndPoint(IPAddress.IPv6Loopback, 0)] });
+            .StartAsync(
+                new RpcServerOptions { EndPoints = [Replica.AnyPort, new IPEndPoint(IPAddress.IPv6Loopback, 0)], Time = new ManualTime() });
 
         server.EndPoints.Should().HaveCount(2);
         foreach (IPEndPoint endPoint in server.EndPoints)
         {
-            using RpcChannel channel = new(new RpcChannelOptions { Host = endPoint.Address.ToString(), Port = endPoint.Port });
+            using RpcChannel channel = new(
+                new RpcChannelOptions { Host = endPoint.Address.ToString(), Port = endPoint.Port, Time = new ManualTime() });
             (await Replica.CallAsync(channel, "abc")).Index.Should().Be(3);
         }
     }

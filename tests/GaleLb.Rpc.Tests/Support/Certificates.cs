@@ -46,7 +46,7 @@ public sealed class Certificates : IDisposable
         File.WriteAllText(keyPath, key.ExportPkcs8PrivateKeyPem());
         if (!OperatingSystem.IsWindows())
             File.SetUnixFileMode(keyPath, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        return TlsIdentity.Load(CaPath, certificatePath, keyPath);
+        return TlsIdentity.Load(CaPath, certificatePath, keyPath, TimeProvider.System);
     }
 
     public void Dispose()

@@ -34,13 +34,15 @@ internal sealed class Replica : PeerService.PeerServiceBase
 
     public async Task<RpcServer> StartAsync(RpcServerOptions? options = null)
     {
-        RpcServer server = new(options ?? new RpcServerOptions { EndPoints = [AnyPort] }, binder => PeerService.BindService(binder, this));
+        RpcServer server = new(
+            options ?? new RpcServerOptions { EndPoints = [AnyPort], Time = new ManualTime() },
+            binder => PeerService.BindService(binder, this));
         await server.StartAsync();
         return server;
     }
 
     public static RpcChannel ChannelTo(RpcServer server, TlsIdentity? tls = null) =>
-        new(new RpcChannelOptions { Host = "127.0.0.1", Port = server.EndPoints[0].Port, Tls = tls });
+        new(new RpcChannelOptions { Host = "127.0.0.1", Port = server.EndPoints[0].Port, Tls = tls, Time = new ManualTime() });
 
     public static async Task<ProposeResponse> CallAsync(RpcChannel channel, string command = "x") =>
         await new PeerService.PeerServiceClient(channel).ProposeAsync(Request(command));

@@ -23,6 +23,6 @@ public sealed partial class LifecycleDocumentTests
 
     [GeneratedRegex(
         @"\[(?:Root)?(?:Fact|Theory)\b[^\n]*\n(?:\s*\[[^\n]*\n)*\s*public (?:async )?(?:void|Task) (?<name>\w+)\(",
-        RegexOptions.ExplicitCapture, 1000)]
+        RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Test();
 }

@@ -19,7 +19,7 @@ internal sealed class EventStreamEndpoints(
     public async Task<IResult> ReadAsync(HttpRequest request, Func<IResult> once, Begin begin)
     {
         if (!IsAsked(request))
-            return await Consistency.ReadAsync(replica, request, once);
+            return await Consistency.ReadAsync(replica, time, request, once);
         bool local = Consistency.IsLocal(request);
         Problem noLeader = NoLeader;
         if (local)
@@ -34,7 +34,9 @@ internal sealed class EventStreamEndpoints(
                 noLeader = Problem.NoLeader(ahead.Document.Detail);
             }
         }
-        return await ReadBarrier.PassAsync(replica, request.HttpContext.RequestAborted) ? Open(request, begin, local) : Ended(noLeader);
+        return await ReadBarrier.PassAsync(replica, time, request.HttpContext.RequestAborted)
+            ? Open(request, begin, local)
+            : Ended(noLeader);
     }
 
     /// <summary>Answers reads that are always local.</summary>

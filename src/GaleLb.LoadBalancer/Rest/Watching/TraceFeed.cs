@@ -12,10 +12,13 @@ namespace GaleLb.LoadBalancer.Rest.Watching;
 internal sealed class TraceFeed(
     IPacketTrace trace, Func<ForwardingTable> table, string? service, int limit, TimeSpan length, TimeProvider time) : IWatchFeed
 {
+    /// <summary>The time between two reads of the traced packets.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+
     private readonly long _started = time.GetTimestamp();
     private int _sent;
 
-    public TimeSpan? Pace { get; } = TimeSpan.FromMilliseconds(50);
+    public TimeSpan? Pace => Interval;
 
     public IEnumerable<WatchMessage> Next()
     {

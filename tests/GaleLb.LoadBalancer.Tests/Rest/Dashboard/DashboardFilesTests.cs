@@ -115,6 +115,6 @@ public sealed partial class DashboardFilesTests
         exitCode.Should().Be(0);
     }
 
-    [GeneratedRegex("""(?:src="|href="|from "|url\()(?<path>[./][^")]*|icon\.svg)""", RegexOptions.ExplicitCapture, 10_000)]
+    [GeneratedRegex("""(?:src="|href="|from "|url\()(?<path>[./][^")]*|icon\.svg)""", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Reference();
 }

@@ -15,8 +15,6 @@ public sealed class WatchTests : IAsyncLifetime
     {
         WatchersMax = 3,
         Gap = TimeSpan.Zero,
-        Look = TimeSpan.FromMilliseconds(1),
-        Patience = TimeSpan.FromMilliseconds(200),
     };
 
     private ApiHarness _api = null!;
@@ -131,8 +129,9 @@ public sealed class WatchTests : IAsyncLifetime
         using EventReader status = await _api.WatchAsync("status?watch=true");
 
         SentEvent first = (await status.NextAsync())!;
-        _api.Time.Advance(TimeSpan.FromSeconds(1));
+        await _api.Time.UntilDueAsync(Quick.Look);
         _api.Replica.Role = RaftRole.Follower;
+        _api.Time.Advance(Quick.Look);
         SentEvent second = (await status.NextAsync())!;
 
         (first.Name, first.Id).Should().Be(("status", $"{_api.State.AppliedIndex}"));
@@ -145,6 +144,7 @@ public sealed class WatchTests : IAsyncLifetime
     {
         using EventReader status = await _api.WatchAsync("status?watch=true");
         (await status.NextAsync())!.Name.Should().Be("status");
+        await _api.Time.UntilDueAsync(Quick.Look);
 
         _api.Time.Advance(Quick.Heartbeat);
 
@@ -172,6 +172,7 @@ public sealed class WatchTests : IAsyncLifetime
     {
         using EventReader linearizable = await _api.WatchAsync("events?watch=true");
         using EventReader local = await _api.WatchAsync("events?watch=true&consistency=local");
+        await _api.Time.UntilDueAsync(Quick.Look, timers: 2);
 
         _api.Time.Advance(Quick.LeaderlessMax);
 
@@ -244,13 +245,20 @@ public sealed class WatchTests : IAsyncLifetime
         Ban(ClusterState.EventsMax - 200);
         using Socket reader = new(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
         await reader.ConnectAsync(_api.Address.Host, _api.Address.Port);
-        await reader.SendAsync("GET /api/v1/events?watch=true HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray());
-        await UntilAsync(() => _api.Watchers.Open == 1 || _api.Watchers.Dropped == 1);
+        await reader.SendAsync("GET /api/v1/events?watch=true&consistency=local HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray());
+        await UntilAsync(() => _api.Watchers.Open == 1);
 
         // The blocked reader must not delay the state machine.
         Ban(100);
         _api.State.Events.Count.Should().BeLessThan(ClusterState.EventsMax, "the stream would end by itself if it lost events");
-        await UntilAsync(() => _api.Watchers.Dropped == 1);
+        _api.Watchers.Dropped.Should().Be(0, "no time has passed");
+        await UntilAsync(() =>
+        {
+            // A write that finds space in the buffers may end before its time does. A later one finds none.
+            if (_api.Time.NextDue == Quick.Patience)
+                _api.Time.Advance(Quick.Patience);
+            return _api.Watchers.Dropped == 1;
+        });
 
         await UntilAsync(() => _api.Watchers.Open == 0);
         (await _api.GetAsync("events?after=" + _api.State.AppliedIndex)).Being(200);
