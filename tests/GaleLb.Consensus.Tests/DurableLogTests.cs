@@ -84,7 +84,8 @@ public sealed class DurableLogTests : IDisposable
         using DurableLog log = Open(disk);
         using ManualResetEventSlim restoring = new(), goOn = new();
         AwaitableObserver observer = new();
-        using Applier applier = new(log, new SlowMachine(restoring, goOn), Options, observer, new VacantMembers(), Fail);
+        using Applier applier = new(
+            log, new SlowMachine(restoring, goOn), Options, observer, new VacantMembers(), TimeProvider.System, Fail);
         await using ConsensusLog consensusLog = new(log, applier, Path.Combine(_root, "unused")) { Campaigning = () => Term.Zero };
         applier.Start();
         using CancellationTokenSource timeout = new();
