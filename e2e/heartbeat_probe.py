@@ -72,7 +72,7 @@ def main(address, kind):
         call = channel.stream_stream(
             "/galelb.v1.NodeService/Heartbeat", request_serializer=bytes, response_deserializer=bytes
         )
-        answers = call(iter([REQUESTS[kind]()]), timeout=5)
+        answers = call(iter([REQUESTS[kind]()]), timeout=60)
         try:
             answer = fields(next(answers))
             print("answered", answer.get(2, 0), answer.get(6, b"").decode())

@@ -5,8 +5,8 @@
     provider.py held ADDRESS EPOCH     what `galectl addresses --exec` calls on a replica
 
 The first request of each caller for an address is refused. Each caller whose IP is in the file that PROVIDER_SLOW names gets its
-route four seconds late, also if it no longer waits for the answer. The server prints one line for each route: ADDRESS CALLER EPOCH, and
-ADDRESS CALLER waits before a late one.
+route only when the file no longer has it, also if it does not wait for the answer any more. The server prints one line for each route:
+ADDRESS CALLER EPOCH, and ADDRESS CALLER waits before a late one.
 """
 import http.server
 import os
@@ -37,7 +37,8 @@ class Provider(http.server.BaseHTTPRequestHandler):
             return
         if caller in slow():
             print(address, caller, "waits", flush=True)
-            time.sleep(4)
+            while caller in slow():
+                time.sleep(0.05)
         hop = caller if "." in address else "fd98:1::" + caller.split(".")[-1]
         subprocess.run(["ip", "route", "replace", address, "via", hop], check=True)
         print(address, caller, epoch, flush=True)

@@ -45,6 +45,8 @@
 #
 # Settings of the printed configurations, from the environment:
 #   GALE_CHECKS_TIMEOUT (1s)  GALE_BLACK_LIST_AFTER_FAILS (5)  GALE_BLACK_LIST_EXPIRY (5m)
+#   GALE_CHECKS_BEFORE_ROUTING (3)  GALE_MAX_EJECT_SHARE (its default)  GALE_ELECTION_TIMEOUT (its default)
+#   GALE_NODE_CHECK_INTERVAL (250ms)  GALE_NODE_CHECK_TIMEOUT (200ms)  GALE_NODE_CHECK_FALL (the default of fall)
 #   GALE_CONSENSUS (the default of consensus)  GALE_ENFORCE_SINGLE_CONFIGURATION (false)  GALE_XDP_MODE (auto)  GALE_DECAPSULATION (auto)
 #   GALE_ON_EXIT (the default of on_exit)  GALE_LEASE_READS (the default of lease_reads)
 #   GALE_FAILOVER            failover, with the service addresses .50 to .52 of both families: with "bgp" of the service network, otherwise
@@ -406,16 +408,18 @@ ${GALE_FAILOVER:+failover = \"$GALE_FAILOVER\"
 addresses = [\"10.98.$network.50\", \"10.98.$network.51\", \"10.98.$network.52\", \"fd98:$network::50\", \"fd98:$network::51\", \"fd98:$network::52\"]}
 
 [node_health]
-checks_before_routing = 3
+checks_before_routing = ${GALE_CHECKS_BEFORE_ROUTING:-3}
 checks_timeout = "${GALE_CHECKS_TIMEOUT:-1s}"
 black_list_after_fails = ${GALE_BLACK_LIST_AFTER_FAILS:-5}
 black_list_expiry = "${GALE_BLACK_LIST_EXPIRY:-5m}"
+${GALE_MAX_EJECT_SHARE:+max_eject_share = $GALE_MAX_EJECT_SHARE}
 
 [load_balancer_quorum]
 $role
 enforce_single_configuration = ${GALE_ENFORCE_SINGLE_CONFIGURATION:-false}
 data_directory = "$2/lb-$1/data"
 ${GALE_CONSENSUS:+consensus = \"$GALE_CONSENSUS\"}
+${GALE_ELECTION_TIMEOUT:+election_timeout = \"$GALE_ELECTION_TIMEOUT\"}
 ${GALE_LEASE_READS:+lease_reads = $GALE_LEASE_READS}
 addresses = [
 $(printf '%s\n' "${peers[@]}")
@@ -489,8 +493,9 @@ CONFIG
 
 [health_check]
 tcp = "$health"
-interval = "250ms"
-timeout = "200ms"
+interval = "${GALE_NODE_CHECK_INTERVAL:-250ms}"
+timeout = "${GALE_NODE_CHECK_TIMEOUT:-200ms}"
+${GALE_NODE_CHECK_FALL:+fall = $GALE_NODE_CHECK_FALL}
 CONFIG
 }
 

@@ -13,7 +13,7 @@ public sealed class AccessTests(ClusterFixture fixture) : ClusterTests(fixture),
     {
         foreach (var port in new[] { Topology.ApiPort, Topology.NodePort, Topology.LoadBalancerPort })
         {
-            using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(10));
+            using var deadline = new CancellationTokenSource(Eventually.Patience);
             var connect = async () =>
                 (await Topology.Client.ConnectAsync(new IPEndPoint(Topology.PublicAddress(1), port), deadline.Token)).Dispose();
 
@@ -25,11 +25,11 @@ public sealed class AccessTests(ClusterFixture fixture) : ClusterTests(fixture),
     [RootFact]
     public Task OtherTraffic_ToAReplicasPublicAddress_PassesUntouched() => ObserveAsync(async () =>
     {
-        var ping = await Command.InAsync(Topology.Client, "ping", "-c", "3", "-i", "0.2", "-W", "1", $"{Topology.PublicAddress(1)}");
+        var ping = await Command.InAsync(Topology.Client, "ping", "-c", "3", "-i", "0.2", "-w", "60", $"{Topology.PublicAddress(1)}");
         ping.ExitCode.Should().Be(0, ping.ToString());
 
         using var listener = Topology.Replica(1).Listen(new IPEndPoint(Topology.PublicAddress(1), 2222));
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(10));
+        using var deadline = new CancellationTokenSource(Eventually.Patience);
         using var connection = await Topology.Client.ConnectAsync(new IPEndPoint(Topology.PublicAddress(1), 2222), deadline.Token);
         connection.Connected.Should().BeTrue("a port of no service is the machine's own");
     });
@@ -37,7 +37,7 @@ public sealed class AccessTests(ClusterFixture fixture) : ClusterTests(fixture),
     [RootFact]
     public Task ChangingCall_FromAnotherMachine_IsForbiddenAndSaysWhatWouldAllowIt() => ObserveAsync(async () =>
     {
-        using var http = Topology.Node(1).CreateHttpClient(TimeSpan.FromSeconds(10));
+        using var http = Topology.Node(1).CreateHttpClient(Eventually.Patience);
         using var response = await http.DeleteAsync(new Uri(ReplicaApi.PrivateBase(1), "/api/v1/nodes/node-2"));
 
         response.StatusCode.Should().Be(HttpStatusCode.Forbidden);
@@ -59,7 +59,7 @@ public sealed class AccessTests(ClusterFixture fixture) : ClusterTests(fixture),
         {
             foreach (var path in paths)
             {
-                using var response = await Cluster.Api(replica).SendAsync(HttpMethod.Get, path);
+                using var response = await Cluster.Api(replica).SendWithLeaderAsync(HttpMethod.Get, path);
                 response.StatusCode.Should().Be(HttpStatusCode.OK, $"{path} on lb-{replica}");
             }
 
@@ -70,7 +70,7 @@ public sealed class AccessTests(ClusterFixture fixture) : ClusterTests(fixture),
     [RootFact]
     public Task UnknownNode_Asked_IsAProblemDocument() => ObserveAsync(async () =>
     {
-        using var response = await Cluster.Api(2).SendAsync(HttpMethod.Get, "/api/v1/nodes/nobody");
+        using var response = await Cluster.Api(2).SendWithLeaderAsync(HttpMethod.Get, "/api/v1/nodes/nobody");
 
         response.StatusCode.Should().Be(HttpStatusCode.NotFound);
         response.Content.Headers.ContentType?.MediaType.Should().Be("application/problem+json");

@@ -17,7 +17,6 @@ public sealed class AddressProviderFixture : FailoverFixture
 public sealed class AddressProviderTests(AddressProviderFixture fixture) : ClusterTests(fixture), IClassFixture<AddressProviderFixture>
 {
     private static readonly IPAddress Address = Topology.Address(9, 50, AddressFamily.InterNetwork);
-    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     private string SlowCallers => Path.Combine(Cluster.Directory, "slow");
 
@@ -33,11 +32,11 @@ public sealed class AddressProviderTests(AddressProviderFixture fixture) : Clust
         await Eventually.HoldsAsync("the provider routes the address to it", ConnectsAsync);
         await Topology.PlugMachineAsync(holder, plugged: true);
 
-        await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
-        await Task.Delay(8 * Second);
-        var next = (await Cluster.Api(1).HoldersAsync())[Address];
-        next.Should().NotBe(holder);
-        Routes(provider)[^1].Should().Be(next, "the last call is the present holder's");
+        var before = Routes(provider).Count;
+        await Cluster.MendAsync();
+        await Eventually.HoldsAsync("the present holder has repeated its call, and that is the last one", async () =>
+            Routes(provider) is var routes && routes.Count > before && routes[^1] == (await Cluster.Api(1).HoldersAsync())[Address]);
+        await Eventually.HoldsAsync("clients reach it", ConnectsAsync);
     });
 
     [RootFact]
@@ -46,16 +45,21 @@ public sealed class AddressProviderTests(AddressProviderFixture fixture) : Clust
         var first = (await Cluster.Api(1).HoldersAsync())[Address];
         var late = first % Cluster.AllReplicas.Length + 1;
         await File.WriteAllTextAsync(SlowCallers, $"{Topology.PublicAddress(late)}");
-        var before = Routes(provider).Count;
 
-        await MoveAsync(late);
-        await Eventually.HoldsAsync("the provider has its call", () =>
-            Task.FromResult(provider.Log.Contains($"{Address} {Topology.PublicAddress(late)} waits", StringComparison.Ordinal)));
-        await MoveAsync(first);
+        await Eventually.HoldsAsync("the provider has the call of the next holder", async () =>
+        {
+            await Cluster.MoveAsync(Address, late);
+            return provider.Log.Contains($"{Address} {Topology.PublicAddress(late)} waits", StringComparison.Ordinal);
+        });
+        var before = Routes(provider).Count;
+        await Cluster.MoveAsync(Address, first);
+        await Eventually.HoldsAsync("the present holder has called", () => Task.FromResult(Routes(provider).Count > before));
+        File.Delete(SlowCallers);
 
         await Eventually.HoldsAsync(
             "the late call has changed the route", () => Task.FromResult(Routes(provider).Skip(before).Contains(late)));
-        await Eventually.HoldsAsync("the present holder has corrected it", () => Task.FromResult(Routes(provider)[^1] == first));
+        await Eventually.HoldsAsync(
+            "the present holder has corrected it", async () => Routes(provider)[^1] == (await Cluster.Api(1).HoldersAsync())[Address]);
         await Eventually.HoldsAsync("clients reach it", ConnectsAsync);
     });
 
@@ -85,18 +89,8 @@ public sealed class AddressProviderTests(AddressProviderFixture fixture) : Clust
 
     /// <summary>The replicas to which the address was routed, in order.</summary>
     private static List<int> Routes(Daemon provider) =>
-        [.. provider.Log.Split('\n').Select(line => line.Split(' ')).Where(words => words[0] == $"{Address}"
+        [.. provider.Log.Split('\n')[..^1].Select(line => line.Split(' ')).Where(words => words[0] == $"{Address}"
             && words[^1] != "waits").Select(words => (int)IPAddress.Parse(words[1]).GetAddressBytes()[3])];
 
-    private async Task MoveAsync(int to)
-    {
-        (await Command.InAsync(
-            Topology.Replica(1), Repository.Binary("galectl"), "addresses", "move", $"{Address}",
-            $"{Topology.PrivateAddress(to)}")).ExitCode.Should().Be(0);
-        await Eventually.HoldsAsync("it has moved", async () => (await Cluster.Api(1).HoldersAsync())[Address] == to);
-    }
-
-    private static async Task<bool> ConnectsAsync() =>
-        (await new ServiceClient((to, cancellation) => Topology.Client.ConnectAsync(to, cancellation), Second / 2)
-            .GetAsync(new IPEndPoint(Address, Topology.ClientsPort))).Failure == null;
+    private static Task<bool> ConnectsAsync() => ClientRequests.IsAnsweredAsync(Address);
 }

@@ -4,6 +4,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Checks that each benchmark runs to its end. The runs are too short for meaningful results.</summary>
+[Trait("Category", "Long")]
 public sealed class BenchmarkTests
 {
     [RootFact]

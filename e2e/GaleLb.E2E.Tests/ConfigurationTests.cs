@@ -10,6 +10,8 @@ namespace GaleLb.E2E.Tests;
 /// </summary>
 public sealed class ConfigurationTests : BareReplicaTests
 {
+    /// <summary>Several times the longest wait for an election.</summary>
+    private static readonly TimeSpan LongEnoughToElect = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LongEnoughToBootstrap = TimeSpan.FromSeconds(4);
 
     private bool _enforce = true;
@@ -40,7 +42,7 @@ public sealed class ConfigurationTests : BareReplicaTests
     {
         await StartAsync("1s", "2s", "3s");
 
-        await StandStillAsync(groups: 3);
+        await StandStillAsync(groups: 3, LongEnoughToBootstrap);
 
         await RestartAsync(2, "1s");
         await AgreeAsync(1, 2);
@@ -82,7 +84,7 @@ public sealed class ConfigurationTests : BareReplicaTests
         await RestartAsync(3, "3s");
         await RefusedAsync(by: 1, 2, "1000", "2000");
         await RefusedAsync(by: 1, 3, "1000", "3000");
-        await StandStillAsync(groups: 3);
+        await StandStillAsync(groups: 3, LongEnoughToElect);
 
         await RestartAsync(2, "1s");
         await AgreeAsync(1, 2);
@@ -127,7 +129,7 @@ public sealed class ConfigurationTests : BareReplicaTests
         await AgreeAsync(1, 2, 3);
 
         await RestartAllAsync("2s", "3s", "4s");
-        await StandStillAsync(groups: 3);
+        await StandStillAsync(groups: 3, LongEnoughToElect);
 
         await RestartAsync(1, "1s");
         await RestartAsync(2, "1s");
@@ -142,7 +144,7 @@ public sealed class ConfigurationTests : BareReplicaTests
 
         await RestartAllAsync("2s", "2s", "2s");
 
-        await StandStillAsync(groups: 1);
+        await StandStillAsync(groups: 1, LongEnoughToElect);
     }
 
     [RootFact]
@@ -230,12 +232,14 @@ public sealed class ConfigurationTests : BareReplicaTests
     /// Waits until all replicas know each other's files, and then longer than a bootstrap or an election takes. No replica may become
     /// leader.
     /// </summary>
-    private async Task StandStillAsync(int groups)
+    private async Task StandStillAsync(int groups, TimeSpan time)
     {
         await Eventually.HoldsAsync($"every replica tells {groups} kinds of files", async () =>
             (await Task.WhenAll(Cluster.AllReplicas.Select(GroupsAsync)))
                 .All(told => told.Replicas == Topology.Replicas && told.Groups == groups));
-        await Task.Delay(LongEnoughToBootstrap);
+        await Eventually.HoldsAsync(
+            "no replica has a leader", async () => !(await Task.WhenAll(Cluster.AllReplicas.Select(IsLedAsync))).Contains(true));
+        await Task.Delay(time);
         (await Task.WhenAll(Cluster.AllReplicas.Select(IsLedAsync))).Should().NotContain(true);
     }
 

@@ -1,6 +1,6 @@
-using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using GaleLb.E2E.Tests.Harness;
@@ -17,58 +17,39 @@ public sealed class ConnectionFailoverFixture : FailoverFixture
 public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
     : ClusterTests(fixture), IClassFixture<ConnectionFailoverFixture>
 {
-    private const int Held = 300;
-    private static readonly AddressFamily[] Families = [AddressFamily.InterNetwork, AddressFamily.InterNetworkV6];
-    private static readonly ImmutableArray<IPEndPoint> Services =
-        [.. from family in Families from host in new[] { 50, 51, 52 } select new IPEndPoint(
-            Topology.Address(1, host, family), Topology.ClientsPort)];
-
-    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Pause = Second / 5;
-
-    /// <summary>Younger connections may end with their machine: their copies were under way. On a slow machine that takes longer.</summary>
-    private static readonly TimeSpan CopyTime = Second;
+    private const int Held = 60;
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     [RootFact]
-    public Task Machine_DisappearsAndReturns_OpenConnectionsContinue() => ObserveAsync(async () =>
+    public Task Machine_DisappearsAndReturns_OpenConnectionsContinue() => WithConnectionsAsync(async connections =>
     {
-        await PrepareAsync();
-        await using var connections = new HeldConnections(Pause);
-        await connections.OpenAsync(Held, Services);
-        var opening = connections.OpenAsync(400, TimeSpan.FromMilliseconds(10), Services);
-        await Task.Delay(2 * Second);
+        foreach (var machine in new[] { 1, 2 })
+        {
+            await using var meanwhile = new HeldConnections(Pause);
+            IReadOnlyList<string> later;
+            await Topology.PlugMachineAsync(machine, plugged: false);
+            try
+            {
+                await Cluster.WaitForTakeoverAsync(machine);
+                await connections.EachAnswersAsync();
+                later = await meanwhile.OpenCopiedAsync(Held, MovingAddresses.Services, Cluster, Cluster.AllReplicas.Remove(machine));
+            }
+            finally
+            {
+                await Topology.PlugMachineAsync(machine, plugged: true);
+            }
 
-        var cut = DateTime.UtcNow;
-        await Topology.PlugMachineAsync(1, plugged: false);
-        await opening;
-        await Task.Delay(6 * Second);
-        var back = DateTime.UtcNow;
-        await Topology.PlugMachineAsync(1, plugged: true);
-        await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
-        await Eventually.HoldsAsync(
-            "replica 1 has its source addresses again", async () => HasItsSources(await Cluster.Api(3).HoldersAsync(), 1));
-        await Task.Delay(3 * Second);
-        await Topology.PlugMachineAsync(2, plugged: false);
-        await Task.Delay(6 * Second);
-        await Topology.PlugMachineAsync(2, plugged: true);
-
-        var all = await connections.StopAsync();
-        var old = all.Where(c => c.Opened < cut - CopyTime).ToList();
-        old.Count.Should().BeGreaterThan(Held);
-        old.Where(c => c.Failure is not null).Select(c => c.Failure)
-            .Should().BeEmpty($"{old.Count(c => c.Failure is not null)} of {old.Count} connections failed");
-        all.Where(c => c.Opened > cut + Second && c.Opened < back).Should().OnlyContain(c => c.Failure == null);
+            await Cluster.WaitForSourcesAsync(Cluster.AllReplicas);
+            await Cluster.WaitForCopiesAsync(() => [.. connections.Open, .. meanwhile.Open], Cluster.AllReplicas);
+            await connections.EachAnswersAsync();
+            await meanwhile.ShouldContinueAsync(later);
+        }
     });
 
     /// <summary>Only the first replica has the connections of the others then, and it has no source address without a quorum.</summary>
     [RootFact]
-    public Task TwoMachines_LosePowerAndOneBoots_OpenConnectionsContinue() => ObserveAsync(async () =>
+    public Task TwoMachines_LosePowerAndOneBoots_OpenConnectionsContinue() => WithConnectionsAsync(async connections =>
     {
-        await PrepareAsync();
-        await using var connections = new HeldConnections(Pause, patience: 120 * Second);
-        await connections.OpenAsync(Services.Length * 5, Services);
-        await Task.Delay(CopyTime);
-
         await Task.WhenAll(Topology.PlugMachineAsync(2, plugged: false), Topology.PlugMachineAsync(3, plugged: false));
         try
         {
@@ -79,7 +60,7 @@ public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
             await Topology.PlugMachineAsync(2, plugged: true);
             Cluster.StartReplica(2);
 
-            (await connections.StopAsync()).Where(c => c.Failure is not null).Should().BeEmpty();
+            await connections.EachAnswersAsync();
         }
         finally
         {
@@ -88,62 +69,28 @@ public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
     });
 
     [RootFact]
-    public Task Replica_Stops_OpenConnectionsContinue() => ObserveAsync(async () =>
+    public Task Replica_Stops_OpenConnectionsContinue() => WithConnectionsAsync(async _ =>
     {
-        await PrepareAsync();
-        await using var connections = new HeldConnections(Pause, patience: 5 * Second);
-        await connections.OpenAsync(Held, Services);
-        await Task.Delay(CopyTime);
-        var opening = connections.OpenAsync(Held, TimeSpan.FromMilliseconds(10), Services);
+        await using var handshakes = new Handshakes(MovingAddresses.Services);
 
-        (await Cluster.Replica(2).TerminateAsync()).Should().Be(0);
-        await opening;
-        await Task.Delay(3 * Second);
+        await StopAsync(2);
 
-        var all = await connections.StopAsync();
-        all.Should().HaveCount(2 * Held, "no replica refused a new connection");
-        all.OrderBy(c => c.Opened).Take(Held).Where(c => c.Failure is not null).Should().BeEmpty();
+        await handshakes.ShouldBeAcceptedAsync();
     });
 
     /// <summary>The other replica must know by how much the numbers of each connection differ.</summary>
     [RootFact]
-    public Task Replica_StopsWhileNodesGetProxyProtocol_OpenConnectionsContinue() => ObserveAsync(async () =>
-    {
-        await PrepareAsync();
-        await SetProxyProtocolAsync("on");
-        try
-        {
-            await using var connections = new HeldConnections(Pause, patience: 5 * Second);
-            await connections.OpenAsync(Held, Services);
-            await Task.Delay(CopyTime);
-
-            (await Cluster.Replica(2).TerminateAsync()).Should().Be(0);
-            await Task.Delay(3 * Second);
-            await connections.AnswerAsync(Held);
-
-            (await connections.StopAsync()).Where(c => c.Failure is not null).Should().BeEmpty();
-        }
-        finally
-        {
-            await SetProxyProtocolAsync("off");
-        }
-    });
+    public Task Replica_StopsWhileNodesGetProxyProtocol_OpenConnectionsContinue() =>
+        WithProxyProtocolAsync(() => WithConnectionsAsync(_ => StopAsync(2)));
 
     /// <summary>After a move, the client's segments come through another replica than the node's.</summary>
     [RootFact]
-    public Task Address_MovesWhileNodesGetProxyProtocol_TransfersContinueUnchanged() => ObserveAsync(async () =>
-    {
-        await PrepareAsync();
-        await SetProxyProtocolAsync("on");
-        try
+    public Task Address_MovesWhileNodesGetProxyProtocol_TransfersContinueUnchanged() =>
+        WithProxyProtocolAsync(() => ObserveAsync(async () =>
         {
-            await Task.WhenAll(TransferAsync(Services[0]), TransferAsync(Services[3]));
-        }
-        finally
-        {
-            await SetProxyProtocolAsync("off");
-        }
-    });
+            await PrepareAsync();
+            await Task.WhenAll(TransferAsync(MovingAddresses.Services[0]), TransferAsync(MovingAddresses.Services[3]));
+        }));
 
     /// <summary>
     /// Uploads random bytes and downloads them again over the same connection. Meanwhile, the service address moves four times.
@@ -152,13 +99,14 @@ public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
     {
         const int Size = 20_000_000;
         const int Part = 200_000;
-        using var deadline = new CancellationTokenSource(120 * Second);
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(5));
         var sent = RandomNumberGenerator.GetBytes(Size);
         var received = new byte[Size];
         using var socket = await Topology.Client.ConnectAsync(service, deadline.Token);
         await using var stream = new NetworkStream(socket);
 
         await stream.WriteAsync(Encoding.ASCII.GetBytes($"POST /back/{Size} HTTP/1.1\r\nHost: service\r\n\r\n"), deadline.Token);
+        await Cluster.WaitForCopiesAsync(() => [HeldConnections.NameOf(socket)], Cluster.AllReplicas);
         await TransferThroughAsync([2, 3], part => stream.WriteAsync(sent.AsMemory(part, Part), deadline.Token));
         for (var head = ""; !head.EndsWith("\r\n\r\n", StringComparison.Ordinal); head += (char)received[0])
         {
@@ -195,45 +143,54 @@ public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
         var mac = await Topology.PublicMacAsync(Topology.Replica(to));
         await Eventually.HoldsAsync($"the client finds {address} on replica {to}", async () =>
         {
-            await MoveAsync(address, to);
+            await Cluster.MoveAsync(address, to);
             return (await Command.SucceedAsync("ip", "-n", Topology.Client.Name, "neigh", "show", $"{address}"))
                 .Contains(mac, StringComparison.Ordinal);
         });
     }
 
-    private static async Task SetProxyProtocolAsync(string value) =>
-        (await Command.InAsync(
-            Topology.Replica(1), Repository.Binary("galectl"), "services", "set", "default", "--proxy-protocol",
-            value)).ExitCode.Should().Be(0);
+    private async Task StopAsync(int replica)
+    {
+        (await Cluster.Replica(replica).TerminateAsync()).Should().Be(0);
+        await Cluster.WaitForTakeoverAsync(replica);
+    }
+
+    /// <summary>Runs a test while connections pass all replicas, and checks that each of them continues.</summary>
+    private Task WithConnectionsAsync(Func<HeldConnections, Task> test, [CallerMemberName] string name = "") => ObserveAsync(async () =>
+    {
+        await PrepareAsync();
+        await using var connections = new HeldConnections(Pause);
+        var copied = await connections.OpenCopiedAsync(Held, MovingAddresses.Services, Cluster, Cluster.AllReplicas);
+
+        await test(connections);
+
+        await connections.EachAnswersAsync();
+        await connections.ShouldContinueAsync(copied);
+    }, name);
+
+    /// <summary>The test itself waits until the kernels have the change.</summary>
+    private async Task WithProxyProtocolAsync(Func<Task> test)
+    {
+        await Cluster.MendAsync();
+        await SetAsync("on");
+        try
+        {
+            await test();
+        }
+        finally
+        {
+            await SetAsync("off");
+        }
+
+        static Task SetAsync(string value) => Command.SucceedAsync(
+            "nsenter", $"--net={Topology.Replica(1).Path}", Repository.Binary("galectl"), "services", "set", Cluster.Service,
+            "--proxy-protocol", value);
+    }
 
     private async Task PrepareAsync()
     {
-        await Eventually.HoldsAsync("each replica has its source address and a service address", async () =>
-        {
-            var holders = await Cluster.Api(3).HoldersAsync();
-            return Cluster.AllReplicas.All(n => HasItsSources(holders, n)) && Services.All(s => holders.GetValueOrDefault(s.Address) != 0);
-        });
-        foreach (var (service, replica) in Services.Zip([.. Cluster.AllReplicas, .. Cluster.AllReplicas]))
-        {
-            await MoveAsync(service.Address, replica);
-        }
+        await Cluster.WaitForSourcesAsync(Cluster.AllReplicas);
+        await Cluster.SpreadAddressesAsync();
+        await MovingAddresses.WaitForAnswersAsync();
     }
-
-    /// <summary>
-    /// Repeats the request: on a busy machine, another replica may get the address because this one was silent for a moment.
-    /// </summary>
-    private Task<TimeSpan> MoveAsync(IPAddress address, int to) => Eventually.HoldsAsync($"{address} has moved to replica {to}", async () =>
-    {
-        if ((await Cluster.Api(3).HoldersAsync()).GetValueOrDefault(address) == to)
-        {
-            return true;
-        }
-
-        await Command.InAsync(
-            Topology.Replica(1), Repository.Binary("galectl"), "addresses", "move", $"{address}", $"{Topology.PrivateAddress(to)}");
-        return false;
-    });
-
-    private static bool HasItsSources(Dictionary<IPAddress, int> holders, int replica) =>
-        Families.All(family => holders.GetValueOrDefault(Topology.Address(2, 50 + replica, family)) == replica);
 }

@@ -1,9 +1,16 @@
+using System.Net;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
 
+/// <summary>A cluster that keeps its leader while a browser starts.</summary>
+public sealed class DashboardFixture : ClusterFixture
+{
+    protected override string[] Settings => ["GALE_ELECTION_TIMEOUT=2s"];
+}
+
 /// <summary>Tests the dashboard in a browser with a running cluster.</summary>
-public sealed class DashboardTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
+public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixture), IClassFixture<DashboardFixture>
 {
     /// <summary>Text that would run as a script if the page inserted it as markup.</summary>
     private const string Hostile = "<img src=x onerror=\"document.title='markup'\">";
@@ -67,9 +74,9 @@ public sealed class DashboardTests(ClusterFixture fixture) : ClusterTests(fixtur
     [BrowserFact]
     public Task Leader_Killed_PageGoesOnWithAnotherReplica() => ObserveAsync(async () =>
     {
+        await using var browser = await Browser.StartAsync();
         var leader = await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
         var others = Cluster.AllReplicas.Remove(leader);
-        await using var browser = await Browser.StartAsync();
         using var relay = await ApiRelay.StartAsync([leader, .. others]);
         using var single = await ApiRelay.StartAsync(leader);
         await using var page = await browser.OpenAsync(relay.Url);
@@ -99,6 +106,7 @@ public sealed class DashboardTests(ClusterFixture fixture) : ClusterTests(fixtur
         using var service = Daemon.Start(
             Topology.Node(spare), Path.Combine(Cluster.Directory, "hostile-http.log"), Repository.Script("http_node.py"), HostileName,
             $"{Topology.NodeAddress(spare)}", "8080");
+        await Cluster.WaitForServerAsync(spare, new IPEndPoint(Topology.NodeAddress(spare), Topology.ClientsPort));
         using var node = Daemon.Start(
             Topology.Node(spare), Path.Combine(Cluster.Directory, "hostile.log"), Cluster.Binary("gale-node"), "--config", config);
         await Cluster.WaitForRoutableAsync(Cluster.Shape.Nodes.Length + 1, Cluster.AllReplicas);

@@ -10,9 +10,9 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
     private const string Path = "/api/v1/nodes/node-4";
 
     /// <summary>fall × interval of the check below, and some time until all kernels know.</summary>
-    private static readonly TimeSpan Detection = TimeSpan.FromMilliseconds((3 * 500) + 200);
+    private static readonly TimeSpan Detection = TimeSpan.FromMilliseconds((4 * 500) + 500);
 
-    private static readonly object Check = new { type = "http", interval = "500ms", timeout = "250ms" };
+    private static readonly object Check = new { type = "http", interval = "500ms", timeout = "500ms", fall = 4 };
 
     [RootFact]
     public Task Node_WithoutGaleNode_ServesBesideTheOthersUntilItsServerEnds() => WithNodeAsync(async server =>
@@ -25,10 +25,7 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         }
 
         server.Kill();
-        var outAfter = await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
-        Console.WriteLine(
-            $"The node was out of all kernels after {outAfter.TotalMilliseconds:0} ms; at most {Detection.TotalMilliseconds:0} ms on an "
-            + "idle machine.");
+        await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
         (await ClientRequests.ManyAsync(2, 200)).Should().OnlyContain(answer => answer.Failure == null && answer.Node != "node-4");
         (await Cluster.Api(1).GetAsync(Path)).GetProperty("reason").GetString().Should().BeOneOf("not_serving", "unanswered");
 
@@ -44,7 +41,8 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
     {
         const string Second = "/api/v1/nodes/node-5";
         using var server = StartServer(5, Topology.ClientsPort + 1);
-        using var refused = await Cluster.Api(1).SendAsync(HttpMethod.Put, Second, new { address = $"{Topology.NodeAddress(Defined)}" });
+        using var refused = await Cluster.Api(1).SendWithLeaderAsync(
+            HttpMethod.Put, Second, new { address = $"{Topology.NodeAddress(Defined)}" });
         refused.StatusCode.Should().Be(System.Net.HttpStatusCode.Conflict);
         (await refused.Content.ReadAsStringAsync())
             .Should().Contain(
@@ -52,12 +50,12 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         await Cluster.Api(1).OrderAsync(
             HttpMethod.Put, Second, new { address = $"{Topology.NodeAddress(Defined)}", port = Topology.ClientsPort + 1 });
         await Cluster.WaitForRoutableAsync(5, Cluster.AllReplicas);
-        await using var held = new HeldConnections();
+        await using var held = new HeldConnections(pause: TimeSpan.FromMilliseconds(500));
         await held.OpenAsync(100, Cluster.AllReplicas);
 
         server.Kill();
         await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);
-        await held.AnswerAsync(200);
+        await held.EachAnswersAsync();
 
         var connections = await held.StopAsync();
         connections.Select(connection => connection.Node).Distinct().Should().HaveCount(5);
@@ -74,18 +72,17 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
             new
             {
                 port = Topology.ClientsPort,
-                check = new { type = "http", path = "/health", drain_status = 503, interval = "500ms", timeout = "250ms" },
+                check = new { type = "http", path = "/health", drain_status = 503, interval = "500ms", timeout = "500ms", fall = 4 },
             });
         await using var held = new HeldConnections(pause: TimeSpan.FromMilliseconds(200));
         await held.OpenAsync(60, 1, 2, 3);
-        // Its server may have started after the first check.
         var (_, fails) = await StateAsync();
 
         await AnswerChecksAsync(503);
         await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
         (await StateAsync()).Should().Be(("draining", fails));
         (await ClientRequests.ManyAsync(2, 200)).Should().OnlyContain(answer => answer.Failure == null && answer.Node != "node-4");
-        await held.AnswerAsync(300);
+        await held.EachAnswersAsync();
 
         await AnswerChecksAsync(200);
         await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);
@@ -137,7 +134,7 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
             new { port = Topology.ClientsPort, check = Check, backup_nodes = new[] { "node-4" } });
         await AnswerAsync("the others answer", answer => answer.Node != "node-4");
 
-        await using var load = new NewConnections(TimeSpan.FromSeconds(10), Topology.PublicAddress(1));
+        await using var load = ClientRequests.LoadThrough(1);
         foreach (var node in others)
         {
             await Cluster.Api(1).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/{node}/drain?force=true");
@@ -151,7 +148,7 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         }
 
         await AnswerAsync("the others answer again", answer => answer.Node != "node-4");
-        (await load.LongestOutageAsync()).Should().Be(TimeSpan.Zero);
+        (await load.StopAsync()).Should().OnlyContain(answer => answer.Failure == null);
 
         static Task AnswerAsync(string what, Func<Answer, bool> isExpected) => Eventually.HoldsAsync(
             what, async () => (await ClientRequests.ManyAsync(1, 20)).All(answer => answer.Failure == null && isExpected(answer)));
@@ -196,7 +193,7 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
             foreach (var cut in new[] { 1, 2 })
             {
                 await Partition.CutNodeAsync(Defined, cut);
-                await Task.Delay(2 * Detection);
+                await Task.Delay(Detection); // The node would go down in this time.
                 (await Cluster.Api(3).StatusAsync()).Routable.Should().Be(4, "{0} of 3 replicas have a broken link to the node", cut);
             }
 
@@ -218,9 +215,8 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         var others = Cluster.AllReplicas.Remove(leader);
         var index = (await Cluster.Api(others[0]).GetAsync(Path)).GetProperty("index").GetInt64();
         Cluster.Replica(leader).Kill();
-        await Cluster.WaitForLeaderAsync(others);
 
-        await Task.Delay(3 * Cluster.ChecksTimeout);
+        await Cluster.WaitForHeartbeatsAsync(others);
 
         var node = await Cluster.Api(others[0]).GetAsync(Path);
         (node.GetProperty("state").GetString(), node.GetProperty("index").GetInt64())
@@ -237,6 +233,7 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         Func<Daemon, Task> test, [System.Runtime.CompilerServices.CallerMemberName] string name = "") => ObserveAsync(async () =>
     {
         using var server = StartServer();
+        await Cluster.WaitForServerAsync(Defined, new IPEndPoint(Topology.NodeAddress(Defined), Topology.ClientsPort));
         await Cluster.Api(1).OrderAsync(
             HttpMethod.Put, $"/api/v1/services/{Cluster.Service}", new { port = Topology.ClientsPort, check = Check });
         await Cluster.Api(2).OrderAsync(HttpMethod.Put, Path, new { address = $"{Topology.NodeAddress(Defined)}" });

@@ -6,7 +6,7 @@ namespace GaleLb.E2E.Tests;
 [Trait(ParallelTestFramework.First, "")]
 public sealed class DocumentTests
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(9);
 
     /// <summary>Runs every block of docs/tutorial.md and every example of docs/rest.md, in the cluster that the tutorial creates.</summary>
     [RootFact]

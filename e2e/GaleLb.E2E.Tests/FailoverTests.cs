@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
-using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
-using System.Text.Json;
+using System.Runtime.CompilerServices;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
@@ -12,7 +8,7 @@ public class FailoverFixture : ClusterFixture
 {
     protected override string[] Settings => ["GALE_FAILOVER=arp"];
 
-    protected override ClusterShape Shape => ClusterShape.Dual;
+    protected override ClusterShape Shape => ClusterShape.Dual with { HasPriority = true };
 
     public override async Task InitializeAsync()
     {
@@ -26,69 +22,29 @@ public class FailoverFixture : ClusterFixture
 
 /// <summary>
 /// Service addresses that move between replicas. Somebody asks for them by ARP and neighbour discovery all the time: never do two replicas
-/// have one.
+/// have one. <c>./build.sh bench failover</c> measures how long it takes.
 /// </summary>
 public sealed class FailoverTests(FailoverFixture fixture) : ClusterTests(fixture), IClassFixture<FailoverFixture>
 {
-    private static readonly ImmutableArray<IPAddress> Addresses =
-        [.. from family in new[] { AddressFamily.InterNetwork, AddressFamily.InterNetworkV6 } from host in new[] { 50, 51, 52 }
-            select Topology.Address(1, host, family)];
-
-    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-
-    /// <summary>Several times what failover takes, as a machine may be slow.</summary>
-    private static readonly TimeSpan LongOutage = 2 * Second;
+    private Daemon? _probe;
 
     [RootFact]
     public Task Holder_MachineDisappears_AnotherServesItsAddresses() => WatchAsync(async () =>
-    {
-        var leader = await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
-        await FailAsync(Cluster.AllReplicas.Remove(leader)[0]);
-    });
+        await UnplugAsync(Cluster.AllReplicas.Remove(await Cluster.WaitForLeaderAsync(Cluster.AllReplicas))[0]));
 
     [RootFact]
     public Task Leader_MachineDisappears_AnotherServesItsAddresses() => WatchAsync(async () =>
-        await FailAsync(await Cluster.WaitForLeaderAsync(Cluster.AllReplicas)));
+        await UnplugAsync(await Cluster.WaitForLeaderAsync(Cluster.AllReplicas)));
 
     /// <summary>It still has the clients' network, and answers there until its leases are over.</summary>
     [RootFact]
-    public Task Holder_CutOffFromTheOthers_LosesItsAddresses() => WatchAsync(async () =>
-    {
-        await using var connections = ConnectTo(2);
-        await Topology.PlugAsync("lb-2", plugged: false);
-        try
-        {
-            await Task.Delay(3 * Second);
-            (await connections.LongestOutageAsync()).Should().BePositive().And.BeLessThan(LongOutage);
-            (await Cluster.Api(1).HoldersAsync()).Values.Should().NotContain(2);
-        }
-        finally
-        {
-            await Topology.PlugAsync("lb-2", plugged: true);
-        }
-
-        await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
-        await Task.Delay(2 * Second);
-        (await Cluster.Api(2).HoldersAsync()).Values
-            .Should().NotContain(2, "connections through the others would end if the addresses returned");
-    });
+    public Task Holder_CutOffFromTheOthers_LosesItsAddresses() => WatchAsync(() =>
+        FailAsync(2, () => Topology.PlugAsync("lb-2", plugged: false), () => Topology.PlugAsync("lb-2", plugged: true)));
 
     [RootFact]
-    public Task Holder_WithoutALinkToClients_HandsItsAddressesOver() => WatchAsync(async () =>
-    {
-        await using var connections = ConnectTo(2);
-        await Command.SucceedAsync("ip", "-n", Topology.PublicSwitch.Name, "link", "set", "lb-2", "down");
-        try
-        {
-            await Task.Delay(3 * Second);
-            (await connections.LongestOutageAsync()).Should().BeLessThan(LongOutage);
-            (await Cluster.Api(1).HoldersAsync()).Values.Should().NotContain(2);
-        }
-        finally
-        {
-            await Command.SucceedAsync("ip", "-n", Topology.PublicSwitch.Name, "link", "set", "lb-2", "up");
-        }
-    });
+    public Task Holder_WithoutALinkToClients_HandsItsAddressesOver() => WatchAsync(() => FailAsync(
+        2, () => Command.SucceedAsync("ip", "-n", Topology.PublicSwitch.Name, "link", "set", "lb-2", "down"),
+        () => Command.SucceedAsync("ip", "-n", Topology.PublicSwitch.Name, "link", "set", "lb-2", "up")));
 
     /// <summary>Heartbeats still arrive, so the nodes stay routable.</summary>
     [RootFact]
@@ -101,9 +57,10 @@ public sealed class FailoverTests(FailoverFixture fixture) : ClusterTests(fixtur
                 await Partition.CutServicesAsync(2, node);
             }
 
-            await Eventually.HoldsAsync("its addresses have moved", async () => !(await Cluster.Api(1).HoldersAsync()).ContainsValue(2));
-            (await Cluster.Api(2).GetTextAsync("/api/v1/status")).Should().Contain("this replica reaches no node of service");
-            await Eventually.HoldsAsync("they work again", async () => (await Task.WhenAll(Addresses.Select(ConnectsAsync))).All(c => c));
+            await Eventually.HoldsAsync("it warns", async () =>
+                (await Cluster.Api(2).GetTextAsync("/api/v1/status"))
+                    .Contains("this replica reaches no node of service", StringComparison.Ordinal));
+            await Cluster.WaitForTakeoverAsync(from: 2);
         }
         finally
         {
@@ -112,76 +69,52 @@ public sealed class FailoverTests(FailoverFixture fixture) : ClusterTests(fixtur
     });
 
     [RootFact]
-    public Task Holder_Killed_AnotherServesItsAddresses() => WatchAsync(async () =>
-    {
-        await using var connections = ConnectTo(1);
-
-        Cluster.Replica(1).Kill();
-
-        await Task.Delay(3 * Second);
-        (await connections.LongestOutageAsync()).Should().BeLessThan(LongOutage);
-        (await Cluster.Api(2).HoldersAsync()).Values.Should().NotContain(1);
-        Cluster.StartReplica(1);
-        await Eventually.HoldsAsync("it is ready again", () => Cluster.Api(1).IsReadyAsync());
-        await Task.Delay(Second);
-        (await Cluster.Api(1).HoldersAsync()).Values.Should().NotContain(1);
-    });
+    public Task Holder_Killed_AnotherServesItsAddresses() => WatchAsync(() =>
+        FailAsync(1, () => Campaign.Done(Cluster.Replica(1).Kill), () => Campaign.Done(() => Cluster.StartReplica(1))));
 
     [RootFact]
-    public Task Holder_PausedForTenSeconds_LosesItsAddressesAndDoesNotTakeThemBack() => WatchAsync(async () =>
-    {
-        await using var connections = ConnectTo(2);
-        Cluster.Replica(2).Pause();
-        try
-        {
-            await Task.Delay(10 * Second);
-        }
-        finally
-        {
-            Cluster.Replica(2).Resume();
-        }
-
-        await Task.Delay(2 * Second);
-        (await connections.LongestOutageAsync()).Should().BeLessThan(LongOutage);
-        (await Cluster.Api(1).HoldersAsync()).Values.Should().NotContain(2);
-    });
+    public Task Holder_Paused_LosesItsAddressesAndDoesNotTakeThemBack() => WatchAsync(() =>
+        FailAsync(2, () => Campaign.Done(Cluster.Replica(2).Pause), () => Campaign.Done(Cluster.Replica(2).Resume)));
 
     [RootFact]
     public Task Address_Moved_GoesToTheReplicaThatTheOperatorNames() => WatchAsync(async () =>
     {
-        var address = (await Cluster.Api(1).HoldersAsync()).First(holder => holder.Value == 1).Key;
-        await using var connections = new NewConnections(Second * 5, address);
-        await Task.Delay(Second / 2);
+        await using var handshakes = new Handshakes(MovingAddresses.Services);
 
-        await MoveAsync(address, 3);
+        await Task.WhenAll(Cluster.MoveAsync(MovingAddresses.All[0], 3), Cluster.MoveAsync(MovingAddresses.All[3], 3));
 
-        await Eventually.HoldsAsync("it has moved", async () => (await Cluster.Api(1).HoldersAsync())[address] == 3);
-        await Task.Delay(3 * Second);
-        (await connections.LongestOutageAsync()).Should().Be(TimeSpan.Zero, "clients repeat a SYN that nobody has answered");
+        await handshakes.ShouldBeAcceptedAsync();
     });
 
+    /// <summary>A replica waits a second for the others. If a busy machine makes it give up, it is started and stopped once more.</summary>
     [RootFact]
-    public Task Holder_Stops_HandsItsAddressesOverWithoutAFailedConnection() => WatchAsync(async () =>
-    {
-        await using var connections = ConnectTo(3, patience: Second * 5);
+    public Task Holder_Stops_HandsItsAddressesOverWithoutARefusedConnection() => WatchAsync(() =>
+        Eventually.HoldsAsync("lb-3 has stopped only when others had its addresses", async () =>
+        {
+            await Cluster.MendAsync();
+            await Cluster.SpreadAddressesAsync();
+            var id = await Cluster.Api(3).IdAsync();
+            var before = await Cluster.Api(1).CatchUpAsync();
+            await using var handshakes = new Handshakes(MovingAddresses.Services);
 
-        (await Cluster.Replica(3).TerminateAsync()).Should().Be(0);
+            (await Cluster.Replica(3).TerminateAsync()).Should().Be(0);
 
-        (await Cluster.Api(1).HoldersAsync()).Values.Should().NotContain(3, "it stopped only when others had its addresses");
-        await Task.Delay(3 * Second);
-        (await connections.LongestOutageAsync()).Should().Be(TimeSpan.Zero, "clients repeat a SYN that nobody has answered");
-    });
+            var events = await Cluster.Api(1).EventsAsync(before);
+            await Cluster.WaitForTakeoverAsync(from: 3);
+            await handshakes.ShouldBeAcceptedAsync();
+            return events.Count(e => e.Cause.EndsWith($"{id} handed it over", StringComparison.Ordinal)) >= 2;
+        }));
 
     [RootFact]
     public Task Quorum_Lost_AddressesStopUntilItIsBack() => WatchAsync(async () =>
     {
-        var address = (await Cluster.Api(1).HoldersAsync()).First(holder => holder.Value == 1).Key;
         Cluster.Replica(2).Pause();
         Cluster.Replica(3).Pause();
         try
         {
-            await Task.Delay(Second);
-            (await ConnectsAsync(address)).Should().BeFalse("its holder cannot know whether another one has it");
+            await Eventually.HoldsAsync(
+                "an address stops, since its holder cannot know whether another one has it",
+                async () => !await ClientRequests.IsAnsweredAsync(MovingAddresses.All[0]));
         }
         finally
         {
@@ -189,100 +122,86 @@ public sealed class FailoverTests(FailoverFixture fixture) : ClusterTests(fixtur
             Cluster.Replica(3).Resume();
         }
 
-        await Eventually.HoldsAsync("the address works again", () => ConnectsAsync(address));
+        await MovingAddresses.WaitForAnswersAsync();
     });
 
     /// <summary>Runs a test while every address has a holder, and checks that none had two.</summary>
-    private Task WatchAsync(
-        Func<Task> test, [System.Runtime.CompilerServices.CallerMemberName] string name = "") => ObserveAsync(async () =>
+    private Task WatchAsync(Func<Task> test, [CallerMemberName] string name = "") => ObserveAsync(async () =>
     {
-        await Eventually.HoldsAsync("every address has a holder that answers", async () =>
-            (await Task.WhenAll(Addresses.Select(ConnectsAsync))).All(connects => connects));
-        await SpreadAsync();
-        using var probe = Daemon.Start(
-            Topology.Client, Path.Combine(Cluster.Directory, $"{name}.probe"), Repository.Script("address_probe.py"),
-            ["pub", .. Addresses.Select(a => $"{a}")]);
-        await Task.Delay(Second / 2);
+        // The client never asks again where an address is. It finds a new holder only by its announcement.
+        foreach (var family in new[] { "ipv4", "ipv6" })
+        {
+            await Topology.Client.SetAsync($"net.{family}.neigh.pub.base_reachable_time_ms", "3600000");
+            await Topology.Client.SetAsync($"net.{family}.neigh.pub.delay_first_probe_time", "3600");
+        }
+
+        await Cluster.SpreadAddressesAsync();
+        await MovingAddresses.WaitForAnswersAsync();
+        Dictionary<string, string> macs = [];
+        foreach (var replica in Cluster.AllReplicas)
+        {
+            macs[await Cluster.Api(replica).IdAsync()] = await Topology.PublicMacAsync(Topology.Replica(replica));
+        }
+
+        var start = await Cluster.Api(1).CatchUpAsync();
+        using var probe = _probe = Daemon.Start(
+            Topology.Client, Path.Combine(Cluster.Directory, $"{name}.probe.log"), Repository.Script("address_probe.py"),
+            ["pub", .. MovingAddresses.All.Select(a => $"{a}")]);
+        await ProbeAsync(times: 1);
 
         await test();
 
-        await Task.Delay(Second / 2);
-        foreach (var address in Addresses)
+        await ProbeAsync(times: 3);
+        var answers = Answers();
+        foreach (var assignments in (await Cluster.Api(1).EventsAsync()).Where(e => e.Kind == "address_assigned").GroupBy(e => e.Subject))
         {
-            // A replica that answers after another one has begun to was a second holder.
-            var answers = probe.Log.Split('\n').Select(line => line.Split(' '))
-                .Where(words => words[0] == $"{address}" && words.Length == 2)
-                .Select(words => words[1]).ToList();
-            answers.Should().NotBeEmpty($"somebody has {address}");
-            var holders = answers.Where((mac, i) => i == 0 || answers[i - 1] != mac).ToList();
-            holders.Should().OnlyHaveUniqueItems($"{address} was answered for by {string.Join(", ", holders)}");
+            // A replica that answers after a later holder has begun to was a second holder. A cause begins with "to ID:".
+            var assigned = assignments.Skip(assignments.Count(e => e.Index <= start) - 1).Select(e => macs[e.Cause.Split(' ', ':')[1]]);
+            var answered = answers[assignments.Key].ToList();
+            assigned.Should().ContainInOrder(
+                answered.Where((mac, i) => i == 0 || answered[i - 1] != mac), $"only the holders of {assignments.Key} answer, in turn");
         }
     }, name);
 
-    /// <summary>Takes a machine off both networks, and brings it back.</summary>
-    private async Task FailAsync(int holder)
+    private Task UnplugAsync(int holder) =>
+        FailAsync(holder, () => Topology.PlugMachineAsync(holder, plugged: false), () => Topology.PlugMachineAsync(holder, plugged: true));
+
+    /// <summary>Lets a fault last until others serve the addresses of a replica. The addresses must not return after it.</summary>
+    private async Task FailAsync(int holder, Func<Task> begin, Func<Task> end)
     {
-        await using var connections = ConnectTo(holder);
-        await Task.Delay(Second / 2);
-        await Topology.PlugMachineAsync(holder, plugged: false);
+        var id = await Cluster.Api(holder).IdAsync();
+        var other = Cluster.Api(Cluster.AllReplicas.Remove(holder)[0]);
+        long moved;
+        await using var handshakes = new Handshakes(MovingAddresses.Services);
+        await begin();
         try
         {
-            await Task.Delay(3 * Second);
-            (await connections.LongestOutageAsync()).Should().BePositive().And.BeLessThan(LongOutage);
-            (await Cluster.Api(Cluster.AllReplicas.Remove(holder)[0]).HoldersAsync()).Values.Should().NotContain(holder);
+            await Cluster.WaitForTakeoverAsync(holder);
+            await handshakes.ShouldBeAcceptedAsync();
+            moved = await other.CatchUpAsync();
         }
         finally
         {
-            await Topology.PlugMachineAsync(holder, plugged: true);
+            await end();
         }
 
-        await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
-        await Task.Delay(2 * Second);
-        (await Cluster.Api(holder).HoldersAsync()).Values
-            .Should().NotContain(holder, "connections through the others would end if the addresses returned");
+        await Cluster.MendAsync();
+        await ProbeAsync(times: 15);
+        (await other.EventsAsync(moved)).Select(e => e.Cause).Should().NotContain(
+            cause => cause.StartsWith($"to {id}:", StringComparison.Ordinal)
+                && !cause.EndsWith("did not renew its lease", StringComparison.Ordinal),
+            "connections through the others would end if the addresses returned");
     }
 
-    /// <summary>Gives each replica one address of each IP version.</summary>
-    private async Task SpreadAsync()
+    /// <summary>Waits for this number of further answers to the probe, for each address.</summary>
+    private Task<TimeSpan> ProbeAsync(int times)
     {
-        var holders = await Cluster.Api(1).HoldersAsync();
-        foreach (var (address, i) in Addresses.Select((address, i) => (address, i)))
-        {
-            if (holders[address] != HolderOf(i))
-            {
-                await MoveAsync(address, HolderOf(i));
-            }
-        }
-
-        await Eventually.HoldsAsync("each replica has its addresses", async () =>
-        {
-            var now = await Cluster.Api(1).HoldersAsync();
-            return Addresses.Select((address, i) => now[address] == HolderOf(i)).All(isThere => isThere);
-        });
-
-        static int HolderOf(int i) => Cluster.AllReplicas[i % Cluster.AllReplicas.Length];
+        var before = Answers();
+        return Eventually.HoldsAsync("the probe gets answers for every address", () => Task.FromResult(
+            Answers() is var now && MovingAddresses.All.All(a => now[$"{a}"].Count() >= before[$"{a}"].Count() + times)));
     }
 
-    private static async Task MoveAsync(IPAddress address, int to) =>
-        (await Command.InAsync(
-            Topology.Replica(2), Repository.Binary("galectl"), "addresses", "move", $"{address}", $"{Topology.PrivateAddress(to)}"))
-            .ExitCode.Should().Be(0);
-
-    /// <summary>Opens connections to the addresses that <see cref="SpreadAsync"/> gives to a replica.</summary>
-    private static NewConnections ConnectTo(int replica, TimeSpan? patience = null) =>
-        new(patience ?? Second / 2, Addresses[replica - 1], Addresses[Cluster.AllReplicas.Length + replica - 1]);
-
-    private static async Task<bool> ConnectsAsync(IPAddress address)
-    {
-        using var timeout = new CancellationTokenSource(Second / 2);
-        try
-        {
-            using var socket = await Topology.Client.ConnectAsync(new IPEndPoint(address, Topology.ClientsPort), timeout.Token);
-            return true;
-        }
-        catch (Exception error) when (error is OperationCanceledException or SocketException)
-        {
-            return false;
-        }
-    }
+    /// <summary>The MAC addresses that have answered for each address, in order. The last line of the log may be incomplete.</summary>
+    private ILookup<string, string> Answers() => _probe!.Log.Split('\n')[..^1].Select(line => line.Split(' '))
+        .Where(words => words.Length == 2).ToLookup(words => words[0], words => words[1], StringComparer.Ordinal);
 }

@@ -19,15 +19,15 @@ public sealed class HeldConnectionTests(ClusterFixture fixture) : ClusterTests(f
         await held.OpenAsync(Later, Cluster.AllReplicas);
         await OrderAsync("drain");
         await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
-        await held.AnswerAsync(Before);
+        await held.EachAnswersAsync();
         await OrderAsync("undrain");
+        await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);
         Cluster.KillNode(1);
         await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
-        await held.AnswerAsync(Before);
+        await held.EachAnswersAsync();
         await Cluster.StartNodeAsync(1);
         await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);
         await held.OpenAsync(Later, Cluster.AllReplicas);
-        await held.AnswerAsync(Before);
 
         var connections = await held.StopAsync();
         connections.Should().HaveCount(Before + Later + Later);
@@ -38,6 +38,5 @@ public sealed class HeldConnectionTests(ClusterFixture fixture) : ClusterTests(f
         connections.Select(c => c.Node).Distinct().Should().HaveCount(4);
     });
 
-    private async Task OrderAsync(string order) =>
-        (await Cluster.Api(2).SendAsync(HttpMethod.Post, $"/api/v1/nodes/node-2/{order}")).EnsureSuccessStatusCode();
+    private async Task OrderAsync(string order) => await Cluster.Api(2).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/node-2/{order}");
 }

@@ -6,7 +6,8 @@ namespace GaleLb.E2E.Tests;
 /// <summary>A configuration of keepalived becomes a running cluster.</summary>
 public sealed class ImportTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+    /// <summary>This virtual server has a persistence_timeout, so a client stays with one node.</summary>
+    private const int PersistentPort = 443;
 
     /// <summary>The virtual servers in e2e/data/keepalived.conf, each with its real servers.</summary>
     private static readonly (IPEndPoint Virtual, IPEndPoint[] Real)[] Servers =
@@ -43,11 +44,9 @@ public sealed class ImportTests : IAsyncLifetime
     {
         foreach (var (at, n) in Servers.SelectMany(server => server.Real).Select((at, n) => (at, n)))
         {
-            var node = at.Address.GetAddressBytes()[3] - 10;
+            var node = NodeOf(at);
             Start(Topology.Node(node), $"http-{n}", Repository.Script("http_node.py"), $"node-{node}", $"{at.Address}", $"{at.Port}");
         }
-
-        var before = await AnswersAsync(Topology.Replica(1), server => server.Real);
 
         var configuration = await ImportAsync();
         foreach (var replica in Cluster.AllReplicas)
@@ -61,9 +60,17 @@ public sealed class ImportTests : IAsyncLifetime
             Start(Topology.Replica(replica), $"lb-{replica}", Repository.Binary("gale-lb"), "--config", file);
         }
 
-        await Eventually.HoldsAsync("the same nodes answer", async () =>
-            (await AnswersAsync(Topology.Client, server => Enumerable.Repeat(server.Virtual, 40))).SequenceEqual(before));
+        await Task.WhenAll(Servers.Select(server => Eventually.HoldsAsync($"the real servers of {server.Virtual} answer", async () =>
+        {
+            var client = new ServiceClient((to, cancellation) => Topology.Client.ConnectAsync(to, cancellation), TimeSpan.FromSeconds(3));
+            var nodes = (await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => client.GetAsync(server.Virtual))))
+                .Select(answer => answer.Node).ToHashSet();
+            return nodes.IsSubsetOf(server.Real.Select(at => $"node-{NodeOf(at)}"))
+                && nodes.Count == (server.Virtual.Port == PersistentPort ? 1 : server.Real.Length);
+        })));
     }
+
+    private static int NodeOf(IPEndPoint at) => at.Address.GetAddressBytes()[3] - 10;
 
     /// <summary>Converts the file, and names the private interface and the replicas, as its first line asks.</summary>
     private static async Task<string> ImportAsync()
@@ -72,22 +79,6 @@ public sealed class ImportTests : IAsyncLifetime
         printed.ExitCode.Should().Be(0);
         return printed.Output.Replace("net_interface_private = \"pub\"", "net_interface_private = \"priv\"", StringComparison.Ordinal)
             .Replace("192.0.2.", "10.98.2.", StringComparison.Ordinal);
-    }
-
-    /// <summary>For each virtual server, the names of the nodes that answer.</summary>
-    private static async Task<List<string>> AnswersAsync(
-        NetworkNamespace from, Func<(IPEndPoint Virtual, IPEndPoint[] Real), IEnumerable<IPEndPoint>> requests)
-    {
-        var client = new ServiceClient((to, cancellation) => from.ConnectAsync(to, cancellation), Second);
-        var names = new List<string>();
-        foreach (var server in Servers)
-        {
-            var answers = await Task.WhenAll(requests(server).Select(to => client.GetAsync(to)));
-            var nodes = answers.Select(answer => answer.Node ?? "none").Distinct().Order(StringComparer.Ordinal);
-            names.Add($"{server.Virtual}: {string.Join(", ", nodes)}");
-        }
-
-        return names;
     }
 
     private void Start(NetworkNamespace space, string log, string file, params IEnumerable<string> arguments) =>

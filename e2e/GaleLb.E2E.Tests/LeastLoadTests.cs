@@ -4,7 +4,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Tests the scheduler least_load. The kernels of the nodes count the connections.</summary>
-[Trait(ParallelTestFramework.First, "")]
+[Trait("Category", "Long")]
 public sealed class LeastLoadTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
@@ -15,19 +15,18 @@ public sealed class LeastLoadTests(ClusterFixture fixture) : ClusterTests(fixtur
         (await Command.InAsync(
             Topology.Replica(1), Repository.Binary("galectl"), "services", "set", Cluster.Service, "--scheduler", "least_load"))
             .ExitCode.Should().Be(0);
-        // Clients give up after 5 s. Two lost SYNs take 3 of them.
         foreach (var (node, milliseconds) in new[] { (1, 100), (2, 1000), (3, 100) })
         {
             await ClientRequests.TransferAsync(
                 Topology.Node(node), new IPEndPoint(Topology.NodeAddress(node), Topology.ClientsPort), $"GET /delay/{milliseconds}");
         }
 
-        await using var load = ClientRequests.LoadThrough(1, 2, 3);
+        await using var load = ClientRequests.LoadThrough(TimeSpan.FromMilliseconds(5), Cluster.AllReplicas);
         await Eventually.HoldsAsync(
             "the slow node has a smaller part of the ring", Patience,
             async () => (await Cluster.Api(1).RingAsync(Cluster.Service))["node-2"] < 0.2);
         var since = DateTime.UtcNow;
-        await Task.Delay(TimeSpan.FromSeconds(5));
+        await load.ContinueAsync(1000);
         var answers = await load.StopAsync();
 
         answers.Should().OnlyContain(answer => answer.Failure == null, "a new ring ends no connection");

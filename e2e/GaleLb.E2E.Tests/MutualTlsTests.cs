@@ -46,7 +46,7 @@ public sealed class MutualTlsTests(SecuredClusterFixture fixture) : ClusterTests
                 _ => "grpc 7",
             }, "a node's certificate reads, is nothing without the node token, and is no replica's");
 
-            (await RefusedAsync(name) - before).Should().BeGreaterThanOrEqualTo(3, $"each refusal on the {name} port is counted");
+            await Eventually.HoldsAsync($"each refusal on the {name} port is counted", async () => await RefusedAsync(name) - before >= 3);
             var log = Cluster.Replica(1).Log;
             var start = log[log.LastIndexOf(", REST on ", StringComparison.Ordinal)..];
             start.Split($"A call from {Topology.NodeAddress(Topology.Nodes)} to the {name} port was refused")[1..]
@@ -105,7 +105,7 @@ public sealed class MutualTlsTests(SecuredClusterFixture fixture) : ClusterTests
         foreach (var replica in Cluster.AllReplicas)
         {
             Cluster.Replica(replica).Kill();
-            await Cluster.WaitForLeaderAsync(Cluster.AllReplicas.Remove(replica));
+            await Cluster.WaitForHeartbeatsAsync(Cluster.AllReplicas.Remove(replica));
             Cluster.StartReplica(replica);
             await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
             await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
@@ -152,7 +152,7 @@ public sealed class MutualTlsTests(SecuredClusterFixture fixture) : ClusterTests
         string scheme, int port, string path, SslClientAuthenticationOptions tls, string? token = null, string? body = null,
         int replica = 1)
     {
-        using var http = Topology.Node(Topology.Nodes).CreateHttpClient(TimeSpan.FromSeconds(10), tls);
+        using var http = Topology.Node(Topology.Nodes).CreateHttpClient(Eventually.Patience, tls);
         using var request = new HttpRequestMessage(
             body is null ? HttpMethod.Get : HttpMethod.Put, new UriBuilder(scheme, $"{Topology.PrivateAddress(replica)}", port, path).Uri);
         if (token is not null)

@@ -27,11 +27,13 @@ public sealed class NodeFailureTests(ClusterFixture fixture) : ClusterTests(fixt
     {
         var failsBefore = (await Cluster.Api(1).NodeAsync("node-3"))!.Fails;
         await using var load = ClientRequests.LoadThrough(1, 2, 3);
+        await load.ContinueAsync(10);
 
         (await Cluster.Node(3).TerminateAsync()).Should().Be(0);
 
         await Cluster.WaitForRoutableAsync(2, Cluster.AllReplicas);
         (await Cluster.Api(1).NodeAsync("node-3"))!.Fails.Should().Be(failsBefore);
+        await load.ContinueAsync(10);
         (await load.StopAsync()).Should().OnlyContain(answer => answer.Failure == null);
     });
 

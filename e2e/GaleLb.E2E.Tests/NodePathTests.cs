@@ -5,7 +5,7 @@ namespace GaleLb.E2E.Tests;
 /// <summary>A cluster that gives nodes more time to find another replica before they are removed.</summary>
 public sealed class PatientClusterFixture : ClusterFixture
 {
-    protected override string[] Settings => ["GALE_CHECKS_TIMEOUT=3s"];
+    protected override string[] Settings => ["GALE_CHECKS_TIMEOUT=10s", "GALE_CHECKS_BEFORE_ROUTING=1"];
 }
 
 /// <summary>
@@ -45,7 +45,7 @@ public sealed class NodePathTests(PatientClusterFixture fixture) : ClusterTests(
     private Task MovesOnAsync(Func<int, int, Task> cut) => ObserveAsync(async () =>
     {
         var leader = await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
-        var replica = (await HeardByAsync())[1];
+        var replica = (await Cluster.WaitForHeartbeatsAsync(Cluster.AllReplicas))["node-1"];
         var before = (await Cluster.Api(leader).StatusAsync()).AppliedIndex;
         await cut(1, replica);
         try
@@ -64,7 +64,7 @@ public sealed class NodePathTests(PatientClusterFixture fixture) : ClusterTests(
     /// <summary>Returns a follower with at least one connected node. If necessary, moves a node to one.</summary>
     private async Task<int> FollowerWithANodeAsync(int leader)
     {
-        var heard = await HeardByAsync();
+        var heard = await Cluster.WaitForHeartbeatsAsync(Cluster.AllReplicas);
         if (heard.Values.FirstOrDefault(replica => replica != leader) is > 0 and var follower)
         {
             return follower;
@@ -74,7 +74,7 @@ public sealed class NodePathTests(PatientClusterFixture fixture) : ClusterTests(
         await Eventually.HoldsAsync("node-1 is at a follower", async () =>
             (await HeardByAsync()).TryGetValue(1, out var now) && now != leader);
         await Partition.HealAsync();
-        return (await HeardByAsync())[1];
+        return await FollowerWithANodeAsync(leader);
     }
 
     /// <summary>
@@ -93,7 +93,6 @@ public sealed class NodePathTests(PatientClusterFixture fixture) : ClusterTests(
     private async Task NobodyWasEjectedAsync(long after)
     {
         await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
-        (await Cluster.Api(1).GetAsync($"/api/v1/events?after={after}")).GetProperty("events").EnumerateArray()
-            .Select(told => told.GetProperty("kind").GetString()).Should().NotContain("node_down");
+        await Cluster.ShouldHaveLostNoNodeAsync(after, asked: 1);
     }
 }

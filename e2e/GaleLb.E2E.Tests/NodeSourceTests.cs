@@ -64,15 +64,14 @@ public sealed class NodeSourceTests : BareReplicaTests
 
     private async Task<int> LeaderAsync()
     {
-        foreach (var replica in Cluster.AllReplicas)
+        var leader = 0;
+        await Eventually.HoldsAsync("a replica leads", async () =>
         {
-            if ((await Replicas.Api(replica).StatusAsync()).IsLeader)
-            {
-                return replica;
-            }
-        }
-
-        throw new InvalidOperationException("No replica leads.");
+            var states = await Task.WhenAll(Cluster.AllReplicas.Select(replica => Replicas.Api(replica).StatusAsync()));
+            leader = 1 + Array.FindIndex(states, state => state.IsLeader);
+            return leader > 0;
+        });
+        return leader;
     }
 
     private static string Name(int node) => $"found-{Topology.NodeAddress(node)}";

@@ -12,30 +12,19 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         var old = await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
         var survivors = Cluster.AllReplicas.Remove(old);
         await using var load = ClientRequests.LoadThrough(Cluster.AllReplicas);
-        using var flow = await ClientRequests.OpenDripAsync(old, lines: 100);
+        await using var held = new HeldConnections(TimeSpan.FromMilliseconds(100));
+        await held.OpenAsync(5, old);
+        var before = await Cluster.Api(old).CatchUpAsync();
 
         Cluster.Replica(old).Kill();
-        var leader = await Cluster.WaitForLeaderAsync(survivors);
 
-        survivors.Should().Contain(leader);
-        for (var since = DateTime.UtcNow; DateTime.UtcNow - since < 2 * Cluster.ChecksTimeout;)
-        {
-            foreach (var replica in survivors)
-            {
-                (await Cluster.Api(replica).StatusAsync()).Routable
-                    .Should().Be(3, "nodes heartbeat through the other replicas and none is ejected");
-            }
-
-            await Task.Delay(100);
-        }
-
-        Cluster.StartReplica(old);
-        await Eventually.HoldsAsync($"lb-{old} is ready again", () => Cluster.Api(old).IsReadyAsync());
+        await Cluster.WaitForHeartbeatsAsync(survivors);
+        await held.EachAnswersAsync();
+        await Cluster.MendAsync();
         await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
-
+        await Cluster.ShouldHaveLostNoNodeAsync(before, asked: old);
         (await load.StopAsync()).Should().OnlyContain(answer => answer.Failure == null, "the killed replica's kernel forwards on, too");
-        var lines = (await flow.ReadToEndAsync()).Split('\n').Where(line => line.StartsWith("node-", StringComparison.Ordinal)).ToList();
-        lines.Should().HaveCount(100, "a flow through the killed replica outlives its crash and its restart");
+        (await held.StopAsync()).Should().OnlyContain(c => c.Failure == null, "they outlive the replica's crash and its restart");
     });
 
     [RootFact]
@@ -45,10 +34,11 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         Cluster.Replica(1).Kill();
         Cluster.Replica(2).Kill();
 
-        await Task.Delay(3 * Cluster.ChecksTimeout);
+        await Eventually.HoldsAsync("one of three is no majority", async () =>
+            !(await Cluster.Api(3).StatusAsync()).IsLeader
+            && !(await Cluster.Api(3).GetAsync("/api/v1/status")).GetProperty("raft").GetProperty("leader_contact").GetBoolean());
 
         var alone = await Cluster.Api(3).StatusAsync();
-        alone.IsLeader.Should().BeFalse("one of three is no majority");
         alone.Routable.Should().Be(3, "without a leader nobody checks, so nobody is ejected");
         (await Cluster.Api(3).IsReadyAsync()).Should().BeTrue("losing quorum does not unready a replica");
         using (var refused = await Cluster.Api(3).SendAsync(HttpMethod.Post, "/api/v1/nodes/node-2/drain"))
@@ -64,7 +54,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
             .Should().Be("routable", "an order that was answered with 503 is not carried out later");
         foreach (var order in new[] { "drain", "undrain" })
         {
-            using var taken = await Cluster.Api(3).SendAsync(HttpMethod.Post, $"/api/v1/nodes/node-2/{order}");
+            using var taken = await Cluster.Api(3).SendWithLeaderAsync(HttpMethod.Post, $"/api/v1/nodes/node-2/{order}");
             taken.StatusCode.Should().Be(HttpStatusCode.OK, "a majority is back");
         }
 
@@ -85,6 +75,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         }
 
         await Cluster.MendAsync();
+        await Cluster.WaitForHeartbeatsAsync(Cluster.AllReplicas);
 
         (await Cluster.WaitForSameTableAsync(Cluster.AllReplicas)).Should().Be(before);
         (await Cluster.Api(1).StatusAsync()).Term.Should().BeGreaterThanOrEqualTo(term, "a term never goes back");
@@ -96,6 +87,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
     {
         var old = await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
         var survivors = Cluster.AllReplicas.Remove(old);
+        var term = (await Cluster.Api(old).StatusAsync()).Term;
         Cluster.Replica(old).Pause();
         try
         {
@@ -106,7 +98,8 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
             Cluster.Replica(old).Resume();
         }
 
-        await Eventually.HoldsAsync("the old leader has stepped down", async () => !(await Cluster.Api(old).StatusAsync()).IsLeader);
+        await Eventually.HoldsAsync("the old leader has stepped down", async () =>
+            await Cluster.Api(old).StatusAsync() is var status && (!status.IsLeader || status.Term > term));
         await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
         await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
     });
@@ -128,7 +121,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         await Cluster.WaitForLeaderAsync(survivors);
         foreach (var order in new[] { "drain", "undrain", "drain", "undrain" })
         {
-            (await Cluster.Api(survivors[1]).SendAsync(HttpMethod.Post, $"/api/v1/nodes/node-1/{order}")).EnsureSuccessStatusCode();
+            await Cluster.Api(survivors[1]).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/node-1/{order}");
         }
 
         await Cluster.MendAsync();
@@ -147,7 +140,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         await Eventually.HoldsAsync("the state is of the version that tells of such orders", async () =>
             (await Cluster.Api(1).GetTextAsync("/api/v1/events")).Contains("state_version_raised", StringComparison.Ordinal));
         var successor = Cluster.AllReplicas.Remove(await Cluster.WaitForLeaderAsync(Cluster.AllReplicas))[^1];
-        var id = (await Cluster.Api(successor).GetAsync("/api/v1/status")).GetProperty("replica").GetProperty("id").GetString()!;
+        var id = await Cluster.Api(successor).IdAsync();
         var transfer = await Command.InAsync(Topology.Replica(1), Repository.Binary("galectl"), "cluster", "transfer", id);
         transfer.ExitCode.Should().Be(0, "{0}", transfer);
         (await Cluster.WaitForLeaderAsync(Cluster.AllReplicas)).Should().Be(successor);
@@ -188,15 +181,16 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
     [RootFact]
     public Task Replica_Terminated_ForwardsUntilItIsDetached() => ObserveAsync(async () =>
     {
-        using var download = await ClientRequests.OpenDripAsync(2, 40);
+        await using var held = new HeldConnections(TimeSpan.FromMilliseconds(100));
+        await held.OpenAsync(5, 2);
 
         (await Cluster.Replica(2).TerminateAsync()).Should().Be(0);
 
         (await ClientRequests.ManyAsync(2, 50)).Should().OnlyContain(answer => answer.Failure == null);
+        await held.EachAnswersAsync();
         Cluster.StartReplica(2);
         await Eventually.HoldsAsync("lb-2 is ready again", () => Cluster.Api(2).IsReadyAsync());
-        (await download.ReadToEndAsync()).Split('\n').Count(line => line.StartsWith("node-", StringComparison.Ordinal))
-            .Should().Be(40, "a restart ends no connection");
+        (await held.StopAsync()).Should().OnlyContain(c => c.Failure == null, "a restart ends no connection");
 
         await StopAndDetachAsync(2);
         await Cluster.WaitForRoutableAsync(3, 1, 3);
@@ -286,6 +280,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         await StopAndDetachAsync(replica);
         Cluster.StartReplica(replica);
         await Eventually.HoldsAsync($"lb-{replica} is ready again", () => Cluster.Api(replica).IsReadyAsync());
+        await Cluster.Api(replica).CatchUpAsync();
         await Cluster.WaitForRoutableAsync(1, replica);
     }
 

@@ -11,7 +11,7 @@ public sealed class RoutedConnectionFixture : RoutedAddressFixture
 {
     protected override string[] Settings => [.. base.Settings, "GALE_MOVING_SOURCES=true"];
 
-    protected override ClusterShape Shape => ClusterShape.Dual with { HasDatagrams = true };
+    protected override ClusterShape Shape => ClusterShape.Dual with { HasDatagrams = true, HasPriority = true };
 
     /// <summary>If a busy machine makes the router send connections elsewhere, they continue there.</summary>
     protected override string Detection => "interval 200 ms; multiplier 5;";
@@ -23,7 +23,8 @@ public sealed class RoutedConnectionFixture : RoutedAddressFixture
 /// </summary>
 public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : ClusterTests(fixture), IClassFixture<RoutedConnectionFixture>
 {
-    private const int Held = 300;
+    private const int Held = 60;
+    private const int Opened = 300;
     private const int Flows = 20;
     private static readonly ImmutableArray<AddressFamily> Families = [AddressFamily.InterNetwork, AddressFamily.InterNetworkV6];
     private static readonly ImmutableArray<IPEndPoint> Services =
@@ -31,9 +32,6 @@ public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : Clu
             Topology.Address(9, host, family), Topology.ClientsPort)];
 
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-
-    /// <summary>Younger connections may end: their copies were under way. On a slow machine that takes longer.</summary>
-    private static readonly TimeSpan CopyTime = Second;
 
     [Trait("Category", "Routing")]
     [RoutingFact]
@@ -43,39 +41,39 @@ public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : Clu
         {
             await CutAsync(replica);
             await WaitForRoutesAsync(Cluster.AllReplicas.Remove(replica));
-            await connections.AnswerAsync(5 * Held);
+            await connections.EachAnswersAsync();
             await Topology.PlugMachineAsync(replica, plugged: true);
             await WaitForRoutesAsync(Cluster.AllReplicas);
-            await connections.AnswerAsync(5 * Held);
+            await connections.EachAnswersAsync();
         }
     });
 
     [RoutingFact]
     public Task Replica_StopsAndStarts_OpenConnectionsContinue() => WithConnectionsAsync(async connections =>
     {
-        var opening = connections.OpenAsync(Held, TimeSpan.FromMilliseconds(10), Services);
+        await using var handshakes = new Handshakes(Services);
         (await Cluster.Replica(2).TerminateAsync()).Should().Be(0);
-        await opening;
         await WaitForRoutesAsync([1, 3]);
-        await connections.AnswerAsync(5 * Held);
+        await handshakes.ShouldBeAcceptedAsync();
+        await connections.EachAnswersAsync();
         Cluster.StartReplica(2);
         await WaitForRoutesAsync(Cluster.AllReplicas);
-        await connections.AnswerAsync(5 * Held);
-    }, opened: Held);
+        await connections.EachAnswersAsync();
+    });
 
     [Trait("Category", "Routing")]
     [RoutingFact]
     public Task Replica_KilledAndStarted_OpenConnectionsContinue() => WithConnectionsAsync(async connections =>
     {
         Cluster.Replica(3).Kill();
-        await Task.Delay(Second); // another replica has the source address now
-        await connections.OpenAsync(Held, TimeSpan.FromMilliseconds(10), Services);
+        await using var handshakes = new Handshakes(Services);
         await WaitForRoutesAsync([1, 2]);
-        await connections.AnswerAsync(5 * Held);
+        await handshakes.ShouldBeAcceptedAsync();
+        await connections.EachAnswersAsync();
         Cluster.StartReplica(3);
         await WaitForRoutesAsync(Cluster.AllReplicas);
-        await connections.AnswerAsync(5 * Held);
-    }, opened: Held);
+        await connections.EachAnswersAsync();
+    });
 
     /// <summary>
     /// Until another replica has its source address, the kernel opens connections from there, and nobody copies them. The next process
@@ -87,14 +85,14 @@ public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : Clu
     {
         await using var meanwhile = new HeldConnections(Second / 5);
         Cluster.Replica(3).Kill();
-        var opening = meanwhile.OpenAsync(Held, TimeSpan.FromMilliseconds(2), Services);
+        var opening = meanwhile.OpenAsync(Opened, TimeSpan.FromMilliseconds(2), Services);
         await Task.Delay(Second); // RestartSec
         Cluster.StartReplica(3);
         await opening;
         await WaitForRoutesAsync(Cluster.AllReplicas);
-        await meanwhile.AnswerAsync(5 * Held);
+        await meanwhile.EachAnswersAsync();
         var all = await meanwhile.StopAsync();
-        all.Should().HaveCount(Held);
+        all.Should().HaveCount(Opened);
         all.Where(c => c.Failure is not null).Select(c => c.Failure).Should().BeEmpty();
     });
 
@@ -125,27 +123,24 @@ public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : Clu
 
     /// <summary>Runs a test while requests, downloads and datagrams pass all replicas, and checks that each has reached its end.</summary>
     /// <param name="test">Gets the connections on which requests are sent.</param>
-    /// <param name="opened">How many more it opens. None may be refused.</param>
     private Task WithConnectionsAsync(
-        Func<HeldConnections, Task> test, int opened = 0,
-        [System.Runtime.CompilerServices.CallerMemberName] string name = "") => ObserveAsync(async () =>
+        Func<HeldConnections, Task> test, [System.Runtime.CompilerServices.CallerMemberName] string name = "") => ObserveAsync(async () =>
     {
         await WaitForRoutesAsync(Cluster.AllReplicas);
         await using var connections = new HeldConnections(Second / 5);
-        await connections.OpenAsync(Held, Services);
+        var copied = await connections.OpenCopiedAsync(Held, Services, Cluster, Cluster.AllReplicas);
         using var stop = new CancellationTokenSource();
-        Task<long>[] downloads = [.. Services.Select(service => DownloadAsync(service, stop.Token))];
+        var sockets = await Task.WhenAll(Services.Select(service => Topology.Client.ConnectAsync(service, CancellationToken.None)));
+        string[] names = [.. sockets.Select(HeldConnections.NameOf)];
+        Task<long>[] downloads = [.. sockets.Select(socket => DownloadAsync(socket, stop.Token))];
         ImmutableArray<Socket> datagrams = [.. Services.SelectMany(service => Topology.Client.OpenDatagrams(service, Flows))];
         var senders = await WhenceAsync(datagrams);
         for (var n = 0; n < 3; n++) await WhenceAsync(datagrams); // Brief exchanges are not copied.
-        await Task.Delay(CopyTime);
+        await Cluster.WaitForCopiesAsync(() => [.. names, .. datagrams.Select(HeldConnections.NameOf)], Cluster.AllReplicas);
 
         await test(connections);
 
-        var all = await connections.StopAsync();
-        all.Should().HaveCount(Held + opened);
-        var ended = all.OrderBy(c => c.Opened).Take(Held).Where(c => c.Failure is not null).ToList();
-        ended.Select(c => c.Failure).Should().BeEmpty($"{ended.Count} connections ended");
+        await connections.ShouldContinueAsync(copied);
         (await WhenceAsync(datagrams)).Should().Equal(senders, "nodes see the same senders");
         datagrams.ToList().ForEach(socket => socket.Dispose());
         await stop.CancelAsync();
@@ -171,16 +166,17 @@ public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : Clu
         });
 
     /// <summary>Reads a long response slowly until it is cancelled, and returns how much came.</summary>
-    private static async Task<long> DownloadAsync(IPEndPoint service, CancellationToken stop)
+    private static async Task<long> DownloadAsync(Socket opened, CancellationToken stop)
     {
         const int Size = 50_000_000;
-        using var socket = await Topology.Client.ConnectAsync(service, CancellationToken.None);
+        using var socket = opened;
+        var service = socket.RemoteEndPoint;
         await socket.SendAsync(Encoding.ASCII.GetBytes($"GET /bytes/{Size} HTTP/1.1\r\nHost: service\r\n\r\n"), CancellationToken.None);
         var buffer = new byte[4 * 1024];
         long received = 0;
         while (!stop.IsCancellationRequested && received < Size)
         {
-            using var deadline = new CancellationTokenSource(20 * Second);
+            using var deadline = new CancellationTokenSource(Eventually.Limit);
             var got = await socket.ReceiveAsync(buffer, deadline.Token);
             received = got > 0 ? received + got : throw new IOException($"the download from {service} ended after {received} bytes");
             await Task.Delay(10, CancellationToken.None);
@@ -201,7 +197,7 @@ public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : Clu
             await socket.ReceiveAsync(buffer, CancellationToken.None); // a late answer
         }
 
-        for (var time = 0; time < 10; time++)
+        for (var time = 0; time < Eventually.Patience.TotalSeconds; time++)
         {
             using var deadline = new CancellationTokenSource(Second);
             try

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Net;
 using GaleLb.E2E.Tests.Harness;
 
@@ -10,7 +9,7 @@ public sealed class SoakedClusterFixture : ClusterFixture
 {
     protected override string[] Settings => ["GALE_BLACK_LIST_AFTER_FAILS=-1"];
 
-    protected override ClusterShape Shape => ClusterShape.Plain with { Nodes = [1, 2, 3, 4], DiskMegabytes = 96 };
+    protected override ClusterShape Shape => ClusterShape.Plain with { Nodes = [1, 2, 3, 4], DiskMegabytes = 96, HasShortTimeouts = true };
 }
 
 /// <summary>
@@ -25,8 +24,6 @@ public sealed class SoakTests(SoakedClusterFixture fixture) : ClusterTests(fixtu
     private const int OpenedARound = 30;
     private const int RoundsAtMost = 20;
     private const int RoundsAReport = 10;
-    private const long MemoryMax = 250 << 20;
-    private const int DescriptorsMax = 1000;
 
     /// <summary>A failure or change of a node.</summary>
     /// <param name="EndsHeld">Whether connections to the node may end.</param>
@@ -94,7 +91,7 @@ public sealed class SoakTests(SoakedClusterFixture fixture) : ClusterTests(fixtu
             }
         }
 
-        Processes().Should().OnlyContain(p => p.MemoryBytes < MemoryMax && p.Descriptors < DescriptorsMax);
+        Processes().Should().OnlyContain(p => p.IsWithinLimits);
         foreach (var replica in Cluster.AllReplicas)
         {
             await Eventually.HoldsAsync($"lb-{replica} holds no connection for open that its client has closed", async () =>
@@ -106,7 +103,7 @@ public sealed class SoakTests(SoakedClusterFixture fixture) : ClusterTests(fixtu
     /// <summary>Keeps the faults active for a while, then waits until the cluster has recovered.</summary>
     private async Task SufferAsync(NodeChange? node, ReplicaFault? fault, TimeSpan time)
     {
-        await using var load = ClientRequests.LoadThrough(Cluster.AllReplicas);
+        await using var load = ClientRequests.LoadThrough(TimeSpan.FromMilliseconds(5), Cluster.AllReplicas);
         await (fault?.Begin() ?? Task.CompletedTask);
         try
         {
@@ -122,7 +119,7 @@ public sealed class SoakTests(SoakedClusterFixture fixture) : ClusterTests(fixtu
         if (node is { FailsNew: true })
         {
             // The node may have returned before anybody noticed its failure.
-            await Task.Delay(2 * Cluster.ChecksTimeout);
+            await Task.Delay(2 * Timeouts.ShortChecks);
         }
 
         await Cluster.MendAsync();
@@ -176,8 +173,9 @@ public sealed class SoakTests(SoakedClusterFixture fixture) : ClusterTests(fixtu
         var key = $"{Guid.NewGuid()}";
         return Eventually.HoldsAsync($"{method} {path} is taken", async () =>
         {
+            using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(10));
             using var answer = await Cluster.Api(1 + (tried++ % Cluster.AllReplicas.Length))
-                .SendAsync(method, $"/api/v1/{path}", body, key);
+                .SendAsync(method, $"/api/v1/{path}", body, key, deadline.Token);
             return answer.IsSuccessStatusCode || (method == HttpMethod.Delete && answer.StatusCode == HttpStatusCode.NotFound);
         });
     }
@@ -193,22 +191,4 @@ public sealed class SoakTests(SoakedClusterFixture fixture) : ClusterTests(fixtu
 
     private void Tell(string line) =>
         File.AppendAllText(Path.Combine(Cluster.Directory, "soak.log"), $"{DateTime.UtcNow:HH:mm:ss.fff} {line}\n");
-
-    /// <summary>The resources that a process uses.</summary>
-    /// <param name="MemoryBytes">Private memory, without files and the kernel's maps, which are mapped into the process.</param>
-    private sealed record ProcessUse(string Name, TimeSpan Age, long MemoryBytes, int Descriptors)
-    {
-        public static ProcessUse Of(string name, Daemon daemon)
-        {
-            using var process = Process.GetProcessById(daemon.Id);
-            var anonymous = File.ReadLines($"/proc/{daemon.Id}/status")
-                .Single(line => line.StartsWith("RssAnon:", StringComparison.Ordinal))
-                .Split(' ')[^2];
-            return new(
-                name, DateTime.Now - process.StartTime, long.Parse(anonymous, CultureInfo.InvariantCulture) << 10,
-                Directory.GetFiles($"/proc/{daemon.Id}/fd").Length);
-        }
-
-        public override string ToString() => $"{Name} {Age.TotalMinutes:0} min old {MemoryBytes >> 20} MB {Descriptors} files";
-    }
 }

@@ -34,8 +34,6 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
 
     private bool IsV6 => family == AddressFamily.InterNetworkV6;
 
-    private string DirectName => $"direct-{(IsV6 ? 6 : 4)}";
-
     private int OuterHeaderBytes => IsV6 ? 40 : 20;
 
     private IEnumerable<string> Names => _nodes.Select(node => $"node-{node}");
@@ -107,7 +105,7 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
             foreach (var address in new[] { _translated.Address, _direct.Address })
             {
                 var ping = await Command.InAsync(
-                    Topology.Client, "ping", "-n", "-c", "3", "-i", "0.05", "-W", "1", "-s", "1000", $"{address}");
+                    Topology.Client, "ping", "-n", "-c", "3", "-i", "0.05", "-w", "60", "-s", "1000", $"{address}");
                 ping.ExitCode.Should().Be(0, ping.ToString());
             }
         }
@@ -161,10 +159,8 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
         var answers = await datagrams.AskAsync(times: 2, bytes: 20);
         foreach (var order in new[] { "drain", "undrain" })
         {
-            var before = await Cluster.Api(1).RingAsync(DirectName);
-            (await Cluster.Api(2).SendAsync(HttpMethod.Post, $"/api/v1/nodes/node-{_nodes[^1]}/{order}")).EnsureSuccessStatusCode();
-            await Eventually.HoldsAsync(
-                "the ring has changed", async () => (await Cluster.Api(1).RingAsync(DirectName)).Count != before.Count);
+            await Cluster.Api(2).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/node-{_nodes[^1]}/{order}");
+            await Cluster.WaitForRoutableAsync(order == "drain" ? 5 : 6, Cluster.AllReplicas);
             await held.OpenAsync(Each, _direct, _tunnelled);
             answers = [.. answers.Zip(await datagrams.AskAsync(times: 1, bytes: 20), (earlier, now) => earlier.AddRange(now))];
         }

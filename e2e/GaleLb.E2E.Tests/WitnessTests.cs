@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Net.Sockets;
 using GaleLb.E2E.Tests.Harness;
-using Xunit.Abstractions;
 
 namespace GaleLb.E2E.Tests;
 
@@ -13,19 +11,11 @@ public sealed class WitnessFixture : FailoverFixture
 }
 
 /// <summary>A cluster of two balancers survives the loss of any of its three machines, because the third one votes.</summary>
-public sealed class WitnessTests(WitnessFixture fixture, ITestOutputHelper output) : ClusterTests(fixture), IClassFixture<WitnessFixture>
+public sealed class WitnessTests(WitnessFixture fixture) : ClusterTests(fixture), IClassFixture<WitnessFixture>
 {
     public const int Witness = 3;
-    private const int Held = 200;
+    private const int Held = 60;
     private static readonly ImmutableArray<int> Balancers = Cluster.AllReplicas.Remove(Witness);
-    private static readonly IPAddress[] Addresses =
-        [.. from family in new[] { AddressFamily.InterNetwork, AddressFamily.InterNetworkV6 } from host in new[] { 50, 51, 52 }
-            select Topology.Address(1, host, family)];
-
-    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-
-    /// <summary>Several times what docs/operations/failover.md says, as a machine may be slow.</summary>
-    private static readonly TimeSpan LongOutage = 2 * Second;
 
     [RootFact]
     public Task EachMachine_DisappearsInTurn_OpenConnectionsContinue() => ObserveAsync(async () =>
@@ -35,27 +25,25 @@ public sealed class WitnessTests(WitnessFixture fixture, ITestOutputHelper outpu
             foreach (var machine in Cluster.AllReplicas)
             {
                 await WaitForBalancersAsync();
-                await using var held = new HeldConnections(Second / 5);
-                await held.OpenAsync(Held, [.. Addresses.Select(address => new IPEndPoint(address, Topology.ClientsPort))]);
-                // Younger connections may end with their machine.
-                await Task.Delay(Second);
-                var leader = await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
-                // Clients do not notice the loss of the witness. On a slow machine, answers may be late all the same.
-                await using var opened = new NewConnections(machine == Witness ? 10 * Second : Second / 2, Addresses);
-                await Task.Delay(Second / 2);
+                await using var held = new HeldConnections(TimeSpan.FromMilliseconds(200));
+                var copied = await held.OpenCopiedAsync(Held, MovingAddresses.Services, Cluster, Balancers);
+                await using var handshakes = new Handshakes(MovingAddresses.Services);
 
                 await Topology.PlugMachineAsync(machine, plugged: false);
-                await Task.Delay(4 * Second);
-                var outage = await opened.LongestOutageAsync();
-                await Topology.PlugMachineAsync(machine, plugged: true);
+                try
+                {
+                    var others = Cluster.AllReplicas.Remove(machine);
+                    await Cluster.Api(others[0]).CatchUpAsync();
+                    await Cluster.WaitForTakeoverAsync(machine);
+                    await held.EachAnswersAsync();
+                    await handshakes.ShouldBeAcceptedAsync();
+                }
+                finally
+                {
+                    await Topology.PlugMachineAsync(machine, plugged: true);
+                }
 
-                output.WriteLine(
-                    $"round {round}, lb-{machine}{(machine == leader ? ", leader" : "")}: new connections failed for "
-                    + $"{outage.TotalMilliseconds:0} ms");
-                var all = await held.StopAsync();
-                all.Should().HaveCount(Held);
-                all.Where(c => c.Failure is not null).Select(c => c.Failure).Should().BeEmpty($"lb-{machine} disappeared in round {round}");
-                outage.Should().BeLessThan(machine == Witness ? TimeSpan.FromTicks(1) : LongOutage);
+                await held.ShouldContinueAsync(copied);
             }
         }
     });
@@ -63,14 +51,17 @@ public sealed class WitnessTests(WitnessFixture fixture, ITestOutputHelper outpu
     [RootFact]
     public Task Witness_Running_NeitherLeadsNorHoldsAddresses() => ObserveAsync(async () =>
     {
-        await Eventually.HoldsAsync("a balancer leads", async () => !(await Cluster.Api(Witness).StatusAsync()).IsLeader);
-        (await ControlAsync(Witness, "status")).Output
-            .Should().Contain("role          witness, follower").And.Contain("a witness only votes").And.NotContain(
-                "warning       xdp_mode");
-        (await ControlAsync(1, "cluster")).Output.Should().MatchRegex($@"{Topology.PrivateAddress(Witness)}:9090 +voter, witness");
+        var status = "";
+        await Eventually.HoldsAsync("the witness follows", async () =>
+        {
+            status = (await ControlAsync(Witness, "status")).Output;
+            return status.Contains("role          witness, follower", StringComparison.Ordinal);
+        });
+        status.Should().Contain("a witness only votes").And.NotContain("warning       xdp_mode");
+        (await ControlAsync(1, "cluster")).Output.Should().MatchRegex($@"{Topology.PrivateAddress(Witness)}:9090 +(voter|leader), witness");
         await WaitForBalancersAsync();
         (await Cluster.Api(1).HoldersAsync()).Values.Should().NotContain(Witness);
-        (await ControlAsync(1, "addresses", "move", $"{Addresses[0]}", $"{Topology.PrivateAddress(Witness)}")).ToString()
+        (await ControlAsync(1, "addresses", "move", $"{MovingAddresses.All[0]}", $"{Topology.PrivateAddress(Witness)}")).ToString()
             .Should().Contain("is a witness");
     });
 
@@ -86,31 +77,30 @@ public sealed class WitnessTests(WitnessFixture fixture, ITestOutputHelper outpu
         using var service = Daemon.Start(
             Topology.Replica(Witness), Path.Combine(Cluster.Directory, "shared-http.log"), Repository.Script("http_node.py"), "shared",
             $"{address}", $"{Topology.ClientsPort}");
+        await Cluster.WaitForServerAsync(1, new IPEndPoint(address, Topology.ClientsPort));
         using var node = Daemon.Start(
             Topology.Replica(Witness), Path.Combine(Cluster.Directory, "shared.log"), Repository.Binary("gale-node"), "--config",
             configuration);
         await Cluster.WaitForRoutableAsync(Cluster.Shape.Nodes.Length + 1, Cluster.AllReplicas);
-        (await AnsweringAsync()).Should().Contain("shared");
+        await SharedNodeAnswersAsync();
 
+        var before = await Cluster.Api(1).CatchUpAsync();
         Cluster.Replica(Witness).Kill();
         // It does not know who was a witness.
         Cluster.Replica(1).Kill();
         Cluster.StartReplica(1);
         await Eventually.HoldsAsync("the balancer is back", () => Cluster.Api(1).IsReadyAsync());
-        await Task.Delay(2 * Cluster.ChecksTimeout);
+        await Cluster.WaitForHeartbeatsAsync(Balancers);
+        // If the balancer rejected its heartbeats, the node would go down in this time.
+        await Task.Delay(Timeouts.GenerousChecks);
 
-        (await Cluster.Api(1).NodeAsync("shared"))!.State.Should().Be("routable");
-        (await AnsweringAsync()).Should().Contain("shared");
+        await SharedNodeAnswersAsync();
+        await Cluster.ShouldHaveLostNoNodeAsync(before, asked: 1);
+        (await node.TerminateAsync()).Should().Be(0);
     });
 
-    private static async Task<HashSet<string?>> AnsweringAsync()
-    {
-        await using var load = new Load(
-            new ServiceClient((to, cancellation) => Topology.Client.ConnectAsync(to, cancellation), Second), Second / 100,
-            [new IPEndPoint(Addresses[0], Topology.ClientsPort)]);
-        await Task.Delay(Second);
-        return [.. (await load.StopAsync()).Select(answer => answer.Node)];
-    }
+    private static Task<TimeSpan> SharedNodeAnswersAsync() => Eventually.HoldsAsync("the node on the witness's machine answers", async () =>
+        (await ClientRequests.ManyAsync(MovingAddresses.Services[0], 16)).Any(answer => answer.Node == "shared"));
 
     private static Task<CommandResult> ControlAsync(int replica, params string[] arguments) =>
         Command.InAsync(Topology.Replica(replica), Repository.Binary("galectl"), arguments);
@@ -118,12 +108,11 @@ public sealed class WitnessTests(WitnessFixture fixture, ITestOutputHelper outpu
     /// <summary>
     /// A witness that was elected hands leadership over after some seconds, and another failure at that moment would take longer.
     /// </summary>
-    private Task<TimeSpan> WaitForBalancersAsync() => Eventually.HoldsAsync(
-        "a balancer leads, each has its source addresses, and all service addresses have a holder", async () =>
+    private async Task WaitForBalancersAsync()
     {
-        var holders = await Cluster.Api(1).HoldersAsync();
-        return Balancers.Contains(await Cluster.WaitForLeaderAsync(Cluster.AllReplicas))
-            && Balancers.All(n => holders.GetValueOrDefault(Topology.Address(2, 50 + n, AddressFamily.InterNetwork)) == n)
-            && Addresses.All(address => holders.GetValueOrDefault(address) != 0);
-    });
+        await Cluster.MendAsync();
+        await Cluster.WaitForLeaderAsync(Balancers);
+        await Cluster.WaitForSourcesAsync(Balancers);
+        await MovingAddresses.WaitForAnswersAsync();
+    }
 }

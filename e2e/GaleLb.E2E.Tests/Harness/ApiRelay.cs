@@ -25,7 +25,7 @@ public sealed class ApiRelay : IDisposable
             UseShellExecute = false,
             RedirectStandardOutput = true,
         })!;
-        var url = await process.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(20));
+        var url = await process.StandardOutput.ReadLineAsync().WaitAsync(Eventually.Patience);
         return new(process, new Uri(url ?? throw new InvalidOperationException("api_relay.py ended at once.")));
     }
 

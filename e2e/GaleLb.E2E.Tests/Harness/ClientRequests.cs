@@ -8,7 +8,7 @@ namespace GaleLb.E2E.Tests.Harness;
 /// <summary>Sends requests from the client to the public addresses of replicas, each on its own connection.</summary>
 public static class ClientRequests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Patience = Eventually.Patience;
 
     public static Task<ImmutableArray<Answer>> ManyAsync(int replica, int count) => ManyAsync(EndPoint(replica), count);
 
@@ -16,19 +16,23 @@ public static class ClientRequests
     public static Task<ImmutableArray<Answer>> ManyAsync(IPEndPoint to, int count, int? firstSequence = null) =>
         Client(firstSequence).GetAsync(to, count);
 
-    /// <summary>Sends 200 requests a second through the given replicas in turn.</summary>
-    public static Load LoadThrough(params IEnumerable<int> replicas) => LoadThrough(TimeSpan.FromMilliseconds(5), replicas);
+    /// <summary>Sends 50 requests a second through the given replicas in turn.</summary>
+    public static Load LoadThrough(params IEnumerable<int> replicas) => LoadThrough(TimeSpan.FromMilliseconds(20), replicas);
 
     /// <summary>Sends a request in each interval, through the given replicas in turn.</summary>
-    public static Load LoadThrough(TimeSpan interval, IEnumerable<int> replicas) => new(Client(), interval, [.. replicas.Select(EndPoint)]);
+    public static Load LoadThrough(TimeSpan interval, IEnumerable<int> replicas) =>
+        new(Client(), interval, [.. replicas.Select(EndPoint)]) { RunningMax = 500 };
+
+    /// <summary>Returns whether a request is answered soon. It is for conditions, which are tried again.</summary>
+    public static async Task<bool> IsAnsweredAsync(IPAddress address) =>
+        (await new ServiceClient((to, cancellation) => Topology.Client.ConnectAsync(to, cancellation), TimeSpan.FromSeconds(2))
+            .GetAsync(new IPEndPoint(address, Topology.ClientsPort))).Failure is null;
 
     /// <summary>Opens a connection on which the node sends a line every 100 ms, <paramref name="lines"/> in total.</summary>
-    public static Task<StreamReader> OpenDripAsync(int replica, int lines) => OpenDripAsync(EndPoint(replica), lines);
-
     public static async Task<StreamReader> OpenDripAsync(IPEndPoint to, int lines)
     {
         using var deadline = new CancellationTokenSource(Patience);
-        var stream = new NetworkStream(await Topology.Client.ConnectAsync(to, deadline.Token), ownsSocket: true) { ReadTimeout = 20000 };
+        var stream = new NetworkStream(await Topology.Client.ConnectAsync(to, deadline.Token), ownsSocket: true);
         await stream.WriteAsync(Encoding.ASCII.GetBytes($"GET /drip/{lines} HTTP/1.1\r\nHost: service\r\n\r\n"), deadline.Token);
         return new StreamReader(stream, Encoding.ASCII);
     }
@@ -36,10 +40,10 @@ public static class ClientRequests
     /// <summary>Sends or receives a body of many packets.</summary>
     /// <param name="request">The request line, for example "GET /bytes/1000".</param>
     /// <returns>The body of the response.</returns>
-    /// <exception cref="TimeoutException">The transfer was not complete within 20 s.</exception>
+    /// <exception cref="TimeoutException">The transfer was not complete in time.</exception>
     public static async Task<string> TransferAsync(NetworkNamespace from, IPEndPoint to, string request, int bodyBytes = 0)
     {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        using var deadline = new CancellationTokenSource(Patience);
         try
         {
             using var socket = await from.ConnectAsync(to, deadline.Token);
@@ -55,7 +59,7 @@ public static class ClientRequests
         }
         catch (OperationCanceledException late)
         {
-            throw new TimeoutException($"{request} to {to} was not done within 20 s", late);
+            throw new TimeoutException($"{request} to {to} was not done within {Patience.TotalSeconds} s", late);
         }
     }
 

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
 
 namespace GaleLb.E2E.Tests.Harness;
 
@@ -8,9 +10,6 @@ public sealed class Cluster : IAsyncDisposable
     /// <summary>The name of the only service in [public_interface].</summary>
     public const string Service = "default";
 
-    /// <summary>The checks_timeout in the replicas' configuration.</summary>
-    public static readonly TimeSpan ChecksTimeout = TimeSpan.FromSeconds(1);
-
     public static readonly ImmutableArray<int> AllReplicas = [.. Enumerable.Range(1, Topology.Replicas)];
 
     private readonly Topology _topology;
@@ -19,6 +18,7 @@ public sealed class Cluster : IAsyncDisposable
     private readonly Dictionary<int, Daemon> _services = [];
     private readonly Dictionary<int, Daemon> _datagramServices = [];
     private readonly Dictionary<int, ReplicaDisk> _disks = [];
+    private readonly HashSet<int> _starting = [];
     private readonly List<SwitchCapture?> _captures = [];
     private Credentials? _credentials;
     private readonly Dictionary<int, ReplicaApi> _apis = AllReplicas.ToDictionary(replica => replica, replica => new ReplicaApi(replica));
@@ -110,6 +110,11 @@ public sealed class Cluster : IAsyncDisposable
 
         foreach (var node in Shape.Nodes)
         {
+            StartServices(node);
+        }
+
+        foreach (var node in Shape.Nodes)
+        {
             await StartNodeAsync(node);
         }
 
@@ -118,7 +123,7 @@ public sealed class Cluster : IAsyncDisposable
             ThrowIfAnyEnded();
             return (await Task.WhenAll(AllReplicas.Select(replica => Api(replica).IsReadyAsync()))).All(ready => ready);
         });
-        await WaitForLeaderAsync(AllReplicas);
+        await Task.WhenAll(AllReplicas.Select(replica => Api(replica).CatchUpAsync()));
         await WaitForRoutableAsync(Shape.Nodes.Length, AllReplicas);
     }
 
@@ -134,23 +139,16 @@ public sealed class Cluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the service and gale-node on a node, if they are not running.</summary>
+    /// <summary>Starts the services of a node and then gale-node, if they are not running. Returns when the services listen.</summary>
     public async Task StartNodeAsync(int node)
     {
-        if (!_services.TryGetValue(node, out var service) || !service.IsRunning)
+        StartServices(node);
+        if (_starting.Remove(node))
         {
-            service?.Dispose();
-            _services[node] = Daemon.Start(
-                Topology.Node(node), PathOf($"node-{node}/http.log"), Repository.Script("http_node.py"),
-                $"node-{node}", $"{Shape.ListenAddress(node)}", $"{Topology.ClientsPort}");
-        }
-
-        if (!Shape.DatagramAddresses(node).IsEmpty && (!_datagramServices.TryGetValue(node, out var datagrams) || !datagrams.IsRunning))
-        {
-            datagrams?.Dispose();
-            _datagramServices[node] = Daemon.Start(
-                Topology.Node(node), PathOf($"node-{node}/udp.log"), Repository.Script("udp_node.py"),
-                [$"node-{node}", $"{Topology.ClientsPort}", .. Shape.DatagramAddresses(node).Select(address => $"{address}")]);
+            await WaitForServerAsync(node, new IPEndPoint(Shape.NodeAddress(node), Topology.ClientsPort));
+            await Eventually.HoldsAsync($"the UDP service of node-{node} listens", async () => Shape.DatagramAddresses(node).IsEmpty
+                || (await Command.InAsync(Topology.Node(node), "ss", "-Hlun", "sport", "=", $"{Topology.ClientsPort}")).Output
+                    .Count(character => character == '\n') == Shape.DatagramAddresses(node).Length);
         }
 
         if (!_nodes.TryGetValue(node, out var running) || !running.IsRunning)
@@ -163,6 +161,20 @@ public sealed class Cluster : IAsyncDisposable
         }
     }
 
+    /// <summary>Waits until a server on the machine of a node accepts connections.</summary>
+    public static Task WaitForServerAsync(int node, IPEndPoint at) => Eventually.HoldsAsync($"{at} listens", async () =>
+    {
+        try
+        {
+            using var socket = await Topology.Node(node).ConnectAsync(at, CancellationToken.None);
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    });
+
     /// <summary>Kills all processes of a node with SIGKILL.</summary>
     public void KillNode(int node)
     {
@@ -174,7 +186,7 @@ public sealed class Cluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until the given replicas agree on a leader, and returns it.</summary>
+    /// <summary>Waits until one of the given replicas leads, and returns it.</summary>
     public async Task<int> WaitForLeaderAsync(params IEnumerable<int> among)
     {
         var leader = 0;
@@ -194,6 +206,31 @@ public sealed class Cluster : IAsyncDisposable
         return leader;
     }
 
+    /// <summary>
+    /// Waits until a leader among the given replicas gets the heartbeats of every routable node through one of them. Returns that replica
+    /// for each node.
+    /// </summary>
+    public async Task<Dictionary<string, int>> WaitForHeartbeatsAsync(params IReadOnlyList<int> among)
+    {
+        Dictionary<string, int> heard = [];
+        await Eventually.HoldsAsync($"replicas {string.Join(", ", among)} hear every node", async () =>
+        {
+            heard = (await Api(await WaitForLeaderAsync(among)).GetAsync("/api/v1/nodes")).GetProperty("nodes").EnumerateArray()
+                .Where(node => node.GetProperty("state").GetString() == "routable")
+                .ToDictionary(
+                    node => node.GetProperty("id").GetString()!,
+                    node => among.FirstOrDefault(replica => node.GetProperty("replica").GetString() == BareReplicas.Address(replica)),
+                    StringComparer.Ordinal);
+            return !heard.ContainsValue(0);
+        });
+        return heard;
+    }
+
+    /// <summary>Asserts that no node has gone down after a log index.</summary>
+    public async Task ShouldHaveLostNoNodeAsync(long after, int asked) =>
+        (await Api(asked).EventsAsync(after)).Should().NotContain(e => e.Kind == "node_down" || e.Kind == "node_suspect");
+
+    /// <summary>Waits until the kernels of the given replicas have a table with this number of routable nodes.</summary>
     public Task<TimeSpan> WaitForRoutableAsync(int count, params IEnumerable<int> on) =>
         Eventually.HoldsAsync($"{count} nodes are routable on replicas {string.Join(", ", on)}", async () =>
             (await Task.WhenAll(on.Select(replica => Api(replica).StatusAsync())))
@@ -238,6 +275,27 @@ public sealed class Cluster : IAsyncDisposable
 
         _captures.ForEach(capture => capture?.Dispose());
         await _topology.DisposeAsync();
+    }
+
+    private void StartServices(int node)
+    {
+        if (!_services.TryGetValue(node, out var service) || !service.IsRunning)
+        {
+            service?.Dispose();
+            _starting.Add(node);
+            _services[node] = Daemon.Start(
+                Topology.Node(node), PathOf($"node-{node}/http.log"), Repository.Script("http_node.py"),
+                $"node-{node}", $"{Shape.ListenAddress(node)}", $"{Topology.ClientsPort}");
+        }
+
+        if (!Shape.DatagramAddresses(node).IsEmpty && (!_datagramServices.TryGetValue(node, out var datagrams) || !datagrams.IsRunning))
+        {
+            datagrams?.Dispose();
+            _starting.Add(node);
+            _datagramServices[node] = Daemon.Start(
+                Topology.Node(node), PathOf($"node-{node}/udp.log"), Repository.Script("udp_node.py"),
+                [$"node-{node}", $"{Topology.ClientsPort}", .. Shape.DatagramAddresses(node).Select(address => $"{address}")]);
+        }
     }
 
     private void ThrowIfAnyEnded()

@@ -63,27 +63,42 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     /// <summary>Whether replicas and nodes start with the last release.</summary>
     public bool StartsReleased { get; init; }
 
+    /// <summary>Whether it has <see cref="Timeouts.Short"/> and the default election_timeout.</summary>
+    public bool HasShortTimeouts { get; init; }
+
+    /// <summary>
+    /// Whether replicas get the processors before other processes. It is for addresses that move: no setting makes their leases longer.
+    /// </summary>
+    public bool HasPriority { get; init; }
+
     /// <summary>Returns the command that starts a replica.</summary>
     /// <param name="replica">The number of the replica.</param>
     /// <param name="binary">The path of the executable.</param>
     public ImmutableArray<string> ReplicaCommand(int replica, string binary) =>
-        replica == AheadReplica ? ["unshare", "--time", "--monotonic", "86400", "--boottime", "86400", binary] : [binary];
+    [
+        .. HasPriority ? ["nice", "-n", "-10"] : Array.Empty<string>(),
+        .. replica == AheadReplica ? ["unshare", "--time", "--monotonic", "86400", "--boottime", "86400"] : Array.Empty<string>(),
+        binary,
+    ];
 
     /// <summary>Environment variables for topology.sh, for replicas.</summary>
     public ImmutableArray<string> Settings =>
         [$"GALE_SERVICES={(IsWide ? "wide" : "default")}", $"GALE_XDP_MODE={XdpMode}",
-            $"GALE_PROTOCOLS={(HasDatagrams ? "\"tcp\", \"udp\"" : "")}"];
+            $"GALE_PROTOCOLS={(HasDatagrams ? "\"tcp\", \"udp\"" : "")}",
+            .. HasShortTimeouts || StartsReleased ? Timeouts.Short : ["GALE_ELECTION_TIMEOUT=1s"]];
 
     /// <summary>Environment variables for topology.sh, for a node.</summary>
     public ImmutableArray<string> NodeSettings(int node) =>
         [.. Settings, $"GALE_DECAPSULATION={Decapsulation}", $"GALE_FAMILY={(Family(node) == AddressFamily.InterNetworkV6 ? 6 : 4)}"];
+
+    public IPAddress NodeAddress(int node) => Topology.Address(2, 10 + node, Family(node));
 
     /// <summary>
     /// The address on which a node's HTTP service listens. In a wide cluster it includes addresses that gale-node adds later.
     /// </summary>
     public IPAddress ListenAddress(int node) => (IsWide, Family(node)) switch
     {
-        (false, var family) => Topology.Address(2, 10 + node, family),
+        (false, _) => NodeAddress(node),
         (true, AddressFamily.InterNetworkV6) => IPAddress.IPv6Any,
         _ => IPAddress.Any,
     };
@@ -93,7 +108,7 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     /// </summary>
     public ImmutableArray<IPAddress> DatagramAddresses(int node) =>
     [
-        .. IsWide || HasDatagrams ? [Topology.Address(2, 10 + node, Family(node))] : Array.Empty<IPAddress>(),
+        .. IsWide || HasDatagrams ? [NodeAddress(node)] : Array.Empty<IPAddress>(),
         .. IsWide ? [Topology.DirectAddress(Family(node))] : Array.Empty<IPAddress>(),
     ];
 

@@ -11,9 +11,9 @@ public sealed record CommandResult(int ExitCode, string Output, string Errors)
 /// <summary>Runs commands and waits for their end.</summary>
 public static partial class Command
 {
-    /// <exception cref="TimeoutException">The command did not end within 120 s and was killed.</exception>
+    /// <exception cref="TimeoutException">The command did not end within 5 minutes and was killed.</exception>
     public static Task<CommandResult> RunAsync(string file, params IEnumerable<string> arguments) =>
-        RunAsync(TimeSpan.FromSeconds(120), file, arguments);
+        RunAsync(TimeSpan.FromMinutes(5), file, arguments);
 
     /// <exception cref="TimeoutException">The command did not end within <paramref name="limit"/> and was killed.</exception>
     public static Task<CommandResult> RunAsync(TimeSpan limit, string file, params IEnumerable<string> arguments) =>

@@ -32,6 +32,7 @@ public sealed class Credentials
         Directory.CreateDirectory(made.InUse(""));
         await File.WriteAllTextAsync(made.InUse("api-tokens"), $"order {OrderToken}\nread {ReadToken}\n");
         await File.WriteAllTextAsync(made.InUse("node-token"), NodeToken + "\n");
+        await File.WriteAllTextAsync(made.OrderTokenFile, OrderToken + "\n");
         await made.FoundAuthorityAsync(made.Authority);
         made.Use(made.Authority);
         made.Believe(made.Authority);
@@ -68,6 +69,9 @@ public sealed class Credentials
 
     /// <summary>Returns the last part of a node's configuration.</summary>
     public string OfNode(int node) => Section($"node-{node}", "");
+
+    /// <summary>A file with <see cref="OrderToken"/>, for galectl.</summary>
+    public string OrderTokenFile => InUse("order-token");
 
     /// <summary>Returns the options with which galectl calls as the operator.</summary>
     public string[] OperatorOptions(int replica) =>

@@ -69,7 +69,7 @@ public sealed partial class Daemon : IDisposable
     public async Task<int> TerminateAsync()
     {
         Signal(Terminate);
-        return await ExitCodeAsync(TimeSpan.FromSeconds(10));
+        return await ExitCodeAsync(Eventually.Patience);
     }
 
     /// <exception cref="TimeoutException">The process has not ended in time.</exception>

@@ -19,12 +19,14 @@ public sealed class Browser : IAsyncDisposable
     public static async Task<Browser> StartAsync() => new(await Puppeteer.LaunchAsync(new LaunchOptions
     {
         ExecutablePath = Executable,
+        Timeout = (int)Eventually.Limit.TotalMilliseconds,
         Args = ["--no-sandbox", "--no-proxy-server"], // its sandbox does not work for root
     }));
 
     public async Task<DashboardPage> OpenAsync(Uri url, int width = 1280, int height = 900, bool isDark = false)
     {
         var page = await _browser.NewPageAsync();
+        page.DefaultNavigationTimeout = (int)Eventually.Limit.TotalMilliseconds;
         await page.SetViewportAsync(new ViewPortOptions { Width = width, Height = height, DeviceScaleFactor = 1 });
         await page.EmulateMediaFeaturesAsync(
             [new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = isDark ? "dark" : "light" }]);
@@ -64,15 +66,28 @@ public sealed class DashboardPage : IAsyncDisposable
 
     /// <summary>Waits until an element shows a text.</summary>
     public Task SeesAsync(string text, string selector = "body") =>
-        Eventually.HoldsAsync(
-            $"{selector} shows \"{text}\"", TimeSpan.FromSeconds(20), async () => await FindAsync(selector, text) is not null);
+        Eventually.HoldsAsync($"{selector} shows \"{text}\"", async () => await FindAsync(selector, text) is not null);
 
     /// <summary>Clicks the first element with this text.</summary>
-    public async Task ClickAsync(string text, string selector = "button, a, summary")
-    {
-        await SeesAsync(text, selector);
-        await (await FindAsync(selector, text))!.ClickAsync();
-    }
+    public Task ClickAsync(string text, string selector = "button, a, summary") =>
+        Eventually.HoldsAsync($"{selector} with \"{text}\" is clicked", async () =>
+        {
+            if (await FindAsync(selector, text) is not { } element)
+            {
+                return false;
+            }
+
+            try
+            {
+                await element.ClickAsync();
+                return true;
+            }
+            catch (PuppeteerException error) when (error.Message.Contains("detached", StringComparison.Ordinal))
+            {
+                // The page has replaced the element before the click.
+                return false;
+            }
+        });
 
     public async Task TypeAsync(string field, string text) => await _page.TypeAsync($"[name={field}]", text);
 

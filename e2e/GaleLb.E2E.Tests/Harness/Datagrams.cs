@@ -8,7 +8,7 @@ namespace GaleLb.E2E.Tests.Harness;
 /// <summary>UDP flows from the client to udp_node.py, each with its own source port.</summary>
 public sealed class Datagrams(IPEndPoint to, int flows) : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Patience = Eventually.Patience;
     private readonly ImmutableArray<Socket> _sockets = Topology.Client.OpenDatagrams(to, flows);
 
     /// <summary>Sends this number of requests in each flow. Returns the names of the responding nodes, one list per flow.</summary>

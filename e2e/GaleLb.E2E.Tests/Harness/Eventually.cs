@@ -8,11 +8,13 @@ public static class Eventually
     /// <summary>
     /// After this time the cluster is broken, even on a slow machine. The demo and the benchmarks measure how fast it is.
     /// </summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
+    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+
+    /// <summary>How long a test waits for one response that must come.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     /// <summary>Waits until <paramref name="holds"/> returns true, and returns how long that took. An exception counts as false.</summary>
-    /// <exception cref="TimeoutException">The condition was not met within a minute.</exception>
+    /// <exception cref="TimeoutException">The condition was not met within <see cref="Limit"/>.</exception>
     public static Task<TimeSpan> HoldsAsync(string what, Func<Task<bool>> holds) => HoldsAsync(what, Limit, holds);
 
     /// <summary>Like the other overload, with a longer timeout.</summary>
@@ -43,7 +45,8 @@ public static class Eventually
                     $"Not within {limit.TotalSeconds:0} s: {what}{(last is null ? "" : $" ({last.Message})")}", last);
             }
 
-            await Task.Delay(Interval);
+            // The longer it takes, the more the tested processes need the processors.
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(watch.Elapsed.TotalMilliseconds / 20, 20, 250)));
         }
     }
 }

@@ -6,10 +6,10 @@ using System.Text;
 namespace GaleLb.E2E.Tests.Harness;
 
 /// <summary>One of many connections.</summary>
-/// <param name="Opened">When the handshake had ended.</param>
+/// <param name="Name">See <see cref="HeldConnections.NameOf"/>.</param>
 /// <param name="Node">The node that answered first; empty if none did.</param>
 /// <param name="Failure">What ended the connection, or null.</param>
-public sealed record HeldConnection(DateTime Opened, string Node, string? Failure);
+public sealed record HeldConnection(string Name, string Node, string? Failure);
 
 /// <summary>
 /// Keeps connections of the client open and sends requests on each of them, one after the other, until it is stopped. A response from
@@ -17,20 +17,27 @@ public sealed record HeldConnection(DateTime Opened, string Node, string? Failur
 /// </summary>
 /// <param name="pause">The time between two requests on a connection. By default, all connections together send only a few hundred per
 /// second, because the tested programs need the processors.</param>
-/// <param name="patience">A response that takes longer has failed.</param>
-public sealed class HeldConnections(TimeSpan? pause = null, TimeSpan? patience = null) : IAsyncDisposable
+public sealed class HeldConnections(TimeSpan? pause = null) : IAsyncDisposable
 {
     public const string Misrouted = "answered by ";
     private const int OpenedAtOnce = 64;
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(20);
-    private readonly TimeSpan _patience = patience ?? ConnectPatience;
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentBag<Task<HeldConnection>> _running = [];
+
+    /// <summary>The number of the last answered request of each open connection, by its name.</summary>
+    private readonly ConcurrentDictionary<string, int> _open = [];
     private long _answers;
     private int _requests;
 
     /// <summary>The number of responses so far, on all connections.</summary>
     public long Answers => Interlocked.Read(ref _answers);
+
+    /// <summary>The names of the connections that have had a response and have not ended.</summary>
+    public IReadOnlyList<string> Open => [.. _open.Keys];
+
+    /// <summary>Names a connection by its protocol and both of its ends, as REST shows them.</summary>
+    public static string NameOf(Socket socket) =>
+        $"{(socket.SocketType == SocketType.Stream ? "tcp" : "udp")} {socket.LocalEndPoint} {socket.RemoteEndPoint}";
 
     /// <summary>Opens connections through replicas in turn. Returns after each has had its first response.</summary>
     public Task OpenAsync(int count, params IReadOnlyList<int> replicas) => OpenAsync(count, [.. replicas.Select(ClientRequests.EndPoint)]);
@@ -70,6 +77,13 @@ public sealed class HeldConnections(TimeSpan? pause = null, TimeSpan? patience =
         await Eventually.HoldsAsync("the connections go on", () => Task.FromResult(Answers >= enough));
     }
 
+    /// <summary>Waits until each connection has had the response to a new request, or has ended.</summary>
+    public Task EachAnswersAsync()
+    {
+        var last = Volatile.Read(ref _requests);
+        return Eventually.HoldsAsync("each connection goes on or ends", () => Task.FromResult(_open.All(open => open.Value > last)));
+    }
+
     /// <summary>Ends all connections and returns their results.</summary>
     public async Task<IReadOnlyList<HeldConnection>> StopAsync()
     {
@@ -85,7 +99,7 @@ public sealed class HeldConnections(TimeSpan? pause = null, TimeSpan? patience =
 
     private async Task OpenAsync(IPEndPoint service)
     {
-        using var deadline = new CancellationTokenSource(ConnectPatience);
+        using var deadline = new CancellationTokenSource(Eventually.Patience);
         var socket = await Topology.Client.ConnectAsync(service, deadline.Token);
         var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _running.Add(HoldAsync(socket, answered));
@@ -96,18 +110,18 @@ public sealed class HeldConnections(TimeSpan? pause = null, TimeSpan? patience =
     /// <param name="answered">Ends with the first response, or with the reason why there is none.</param>
     private async Task<HeldConnection> HoldAsync(Socket socket, TaskCompletionSource answered)
     {
-        var state = new HeldConnection(DateTime.UtcNow, "", null);
+        var state = new HeldConnection(NameOf(socket), "", null);
         using (socket)
         {
             try
             {
-                state = state with { Node = await AskAsync(socket) };
+                state = state with { Node = await AskAsync(socket, state.Name) };
                 answered.SetResult();
                 while (!_stop.IsCancellationRequested)
                 {
                     await Task.Delay(pause ?? TimeSpan.FromSeconds(2 + Random.Shared.NextDouble()), _stop.Token)
                         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                    var node = await AskAsync(socket);
+                    var node = await AskAsync(socket, state.Name);
                     Interlocked.Increment(ref _answers);
                     if (node != state.Node)
                     {
@@ -122,16 +136,20 @@ public sealed class HeldConnections(TimeSpan? pause = null, TimeSpan? patience =
                 answered.TrySetException(error);
                 return state with
                 {
-                    Failure = error is OperationCanceledException ? $"no answer within {_patience.TotalSeconds} s" : error.Message,
+                    Failure = error is OperationCanceledException ? $"no answer within {Eventually.Limit.TotalSeconds} s" : error.Message,
                 };
+            }
+            finally
+            {
+                _open.TryRemove(state.Name, out _);
             }
         }
     }
 
     /// <summary>Sends a request, whose answer has its number, and returns the name of the node.</summary>
-    private async Task<string> AskAsync(Socket socket)
+    private async Task<string> AskAsync(Socket socket, string name)
     {
-        using var deadline = new CancellationTokenSource(_patience);
+        using var deadline = new CancellationTokenSource(Eventually.Limit);
         var number = Interlocked.Increment(ref _requests);
         var buffer = new byte[1024];
         var length = 0;
@@ -147,6 +165,7 @@ public sealed class HeldConnections(TimeSpan? pause = null, TimeSpan? patience =
             length += got;
             if (Encoding.ASCII.GetString(buffer, 0, length).Split("\r\n\r\n", 2) is [_, var body] && body.EndsWith('\n'))
             {
+                _open[name] = number;
                 return body.Trim().Split(' ') is [var node, var answered] && answered == $"{number}"
                     ? node
                     : throw new IOException($"\"{body.Trim()}\" does not answer request {number}");

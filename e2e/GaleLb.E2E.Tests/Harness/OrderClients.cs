@@ -21,6 +21,8 @@ public sealed class OrderClients : IAsyncDisposable
     private const int FirstWeight = 200;
     private const int WeightMax = 1000;
     private const int AttemptsMax = 8;
+
+    /// <summary>Clients give up early, so that they soon reach another replica than one that hangs.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(50);
@@ -36,8 +38,10 @@ public sealed class OrderClients : IAsyncDisposable
     private readonly string _consistency;
     private Dictionary<string, string> _initial = [];
     private ImmutableArray<Task> _running = [];
-    private long _orders;
     private long _flooded;
+
+    /// <summary>The number of the last reason. All clients share it, because no value may occur twice in one cluster.</summary>
+    private static long _orders;
 
     /// <summary>The last weight of each node. All clients share it, because no value may occur twice in one cluster.</summary>
     private static readonly int[] Weights = new int[WeightedNodes + 1];
@@ -51,13 +55,19 @@ public sealed class OrderClients : IAsyncDisposable
     public long Flooded => Interlocked.Read(ref _flooded);
 
     /// <summary>Starts the clients on a healthy cluster.</summary>
+    /// <param name="cluster">The cluster, which may need a token.</param>
     /// <param name="seed">Determines the requests of the clients and the ranges that they use. Their timing still varies.</param>
     /// <param name="clients">How many clients run on their own until <see cref="CheckAsync"/> is called.</param>
     /// <param name="consistency">The consistency of reads: linearizable or local.</param>
-    public static async Task<OrderClients> StartAsync(int seed, int clients, string consistency = "linearizable")
+    public static async Task<OrderClients> StartAsync(Cluster cluster, int seed, int clients, string consistency = "linearizable")
     {
         OrderClients started = new(seed, consistency);
-        (await started.ReadAsync("first", 1)).Should().BeTrue("all is well");
+        foreach (var http in started._http.Values.Where(_ => cluster.Shape.IsSecured))
+        {
+            http.DefaultRequestHeaders.Authorization = new("Bearer", Credentials.OrderToken);
+        }
+
+        await Eventually.HoldsAsync("the first values are read", () => started.ReadAsync("first", 1));
         started._initial = started._history.ToDictionary(read => read.Key, read => read.Value, StringComparer.Ordinal);
         started._running =
             [.. Enumerable.Range(1, clients).Select(
@@ -72,7 +82,7 @@ public sealed class OrderClients : IAsyncDisposable
         await Task.WhenAll(_running);
         foreach (var replica in Cluster.AllReplicas)
         {
-            (await ReadAsync("last", replica)).Should().BeTrue($"lb-{replica} answers when all is well");
+            await Eventually.HoldsAsync($"lb-{replica} answers when all is well", () => ReadAsync("last", replica));
         }
 
         return [.. _refusals, .. RegisterChecker.Check(_history, register => _initial[register]), .. IndexChecker.Check(_acknowledged)];

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
@@ -10,7 +11,7 @@ namespace GaleLb.E2E.Tests.Harness;
 public sealed class ReplicaApi(int replica) : IDisposable
 {
     private static readonly Uri Loopback = new($"http://127.0.0.1:{Topology.ApiPort}");
-    private readonly HttpClient _http = Topology.Replica(replica).CreateHttpClient(TimeSpan.FromSeconds(10));
+    private readonly HttpClient _http = Topology.Replica(replica).CreateHttpClient(Eventually.Patience);
 
     public int Replica { get; } = replica;
 
@@ -24,7 +25,8 @@ public sealed class ReplicaApi(int replica) : IDisposable
     /// <param name="path">The path and query.</param>
     /// <param name="body">Sent as JSON.</param>
     /// <param name="key">The Idempotency-Key, for a request that may be repeated.</param>
-    public async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, object? body = null, string? key = null)
+    public async Task<HttpResponseMessage> SendAsync(
+        HttpMethod method, string path, object? body = null, string? key = null, CancellationToken cancellation = default)
     {
         using var request = new HttpRequestMessage(method, new Uri(Loopback, path))
         {
@@ -35,12 +37,42 @@ public sealed class ReplicaApi(int replica) : IDisposable
             request.Headers.Add("Idempotency-Key", key);
         }
 
-        return await _http.SendAsync(request);
+        return await _http.SendAsync(request, cancellation);
     }
 
-    public Task<JsonElement> GetAsync(string path) => _http.GetFromJsonAsync<JsonElement>(new Uri(Loopback, path));
+    /// <summary>
+    /// Sends a request, and repeats it while the response is 503, as docs/rest.md tells callers to. A busy machine can cause an election at
+    /// any time.
+    /// </summary>
+    public async Task<HttpResponseMessage> SendWithLeaderAsync(HttpMethod method, string path, object? body = null)
+    {
+        var key = method == HttpMethod.Get ? null : $"{Guid.NewGuid()}";
+        for (var watch = Stopwatch.StartNew(); ; await Task.Delay(100))
+        {
+            var response = await SendAsync(method, path, body, key);
+            if (response.StatusCode != HttpStatusCode.ServiceUnavailable || watch.Elapsed > Eventually.Patience)
+            {
+                return response;
+            }
 
-    public async Task<string> GetTextAsync(string path) => await _http.GetStringAsync(new Uri(Loopback, path));
+            response.Dispose();
+        }
+    }
+
+    public Task<JsonElement> GetAsync(string path) => OrderAsync(HttpMethod.Get, path);
+
+    public Task<string> GetTextAsync(string path) => SucceedAsync(HttpMethod.Get, path, body: null);
+
+    /// <summary>Returns the events of the cluster after a log index.</summary>
+    public async Task<List<EventView>> EventsAsync(long after = 0) =>
+        [.. (await GetAsync($"/api/v1/events?after={after}")).GetProperty("events").EnumerateArray().Select(e => new EventView(
+            e.GetProperty("index").GetInt64(), e.GetProperty("log_time_ms").GetInt64(), e.GetProperty("kind").GetString()!,
+            e.GetProperty("subject").GetString()!, e.GetProperty("cause").GetString()!))];
+
+    /// <summary>Waits until this replica has applied all that is committed now, and returns its log index.</summary>
+    public async Task<long> CatchUpAsync() => (await GetAsync("/api/v1/blocks")).GetProperty("applied_index").GetInt64();
+
+    public async Task<string> IdAsync() => (await GetAsync("/api/v1/status")).GetProperty("replica").GetProperty("id").GetString()!;
 
     public async Task<bool> IsReadyAsync()
     {
@@ -83,14 +115,8 @@ public sealed class ReplicaApi(int replica) : IDisposable
 
     /// <summary>Sends a write request and returns the response.</summary>
     /// <exception cref="HttpRequestException">The request was not successful.</exception>
-    public async Task<JsonElement> OrderAsync(HttpMethod method, string path, object? body = null)
-    {
-        using var response = await SendAsync(method, path, body);
-        var answer = await response.Content.ReadAsStringAsync();
-        return response.IsSuccessStatusCode
-            ? JsonDocument.Parse(answer).RootElement
-            : throw new HttpRequestException($"{method} {path}: {(int)response.StatusCode} {answer}", null, response.StatusCode);
-    }
+    public async Task<JsonElement> OrderAsync(HttpMethod method, string path, object? body = null) =>
+        JsonDocument.Parse(await SucceedAsync(method, path, body)).RootElement;
 
     /// <summary>Returns a node by name, as this replica knows it; null if there is none.</summary>
     public async Task<NodeView?> NodeAsync(string name)
@@ -120,12 +146,24 @@ public sealed class ReplicaApi(int replica) : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    private async Task<string> SucceedAsync(HttpMethod method, string path, object? body)
+    {
+        using var response = await SendWithLeaderAsync(method, path, body);
+        var answer = await response.Content.ReadAsStringAsync();
+        return response.IsSuccessStatusCode
+            ? answer
+            : throw new HttpRequestException($"{method} {path}: {(int)response.StatusCode} {answer}", null, response.StatusCode);
+    }
 }
 
 /// <summary>The values of a replica's status that the tests use.</summary>
 /// <param name="AppliedIndex">The log index of the table in the kernel.</param>
 /// <param name="InKernel">Whether the kernel uses the table of everything that is applied.</param>
 public sealed record ReplicaView(bool IsLeader, long Term, int Routable, long AppliedIndex, bool InKernel, string TableDigest);
+
+/// <summary>An event in the log.</summary>
+public sealed record EventView(long Index, long LogTimeMs, string Kind, string Subject, string Cause);
 
 /// <summary>The values of a node that the tests use.</summary>
 public sealed record NodeView(string State, int Passes, int Fails);

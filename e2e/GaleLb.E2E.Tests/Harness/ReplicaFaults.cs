@@ -13,46 +13,46 @@ public sealed record ReplicaFault(string Name, Func<Task> Begin, Func<Task> End)
 public sealed class ReplicaFaults(Cluster cluster, Random random)
 {
     /// <summary>All kinds of faults.</summary>
-    public ImmutableArray<Func<Task<ReplicaFault>>> Kinds =>
-    [
-        async () => Killed("the leader is killed", await LeaderAsync()),
-        async () => Killed("a follower is killed", await FollowerAsync()),
-        .. Survived,
-    ];
+    public ImmutableArray<Func<Task<ReplicaFault>>> Kinds => [.. Named.Select(kind => kind.Make)];
 
     /// <summary>The faults that no process ends by.</summary>
     public ImmutableArray<Func<Task<ReplicaFault>>> Survived =>
+        [.. Named.Where(kind => !kind.Name.EndsWith("killed", StringComparison.Ordinal)).Select(kind => kind.Make)];
+
+    private ImmutableArray<(string Name, Func<Task<ReplicaFault>> Make)> Named =>
     [
-        async () => Paused("the leader is paused", await LeaderAsync()),
-        async () => Paused("a follower is paused", await FollowerAsync()),
-        async () => Parted("the leader is cut off", async (leader, one, other) =>
+        Kind("the leader is killed", LeaderAsync, Killed),
+        Kind("a follower is killed", FollowerAsync, Killed),
+        Kind("the leader is paused", LeaderAsync, Paused),
+        Kind("a follower is paused", FollowerAsync, Paused),
+        Parted("the leader is cut off", async (leader, one, other) =>
         {
             await Partition.CutBothAsync(leader, one);
             await Partition.CutBothAsync(leader, other);
-        }, await LeaderAsync()),
-        async () => Parted("a follower is cut off", async (leader, one, other) =>
+        }),
+        Parted("a follower is cut off", async (leader, one, other) =>
         {
             await Partition.CutBothAsync(one, leader);
             await Partition.CutBothAsync(one, other);
-        }, await LeaderAsync()),
-        async () => Parted("the leader is heard but hears nobody", async (leader, one, other) =>
+        }),
+        Parted("the leader is heard but hears nobody", async (leader, one, other) =>
         {
             await Partition.CutAsync(one, leader);
             await Partition.CutAsync(other, leader);
-        }, await LeaderAsync()),
-        async () => Parted("the leader hears but is not heard", async (leader, one, other) =>
+        }),
+        Parted("the leader hears but is not heard", async (leader, one, other) =>
         {
             await Partition.CutAsync(leader, one);
             await Partition.CutAsync(leader, other);
-        }, await LeaderAsync()),
-        async () => Parted(
-            "the leader and a follower meet only through the other", (leader, one, _) => Partition.CutBothAsync(leader, one),
-            await LeaderAsync()),
-        async () => Parted(
-            "one follower is not heard by the leader", (leader, one, _) => Partition.CutAsync(one, leader), await LeaderAsync()),
-        async () => Stalled("the leader's disk stalls", await LeaderAsync()),
-        async () => Stalled("a follower's disk stalls", await FollowerAsync()),
+        }),
+        Parted("the leader and a follower meet only through the other", (leader, one, _) => Partition.CutBothAsync(leader, one)),
+        Parted("one follower is not heard by the leader", (leader, one, _) => Partition.CutAsync(one, leader)),
+        Kind("the leader's disk stalls", LeaderAsync, Stalled),
+        Kind("a follower's disk stalls", FollowerAsync, Stalled),
     ];
+
+    /// <summary>Returns the fault with this name, for the replicas' present roles.</summary>
+    public Task<ReplicaFault> OfAsync(string name) => Named.Single(kind => kind.Name == name).Make();
 
     public async Task<int> LeaderAsync() => await cluster.WaitForLeaderAsync(Cluster.AllReplicas);
 
@@ -73,10 +73,13 @@ public sealed class ReplicaFaults(Cluster cluster, Random random)
     private ReplicaFault Stalled(string name, int replica) =>
         new($"{name}: lb-{replica}", cluster.Disk(replica).StallAsync, cluster.Disk(replica).ResumeAsync);
 
-    private ReplicaFault Parted(string name, Func<int, int, int, Task> cut, int leader)
+    private (string, Func<Task<ReplicaFault>>) Parted(string name, Func<int, int, int, Task> cut) => Kind(name, LeaderAsync, (_, leader) =>
     {
         var one = Follower(leader);
         var other = Cluster.AllReplicas.Remove(leader).Remove(one)[0];
         return new($"{name}: lb-{leader} leads, lb-{one}, lb-{other}", () => cut(leader, one, other), Partition.HealAsync);
-    }
+    });
+
+    private static (string, Func<Task<ReplicaFault>>) Kind(string name, Func<Task<int>> replica, Func<string, int, ReplicaFault> fault) =>
+        (name, async () => fault(name, await replica()));
 }

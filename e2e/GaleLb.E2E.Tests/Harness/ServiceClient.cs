@@ -62,6 +62,17 @@ public sealed class Load : IAsyncDisposable
     public Load(ServiceClient client, TimeSpan interval, IReadOnlyList<IPEndPoint> through) =>
         _running = Task.Run(() => RunAsync(client, interval, through));
 
+    /// <summary>No request begins while so many are under way, so that a slow machine is not overloaded more and more.</summary>
+    public int RunningMax { get; init; } = int.MaxValue;
+
+    /// <summary>Waits until this number of requests have begun and ended, with or without success.</summary>
+    public Task ContinueAsync(int requests)
+    {
+        var since = DateTime.UtcNow;
+        return Eventually.HoldsAsync(
+            $"{requests} more requests have ended", () => Task.FromResult(_answers.Count(answer => answer.At > since) >= requests));
+    }
+
     /// <summary>Ends the load and returns all results, ordered by the start of the requests.</summary>
     public async Task<ImmutableArray<Answer>> StopAsync()
     {
@@ -83,7 +94,11 @@ public sealed class Load : IAsyncDisposable
         for (var number = 0; !_stop.IsCancellationRequested; number++)
         {
             var next = through[number % through.Count];
-            running.Add(Task.Run(async () => _answers.Enqueue(await client.GetAsync(next))));
+            if (running.Count < RunningMax)
+            {
+                running.Add(Task.Run(async () => _answers.Enqueue(await client.GetAsync(next))));
+            }
+
             running.RemoveAll(task => task.IsCompletedSuccessfully);
             var ahead = (interval * number) - watch.Elapsed;
             if (ahead > TimeSpan.Zero)

@@ -11,7 +11,7 @@ public sealed class SevereFaults(Cluster cluster, OrderClients clients, Random r
     private const int MissedBytes = 60 << 20;
     private const int WalSegmentBytes = 16 << 20;
     private static readonly TimeSpan HeadStartMax = TimeSpan.FromSeconds(1.5);
-    private static readonly TimeSpan FloodLimit = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan FloodLimit = TimeSpan.FromMinutes(5);
 
     /// <summary>Every kind, by the name of its test.</summary>
     public ImmutableDictionary<string, Func<Task<ReplicaFault>>> Kinds => new Dictionary<string, Func<Task<ReplicaFault>>>
@@ -89,7 +89,9 @@ public sealed class SevereFaults(Cluster cluster, OrderClients clients, Random r
     {
         var member = await cluster.Api(by).FormerMemberAsync(replica);
         await cluster.WaitForLeaderAsync(Cluster.AllReplicas.Remove(replica));
-        var replaced = await Command.InAsync(Topology.Replica(by), Repository.Binary("galectl"), "cluster", "replace", member);
+        string[] token = cluster.Shape.IsSecured ? [$"GALECTL_TOKEN_FILE={cluster.Credentials.OrderTokenFile}"] : [];
+        var replaced = await Command.InAsync(
+            Topology.Replica(by), "env", [.. token, Repository.Binary("galectl"), "cluster", "replace", member]);
         replaced.ExitCode.Should().Be(0, "{0}", replaced);
         await Eventually.HoldsAsync($"lb-{replica} votes again", async () =>
             (await cluster.Api(by).GetAsync("/api/v1/cluster")).GetProperty("members").EnumerateArray()

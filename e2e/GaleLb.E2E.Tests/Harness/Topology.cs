@@ -99,10 +99,10 @@ public sealed class Topology : IAsyncDisposable
 
     /// <summary>Returns the configuration of a replica with its data directory below <paramref name="directory"/>.</summary>
     public static Task<string> ReplicaConfigAsync(int replica, string directory, params IEnumerable<string> settings) =>
-        Command.SucceedAsync("env", [.. settings, .. Arguments("lb-config", $"{replica}", directory)]);
+        Command.SucceedAsync("env", [.. Timeouts.Generous, .. settings, .. Arguments("lb-config", $"{replica}", directory)]);
 
     public static Task<string> NodeConfigAsync(int node, params IEnumerable<string> settings) =>
-        Command.SucceedAsync("env", [.. settings, .. Arguments("node-config", $"{node}")]);
+        Command.SucceedAsync("env", [.. Timeouts.Generous, .. settings, .. Arguments("node-config", $"{node}")]);
 
     /// <summary>Connects or disconnects the private cable of a replica or a node.</summary>
     public static Task PlugAsync(string port, bool plugged) =>
