@@ -1,3 +1,7 @@
+using System.Collections.Immutable;
+using GaleLb.State.Addresses;
+using GaleLb.State.Tests.Simulation.Leases;
+
 namespace GaleLb.State.Tests.Simulation;
 
 /// <summary>Causes the faults of one run.</summary>
@@ -33,7 +37,7 @@ internal sealed class FaultInjector
         FaultKinds kind = _world.Pick(
         [
             FaultKinds.Partitions, FaultKinds.Crashes, FaultKinds.Pauses, FaultKinds.Transfers, FaultKinds.Successions,
-            FaultKinds.Membership,
+            FaultKinds.Membership, FaultKinds.Fitness,
         ]);
         if (Kinds.HasFlag(kind))
             Cause(kind, DrawVictim(), _world.Between(50, 1500));
@@ -71,9 +75,23 @@ internal sealed class FaultInjector
                 for (int changes = _world.Pick([1, 2, 3]); changes > 0; changes--)
                     _world.After(_world.Between(0, 200), () => _world.Leader?.Replica?.ChangeRole(_world.Pick(_world.Machines).Id));
                 break;
+            case FaultKinds.Fitness:
+                foreach (Machine machine in _world.Machines)
+                    machine.Fitness = DrawFitness(isImpaired: machine == victim || _world.Random.Next(4) == 0);
+                break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(kind), kind, "This kind of fault is no event.");
         }
+    }
+
+    /// <summary>An impaired replica has an outdated table, or reaches only some of two nodes.</summary>
+    private ReplicaFitness DrawFitness(bool isImpaired)
+    {
+        bool isOutdated = isImpaired && _world.Random.Next(3) == 0;
+        int answering = isImpaired && !isOutdated ? _world.Pick([0, 0, 1]) : 2;
+        ImmutableDictionary<string, ServiceReach> services =
+            ImmutableDictionary<string, ServiceReach>.Empty.Add(AddressCommands.Web.Name, new ServiceReach(2, answering, answering == 0));
+        return ReplicaFitness.Unknown with { TakesAddresses = true, IsCurrent = !isOutdated, IsOutdated = isOutdated, Services = services };
     }
 
     private void Transfer(TimeSpan delay, Machine to) => _world.After(delay, to, replica => replica.Campaign());

@@ -18,6 +18,7 @@ internal enum FaultKinds
     Successions = 1 << 7,
     Membership = 1 << 8,
     LateProposals = 1 << 9,
+    Fitness = 1 << 10,
 }
 
 internal static class FaultKindNames

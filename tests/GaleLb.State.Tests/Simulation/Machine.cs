@@ -1,3 +1,4 @@
+using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 using GaleLb.State.Tests.Simulation.Leases;
 
@@ -32,6 +33,9 @@ internal sealed class Machine
 
     /// <summary>The running process; null if there is none.</summary>
     public ModelReplica? Replica { get; set; }
+
+    /// <summary>How well it serves clients, as leaders see it.</summary>
+    public ReplicaFitness Fitness { get; set; } = ReplicaFitness.Unknown;
 
     public TimeSpan PausedUntil { get; set; }
 

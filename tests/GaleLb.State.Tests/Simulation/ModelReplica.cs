@@ -26,7 +26,7 @@ internal sealed class ModelReplica : ILeaseReplica
     public ModelReplica(World world, Machine machine)
     {
         (_world, _machine) = (world, machine);
-        _granter = new LeaseGranter(this, world.Random, world.Bug);
+        _granter = new LeaseGranter(this, world.Random, world.Bug, FitnessOf);
         // An earlier process may have confirmed leaders until now.
         _confirmed = (machine.Term, Clock, Clock);
     }
@@ -105,6 +105,9 @@ internal sealed class ModelReplica : ILeaseReplica
             Append(_machine.Log.Append(term, Members), "it leads");
         });
     }
+
+    /// <summary>A new source address has no holder.</summary>
+    private ReplicaFitness FitnessOf(MemberId member) => member.IsNone ? ReplicaFitness.Unknown : _world.Find(member).Fitness;
 
     private void Tick()
     {

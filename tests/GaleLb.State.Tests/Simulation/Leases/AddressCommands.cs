@@ -11,7 +11,7 @@ namespace GaleLb.State.Tests.Simulation.Leases;
 /// <summary>The commands with which operators and replicas create, move and remove addresses.</summary>
 internal static class AddressCommands
 {
-    private static readonly ServiceDefinition Web = new(
+    public static readonly ServiceDefinition Web = new(
         "web", [IPAddress.Parse("192.0.2.1"), IPAddress.Parse("2001:db8::1")], 443, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple,
         443);
 

@@ -5,16 +5,19 @@ using GaleLb.State.Log;
 namespace GaleLb.State.Tests.Simulation.Leases;
 
 /// <summary>Calls the production <see cref="AddressLeases"/> as <c>AddressLeader</c> of gale-lb does, but with callbacks.</summary>
-internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBug bug)
+/// <param name="fitnessOf">How well each replica serves clients; null if that is unknown.</param>
+internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBug bug, Func<MemberId, ReplicaFitness>? fitnessOf = null)
 {
     /// <summary>Two heartbeats.</summary>
     private static readonly TimeSpan ConfirmedBeforeMax = AddressLeases.Interval * 2;
 
-    private readonly AddressLeases _leases = new();
+    private static readonly TimeSpan ComparisonInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly AddressLeases _leases = new() { FitnessOf = fitnessOf ?? (_ => ReplicaFitness.Unknown) };
 
     /// <summary>The last term in which a read barrier has succeeded.</summary>
     private Term _confirmedTerm;
-    private TimeSpan _decidesAt;
+    private TimeSpan _decidesAt, _comparesAt;
 
     private TimeSpan Now => bug == LeaseBug.ReassignEarly ? replica.Clock * 2 : replica.Clock;
 
@@ -93,14 +96,23 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
             request = request with { Term = term, SinceEarlierLeader = TimeSpan.FromMinutes(1) };
         ClusterState state = replica.State;
         LeaseAnswer? answer = _leases.Answer(term, state, request, receivedAt);
-        if (answer is null || Now < _decidesAt)
-            return answer;
-        foreach (AssignAddress decided in _leases.Decide(state, () => replica.Members, Now))
+        if (answer is not null)
+            Propose(state);
+        return answer;
+    }
+
+    private void Propose(ClusterState state)
+    {
+        foreach (AssignAddress decided in Now < _decidesAt ? [] : _leases.Decide(state, () => replica.Members, Now))
         {
             _decidesAt = Now + AddressLeases.Interval;
             replica.Propose(decided);
         }
 
-        return answer;
+        if (Now < _comparesAt)
+            return;
+        _comparesAt = Now + ComparisonInterval;
+        foreach (MoveAddress move in _leases.FindBetterHolders(state, () => replica.Members, Now))
+            replica.Propose(move);
     }
 }
