@@ -4,7 +4,7 @@ namespace GaleLb.Consensus.Tests.Campaign;
 
 /// <summary>
 /// Requires that writes are acknowledged again within ten election timeouts, whenever a majority with complete logs and working disks can
-/// talk in both directions.
+/// talk in both directions. In the same time, a leader must notice the later term of a member.
 /// </summary>
 internal sealed class LivenessOracle(TestCluster cluster, IReadOnlyList<Machine> machines, FaultyNetwork network, PunctualClock clock)
 {
@@ -12,6 +12,7 @@ internal sealed class LivenessOracle(TestCluster cluster, IReadOnlyList<Machine>
 
     private int _acknowledged = -1;
     private long _since;
+    private (Term? Term, long Since) _outdated;
 
     /// <summary>Whether the replicas must have a leader soon.</summary>
     public bool IsDue { get; private set; }
@@ -19,16 +20,32 @@ internal sealed class LivenessOracle(TestCluster cluster, IReadOnlyList<Machine>
     /// <summary>For how many election timeouts nothing was acknowledged although it was due.</summary>
     public long Waited => clock.Timeouts - _since;
 
-    public bool IsViolated => Waited > TimeoutsMax;
+    public string? Violation =>
+        Waited > TimeoutsMax ? $"liveness: no write was acknowledged for {Waited} election timeouts, although a majority works"
+        : _outdated.Term is { } term && clock.Timeouts - _outdated.Since > TimeoutsMax
+            ? $"liveness: the leader of term {term} has ignored the later term of a member for {TimeoutsMax} election timeouts"
+            : null;
 
     /// <summary>Called periodically with the number of acknowledged writes.</summary>
     public void Observe(int acknowledged)
     {
+        if (OutdatedTerm() is var term && term != _outdated.Term)
+            _outdated = (term, clock.Timeouts);
         IsDue = CanWork();
         if (IsDue && acknowledged == _acknowledged)
             return;
         _acknowledged = acknowledged;
         _since = clock.Timeouts;
+    }
+
+    /// <summary>Returns the term of a leader that can talk to a member with a later one; null if there is none.</summary>
+    private Term? OutdatedTerm()
+    {
+        (TestCluster.Node Node, ReplicaStatus Status)[] able =
+            [.. cluster.Running.Where(n => network.IsCalm && machines[n.Number].DiskFaults == 0).Select(n => (n, n.Replica.Status))];
+        return able.Where(leader => leader.Status.Role == RaftRole.Leader && able.Any(
+                m => m.Status.Term > leader.Status.Term && leader.Status.Membership.IsVoter(m.Status.Self) && AreConnected([leader, m])))
+            .Select(leader => (Term?)leader.Status.Term).FirstOrDefault();
     }
 
     private bool CanWork()

@@ -234,11 +234,8 @@ internal sealed class Storm : IAsyncDisposable
         _cluster.Introduce(_network.IsOpen);
         _liveness.Observe(_clients.Acknowledged);
         TraceState();
-        if (_liveness.IsViolated)
-        {
-            throw new LivenessException(
-                $"liveness: no write was acknowledged for {_liveness.Waited} election timeouts, although a majority works");
-        }
+        if (_liveness.Violation is { } violation)
+            throw new LivenessException(violation);
     }
 
     private void Trace(string text) => _trace?.Invoke($"seed {_plan.Seed} {Now,6} ms  {text}");
