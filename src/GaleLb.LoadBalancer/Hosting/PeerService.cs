@@ -69,23 +69,6 @@ internal sealed class PeerService(
         return new ExchangeSummary { Received = received };
     }
 
-    /// <summary>Handles a message from a connection for heartbeats.</summary>
-    /// <exception cref="InvalidDataException">The message is malformed, or the member may not send it.</exception>
-    public void Take(MemberId caller, RaftFrame frame)
-    {
-        Message message = MessageCodec.Decode(frame.Message.Memory);
-        if (message.From != caller || network.Directory.Find(caller) is not { Refusal: null })
-            throw new InvalidDataException($"{caller} is not admitted, or sent a message from {message.From}");
-        try
-        {
-            Take(caller, message, frame);
-        }
-        catch (FormatException e)
-        {
-            throw new InvalidDataException(e.Message, e);
-        }
-    }
-
     private void Take(MemberId caller, Message message, RaftFrame frame)
     {
         receive(message);

@@ -55,7 +55,7 @@ internal sealed class ObservationForwarder(
         if (status.Leader.IsNone || status.Role == RaftRole.Leader || network.Link(status.Leader) is not { } link)
             return;
         List<ReceivedHeartbeat> unsent = desk.TakeUnsent(BatchMax);
-        if (unsent.Count == 0 && network.TakesHeartbeats(status.Leader))
+        if (unsent.Count == 0 && network.TakesEmptyBatches(status.Leader))
         {
             Volatile.Write(ref _upToDate, status.Leader.Value);
             return;

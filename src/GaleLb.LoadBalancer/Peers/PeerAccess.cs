@@ -25,25 +25,20 @@ internal sealed class PeerAccess(
     }
 
     /// <summary>Whether the caller is the replica at the given endpoint, "ip:port".</summary>
-    public bool IsOf(string endpoint, HttpContext context) =>
-        IsOf(endpoint, context.Connection.RemoteIpAddress, context.Connection.ClientCertificate);
-
-    /// <summary>Whether a connection for heartbeats comes from the replica that it names. Logs and counts others.</summary>
-    public bool Admits(PeerRecord? peer, BlockingClient client)
+    public bool IsOf(string endpoint, HttpContext context)
     {
-        // It has not introduced itself since this replica started, or was refused then.
-        if (peer is not { Refusal: null })
-            return false;
-        if (IsOf(peer.Address, client.Address, client.Certificate))
-            return true;
-        Refuse(CallerAddress.Normalize(client.Address), $"it cannot send heartbeats as {peer.Address}");
-        return false;
+        IPAddress address = IPEndPoint.Parse(endpoint).Address;
+        X509Certificate2? certificate = context.Connection.ClientCertificate;
+        return mutualTls
+            ? certificate?.MatchesHostname(address.ToString(), allowWildcards: false, allowCommonName: false) == true
+            : address.Equals(CallerAddress.Normalize(context.Connection.RemoteIpAddress));
     }
 
     /// <summary>Logs and counts a caller that is not allowed, and returns the error for it.</summary>
     public RpcException Refuse(HttpContext context, string reason)
     {
-        Refuse(CallerAddress.Normalize(context.Connection.RemoteIpAddress), reason);
+        IPAddress? caller = CallerAddress.Normalize(context.Connection.RemoteIpAddress);
+        refusals.Add(ListenerKind.Peer, mutualTls ? RefusalReason.Certificate : RefusalReason.Address, caller!, reason);
         return new RpcException(new Status(StatusCode.PermissionDenied, reason));
     }
 
@@ -51,15 +46,4 @@ internal sealed class PeerAccess(
     public string Shown(HttpContext context) => mutualTls
         ? $"the replica that the certificate {context.Connection.ClientCertificate?.Subject} names"
         : $"{CallerAddress.Normalize(context.Connection.RemoteIpAddress)}";
-
-    private void Refuse(IPAddress? caller, string reason) =>
-        refusals.Add(ListenerKind.Peer, mutualTls ? RefusalReason.Certificate : RefusalReason.Address, caller!, reason);
-
-    private bool IsOf(string endpoint, IPAddress? caller, X509Certificate2? certificate)
-    {
-        IPAddress address = IPEndPoint.Parse(endpoint).Address;
-        return mutualTls
-            ? certificate?.MatchesHostname(address.ToString(), allowWildcards: false, allowCommonName: false) == true
-            : address.Equals(CallerAddress.Normalize(caller));
-    }
 }

@@ -30,13 +30,7 @@ internal sealed class PeerLink : IAsyncDisposable
     private const int QueuedMessagesMax = 4096;
 
     private readonly PeerNetwork _network;
-    private readonly RpcChannelOptions _options;
     private readonly RpcChannel _channel;
-    private readonly Lock _gate = new();
-    private HeartbeatConnection? _heartbeats;
-
-    /// <summary>When the last connection for heartbeats was opened.</summary>
-    private long? _connectedAt;
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<Message> _outgoing = Channel.CreateBounded<Message>(
         new BoundedChannelOptions(QueuedMessagesMax) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
@@ -56,7 +50,6 @@ internal sealed class PeerLink : IAsyncDisposable
         _time = options.Time;
         Address = address;
         _network = network;
-        _options = options;
         _channel = new RpcChannel(options);
         Client = new PeerServiceClient(_channel);
     }
@@ -78,49 +71,14 @@ internal sealed class PeerLink : IAsyncDisposable
     }
 
     /// <summary>Never blocks.</summary>
-    public void Send(Message message)
-    {
-        if (message is not CalledMessage { IsAnswer: false, Body: AppendRequest { Entries.IsEmpty: true } } || !TrySendHeartbeat(message))
-            _outgoing.Writer.TryWrite(message);
-    }
+    public void Send(Message message) => _outgoing.Writer.TryWrite(message);
 
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        lock (_gate)
-            _heartbeats?.Dispose();
         await Task.WhenAll(_introducing, _exchanging).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _channel.Dispose();
         _stop.Dispose();
-    }
-
-    /// <summary>Sends a heartbeat without gRPC. Returns false if it cannot, as for the first one, which opens a connection.</summary>
-    private bool TrySendHeartbeat(Message message)
-    {
-        HeartbeatConnection? heartbeats;
-        lock (_gate)
-        {
-            if (_heartbeats is null || _heartbeats.IsOver || _heartbeats.Peer != message.To)
-            {
-                Connect(message.To);
-                return false;
-            }
-
-            heartbeats = _heartbeats;
-        }
-
-        return heartbeats.IsReady && heartbeats.TrySend(_network.Pack(message));
-    }
-
-    private void Connect(MemberId peer)
-    {
-        bool isTooEarly = _connectedAt is { } last && _time.GetElapsedTime(last) < RetryDelayMax;
-        if (_stop.IsCancellationRequested || isTooEarly || !_network.TakesHeartbeats(peer))
-            return;
-        _connectedAt = _time.GetTimestamp();
-        _heartbeats?.Dispose();
-        _heartbeats = new HeartbeatConnection(_options, _network.Self, peer, answer => _network.HeartbeatAnswered(peer, answer));
-        _heartbeats.Start();
     }
 
     private async Task IntroduceForeverAsync(CancellationToken stop)

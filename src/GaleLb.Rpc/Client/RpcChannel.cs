@@ -51,7 +51,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
     /// <summary>Closes the connections and cancels calls in progress.</summary>
     public void Dispose() => _channel.Dispose();
 
-    internal static SslClientAuthenticationOptions ClientOptions(string host, TlsIdentity tls) => new()
+    private static SslClientAuthenticationOptions ClientOptions(string host, TlsIdentity tls) => new()
     {
         TargetHost = host,
         ClientCertificateContext = tls.CertificateContext,

@@ -57,7 +57,7 @@ public static class TlsListening
     }
 
     /// <param name="refused">Called with the reason if the client's certificate is not accepted.</param>
-    internal static SslServerAuthenticationOptions ServerOptions(
+    private static SslServerAuthenticationOptions ServerOptions(
         TlsIdentity tls, SslApplicationProtocol protocol, bool required, Action<string> refused) => new()
         {
             ServerCertificateContext = tls.CertificateContext,

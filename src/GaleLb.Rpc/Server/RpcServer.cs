@@ -4,18 +4,15 @@ using GaleLb.Rpc.Security;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
 
 namespace GaleLb.Rpc.Server;
 
@@ -84,11 +81,6 @@ public sealed class RpcServer : IAsyncDisposable
         // gRPC does not limit the size of decompressed messages.
         builder.Services.PostConfigure<GrpcServiceOptions>(grpc => grpc.CompressionProviders.Clear());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
-        if (_options.ServeOther is { } serve)
-        {
-            builder.Services.AddSingleton<IConnectionListenerFactory>(services => new SharedListener.Factory(
-                () => new BlockingServer(_options, serve), services.GetRequiredService<IOptions<SocketTransportOptions>>()));
-        }
         WebApplication application = builder.Build();
         application.Use(new CallGate(_options, application.Lifetime.ApplicationStopping).PassAsync);
         foreach (Action<ServiceBinderBase> service in _services)

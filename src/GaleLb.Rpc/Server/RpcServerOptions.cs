@@ -47,12 +47,6 @@ public sealed class RpcServerOptions
     /// <summary>How long a stop waits for calls that ignore their cancellation token.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// Called with each client that has connected with <see cref="Client.BlockingConnection"/>, and must decide within some seconds.
-    /// Returns what serves the client; null to disconnect it, as does an <see cref="IOException"/>. Null: there are no such clients.
-    /// </summary>
-    public Func<BlockingClient, Action?>? ServeOther { get; init; }
-
     /// <summary>Called with the method's path when a service throws an unexpected exception. The caller gets UNKNOWN.</summary>
     public Action<string, Exception>? Failed { get; init; }
 }

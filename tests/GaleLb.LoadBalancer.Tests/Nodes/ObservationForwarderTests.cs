@@ -82,12 +82,24 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
         _received.Should().ContainSingle();
     }
 
+    [Fact]
+    public async Task Leaving_LeaderOfRelease1058177e_HasAnEmptyBatch()
+    {
+        Introduction introduction = _leader.Introduction;
+        (introduction.TakesEmptyBatches, introduction.TakesHeartbeats) = (false, true);
+        _side.Meet(introduction);
+
+        await RoundAsync();
+
+        Leave(_leader).Should().NotBeNull();
+    }
+
     /// <summary>It expects empty batches on the stream, since it does not know of those in other messages.</summary>
     [Fact]
     public async Task Round_LeaderOfAnEarlierRelease_GetsEmptyBatchesOnTheStream()
     {
         List<ObservationBatch> received = [];
-        _leader.TakesHeartbeats = false;
+        _leader.TakesEmptyBatches = false;
         _side.Meet(_leader.Introduction);
         _leader.Observed = async (batches, answers) =>
         {

@@ -39,8 +39,8 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     /// <summary>Handles an open stream of flows. Null: the replica takes none, or does not know of them.</summary>
     public Func<IAsyncEnumerable<FlowBatch>, IServerStreamWriter<FlowsCopied>, Task>? Copied { get; set; }
 
-    /// <summary>Whether it takes heartbeats without gRPC. Earlier releases do not.</summary>
-    public bool TakesHeartbeats { get; set; } = true;
+    /// <summary>Whether it takes empty batches of observations with other messages. Earlier releases do not.</summary>
+    public bool TakesEmptyBatches { get; set; } = true;
 
     /// <summary>Called for each introduction of another replica.</summary>
     public Action Introduced { get; set; } = () => { };
@@ -62,7 +62,7 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
         Consensus = "dotnext",
         StateVersionMax = State.ClusterState.StateVersionMax,
         TakesFlows = Copied is not null,
-        TakesHeartbeats = TakesHeartbeats,
+        TakesEmptyBatches = TakesEmptyBatches,
     };
 
     public override Task<Introduction> Introduce(Introduction request, ServerCallContext context)

@@ -1,4 +1,3 @@
-using System.Security.Authentication;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;
@@ -25,7 +24,6 @@ public sealed class CertificateUrlTests : IDisposable
         using RpcChannel channel = ChannelTo(server, identity);
 
         (await CallAsync(channel, "abc")).Index.Should().Be(3);
-        Echo(server, identity).Should().Be(7);
 
         identity.CheckOwn(DateTimeOffset.UtcNow, isCalled: true).Fault.Should().BeNull();
         urls.Fetches.Should().Be(0);
@@ -53,7 +51,6 @@ public sealed class CertificateUrlTests : IDisposable
         using RpcChannel channel = ChannelTo(server, client);
 
         (await FailureOf(CallAsync(channel))).StatusCode.Should().BeOneOf(StatusCode.Unavailable, StatusCode.Internal);
-        server.Invoking(s => Echo(s, client)).Should().Throw<IOException>();
 
         urls.Fetches.Should().Be(0);
     }
@@ -68,7 +65,6 @@ public sealed class CertificateUrlTests : IDisposable
         using RpcChannel channel = ChannelTo(server, client);
 
         (await FailureOf(CallAsync(channel))).StatusCode.Should().Be(StatusCode.Unavailable);
-        server.Invoking(s => Echo(s, client)).Should().Throw<AuthenticationException>();
 
         urls.Fetches.Should().Be(0);
     }
@@ -78,19 +74,6 @@ public sealed class CertificateUrlTests : IDisposable
         {
             EndPoints = [AnyPort],
             Tls = identity,
-            ServeOther = client => () => client.Stream.CopyTo(client.Stream),
             Time = new ManualTime(),
         });
-
-    /// <summary>Sends a byte over a connection without gRPC, and returns the answer.</summary>
-    private static byte Echo(RpcServer server, TlsIdentity client)
-    {
-        using Stream stream =
-            BlockingConnection.Open(
-                new RpcChannelOptions { Host = "127.0.0.1", Port = server.EndPoints[0].Port, Tls = client, Time = new ManualTime() });
-        byte[] bytes = [7];
-        stream.Write(bytes);
-        stream.ReadExactly(bytes);
-        return bytes[0];
-    }
 }

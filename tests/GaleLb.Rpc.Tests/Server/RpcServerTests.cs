@@ -227,16 +227,14 @@ public sealed class RpcServerTests
         }
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task StartAsync_PortInUse_ThrowsAndNamesIt(bool isShared)
+    [Fact]
+    public async Task StartAsync_PortInUse_ThrowsAndNamesIt()
     {
         using TcpListener taken = new(IPAddress.Loopback, 0);
         taken.Start();
         IPEndPoint endPoint = (IPEndPoint)taken.LocalEndpoint;
         await using RpcServer server = new(
-            new RpcServerOptions { EndPoints = [endPoint], ServeOther = isShared ? static _ => null : null, Time = new ManualTime() });
+            new RpcServerOptions { EndPoints = [endPoint], Time = new ManualTime() });
 
         Func<Task> start = () => server.StartAsync();
 
@@ -245,15 +243,14 @@ public sealed class RpcServerTests
 
     /// <summary>The server only binds these addresses, which are reserved for documentation. Nothing is sent to them.</summary>
     [Theory]
-    [InlineData(false, "192.0.2.77")]
-    [InlineData(true, "192.0.2.77")]
-    [InlineData(true, "2001:db8::77")]
-    public async Task StartAsync_AddressHasExpiredSinceItWasRead_ServesOnTheOthers(bool isShared, string expired)
+    [InlineData("192.0.2.77")]
+    [InlineData("2001:db8::77")]
+    public async Task StartAsync_AddressHasExpiredSinceItWasRead_ServesOnTheOthers(string expired)
     {
         ListenAddresses addresses = new([Replica.AnyPort, new IPEndPoint(IPAddress.Parse(expired), 0)], () => []);
 
         await using RpcServer server = await new Replica().StartAsync(
-            new RpcServerOptions { EndPoints = addresses, ServeOther = isShared ? static _ => null : null, Time = new ManualTime() });
+            new RpcServerOptions { EndPoints = addresses, Time = new ManualTime() });
 
         using RpcChannel channel = Replica.ChannelTo(server);
         (await Replica.CallAsync(channel, "abc")).Index.Should().Be(3);
