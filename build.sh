@@ -607,6 +607,10 @@ verb_e2e() {
 	need_root e2e
 	build_all release
 	build_tests
+	if [[ ${1:-} =~ Search|Faults|DuringEachFault ]]; then
+		export GALE_E2E_FAULT_SEED=${GALE_E2E_FAULT_SEED:-$RANDOM}
+		echo "GALE_E2E_FAULT_SEED=$GALE_E2E_FAULT_SEED"
+	fi
 	if (($#)); then run_tests --partial --filter "$1" e2e/GaleLb.E2E.Tests; else run_tests --filter "$no_campaigns" e2e/GaleLb.E2E.Tests; fi
 	totals
 }
