@@ -46,6 +46,7 @@ public abstract class FaultSearch(SearchFixture fixture, ITestOutputHelper outpu
 
 /// <summary>The search with default settings.</summary>
 [Trait("Category", "Faults")]
+[Trait("Category", "Search")]
 public sealed class FaultSearchTests(SearchFixture fixture, ITestOutputHelper output)
     : FaultSearch(fixture, output), IClassFixture<SearchFixture>;
 
@@ -55,6 +56,7 @@ public sealed class LeaseReadSearchFixture : SearchFixture
 }
 
 /// <summary>The search while the leader answers reads without asking the others.</summary>
+[Trait("Category", "Search")]
 public sealed class LeaseReadSearchTests(LeaseReadSearchFixture fixture, ITestOutputHelper output)
     : FaultSearch(fixture, output), IClassFixture<LeaseReadSearchFixture>;
 
@@ -64,5 +66,6 @@ public class TlsSearchFixture : SearchFixture
 }
 
 /// <summary>The search with mutual TLS and tokens.</summary>
+[Trait("Category", "Search")]
 public sealed class TlsSearchTests(TlsSearchFixture fixture, ITestOutputHelper output)
     : FaultSearch(fixture, output), IClassFixture<TlsSearchFixture>;

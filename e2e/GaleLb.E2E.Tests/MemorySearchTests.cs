@@ -14,6 +14,7 @@ public sealed class MemorySearchFixture : TlsSearchFixture
 /// <summary>Watches the memory of replicas during writes, reads and random faults that end no process.</summary>
 /// <remarks>It takes GALE_E2E_MEMORY_MINUTES, in equal parts, so that the test run does not count as hung.</remarks>
 [Trait(ParallelTestFramework.First, "")]
+[Trait("Category", "Search")]
 public sealed class MemorySearchTests(MemorySearchFixture fixture, ITestOutputHelper output)
     : SearchTests(fixture, output), IClassFixture<MemorySearchFixture>
 {

@@ -11,7 +11,7 @@ public class SearchFixture : ClusterFixture
 }
 
 /// <summary>Base of tests whose faults are drawn from <see cref="Campaign.Seed"/>.</summary>
-[Trait("Category", "Search")]
+/// <remarks>Each class needs the trait Category=Search: one that has other traits inherits none.</remarks>
 public abstract class SearchTests(SearchFixture fixture, ITestOutputHelper output) : FaultTests(fixture, output)
 {
     /// <summary>How long a fault lasts on average.</summary>
