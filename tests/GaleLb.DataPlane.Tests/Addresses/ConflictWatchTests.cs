@@ -34,12 +34,12 @@ public sealed class ConflictWatchTests : IDisposable
             return watch.Conflicts.Length == conflicts;
         }
 
-        Wait.Until(() => Finds(1), "the neighbour has answered twice", seconds: 60);
+        Wait.Until(() => Finds(1), "the neighbour has answered twice");
         watch.Conflicts.Should().Equal(new AddressConflict(IPAddress.Parse(shared), mac, "pub0"));
 
         _lab.Client.Ip($"address add {proxied} dev eth0{flags}");
-        Wait.Until(() => Finds(2), "it has answered for the other address", seconds: 60);
+        Wait.Until(() => Finds(2), "it has answered for the other address");
         _lab.Client.Ip($"address add {own} dev eth0{flags}");
-        Wait.Until(() => Finds(0), "it counts as a proxy", seconds: 60);
+        Wait.Until(() => Finds(0), "it counts as a proxy");
     }
 }

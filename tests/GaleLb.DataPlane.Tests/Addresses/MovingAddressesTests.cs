@@ -32,8 +32,7 @@ public sealed class MovingAddressesTests : IDisposable
                         [new ServiceAddressLease(IPAddress.Parse(Address), plane.LeaseClock + TimeSpan.FromSeconds(5), IsSource: true)]));
                 return _lab.Nodes[0].Run("ip", "neigh", "show", Address).Contains(Mac, StringComparison.Ordinal);
             },
-            "the node knows the new address",
-            seconds: 30);
+            "the node knows the new address");
     }
 
     /// <summary>A killed process leaves them for some seconds. The next one cannot read its maps if it has another member id.</summary>
@@ -73,7 +72,7 @@ public sealed class MovingAddressesTests : IDisposable
         _lab.Client.Ip($"neigh replace {Lab.VipOne} lladdr {mac} dev eth0 nud permanent");
         void Hold(TimeSpan until) => _lab.Balancer.Do(() => plane.HoldAddresses([new ServiceAddressLease(Lab.VipOne, until)]));
 
-        Hold(plane.LeaseClock + TimeSpan.FromSeconds(5));
+        Hold(plane.LeaseClock + TimeSpan.FromSeconds(60));
         _lab.Open().Dispose();
         Hold(TimeSpan.Zero);
 

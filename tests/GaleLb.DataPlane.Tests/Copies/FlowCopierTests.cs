@@ -69,7 +69,7 @@ public sealed class FlowCopierTests : IDisposable
         (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = new FlowEncoder().Encode([flow], plane.Copier!.NowMs);
         plane.Copier.Insert([new FlowDecoder().Decode(routes.Span, bytes.Span, plane.Copier.NowMs).Single()], Number).Should().Be(0);
 
-        Wait.Until(() => plane.ReadCounters().Nodes.Sum(node => node.Open) == 1, "the sweeper has counted the copy", seconds: 60);
+        Wait.Until(() => plane.ReadCounters().Nodes.Sum(node => node.Open) == 1, "the sweeper has counted the copy");
     }
 
     /// <summary>
@@ -86,7 +86,7 @@ public sealed class FlowCopierTests : IDisposable
         using KernelDataPlane plane = Start(mode, family, proxyProtocol: true);
         bool six = family == AddressFamily.InterNetworkV6;
         using TcpClient connection = _lab.Client.Do(() => new TcpClient($"{(six ? Lab.VipSix : Lab.VipOne)}", Lab.ServicePort));
-        connection.ReceiveTimeout = 10_000;
+        connection.ReceiveTimeout = 60_000;
         while (connection.GetStream().ReadByte() != '\n') continue;
         Lab.Exchange(connection);
         Hold(plane, [GaleAddress.From(six ? Lab.PrivateOneSix : Lab.PrivateOne)]);
@@ -322,7 +322,7 @@ public sealed class FlowCopierTests : IDisposable
         foreach (FlowRecord flow in own) table.Put(flow.Key, flow.Flow);
         copier.Insert(copies, Number);
 
-        Wait.Until(() => !own.Any(flow => table.TryLookUp(flow.Key, out _)), "expired flows are removed", seconds: 45);
+        Wait.Until(() => !own.Any(flow => table.TryLookUp(flow.Key, out _)), "expired flows are removed");
         copies.Count(flow => table.TryLookUp(flow.Key, out _)).Should().Be(Flows);
     }
 

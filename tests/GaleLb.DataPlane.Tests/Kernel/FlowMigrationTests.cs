@@ -65,7 +65,7 @@ public sealed class FlowMigrationTests
     {
         using Lab lab = new();
         lab.StartServers();
-        StartAndApply(lab, lab.Options()).Dispose();
+        StartAndApply(lab, lab.Options(XdpMode.Native)).Dispose();
         int starting = 0;
         bool moves = false;
         string[] answers = [];
@@ -263,7 +263,7 @@ public sealed class FlowMigrationTests
     {
         PinDirectory pins = PinDirectory.Open(lab.PinDirectory, rollback);
         ProgramSet programs = ProgramSet.Load(
-            lab.Options() with { EstablishedFlows = 1024 }, pins, tcBehind: true, tcMeanwhile: false, rollback);
+            lab.Options() with { EstablishedFlows = 1024 }, pins, tcBehind: false, tcMeanwhile: false, rollback);
         uint sets = programs.Maps.Flows.Info.MaxEntries;
         GaleConfig config = programs.Former!.Value with { FlowSets = sets, FlowPortBits = FlowTable.PortBitsFor(sets) };
         return (new FlowMigration(pins, programs.Maps, config, rollback), programs);

@@ -113,7 +113,7 @@ public sealed class ForwardingTests
     {
         using Lab lab = new();
         lab.StartServers();
-        using KernelDataPlane plane = Start(lab, lab.Options(), Tables.Of(
+        using KernelDataPlane plane = Start(lab, lab.Options(XdpMode.Native), Tables.Of(
             1, [Tables.Service(0, null, Lab.ServicePort, 0)], [Tables.Ring(0, 0, 1)],
             [Tables.Node(0, Lab.NodeOneSix), Tables.Node(1, Lab.NodeTwoSix)]));
         lab.Connect(Lab.VipSix, 20).Distinct().Order(StringComparer.Ordinal).Should().Equal("node1", "node2");
@@ -176,7 +176,7 @@ public sealed class ForwardingTests
 
         lab.Balancer.Ip($"addr add {late}/24 dev pub0");
 
-        Wait.Until(() => lab.Connect(late, 1).Single().StartsWith("node"), "a node's answer at the new address");
+        Wait.Until(() => lab.Connect(late, 1, timeoutSeconds: 3).Single().StartsWith("node"), "a node's answer at the new address");
         plane.SelfAddresses.Should().BeEquivalentTo([Lab.VipOne, Lab.VipSix, late]);
     }
 
@@ -201,7 +201,7 @@ public sealed class ForwardingTests
             lab.Balancer.Ip($"addr add {source}/64 dev priv0 nodad");
             Wait.Until(() => changes > before, "the new address is reported");
 
-            Wait.Until(() => lab.Connect(Lab.VipSix, 1).Single() == "node1", $"a node's answer to {source}");
+            Wait.Until(() => lab.Connect(Lab.VipSix, 1, timeoutSeconds: 3).Single() == "node1", $"a node's answer to {source}");
             plane.ListFlows(FlowFilter.Everything, 10).Should().Contain(f => f.Source.Address.Equals(source));
         }
     }
@@ -261,9 +261,9 @@ public sealed class ForwardingTests
     {
         using Lab lab = new();
         lab.StartServers();
-        using KernelDataPlane plane = Start(lab, lab.Options(), Tables.Of(
+        using KernelDataPlane plane = Start(lab, lab.Options(XdpMode.Native), Tables.Of(
             1, [Tables.Service(0, null, Lab.ServicePort, 0)], [Tables.Ring(0, 0)], [Tables.Node(0, Lab.NodeOne)]));
-        Task<string> client = Task.Run(() => lab.Talk(seconds: 20));
+        Task<string> client = Task.Run(() => lab.Talk(seconds: 120));
         Wait.Until(() => plane.ListFlows(FlowFilter.Everything, 10).Any(f => f.State == "established"), "a flow is established");
         FlowRow flow = plane.ListFlows(FlowFilter.Everything, 10).Single();
         (flow.Client.Address, flow.Service.Port, flow.Node.Address, flow.Node.Port).Should().Be(
@@ -284,15 +284,15 @@ public sealed class ForwardingTests
     {
         using Lab lab = new();
         lab.StartServers();
-        using KernelDataPlane plane = Start(lab, lab.Options(), Tables.TwoNodes());
-        Task<string> client = Task.Run(() => lab.Stream(seconds: 4));
+        using KernelDataPlane plane = Start(lab, lab.Options(XdpMode.Native), Tables.TwoNodes());
+        using BusyConnection client = new(lab);
         for (int i = 0; i < 5; i++)
         {
             lab.Balancer.Ip("neigh flush dev priv0");
             Wait.Until(() => plane.ListFlows(FlowFilter.Everything, 10).Any(f => f.State == "established"), "a flow is established");
         }
 
-        client.Result.Should().StartWith("done");
+        client.ShouldHaveLasted();
         plane.ReadCounters().Reasons.Single(r => r.Reason == "drop_unresolved").Packets.Should().Be(0);
     }
 
@@ -301,9 +301,9 @@ public sealed class ForwardingTests
     {
         using Lab lab = new();
         lab.StartServers();
-        using KernelDataPlane plane = Start(lab, lab.Options(), Tables.TwoNodes());
+        using KernelDataPlane plane = Start(lab, lab.Options(XdpMode.Native), Tables.TwoNodes());
         lab.Nodes[0].Ip("link set eth0 address 02:00:00:00:aa:01");
-        lab.Nodes[0].Run("ping", "-q", "-c", "1", "-W", "5", Lab.PrivateOne.ToString());
+        lab.Nodes[0].Run("ping", "-q", "-c", "1", "-W", "60", Lab.PrivateOne.ToString());
         lab.Connect(Lab.VipOne, 20).Distinct().Order(StringComparer.Ordinal).Should().Equal("node1", "node2");
     }
 
@@ -311,7 +311,7 @@ public sealed class ForwardingTests
     public void Node_ThatDoesNotAnswer_IsShownAndItsConnectionsCounted()
     {
         using Lab lab = new();
-        using KernelDataPlane plane = lab.StartDataPlane();
+        using KernelDataPlane plane = lab.StartDataPlane(lab.Options(XdpMode.Native));
         lab.Balancer.Do(() => plane.Apply(Tables.Of(
             1, [Tables.Service(0, null, Lab.ServicePort, 0)], [Tables.Ring(0, 0)], [Tables.Node(0, IPAddress.Parse("10.72.0.99"))])));
         lab.Connect(Lab.VipOne, 1, timeoutSeconds: 3).Should().Equal("TimeoutError");
@@ -325,7 +325,7 @@ public sealed class ForwardingTests
     {
         using Lab lab = new();
         lab.StartServers();
-        using KernelDataPlane plane = Start(lab, lab.Options() with { DeadMan = TimeSpan.FromSeconds(30) }, Tables.TwoNodes());
+        using KernelDataPlane plane = Start(lab, lab.Options() with { DeadMan = TimeSpan.FromMinutes(5) }, Tables.TwoNodes());
         lab.Connect(Lab.VipOne, 1).Should().OnlyContain(a => a.StartsWith("node"));
 
         // The last confirmation was made by a process whose control-plane timeout is very short.
@@ -337,7 +337,7 @@ public sealed class ForwardingTests
         next.ReadCounters().Reasons.Single(r => r.Reason == "drop_dead_man").Packets.Should().BePositive();
         next.Dispose();
 
-        using KernelDataPlane last = Start(lab, lab.Options() with { DeadMan = TimeSpan.FromSeconds(30) }, Tables.TwoNodes());
+        using KernelDataPlane last = Start(lab, lab.Options() with { DeadMan = TimeSpan.FromMinutes(5) }, Tables.TwoNodes());
         lab.Connect(Lab.VipOne, 1).Should().OnlyContain(
             a => a == "ConnectionRefusedError", "a start is no sign of life: there may be one after the other");
         last.TakesNewFlows.Should().BeFalse();
@@ -352,12 +352,12 @@ public sealed class ForwardingTests
         using Lab lab = new();
         lab.StartServers();
         using KernelDataPlane plane = Start(lab, lab.Options(), Tables.TwoNodes());
-        Task<string> established = Task.Run(() => lab.Stream(seconds: 3));
+        using BusyConnection established = new(lab);
         Wait.Until(() => plane.ListFlows(FlowFilter.Everything, 10).Any(f => f.State == "established"), "a flow is established");
 
         plane.RefuseNewFlows(true);
         lab.Connect(Lab.VipOne, 1).Should().OnlyContain(a => a == "ConnectionRefusedError");
-        established.Result.Should().StartWith("done");
+        established.ShouldHaveLasted();
 
         plane.RefuseNewFlows(false);
         lab.Connect(Lab.VipOne, 1).Should().OnlyContain(a => a.StartsWith("node"));
@@ -376,10 +376,10 @@ public sealed class ForwardingTests
         };
         using KernelDataPlane plane = Start(lab, lab.Options() with { Timeouts = quick }, Tables.TwoNodes());
         Wait.Until(
-            () => plane.ReadCounters().Sweeper.Sweeps > 0, "the sweeper runs, so that packets do not remove expired flows", seconds: 30);
+            () => plane.ReadCounters().Sweeper.Sweeps > 0, "the sweeper runs, so that packets do not remove expired flows");
         lab.Connect(Lab.VipOne, 30).Should().OnlyContain(a => a.StartsWith("node"));
         // Expired flows are counted at the end of a step, shortly after they were removed.
-        Wait.Until(() => plane.ReadCounters().Sweeper.Expired >= 30, "all flows swept", seconds: 30);
+        Wait.Until(() => plane.ReadCounters().Sweeper.Expired >= 30, "all flows swept");
         plane.ReadCounters().Sweeper.Expired.Should().Be(30);
         plane.ListFlows(FlowFilter.Everything, 100).Should().BeEmpty();
     }

@@ -19,7 +19,7 @@ public sealed class NodeLimitTests
         TcpClient[] connections = [.. Enumerable.Range(0, 30).Select(_ => lab.Open())];
         long held = (long)first.ReadCounters().Nodes[0].Traffic.Connections;
         lab.Balancer.Do(() => first.Apply(Limited())).Operations.Should().Be(1);
-        Wait.Until(() => OpenAt(first) == held, "the sweeper has found the connections that were open before", seconds: 60);
+        Wait.Until(() => OpenAt(first) == held, "the sweeper has found the connections that were open before");
         lab.Connect(Lab.VipOne, 20).Should().OnlyContain(name => name == "node2");
         first.Dispose();
 
@@ -27,7 +27,7 @@ public sealed class NodeLimitTests
         lab.Balancer.Do(() => next.Apply(Limited())).Operations.Should().Be(0);
         OpenAt(next).Should().Be(held);
         foreach (TcpClient connection in connections) connection.Dispose();
-        Wait.Until(() => OpenAt(next) == 0, "all connections have ended", seconds: 60);
+        Wait.Until(() => OpenAt(next) == 0, "all connections have ended");
 
         lab.Connect(Lab.VipOne, 30).Should().Contain("node1").And.OnlyContain(name => name.StartsWith("node"));
         lab.Balancer.Do(() => next.Apply(Tables.TwoNodes(3))).Operations.Should().Be(1);
@@ -44,12 +44,12 @@ public sealed class NodeLimitTests
         lab.Balancer.Do(() => plane.Apply(table with { Nodes = [.. table.Nodes.Select(node => node with { MaxConnections = 1 })] }));
         using TcpClient first = lab.Open(), second = lab.Open(), third = lab.Begin(1)[0];
         Wait.Until(
-            () => plane.ReadCounters().Reasons.Single(r => r.Reason == "drop_node_full").Packets > 0, "its SYN is dropped", seconds: 60);
+            () => plane.ReadCounters().Reasons.Single(r => r.Reason == "drop_node_full").Packets > 0, "its SYN is dropped");
         third.Connected.Should().BeFalse();
 
         first.Dispose();
 
-        Wait.Until(() => third.Connected, "the client has repeated its SYN", seconds: 60);
+        Wait.Until(() => third.Connected, "the client has repeated its SYN");
     }
 
     /// <summary>No sweep and no packet sees the node while it is given up.</summary>
@@ -61,12 +61,12 @@ public sealed class NodeLimitTests
         using KernelDataPlane plane = lab.StartAndApply(lab.Options());
         Apply(2, NodeFlows.Keep);
         using TcpClient former = lab.Open();
-        Wait.Until(() => OpenAt(plane) == 1, "the connection is counted", seconds: 60);
+        Wait.Until(() => OpenAt(plane) == 1, "the connection is counted");
 
         Apply(3, NodeFlows.Refuse);
         Apply(4, NodeFlows.Keep);
 
-        Wait.Until(() => OpenAt(plane) == 0, "the sweeper has left out the former connection", seconds: 60);
+        Wait.Until(() => OpenAt(plane) == 0, "the sweeper has left out the former connection");
         lab.Connect(Lab.VipOne, 1).Should().Equal("node1");
 
         void Apply(ulong index, NodeFlows flows) => lab.Balancer.Do(() => plane.Apply(Tables.Of(

@@ -57,7 +57,7 @@ public sealed class ProxyProtocolTests
         lab.Client.Ip("link set eth0 mtu 1280");
         foreach (NetworkNamespace node in lab.Nodes) node.Ip("link set eth0 mtu 1280");
         using KernelDataPlane plane = Start(lab, mode, offloads, six);
-        lab.Lose(percent: 5);
+        lab.Lose(every: 19);
 
         lab.Echo(six ? Lab.VipSix : Lab.VipOne, Small).Should().Be($"same {Small}");
 

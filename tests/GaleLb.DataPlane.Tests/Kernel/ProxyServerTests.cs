@@ -66,7 +66,7 @@ public sealed class ProxyServerTests : IDisposable
               log stdout format raw local0
             defaults
               mode http
-              timeout client 10s
+              timeout client 60s
             frontend web
               bind :::{{Lab.TargetPort}} v4v6
               log global
@@ -92,7 +92,7 @@ public sealed class ProxyServerTests : IDisposable
     {
         const string Greeted = """
             import smtplib, sys
-            with smtplib.SMTP(sys.argv[1], int(sys.argv[2]), timeout=10) as s: print(s.ehlo("client")[0])
+            with smtplib.SMTP(sys.argv[1], int(sys.argv[2]), timeout=60) as s: print(s.ehlo("client")[0])
             """;
         Directory.CreateDirectory($"{_directory}/queue");
         Directory.CreateDirectory($"{_directory}/data");

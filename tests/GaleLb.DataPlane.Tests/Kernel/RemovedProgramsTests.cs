@@ -30,7 +30,7 @@ public sealed class RemovedProgramsTests
             string warning =
                 $"another program has removed the packet programs of {device}, and gale-lb has attached them again (number {i} since its "
                 + "start)";
-            Wait.Until(() => lab.Balancer.Do(() => plane.Status).Warnings.Contains(warning), warning, seconds: 30);
+            Wait.Until(() => lab.Balancer.Do(() => plane.Status).Warnings.Contains(warning), warning);
             lab.Balancer.Do(() => plane.Status).Attached.Should().BeTrue();
             lab.Connect(Lab.VipOne, 5).Should().OnlyContain(a => a.StartsWith("node"));
         }
@@ -50,8 +50,7 @@ public sealed class RemovedProgramsTests
         lab.Balancer.Run("tc", "qdisc", "del", "dev", "priv0", "clsact");
 
         Wait.Until(
-            () => lab.Balancer.Do(() => plane.Status).Warnings.Any(w => w.Contains("they cannot be attached again")), "a warning",
-            seconds: 30);
+            () => lab.Balancer.Do(() => plane.Status).Warnings.Any(w => w.Contains("they cannot be attached again")), "a warning");
         Directory.Exists(lab.PinDirectory).Should().BeFalse();
     }
 

@@ -23,7 +23,7 @@ public sealed class RestartTests
         string links = lab.Balancer.Run("bpftool", "net", "show");
 
         // Two streams run while three processes start and stop. One stream is forwarded, the other is passed to the host.
-        Task<string> stream = Task.Run(() => lab.Stream(seconds: 6));
+        using BusyConnection stream = new(lab);
         Task<string> ping = Task.Run(() => lab.Client.Run("ping", "-q", "-i", "0.005", "-c", "1000", Lab.VipOne.ToString()));
         for (int i = 0; i < 3; i++)
         {
@@ -33,7 +33,7 @@ public sealed class RestartTests
         }
 
         ping.Result.Should().Contain("1000 packets transmitted, 1000 received, 0% packet loss");
-        stream.Result.Should().StartWith("done");
+        stream.ShouldHaveLasted();
         lab.Balancer.Do(() => plane.Status).Attached.Should().BeTrue();
         lab.Connect(Lab.VipOne, 10).Should().OnlyContain(a => a.StartsWith("node"));
         CountLines(lab.Balancer.Run("bpftool", "net", "show")).Should().Be(CountLines(links));
@@ -45,21 +45,21 @@ public sealed class RestartTests
     public void Restart_KeepsThePrograms_UnlessTheirMapsOrOptionsAreOthers()
     {
         using Lab lab = new();
-        lab.StartAndApply(lab.Options()).Dispose();
+        lab.StartAndApply(lab.Options(XdpMode.Native)).Dispose();
         string first = PublicProgramOf(lab);
-        lab.StartAndApply(lab.Options()).Dispose();
+        lab.StartAndApply(lab.Options(XdpMode.Native)).Dispose();
         PublicProgramOf(lab).Should().Be(first);
 
         using Rollback rollback = new();
         PinDirectory pins = PinDirectory.Open(lab.PinDirectory, rollback);
         PinDirectory.Remove(pins.Path("blocks"));
         // An earlier release replaces maps, too, but knows nothing of pinned programs.
-        ProgramSet.LoadTraced(lab.Options(), pins, explain: false).Dispose();
-        lab.StartAndApply(lab.Options()).Dispose();
+        ProgramSet.LoadTraced(lab.Options(XdpMode.Native), pins, explain: false).Dispose();
+        lab.StartAndApply(lab.Options(XdpMode.Native)).Dispose();
         string second = PublicProgramOf(lab);
         second.Should().NotBe(first, "it used the former map");
 
-        ProgramSet.Load(lab.Options(), pins, tcBehind: false, tcMeanwhile: false, rollback).Dispose();
+        ProgramSet.Load(lab.Options(XdpMode.Native), pins, tcBehind: false, tcMeanwhile: false, rollback).Dispose();
         PublicProgramOf(lab).Should().NotBe(second, "no program in TC follows");
     }
 
@@ -69,9 +69,9 @@ public sealed class RestartTests
         using Lab lab = new();
         string before = Footprint.Of(lab);
         lab.StartServers();
-        KernelDataPlane plane = lab.StartAndApply(lab.Options());
+        KernelDataPlane plane = lab.StartAndApply(lab.Options(XdpMode.Native));
 
-        Task<string> stream = Task.Run(() => lab.Stream(seconds: 12));
+        using BusyConnection stream = new(lab);
         Task<string> ping = Task.Run(() => lab.Client.Run("ping", "-q", "-i", "0.005", "-c", "1500", Lab.VipOne.ToString()));
         foreach (XdpMode wanted in (XdpMode[])[XdpMode.Tc, XdpMode.Generic, XdpMode.Native, XdpMode.Generic, XdpMode.Auto, XdpMode.Native])
         {
@@ -87,7 +87,7 @@ public sealed class RestartTests
         }
 
         ping.Result.Should().Contain("1500 packets transmitted, 1500 received, 0% packet loss");
-        stream.Result.Should().StartWith("done");
+        stream.ShouldHaveLasted();
         lab.Balancer.Do(plane.Stop);
         Footprint.Of(lab).Should().Be(before);
     }

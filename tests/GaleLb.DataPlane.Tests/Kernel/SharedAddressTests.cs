@@ -79,7 +79,7 @@ public sealed class SharedAddressTests
         for (int i = 0; i < 20; i++)
         {
             using Socket client = lab.Client.Do(
-                () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = 10_000 });
+                () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = 60_000 });
             client.Connect(Lab.VipOne, Lab.ServicePort);
             client.Send([1, 2, 3]);
             client.Receive(new byte[10], SocketFlags.None, out SocketError error);

@@ -93,7 +93,7 @@ public sealed class StartTests
         });
         string before = Footprint.Of(lab);
 
-        Action start = () => lab.StartDataPlane();
+        Action start = () => lab.StartDataPlane(lab.Options(XdpMode.Native));
 
         start.Should().Throw<DataPlaneException>().WithMessage(
             $"interface pub0 already has an XDP program that does not belong to GaleLB: id {program.Info.Id}, name xdp_answer; *");
@@ -107,8 +107,8 @@ public sealed class StartTests
     {
         using Lab lab = new();
         string pins = $"/sys/fs/bpf/galelb-member-{Environment.ProcessId}";
-        DataPlaneOptions next = lab.Options() with { PinDirectory = $"{pins}/00000000c0ffee02" };
-        lab.StartDataPlane(lab.Options() with { PinDirectory = $"{pins}/00000000c0ffee01" }).Dispose();
+        DataPlaneOptions next = lab.Options(XdpMode.Native) with { PinDirectory = $"{pins}/00000000c0ffee02" };
+        lab.StartDataPlane(lab.Options(XdpMode.Native) with { PinDirectory = $"{pins}/00000000c0ffee01" }).Dispose();
         Action start = () => lab.StartDataPlane(next).Dispose();
         start.Should().Throw<DataPlaneException>().WithMessage("*that does not belong to GaleLB*`gale-lb --config FILE --detach`");
 

@@ -64,7 +64,7 @@ public sealed class TracingTests
         using Lab lab = new();
         lab.StartServers();
         using KernelDataPlane plane = Start(lab, lab.Options(mode));
-        Task<string> client = Task.Run(() => lab.Stream(seconds: 15));
+        using BusyConnection client = new(lab);
         Wait.Until(() => plane.ListFlows(FlowFilter.Everything, 10).Any(f => f.State == "established"), "a flow is established");
         for (int i = 0; i < 2; i++)
         {
@@ -73,7 +73,7 @@ public sealed class TracingTests
             lab.Balancer.Do(trace.Dispose);
         }
 
-        client.Result.Should().StartWith("done");
+        client.ShouldHaveLasted();
     }
 
     [RootTheory]

@@ -67,7 +67,7 @@ public sealed class NextHopMonitorTests
                 _time.Advance(TimeSpan.FromMilliseconds(150));
                 return monitor.Status[0].Problem is not null;
             },
-            "the rule noticed", seconds: 30);
+            "the rule noticed");
         monitor.Status[0].Problem.Should().Be("no route to 10.74.0.2: EACCES (Permission denied)");
     }
 

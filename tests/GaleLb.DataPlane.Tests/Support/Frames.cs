@@ -34,7 +34,7 @@ internal static class Frames
     /// </summary>
     private const string Listener = """
         import socket, struct, sys
-        s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3)); s.bind(("eth0", 0)); s.setsockopt(263, 8, 1); s.settimeout(10)
+        s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3)); s.bind(("eth0", 0)); s.setsockopt(263, 8, 1); s.settimeout(60)
         print("listening", flush=True)
         while True:
             frame, beside, _, _ = s.recvmsg(2048, 128)

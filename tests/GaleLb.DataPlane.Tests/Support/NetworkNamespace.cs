@@ -20,7 +20,8 @@ internal sealed partial class NetworkNamespace : IDisposable
 
     private string Path => $"/run/netns/{Name}";
 
-    public void Ip(string arguments) => Shell.Run("ip", ["-n", Name, .. arguments.Split(' ')]);
+    /// <summary>Runs commands of ip in one process. The first one that fails ends it.</summary>
+    public void Ip(params string[] commands) => Shell.RunWithInput(string.Join('\n', commands) + '\n', "ip", "-n", Name, "-batch", "-");
 
     /// <summary>Runs a command in the namespace. It uses nsenter because ip-netns would hide the BPF file system.</summary>
     public string Run(string file, params string[] arguments) => Shell.Run("nsenter", [$"--net={Path}", file, .. arguments]);

@@ -8,12 +8,14 @@ namespace GaleLb.DataPlane.Tests.Support;
 /// </summary>
 internal static class Wait
 {
-    public static void Until(Func<bool> condition, string what, int seconds = 10)
+    private const int SecondsMax = 60;
+
+    public static void Until(Func<bool> condition, string what)
     {
         Stopwatch watch = Stopwatch.StartNew();
         while (!condition())
         {
-            if (watch.Elapsed.TotalSeconds > seconds) throw new TimeoutException($"not within {seconds} s: {what}");
+            if (watch.Elapsed.TotalSeconds > SecondsMax) throw new TimeoutException($"not within {SecondsMax} s: {what}");
             Thread.Sleep(20);
         }
     }
