@@ -99,6 +99,7 @@ public sealed class DatagramFlowTests(PacketRig rig) : IClassFixture<PacketRig>
     private void SetUp()
     {
         World.SetUp(rig, 2, _ => 0);
+        rig.IgnoreWaits();
         PutService(0);
     }
 

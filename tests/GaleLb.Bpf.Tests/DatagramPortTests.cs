@@ -118,6 +118,7 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
     private void SetUp()
     {
         World.SetUp(rig, 1, _ => 0, ports: Ports);
+        rig.IgnoreWaits();
         _before = Reused();
     }
 

@@ -51,6 +51,7 @@ public sealed class FloodTests
         using PacketRig rig = PacketRig.Load(flowSets: 4);
         // With so few ports, the last port tried is usually taken if the other buckets had no room.
         World.SetUp(rig, 3, slot => (ushort)(slot % 3), ports: 64);
+        rig.IgnoreWaits();
         List<(IPEndPoint Client, ParsedFrame AtNode)> taken = [];
         int refused = 0;
         for (int number = 0; number < offered; number++)
@@ -111,6 +112,7 @@ public sealed class FloodTests
     {
         using PacketRig rig = PacketRig.Load(FlowSets);
         World.SetUp(rig, 1, _ => 0, ports: Ports);
+        rig.IgnoreWaits();
         IPEndPoint open = World.Client(ipv4: true, 0), ended = World.Client(ipv4: true, 1);
         IPEndPoint held = Establish(rig, open).Source;
         for (int number = 1; number < 20 * Ports; number++)
@@ -155,6 +157,7 @@ public sealed class FloodTests
     {
         using PacketRig rig = PacketRig.Load(FlowSets);
         World.SetUp(rig, 1, _ => 0, ports: Ports);
+        rig.IgnoreWaits();
         List<(IPEndPoint Client, ParsedFrame AtNode)> ended = [];
         for (int number = 0; number < Ports; number++)
         {
@@ -181,6 +184,7 @@ public sealed class FloodTests
     {
         using PacketRig rig = PacketRig.Load(FlowSets);
         World.SetUp(rig, 1, _ => 0, ports: 1);
+        rig.IgnoreWaits();
         IPEndPoint ended = World.Client(ipv4: true, 0), next = World.Client(ipv4: true, 1);
         ParsedFrame atNode = Establish(rig, ended);
         Forward(rig, ended, PacketBuilder.Fin | PacketBuilder.Ack);
@@ -201,6 +205,7 @@ public sealed class FloodTests
     {
         using PacketRig rig = PacketRig.Load(FlowSets);
         World.SetUp(rig, 1, _ => 0, ports: Ports);
+        rig.IgnoreWaits();
         IPEndPoint talking = World.Client(ipv4: true, 0);
         ParsedFrame held = Ask(rig, talking);
         Answer(rig, held, PacketBuilder.Udp);

@@ -76,6 +76,7 @@ public sealed class FlowChangeTests
     {
         using PacketRig rig = PacketRig.LoadCopying(PublicHook.Xdp);
         World.SetUp(rig, 1, _ => 0);
+        rig.IgnoreWaits();
         IPEndPoint client = World.Client(ipv4: true, 1);
 
         ParsedFrame atNode = ToNode(rig, client, 0, PacketBuilder.Udp);

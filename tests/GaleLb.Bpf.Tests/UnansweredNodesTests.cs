@@ -15,6 +15,9 @@ public sealed class UnansweredNodesTests(PacketRig rig) : IClassFixture<PacketRi
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(150);
     private static readonly IPEndPoint Client = World.Client(ipv4: true, 1);
 
+    /// <summary>The programs' time at the last packet. Later, time passes only by <see cref="PacketRig.Age"/>.</summary>
+    private uint _now;
+
     [RootFact]
     public void Read_SynNotAnswered_NamesTheNodeAfterAWhile()
     {
@@ -64,9 +67,11 @@ public sealed class UnansweredNodesTests(PacketRig rig) : IClassFixture<PacketRi
     private byte[] Send(bool reset = true)
     {
         if (reset) World.SetUp(rig, 1, _ => 0);
+        rig.IgnoreWaits();
         (uint verdict, byte[] frame) = rig.Run(
             GaleObject.XdpPublic, PacketBuilder.Build(Client, World.VipFour, PacketBuilder.Tcp, PacketBuilder.Syn));
         Verdict.Name(GaleObject.XdpPublic, verdict).Should().Be(Verdict.Redirect);
+        _now = rig.Silence(0).AskedMs;
         return frame;
     }
 
@@ -75,6 +80,7 @@ public sealed class UnansweredNodesTests(PacketRig rig) : IClassFixture<PacketRi
         ParsedFrame seen = ParsedFrame.From(syn);
         (uint verdict, _) = rig.Run(GaleObject.TcPrivate, PacketBuilder.Build(seen.Destination, seen.Source, PacketBuilder.Tcp, flags));
         Verdict.Name(GaleObject.TcPrivate, verdict).Should().Be(Verdict.Redirect);
+        _now = (flags & Reset) != 0 ? rig.Silence(0).RefusedMs : rig.Silence(0).AnsweredMs;
     }
 
     private ImmutableArray<string> Read() => UnansweredNodes.Read(
@@ -83,5 +89,5 @@ public sealed class UnansweredNodesTests(PacketRig rig) : IClassFixture<PacketRi
             new LogIndex(1), [], [],
             [new NodeRow(new NodeIndex(0), new Generation(1), "node-0", World.NodeFour(0), 0, NodeFlows.Keep)])
         { Digest = "" },
-        Silence, MonotonicClock.Milliseconds(TimeProvider.System));
+        Silence, _now);
 }

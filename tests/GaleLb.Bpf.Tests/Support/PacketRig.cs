@@ -34,6 +34,7 @@ public class PacketRig : IDisposable
     private readonly BpfMappedArray? _silenceMemory;
     private readonly FlowTable? _table;
     private long _ranAt = long.MaxValue - ClockGrainMs;
+    private bool _ignoresWaits;
 
     /// <summary>Creates the rig as a class fixture. Without root, it remains empty, because the tests are skipped.</summary>
     public PacketRig()
@@ -111,6 +112,7 @@ public class PacketRig : IDisposable
         foreach ((string name, string key) in _touched)
             _maps[name].UpdateBytes(Convert.FromHexString(key), new byte[_maps[name].UserValueSize]);
         _touched.Clear();
+        _ignoresWaits = false;
     }
 
     /// <summary>Applies the map entries and the elapsed time of a step.</summary>
@@ -119,9 +121,23 @@ public class PacketRig : IDisposable
         Put(step.Given ?? []);
         // In TC, the same code runs with the look-up of services.
         if (_hook == PublicHook.Xdp) LookForFlowsFirst();
-        // On a busy machine, seconds may pass between two steps. The programs must not notice them.
-        long waited = Math.Max(0, Environment.TickCount64 - _ranAt - ClockGrainMs);
-        if (step.LaterMs > 0 || waited > 0) Age(unchecked(step.LaterMs - (uint)waited));
+        UndoWait();
+        if (step.LaterMs > 0) Age(step.LaterMs);
+    }
+
+    /// <summary>
+    /// Until the next <see cref="Reset"/>, flows do not age while the test waits between two packets. For tests with one thread that write
+    /// no time stamps of flows themselves.
+    /// </summary>
+    public void IgnoreWaits() => _ignoresWaits = true;
+
+    /// <summary>On a busy machine, seconds may pass between two packets. The programs must not notice them.</summary>
+    private void UndoWait()
+    {
+        long now = Environment.TickCount64, waited = now - _ranAt - ClockGrainMs;
+        if (waited <= 0) return;
+        Age(unchecked((uint)-waited));
+        _ranAt = now;
     }
 
     /// <summary>Simulates elapsed time: moves the time stamps of all flows and of the nodes' answers back.</summary>
@@ -205,6 +221,7 @@ public class PacketRig : IDisposable
     {
         bool inTc = program == GaleObject.XdpPublic && _hook == PublicHook.Tc;
         byte[] after = new byte[frame.Length + 512];
+        if (_ignoresWaits) UndoWait();
         TestRunResult result = _programs[inTc ? GaleObject.TcPublic : program].TestRun(frame, after, context, flags: flags);
         _ranAt = Environment.TickCount64;
         after = after[..result.DataLength];
