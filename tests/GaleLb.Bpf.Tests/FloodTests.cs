@@ -6,18 +6,17 @@ using GaleLb.DataPlane.Layout;
 namespace GaleLb.Bpf.Tests;
 
 /// <summary>Floods of new flows, and full flow tables.</summary>
-public sealed class FloodTests
+public sealed class FloodTests(PacketRig shared) : IClassFixture<PacketRig>
 {
     private const int Established = 1_000;
-    private const uint FlowSets = 256;
     private const int Ports = 64;
     private const uint LastWordsMs = 3_000;
-    private const int Room = (int)FlowSets * GaleLimit.FlowSlots;
+    private const int Room = (int)PacketRig.FlowSets * GaleLimit.FlowSlots;
 
     [RootFact]
     public void SynFlood_TenTimesTheTable_LeavesIdleEstablishedFlowsAlone()
     {
-        using PacketRig rig = PacketRig.Load(FlowSets);
+        PacketRig rig = shared;
         World.SetUp(rig, 3, slot => (ushort)(slot % 3));
         List<(IPEndPoint Client, ParsedFrame AtNode)> flows = [];
         for (int number = 0; number < Established; number++)
@@ -110,7 +109,7 @@ public sealed class FloodTests
     [RootFact]
     public void ShortConnections_MoreThanThereArePorts_AllGetOneAndTheOpenKeepTheirs()
     {
-        using PacketRig rig = PacketRig.Load(FlowSets);
+        PacketRig rig = shared;
         World.SetUp(rig, 1, _ => 0, ports: Ports);
         rig.IgnoreWaits();
         IPEndPoint open = World.Client(ipv4: true, 0), ended = World.Client(ipv4: true, 1);
@@ -155,7 +154,7 @@ public sealed class FloodTests
     [RootFact]
     public void ConnectionJustEnded_PortsAreShort_StillGetsWhatTheNodeSendsOnceMore()
     {
-        using PacketRig rig = PacketRig.Load(FlowSets);
+        PacketRig rig = shared;
         World.SetUp(rig, 1, _ => 0, ports: Ports);
         rig.IgnoreWaits();
         List<(IPEndPoint Client, ParsedFrame AtNode)> ended = [];
@@ -182,7 +181,7 @@ public sealed class FloodTests
     [RootFact]
     public void PortOfAnEndedConnection_NodeHasNotForgottenIt_ItsAnswerReachesTheClient()
     {
-        using PacketRig rig = PacketRig.Load(FlowSets);
+        PacketRig rig = shared;
         World.SetUp(rig, 1, _ => 0, ports: 1);
         rig.IgnoreWaits();
         IPEndPoint ended = World.Client(ipv4: true, 0), next = World.Client(ipv4: true, 1);
@@ -203,7 +202,7 @@ public sealed class FloodTests
     [RootFact]
     public void QuestionsWithOneAnswer_MoreThanThereArePorts_AllGetOneAndThoseWhoGoOnKeepTheirs()
     {
-        using PacketRig rig = PacketRig.Load(FlowSets);
+        PacketRig rig = shared;
         World.SetUp(rig, 1, _ => 0, ports: Ports);
         rig.IgnoreWaits();
         IPEndPoint talking = World.Client(ipv4: true, 0);

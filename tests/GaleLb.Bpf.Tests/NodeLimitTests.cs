@@ -2,30 +2,33 @@ using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.Bpf.Tests;
 
 /// <summary>Tests max_connections: which node gets a new flow, and how many connections each node has.</summary>
-public sealed class NodeLimitTests : IDisposable
+public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
 {
     private const uint HourMs = 3_600_000;
 
-    private readonly PacketRig _rig = new();
+    private readonly PacketRig _rig;
     private readonly NodeLimits? _limits;
+    private readonly ulong _droppedBefore;
     private bool _ipv4 = true;
 
-    public NodeLimitTests()
+    public NodeLimitTests(PacketRig rig)
     {
-        if (Environment.IsPrivilegedProcess)
-            _limits = new NodeLimits(_rig.Map("node_limits").MapMemory(), _rig.Map("node_given_up").MapMemory()) { AreCounted = true };
+        _rig = rig;
+        if (!Environment.IsPrivilegedProcess) return;
+        BpfMappedArray limits = rig.Map("node_limits").MapMemory(), givenUp = rig.Map("node_given_up").MapMemory();
+        limits.Bytes.Clear();
+        givenUp.Bytes.Clear();
+        _limits = new NodeLimits(limits, givenUp) { AreCounted = true };
+        _droppedBefore = Dropped();
     }
 
-    public void Dispose()
-    {
-        _limits?.Dispose();
-        _rig.Dispose();
-    }
+    public void Dispose() => _limits?.Dispose();
 
     [RootTheory]
     [InlineData(HashPolicy.FiveTuple, true)]
@@ -58,7 +61,7 @@ public sealed class NodeLimitTests : IDisposable
     {
         Begin(nodes: 20, limited: 19, limit: 1);
         for (int client = 0; client < 500; client++) Connect(client);
-        _rig.Counters()[GaleReason.DropNodeFull].Packets.Should().BeLessThan(10, "about one in 700 does not find it at once");
+        Dropped().Should().BeLessThan(10, "about one in 700 does not find it at once");
         Enumerable.Range(0, 19).Sum(node => _limits!.ReadOpen(new NodeIndex((ushort)node))).Should().Be(19);
     }
 
@@ -71,7 +74,7 @@ public sealed class NodeLimitTests : IDisposable
         for (int client = 0; client < 6; client++) Connect(client).Should().BeGreaterThanOrEqualTo(0);
 
         Connect(6).Should().Be(-1);
-        _rig.Counters()[GaleReason.DropNodeFull].Packets.Should().Be(1);
+        Dropped().Should().Be(1);
 
         ParsedFrame atNode = ParsedFrame.From(Send(2, ending)!);
         if (ending != (PacketBuilder.Rst | PacketBuilder.Ack))
@@ -89,7 +92,7 @@ public sealed class NodeLimitTests : IDisposable
     {
         Begin(nodes: 1, limited: 1, limit: 2);
         for (int client = 100; client < 200; client++) BeginHandshake(client);
-        _rig.Counters()[GaleReason.DropNodeFull].Packets.Should().Be(98);
+        Dropped().Should().Be(98);
 
         SetCrowded(secondsAgo: 1);
 
@@ -259,6 +262,8 @@ public sealed class NodeLimitTests : IDisposable
 
     private void Answer(ParsedFrame atNode, byte flags = 0, byte protocol = PacketBuilder.Tcp) =>
         _rig.Run(GaleObject.TcPrivate, PacketBuilder.Build(atNode.Destination, atNode.Source, protocol, flags));
+
+    private ulong Dropped() => _rig.Counters()[GaleReason.DropNodeFull].Packets - _droppedBefore;
 
     private static int NodeOf(byte[]? frame) => frame is null ? -1 : NodeOf(ParsedFrame.From(frame));
 

@@ -11,7 +11,8 @@ namespace GaleLb.Bpf.Tests.Support;
 /// <summary>The loaded BPF object with small flow tables. Its maps are cleared between cases. Needs root.</summary>
 public class PacketRig : IDisposable
 {
-    private const uint FlowSets = 256;
+    public const uint FlowSets = 256;
+
     private const uint FlowSeed = 0x5eed;
     private const uint ArrayElements = 32;
     private const int EthernetMin = 60;

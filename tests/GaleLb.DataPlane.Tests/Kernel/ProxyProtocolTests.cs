@@ -24,7 +24,7 @@ public sealed class ProxyProtocolTests
     /// <summary>The server speaks first: it needs the header, but no data of the client.</summary>
     [RootTheory]
     [MemberData(nameof(Networks))]
-    public void Connections_OfAServiceWithHeader_TellTheClientAndTheService(XdpMode mode, bool offloads, bool six)
+    public void Connections_OfAServiceWithHeader_TellTheAddressesAndEchoWhole(XdpMode mode, bool offloads, bool six)
     {
         using Lab lab = new();
         using KernelDataPlane plane = Start(lab, mode, offloads, six);
@@ -34,15 +34,6 @@ public sealed class ProxyProtocolTests
         string addresses = six ? $"{Lab.ClientOneSix} {Lab.VipSix} {Lab.ServicePort}" : $"{Lab.ClientOne} {Lab.VipOne} {Lab.ServicePort}";
         answers.Distinct().Order(StringComparer.Ordinal).Should().Equal($"node1 {addresses}", $"node2 {addresses}");
         plane.ReadCounters().Reasons.Where(r => r.Packets > 0 && r.Reason.StartsWith("drop", StringComparison.Ordinal)).Should().BeEmpty();
-    }
-
-    [RootTheory]
-    [MemberData(nameof(Networks))]
-    public void Echo_OfAServiceWithHeader_ComesBackWhole(XdpMode mode, bool offloads, bool six)
-    {
-        using Lab lab = new();
-        using KernelDataPlane plane = Start(lab, mode, offloads, six);
-
         lab.Echo(six ? Lab.VipSix : Lab.VipOne, Bytes).Should().Be($"same {Bytes}");
     }
 
