@@ -30,7 +30,7 @@ internal static class FitnessCodec
         ? ReplicaFitness.Unknown
         : new ReplicaFitness(
             message.TakesAddresses, message.Current, message.Outdated,
-            message.Services.DistinctBy(s => s.Service, StringComparer.Ordinal).ToImmutableDictionary(
+            message.Services.DistinctBy(s => s.Service, StringComparer.Ordinal).ToImmutableSortedDictionary(
                 s => s.Service, s => new ServiceReach((int)s.Probed, (int)s.Answering, s.Unreached), StringComparer.Ordinal),
             new LogIndex(introduction.KernelIndex));
 }

@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// <param name="reach">The results of the <see cref="ReachProbe"/>; null before the first ones.</param>
 /// <param name="takesAddresses">Whether this replica is ready for clients, whatever its fitness.</param>
 internal sealed class FitnessMonitor(
-    Func<ReplicaStatus> status, Func<TableView> table, PeerNetwork network, Func<ImmutableDictionary<string, ServiceReach>?> reach,
+    Func<ReplicaStatus> status, Func<TableView> table, PeerNetwork network, Func<ImmutableSortedDictionary<string, ServiceReach>?> reach,
     Func<bool> takesAddresses, TimeProvider time, ILogger<FitnessMonitor> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
@@ -44,7 +44,7 @@ internal sealed class FitnessMonitor(
             .ToImmutableDictionary(peer => peer.Id, peer => _read.GetValue(peer.Introduction!, FitnessCodec.Read));
         bool hasFailed = now.DiskFailure is not null;
         bool isOutdated = IsOutdated(hasFailed, hasCaughtUp: others.Values.All(other => other.TableIndex <= index));
-        ImmutableDictionary<string, ServiceReach>? services = reach();
+        ImmutableSortedDictionary<string, ServiceReach>? services = reach();
         ReplicaFitness own = new(
             services is not null && takesAddresses(), !hasFailed && !isOutdated && now.LeaderContact, isOutdated,
             services ?? ReplicaFitness.Unknown.Services, index);

@@ -37,10 +37,10 @@ internal sealed class ReachProbe(
     private Dictionary<string, int> _silences = [];
     private (string Digest, Dictionary<string, Target[]> Targets) _plan = ("", []);
     private (long At, TimeSpan Pause) _last;
-    private volatile ImmutableDictionary<string, ServiceReach>? _services;
+    private volatile ImmutableSortedDictionary<string, ServiceReach>? _services;
 
     /// <summary>The services that have nodes; null before the first round with a table in the kernel.</summary>
-    public ImmutableDictionary<string, ServiceReach>? Services => _services;
+    public ImmutableSortedDictionary<string, ServiceReach>? Services => _services;
 
     /// <summary>Connects as the default check does: the server does not see the connection.</summary>
     public static async Task<CheckOutcome> ConnectAsync(IPEndPoint node, CancellationToken timeout) =>
@@ -70,7 +70,7 @@ internal sealed class ReachProbe(
         _silences = _plan.Targets.ToDictionary(
             s => s.Key, s => s.Value.All(t => doubts[t] == Rounds) ? Math.Min(Rounds, _silences.GetValueOrDefault(s.Key) + 1) : 0,
             StringComparer.Ordinal);
-        _services = _plan.Targets.ToImmutableDictionary(
+        _services = _plan.Targets.ToImmutableSortedDictionary(
             s => s.Key, s => new ServiceReach(s.Value.Length, s.Value.Count(t => doubts[t] == 0), _silences[s.Key] == Rounds),
             StringComparer.Ordinal);
     }

@@ -20,10 +20,10 @@ public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnr
 /// <param name="Services">The services that have nodes in its table.</param>
 /// <param name="TableIndex">The log index of the table in its kernel.</param>
 public sealed record ReplicaFitness(
-    bool TakesAddresses, bool IsCurrent, bool IsOutdated, ImmutableDictionary<string, ServiceReach> Services, LogIndex TableIndex)
+    bool TakesAddresses, bool IsCurrent, bool IsOutdated, ImmutableSortedDictionary<string, ServiceReach> Services, LogIndex TableIndex)
 {
-    public static ReplicaFitness Unknown { get; } =
-        new(TakesAddresses: false, IsCurrent: false, IsOutdated: false, ImmutableDictionary<string, ServiceReach>.Empty, LogIndex.Zero);
+    public static ReplicaFitness Unknown { get; } = new(
+        TakesAddresses: false, IsCurrent: false, IsOutdated: false, ImmutableSortedDictionary<string, ServiceReach>.Empty, LogIndex.Zero);
 
     /// <summary>Whether it has a fault for which an address may leave it.</summary>
     public bool IsImpaired => IsOutdated || Services.Values.Any(s => s.IsUnreached);
@@ -36,7 +36,7 @@ public sealed record ReplicaFitness(
         TakesAddresses
         && ((holder.IsOutdated && IsCurrent && TableIndex >= holder.TableIndex)
             || services.Any(s => holder.Of(s).IsUnreached && Reaches(s)))
-        && services.All(s => HasNoNodes(s) || Share(Of(s)) >= Share(holder.Of(s)));
+        && services.All(s => HasNoNodes(s) || ReachesAsLargeAShare(Of(s), holder.Of(s)));
 
     /// <summary>
     /// Whether a replica that has withdrawn an address for this one should leave it withdrawn. Less is required than by
@@ -60,5 +60,9 @@ public sealed record ReplicaFitness(
     /// <summary>A holder that still has nodes for such a service has an old table.</summary>
     private bool HasNoNodes(string service) => !IsOutdated && !Services.ContainsKey(service);
 
-    private static double Share(ServiceReach reach) => reach.Probed == 0 ? 0 : (double)reach.Answering / reach.Probed;
+    /// <summary>Compares the shares of answering nodes. Without probed nodes, the share is zero.</summary>
+    private static bool ReachesAsLargeAShare(ServiceReach one, ServiceReach other) =>
+        one.Probed == 0
+            ? other.Probed == 0 || other.Answering == 0
+            : other.Probed == 0 || (long)one.Answering * other.Probed >= (long)other.Answering * one.Probed;
 }

@@ -83,7 +83,7 @@ public sealed partial class NodeHealthEvaluator
     private ImmutableArray<NodeIndex>? FindPassed(AwaitedCheck awaited, TimeSpan now)
     {
         ServiceRecord service = _state.Services[awaited.Service];
-        bool isLate = now - awaited.Since >= 2 * Timeout, takesUnnamed = now - awaited.Since >= Interval + UnnamedChecksTime;
+        bool isLate = now - awaited.Since >= Timeout + Timeout, takesUnnamed = now - awaited.Since >= Interval + UnnamedChecksTime;
         bool isComplete = true, isServed = false;
         List<NodeIndex> passed = [];
         foreach (NodeRecord node in _state.Nodes.Values.Where(node => node.BelongsTo(service.Name)))

@@ -109,7 +109,8 @@ public sealed partial class NodeHealthEvaluator
         if (defined is not null)
         {
             order = process.Votes.Take(via ?? "", heartbeat, at, order ?? at);
-            Heartbeat? combined = process.Votes.Combine(_state, _checksIndex, defined, Quorum, since: at - (3 * Interval), at);
+            TimeSpan since = at - TimeSpan.FromTicks(3 * Interval.Ticks);
+            Heartbeat? combined = process.Votes.Combine(_state, _checksIndex, defined, Quorum, since, at);
             if (process.Votes.HasDifferences)
                 _disputed.Add(defined.Name);
             if (combined is null)

@@ -113,8 +113,8 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
             .Match("another machine, 02:00:00:00:00:07 on pub, also answers for 192.0.2.1, *, 192.0.2.5 and 2 more; *");
     }
 
-    private static ImmutableDictionary<string, ServiceReach> Web(ServiceReach reach) =>
-        ImmutableDictionary<string, ServiceReach>.Empty.Add("web", reach);
+    private static ImmutableSortedDictionary<string, ServiceReach> Web(ServiceReach reach) =>
+        ImmutableSortedDictionary<string, ServiceReach>.Empty.Add("web", reach);
 
     /// <param name="other">What the other replica reports each second.</param>
     private async Task<FitnessView> RunAsync(int seconds, ServiceReach? other)

@@ -167,7 +167,7 @@ public sealed class ReplicaFitnessTests
 
     private static ReplicaFitness With(ServiceReach web, ServiceReach db) => new(
         TakesAddresses: true, IsCurrent: true, IsOutdated: false,
-        ImmutableDictionary<string, ServiceReach>.Empty.Add("web", web).Add("db", db), new LogIndex(7));
+        ImmutableSortedDictionary<string, ServiceReach>.Empty.Add("web", web).Add("db", db), new LogIndex(7));
 
     private MemberId HolderOf(IPAddress address) => _cluster.State.Addresses[IpKey.Of(address)].Holder;
 

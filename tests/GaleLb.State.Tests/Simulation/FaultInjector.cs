@@ -89,8 +89,8 @@ internal sealed class FaultInjector
     {
         bool isOutdated = isImpaired && _world.Random.Next(3) == 0;
         int answering = isImpaired && !isOutdated ? _world.Pick([0, 0, 1]) : 2;
-        ImmutableDictionary<string, ServiceReach> services =
-            ImmutableDictionary<string, ServiceReach>.Empty.Add(AddressCommands.Web.Name, new ServiceReach(2, answering, answering == 0));
+        ImmutableSortedDictionary<string, ServiceReach> services = ReplicaFitness.Unknown.Services.Add(
+            AddressCommands.Web.Name, new ServiceReach(2, answering, answering == 0));
         return ReplicaFitness.Unknown with { TakesAddresses = true, IsCurrent = !isOutdated, IsOutdated = isOutdated, Services = services };
     }
 
