@@ -80,7 +80,8 @@ public sealed partial class DotNextReplica
         }
     }
 
-    private async Task CampaignAsync()
+    /// <summary>Campaigns at once, as the successor of the last leader.</summary>
+    internal async Task CampaignAsync()
     {
         lock (_gate)
             _succeeds = (Term, Now + (long)_options.ElectionTimeoutMax.TotalMilliseconds);

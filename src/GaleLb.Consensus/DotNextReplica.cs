@@ -101,13 +101,15 @@ public sealed partial class DotNextReplica : IReplica
 
     internal Term Term => _log.HardState.Term;
 
+    internal ReplicaCluster Cluster => _cluster;
+
     internal DurableLog Log => _log;
 
     internal LogLoss Loss => _log.Loss;
 
     internal RaftOptions Limits => _options.Raft;
 
-    internal TimeSpan RequestTimeout => _options.ElectionTimeoutMax;
+    internal TimeSpan RequestTimeout => _options.RequestTimeout ?? _options.ElectionTimeoutMax;
 
     internal TimeSpan PreVoteTimeout => _options.ElectionTimeoutMin;
 

@@ -31,7 +31,7 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
     {
         AuditTrail = log;
         Logger = errors;
-        _electionTimeout = (int)options.ElectionTimeoutMin.TotalMilliseconds;
+        _electionTimeout = TimeoutOf(options);
     }
 
     protected override ILogger Logger { get; }
@@ -162,6 +162,8 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
         InstallSnapshotAsync(
             from.ToClusterId(), (long)term.Value, new StoredEntry(snapshot), (long)snapshot.Metadata.Index.Value, 0, token);
 
+    private static int TimeoutOf(ReplicaOptions options) => (int)(options.LibraryTimeout ?? options.ElectionTimeoutMin).TotalMilliseconds;
+
     /// <summary>DotNext has no options for these.</summary>
     private static class Inside<TMember>
         where TMember : class, IRaftClusterMember, IDisposable
@@ -180,7 +182,7 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
             // DotNext also refuses votes for this time. If it were random, the first candidate would often ask too early, and
             // the election would take as long as the longest timeout instead of the shortest. So the random part follows later, in
             // DotNextReplica.MayStillCampaignAsync.
-            int timeout = (int)options.ElectionTimeoutMin.TotalMilliseconds;
+            int timeout = TimeoutOf(options);
             ElectionTimeout = new ElectionTimeout { LowerValue = timeout, UpperValue = timeout };
         }
 

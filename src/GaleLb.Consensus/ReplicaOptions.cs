@@ -68,6 +68,14 @@ public sealed record ReplicaOptions
     /// <summary>The longest time in which a member that hears no leader starts an election.</summary>
     public TimeSpan ElectionTimeoutMax => 2 * ElectionTimeoutMin;
 
+    /// <summary>
+    /// Replaces <see cref="ElectionTimeoutMin"/> inside DotNext, which always reads the system's clock. For tests with another clock.
+    /// </summary>
+    internal TimeSpan? LibraryTimeout { get; init; }
+
+    /// <summary>Replaces <see cref="ElectionTimeoutMax"/> as the limit of a request. For tests with a long election timeout.</summary>
+    internal TimeSpan? RequestTimeout { get; init; }
+
     /// <exception cref="StorageException">The data directory belongs to a member with another address.</exception>
     public void CheckAddress(MemberId self, Membership membership)
     {

@@ -10,25 +10,18 @@ public sealed class DotNextReplicaTests
     [Fact]
     public async Task Leader_CutOff_StepsDownAndEndsReadsAfterAnElectionTimeout()
     {
-        TimeSpan tick = new ReplicaOptions { Address = "", Addresses = [] }.Tick;
         ManualTime time = new();
         await using TestCluster cluster = new(3, time: time);
-        TestCluster.Node leader;
-        // Time passes as usual until the leader is cut off, and then as this test has it pass.
-        await using (ITimer passing = TimeProvider.System.CreateTimer(_ => time.Advance(tick), null, tick, tick))
-        {
-            cluster.StartAll();
-            await cluster.WriteAsync("before");
-            leader = await cluster.LeaderAsync();
-        }
+        TestCluster.Node leader = await cluster.StartAllAsync();
+        await cluster.WriteAsync("before");
 
         cluster.Cut(leader.Number);
         Task<ReadResult> read = leader.Replica.ReadBarrierAsync(CancellationToken.None);
-        time.Advance(leader.Replica.ElectionTimeoutMax - (2 * tick));
+        time.Advance(leader.Replica.ElectionTimeoutMax);
         leader.Replica.IsLeading.Should().BeTrue("a late answer is no reason to elect another leader");
-        time.Advance(TimeSpan.FromMilliseconds(50) + (3 * tick)); // It checks every 50 ms.
+        time.Advance(TestCluster.Heartbeat);
 
-        (await read.WaitAsync(TimeSpan.FromSeconds(30))).Index.Should().BeNull();
+        (await read.WaitAsync(TestCluster.Patience)).Index.Should().BeNull();
         leader.Replica.IsLeading.Should().BeFalse();
     }
 
@@ -50,7 +43,7 @@ public sealed class DotNextReplicaTests
                     mayWrite.Wait();
                 },
             });
-            writes.Wait(TimeSpan.FromSeconds(30)).Should().BeTrue("a single member campaigns");
+            writes.Wait(TestCluster.Patience).Should().BeTrue("a single member campaigns");
             Task stop = cluster.StopAsync(0);
             for (long until = Environment.TickCount64 + 5; Environment.TickCount64 < until;)
                 candidate.Replica.IsLeading.Should().BeFalse();
@@ -106,7 +99,7 @@ public sealed class DotNextReplicaTests
         replica.Receive(new CalledMessage(new MemberId(2), replica.Self, new Term(1), 1, IsAnswer: false,
             new SnapshotChunk(new MemberId(2), replica.Self, new Term(1), metadata, 0, 11, new byte[11])));
 
-        await next.WaitAsync(TimeSpan.FromSeconds(30));
+        await next.WaitAsync(TestCluster.Patience);
         observer.Notes.Should().ContainMatch("*11 bytes*at most 10*");
     }
 

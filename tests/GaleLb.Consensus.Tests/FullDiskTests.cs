@@ -22,6 +22,7 @@ public sealed class FullDiskTests
             });
         }
 
+        await cluster.ElectAsync();
         await cluster.WriteAsync("one");
         TestCluster.Node leader = await cluster.LeaderAsync(), follower = cluster.Running.First(n => n != leader);
         follower.Replica.Status.DiskFailure.Should().BeNull();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Threading.Channels;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
@@ -8,8 +7,6 @@ namespace GaleLb.Consensus.Tests;
 
 public sealed class HeartbeatTests
 {
-    private static readonly TimeSpan Tick = new ReplicaOptions { Address = "", Addresses = [] }.Tick;
-
     private readonly ManualTime _time = new();
     private int _timerThread;
     private int _sent;
@@ -20,39 +17,35 @@ public sealed class HeartbeatTests
     {
         await using TestCluster cluster = await StartAsync(skips: false);
 
-        await cluster.EventuallyAsync("both followers get each heartbeat", () => Beat() == 2 && Beat() == 2 ? "" : null);
+        await UntilBeatsSendAsync(cluster, 2, 2);
     }
 
     [Fact]
     public async Task Heartbeats_OfAnIdleLeader_AreHalvedUntilTheNextWrite()
     {
         await using TestCluster cluster = await StartAsync(skips: true);
-        await cluster.EventuallyAsync(
-            "both followers get every second heartbeat", () => Beat() == 2 && Beat() == 0 && Beat() == 2 && Beat() == 0 ? "" : null);
+        await UntilBeatsSendAsync(cluster, 2, 0, 2, 0);
 
         await cluster.WriteAsync("two");
 
-        await cluster.EventuallyAsync("both followers get each heartbeat", () => Beat() == 2 && Beat() == 2 && Beat() == 2 ? "" : null);
+        await UntilBeatsSendAsync(cluster, 2, 2, 2);
     }
 
-    /// <summary>The test's time is too slow for a regular heartbeat.</summary>
     [Fact]
     public async Task Followers_OfALeaderThatHasCommitted_ApplyTheEntryBeforeTheNextHeartbeat()
     {
         await using TestCluster cluster = await StartAsync(skips: false);
-        while (Beat(Tick) == 0)
-        {
-        }
+        long lastHeartbeat = _time.GetTimestamp();
+
         await cluster.WriteAsync("two");
-        LogIndex written = (await cluster.LeaderAsync()).Replica.Status.AppliedIndex;
 
-        Task applied = cluster.EventuallyAsync("all have applied it", () =>
+        await cluster.UntilAsync("all have applied it", () =>
         {
-            _time.Advance(TimeSpan.FromMilliseconds(0.25));
-            return cluster.Running.All(n => n.Replica.Status.AppliedIndex >= written) ? "" : null;
+            if (_time.NextDue is { } due && due < TestCluster.Heartbeat / 10)
+                _time.Advance(due);
+            return cluster.Running.All(n => n.Machine.Latest.Last == "two");
         });
-
-        await applied.WaitAsync(TimeSpan.FromSeconds(15));
+        _time.GetElapsedTime(lastHeartbeat).Should().BeLessThan(TestCluster.Heartbeat);
     }
 
     /// <summary>A follower that hears nothing for an election timeout must not replace a leader that a majority hears.</summary>
@@ -60,9 +53,8 @@ public sealed class HeartbeatTests
     public async Task Leader_WithoutWrites_RefusesVotes()
     {
         Channel<VoteResponse> answers = Channel.CreateUnbounded<VoteResponse>();
-        await using TestCluster cluster = new(3)
+        await using TestCluster cluster = new(3, time: _time)
         {
-            Configure = options => options with { Raft = new RaftOptions { ElectionTicks = 100 } },
             Carry = (_, _, message, deliver) =>
             {
                 if (message is CalledMessage { Call: 1, Body: VoteResponse answer })
@@ -70,24 +62,18 @@ public sealed class HeartbeatTests
                 deliver();
             },
         };
-        cluster.StartAll();
-        await cluster.WriteAsync("one");
-        // If a busy machine holds up the heartbeats, no majority hears the leader, and the vote is right.
-        for (int attempt = 1; ; attempt++)
-        {
-            TestCluster.Node leader = await cluster.LeaderAsync();
-            TestCluster.Node follower = cluster.Running.First(n => n != leader);
-            await Task.Delay(1.2 * leader.Replica.ElectionTimeoutMax);
+        TestCluster.Node leader = await cluster.StartAllAsync();
+        await cluster.SettleAsync();
+        await cluster.BeatAsync(15);
+        // The last round of DotNext was more than an election timeout ago.
+        leader.Engine.Cluster.ForgetLeader();
+        ReplicaStatus status = cluster.Running.Last().Replica.Status;
+        VoteRequest request = new(
+            status.Self, leader.Replica.Self, status.Term.Next(), PreVote: true, status.LastIndex, status.Term, Transfer: false);
 
-            ReplicaStatus status = follower.Replica.Status;
-            VoteRequest request = new(
-                status.Self, leader.Replica.Self, status.Term.Next(), PreVote: true, status.LastIndex, status.Term, Transfer: false);
-            leader.Replica.Receive(new CalledMessage(request.From, request.To, request.Term, Call: 1, IsAnswer: false, request));
+        leader.Replica.Receive(new CalledMessage(request.From, request.To, request.Term, Call: 1, IsAnswer: false, request));
 
-            if (!(await answers.Reader.ReadAsync()).Granted)
-                return;
-            attempt.Should().BeLessThan(5, "the leader must refuse its vote");
-        }
+        (await answers.Reader.ReadAsync()).Granted.Should().BeFalse();
     }
 
     /// <summary>
@@ -96,53 +82,37 @@ public sealed class HeartbeatTests
     [Fact]
     public async Task Followers_OfALostLeader_CampaignAnElectionTimeoutAfterTheirLastHeartbeat()
     {
-        RaftOptions raft = new() { ElectionTicks = 100 };
-        TimeSpan timeout = Tick * raft.ElectionTicks;
-        Lock gate = new();
-        Dictionary<ulong, long> sentAt = [];
-        (int Follower, long Since, long Last) heard = (-1, 0, 0);
-        TaskCompletionSource<TimeSpan> asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using TestCluster cluster = new(3)
+        (long Heard, long Asked) at = default;
+        await using TestCluster cluster = new(3, time: _time)
         {
-            Configure = options => options with { Raft = raft },
-            Randomness = new WithoutJitter(),
             Carry = (from, to, message, deliver) =>
             {
-                lock (gate)
-                {
-                    // All messages are lost once a follower has heard its leader for longer than DotNext's timer runs.
-                    if (Stopwatch.GetElapsedTime(heard.Since, heard.Last) > 1.4 * timeout)
-                    {
-                        if (from == heard.Follower && message is CalledMessage { Body: VoteRequest })
-                            asked.TrySetResult(Stopwatch.GetElapsedTime(heard.Last));
-                        return;
-                    }
-
-                    if (message is CalledMessage { Body: AppendRequest } request)
-                        sentAt[request.Call] = Stopwatch.GetTimestamp();
-                    if (from == (to + 1) % 3 && message is CalledMessage { Body: AppendResponse { Accepted: true } } answer)
-                    {
-                        // On a busy machine, a pause or another leader begins that time again.
-                        bool isSteady = from == heard.Follower && Stopwatch.GetElapsedTime(heard.Last) < timeout / 2;
-                        heard = (from, isSteady ? heard.Since : sentAt[answer.Call], sentAt[answer.Call]);
-                    }
-                }
-
+                if (to == 0 && message is CalledMessage { Body: AppendRequest })
+                    Volatile.Write(ref at.Heard, _time.GetTimestamp());
+                if (from == 0 && message is CalledMessage { Body: VoteRequest })
+                    Interlocked.CompareExchange(ref at.Asked, _time.GetTimestamp(), 0);
                 deliver();
             },
         };
-
         cluster.StartAll();
+        // Replica 0 adds no delay to its election timeout.
+        TestCluster.Node leader = await cluster.ElectAsync(1), follower = cluster.Running.First();
+        await cluster.SettleAsync();
+        await cluster.BeatAsync(10);
+        await follower.EndElectionTimerAsync();
+        await cluster.BeatAsync(2);
 
-        (await asked.Task.WaitAsync(TimeSpan.FromMinutes(2))).Should().BeGreaterThan(0.99 * timeout);
+        cluster.Cut(leader.Number);
+
+        await cluster.UntilAsync("the follower campaigns", () => Volatile.Read(ref at.Asked) != 0, passing: TestCluster.Heartbeat / 5);
+        _time.GetElapsedTime(at.Heard, at.Asked).Should().BeGreaterThanOrEqualTo(TestCluster.ElectionTimeout);
     }
 
     private async Task<TestCluster> StartAsync(bool skips)
     {
         TestCluster cluster = new(3, time: _time)
         {
-            // Nobody misses a leader during this test.
-            Configure = options => options with { Raft = new RaftOptions { ElectionTicks = 200 }, SkipsIdleHeartbeats = skips },
+            Configure = options => options with { SkipsIdleHeartbeats = skips },
             Carry = (_, _, message, deliver) =>
             {
                 if (Environment.CurrentManagedThreadId == Volatile.Read(ref _timerThread)
@@ -153,26 +123,33 @@ public sealed class HeartbeatTests
                 deliver();
             },
         };
-        await using ITimer passing = TimeProvider.System.CreateTimer(_ => _time.Advance(Tick), null, Tick, Tick);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
+        await cluster.SettleAsync();
         return cluster;
     }
 
-    /// <summary>Lets time pass, by default that between two heartbeats. Returns how many leave on this thread.</summary>
-    private int Beat(TimeSpan? time = null)
+    /// <summary>Lets time pass until so many heartbeats leave in successive intervals.</summary>
+    private Task<string> UntilBeatsSendAsync(TestCluster cluster, params int[] pattern) =>
+        cluster.EventuallyAsync($"the leader sends {string.Join(", ", pattern)} heartbeats", async () =>
+        {
+            foreach (int heartbeats in pattern)
+            {
+                await cluster.LeaderIsOnTimeAsync();
+                if (Beat() != heartbeats)
+                    return null;
+            }
+
+            return "";
+        });
+
+    /// <summary>Lets the time between two heartbeats pass. Returns how many leave on this thread.</summary>
+    private int Beat()
     {
         _sent = 0;
         Volatile.Write(ref _timerThread, Environment.CurrentManagedThreadId);
-        _time.Advance(time ?? Tick * new RaftOptions().HeartbeatTicks);
+        _time.Advance(TestCluster.Heartbeat);
         Volatile.Write(ref _timerThread, 0);
         return _sent;
-    }
-
-    private sealed class WithoutJitter : IReplicaRandomness
-    {
-        public MemberId NewMemberId() => new SystemRandomness().NewMemberId();
-
-        public int Next(int bound) => 0;
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using GaleLb.Consensus.Wire;
@@ -15,7 +14,7 @@ namespace GaleLb.Consensus.Tests;
 [SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
 public sealed class HeldDiskTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Heartbeat = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Heartbeat = TestCluster.Heartbeat;
 
     /// <summary>Longer than every timeout of a request or a leadership.</summary>
     private static readonly TimeSpan LongTime = TimeSpan.FromSeconds(3);
@@ -51,7 +50,7 @@ public sealed class HeldDiskTests : IAsyncLifetime
         await LeadAsync(LongTime);
 
         foreach (TestCluster.Node node in _cluster.Running)
-            (await node.Replica.ReadBarrierAsync(CancellationToken.None).WaitAsync(ScriptedMember.Patience)).Index.Should().Be(before);
+            (await node.Replica.ReadBarrierAsync(CancellationToken.None).WaitAsync(TestCluster.Patience)).Index.Should().Be(before);
         _leader.Replica.Status.CommitIndex.Should().Be(before);
         await ReleaseAndCommitAsync(write);
     }
@@ -108,11 +107,14 @@ public sealed class HeldDiskTests : IAsyncLifetime
     {
         await StartAsync(count);
         Task<ProposalResult> write = await HoldAndWriteAsync([_leader]);
-        await UntilAsync(() => _leader.Replica.Status is var status && status.Progress.All(member => member.Match == status.LastIndex));
+        await _cluster.UntilAsync(
+            "the followers have the entry", () => _leader.Replica.Status is var led && led.Progress.All(m => m.Match == led.LastIndex));
         await LeadAsync(_leader.Replica.ElectionTimeoutMax - (2 * Heartbeat));
         write.IsCompleted.Should().BeFalse("the entry is not on the leader's disk");
 
-        await UntilAsync(() => _followers.All(node => node.Machine.Latest.Last == "two"), passing: Heartbeat / 10);
+        await _cluster.UntilAsync("the leader steps down", () => !_leader.Replica.IsLeading, passing: Heartbeat / 10);
+        await _cluster.LeaderAsync();
+        await _cluster.BeatUntilAsync("the others apply the entry", () => _followers.All(node => node.Machine.Latest.Last == "two"));
 
         _leader.Replica.IsLeading.Should().BeFalse();
         _votes.First().Transfer.Should().BeTrue("an ordinary election would take longer than a lease lasts");
@@ -137,7 +139,8 @@ public sealed class HeldDiskTests : IAsyncLifetime
 
         await ReleaseAndCommitAsync(write);
         _leader.Replica.Status.DiskFailure.Should().BeNull();
-        await UntilAsync(() => _leader.Observer.Notes.Contains("The disk responds again: this replica works normally."), Heartbeat);
+        await _cluster.BeatUntilAsync(
+            "the leader reports it", () => _leader.Observer.Notes.Contains("The disk responds again: this replica works normally."));
     }
 
     [Fact]
@@ -148,10 +151,10 @@ public sealed class HeldDiskTests : IAsyncLifetime
         string large = new('x', 1 << 20);
         Task<ProposalResult>[] waiting = [.. Enumerable.Range(0, (int)DotNextReplica.ProposedBytesMax >> 20).Select(_ => Propose(large))];
 
-        (await Propose("more").WaitAsync(ScriptedMember.Patience)).Outcome.Should().Be(ProposalOutcome.Busy);
+        (await Propose("more").WaitAsync(TestCluster.Patience)).Outcome.Should().Be(ProposalOutcome.Busy);
 
         ReleaseAll();
-        (await Task.WhenAll(waiting).WaitAsync(ScriptedMember.Patience)).Should().OnlyContain(r => r.Outcome == ProposalOutcome.Committed);
+        (await Task.WhenAll(waiting).WaitAsync(TestCluster.Patience)).Should().OnlyContain(r => r.Outcome == ProposalOutcome.Committed);
         await _cluster.WriteAsync("after");
     }
 
@@ -160,6 +163,7 @@ public sealed class HeldDiskTests : IAsyncLifetime
         _cluster = new TestCluster(count, time: _time)
         {
             Configure = options => options with { DiskStallMax = LongTime },
+            IsDiskHeld = number => _disks[number].IsHeld,
             Carry = (_, _, message, deliver) =>
             {
                 if (message is CalledMessage { Body: VoteRequest vote })
@@ -170,12 +174,8 @@ public sealed class HeldDiskTests : IAsyncLifetime
         };
         for (int number = 0; number < count; number++)
             _cluster.Start(number, _disks[number].Wrap);
-        await UntilAsync(
-            () => _cluster.Running.FirstOrDefault(n => n.Replica.IsLeading)?.Replica.Status is { } led
-                && led.Membership.Voters.Length == count
-                && _cluster.Running.All(n => n.Replica.Status is var own && (own.Term, own.AppliedIndex) == (led.Term, led.LastIndex)),
-            passing: Heartbeat / 5);
-        _leader = await _cluster.LeaderAsync();
+        _leader = await _cluster.ElectAsync();
+        await _cluster.SettleAsync();
         _followers = [.. _cluster.Running.Where(n => n != _leader)];
         _term = _leader.Replica.Status.Term;
         _votes.Clear();
@@ -189,7 +189,7 @@ public sealed class HeldDiskTests : IAsyncLifetime
         foreach (TestCluster.Node node in held)
             _disks[node.Number].Hold();
         Task<ProposalResult> write = Propose("two");
-        await UntilAsync(() => held.All(node => _disks[node.Number].IsWaiting));
+        await _cluster.UntilAsync("the disks wait", () => held.All(node => _disks[node.Number].IsWaiting));
         return write;
     }
 
@@ -202,9 +202,7 @@ public sealed class HeldDiskTests : IAsyncLifetime
 
     private async Task CommittedAsync(Task<ProposalResult> write)
     {
-        for (Stopwatch waited = Stopwatch.StartNew(); !write.IsCompleted && waited.Elapsed < ScriptedMember.Patience; await Task.Delay(20))
-            await LeadAsync(Heartbeat);
-        (await write.WaitAsync(TimeSpan.Zero)).Outcome.Should().Be(ProposalOutcome.Committed);
+        (await _cluster.BeatUntilAsync(write)).Outcome.Should().Be(ProposalOutcome.Committed);
         _leader.Replica.Status.Term.Should().Be(_term);
     }
 
@@ -215,22 +213,10 @@ public sealed class HeldDiskTests : IAsyncLifetime
     {
         for (TimeSpan passed = TimeSpan.Zero; passed < time; passed += Heartbeat)
         {
-            _time.Advance(Heartbeat);
-            await UntilAsync(() => !_leader.Replica.IsLeading || _leader.Replica.SinceConfirmed(_term) <= 2 * Heartbeat);
+            await _cluster.BeatAsync();
             _leader.Replica.IsLeading.Should().BeTrue("the leadership must last longer than {0}", passed);
             // Lets the requests continue whose time is over.
             await Task.Delay(2);
-        }
-    }
-
-    /// <param name="passing">The time that passes before each further check.</param>
-    private async Task UntilAsync(Func<bool> condition, TimeSpan passing = default)
-    {
-        for (Stopwatch waited = Stopwatch.StartNew(); !condition(); _time.Advance(passing))
-        {
-            if (waited.Elapsed > ScriptedMember.Patience)
-                throw new TimeoutException($"The replicas did not reach the state that this test needs.{_cluster}");
-            await Task.Delay(10);
         }
     }
 }

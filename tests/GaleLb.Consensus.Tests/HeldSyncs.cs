@@ -11,6 +11,8 @@ internal sealed class HeldSyncs
     /// <summary>Whether a sync waits now.</summary>
     public bool IsWaiting => Volatile.Read(ref _waiting) > 0;
 
+    public bool IsHeld => _released is not null;
+
     public void Hold() => _released ??= new TaskCompletionSource();
 
     public void Release() => Interlocked.Exchange(ref _released, null)?.SetResult();

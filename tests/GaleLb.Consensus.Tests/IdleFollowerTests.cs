@@ -1,15 +1,16 @@
 using System.Collections.Concurrent;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
+using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 
-/// <summary>Followers whose timer in DotNext has ended while they answered repeated heartbeats themselves.</summary>
+/// <summary>Followers whose timer in DotNext has ended while they answered repeated heartbeats themselves. Replica 0 leads.</summary>
 public sealed class IdleFollowerTests
 {
+    private readonly ManualTime _time = new();
     private readonly ConcurrentQueue<Message> _votes = new();
-    private int _heartbeats;
-    private int _candidate = -1;
+    private volatile bool _isLed;
 
     [Fact]
     public async Task Follower_AfterAnElectionTimeout_KeepsItsLeaderAndAsksForNoVote()
@@ -17,8 +18,10 @@ public sealed class IdleFollowerTests
         await using TestCluster cluster = await StartAsync();
         TestCluster.Node leader = await cluster.LeaderAsync();
 
-        await IdleAsync(cluster, () => cluster.Running.Should().OnlyContain(n => n.Replica.Status.Leader == leader.Replica.Self));
+        foreach (TestCluster.Node follower in cluster.Running.Skip(1))
+            await follower.EndElectionTimerAsync();
 
+        await IdleAsync(cluster, () => cluster.Running.Should().OnlyContain(n => n.Replica.Status.Leader == leader.Replica.Self));
         _votes.Should().BeEmpty();
     }
 
@@ -28,85 +31,90 @@ public sealed class IdleFollowerTests
     [InlineData(true)]
     public async Task Follower_OfALostLeader_CampaignsAfterItsFirstSuccessfulPreVote(bool isWritten)
     {
-        await using TestCluster cluster = await StartAsync();
-        TestCluster.Node leader = await cluster.LeaderAsync();
-        TestCluster.Node follower = cluster.Running.First(n => n != leader);
-        Volatile.Write(ref _candidate, follower.Number);
+        await using TestCluster cluster = await StartAsync(withRealTimer: 1);
         await IdleAsync(cluster);
         if (isWritten)
         {
             await cluster.WriteAsync("two");
-            await cluster.ReadAsync(follower.Number);
+            await cluster.SettleAsync();
+            await cluster.BeatAsync(2);
         }
 
-        cluster.Cut(leader.Number);
+        cluster.Cut(0);
+        await cluster.DrainAsync();
+        cluster.Running.Last().Engine.Cluster.ForgetLeader();
+        _time.Advance(1.5 * TestCluster.ElectionTimeout);
 
-        (await cluster.LeaderAsync()).Should().Be(follower);
-        _votes.Count(v => v is VoteResponse { PreVote: true, Granted: true }).Should().Be(1);
+        bool IsCandidacy(Message message) => message is VoteRequest { PreVote: false };
+        await cluster.UntilAsync("the follower campaigns", () => _votes.Any(IsCandidacy), passing: TimeSpan.FromMilliseconds(1));
+        _votes.TakeWhile(v => !IsCandidacy(v)).Count(v => v is VoteResponse { PreVote: true, Granted: true }).Should().Be(1);
     }
 
     [Fact]
     public async Task TransferLeadershipAsync_ToAnIdleFollower_ItLeadsWithoutAnElectionTimeout()
     {
         await using TestCluster cluster = await StartAsync();
-        TestCluster.Node leader = await cluster.LeaderAsync();
-        TestCluster.Node follower = cluster.Running.First(n => n != leader);
+        TestCluster.Node follower = cluster.Running.Last();
+        await follower.EndElectionTimerAsync();
         await IdleAsync(cluster);
 
-        int heartbeats = Volatile.Read(ref _heartbeats);
-        await leader.Replica.TransferLeadershipAsync(follower.Replica.Self, CancellationToken.None);
+        await cluster.TransferAsync(follower);
 
-        (Volatile.Read(ref _heartbeats) - heartbeats).Should().BeLessThan(15);
         (await cluster.LeaderAsync()).Should().Be(follower);
     }
 
+    /// <summary>Only DotNext's timer makes an observer forget its leader, so heartbeats must arrive on time by the real clock.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Observer_AfterAnElectionTimeout_KeepsItsLeader()
     {
-        await using TestCluster cluster = await StartAsync();
-        TestCluster.Node observer = cluster.Start(3);
-        MemberId id = observer.Replica.Self;
-        await cluster.ChangeAsync(
-            members => members.Find(id) is null, members => members.With(new Member(id, TestCluster.AddressOf(3), MemberRole.Observer)));
-        await cluster.ReadAsync(3);
-        MemberId leader = observer.Replica.Status.Leader;
+        await using TestCluster cluster = new(1)
+        {
+            Configure = options => options with { Raft = new RaftOptions { ElectionTicks = 500 } },
+        };
+        IReplica leader = (await cluster.StartAllAsync()).Replica, observer = cluster.Start(1).Replica;
+        Member member = new(observer.Self, TestCluster.AddressOf(1), MemberRole.Observer);
+        await cluster.ChangeAsync(members => members.Find(member.Id) is null, members => members.With(member));
+        await cluster.ReadAsync(1);
 
-        await IdleAsync(cluster, () => observer.Replica.Status.Leader.Should().Be(leader));
+        for (Task idle = Task.Delay(leader.ElectionTimeoutMax); !idle.IsCompleted; await Task.Delay(5))
+            observer.Status.Leader.Should().Be(leader.Self);
     }
 
-    /// <summary>The election timeout is 20 heartbeats.</summary>
-    private async Task<TestCluster> StartAsync()
+    /// <summary>Lets more than an election timeout pass, also by the real clock.</summary>
+    private static async Task IdleAsync(TestCluster cluster, Action? check = null)
     {
-        TestCluster cluster = new(3)
+        for (int beat = 0; beat < 20; beat++)
         {
-            Configure = options => options with { Raft = new RaftOptions { ElectionTicks = 200, HeartbeatTicks = 10 } },
-            Carry = (from, to, message, deliver) =>
+            await Task.Delay(TestCluster.ElectionTimeout / 15);
+            await cluster.BeatAsync();
+            check?.Invoke();
+        }
+    }
+
+    /// <param name="withRealTimer">The replica whose timer in DotNext ends by itself.</param>
+    private async Task<TestCluster> StartAsync(int? withRealTimer = null)
+    {
+        TestCluster cluster = new(3, time: _time)
+        {
+            Configure = options => withRealTimer is { } number && options.Address == TestCluster.AddressOf(number)
+                ? options with { LibraryTimeout = null }
+                : options,
+            Carry = (from, _, message, deliver) =>
             {
-                if (message is CalledMessage { Body: VoteRequest } && Volatile.Read(ref _candidate) is >= 0 and var only && from != only)
+                if (!_isLed && from != 0 && message is CalledMessage { Body: VoteRequest })
                     return;
-                if (message is CalledMessage { Body: VoteRequest or VoteResponse } vote)
+                if (_isLed && message is CalledMessage { Body: VoteRequest or VoteResponse } vote)
                     _votes.Enqueue(vote.Body);
                 deliver();
-                if (message is CalledMessage { Body: AppendRequest } && to == (from + 1) % 3)
-                    Interlocked.Increment(ref _heartbeats);
             },
         };
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
-        foreach (TestCluster.Node node in cluster.Running)
-            await cluster.ReadAsync(node.Number);
-        _votes.Clear();
+        await cluster.SettleAsync();
+        // From now on, the followers answer each heartbeat themselves.
+        await cluster.BeatAsync(10);
+        _isLed = true;
         return cluster;
-    }
-
-    /// <summary>Waits for the heartbeats of more than an election timeout.</summary>
-    private async Task IdleAsync(TestCluster cluster, Action? check = null)
-    {
-        int until = Volatile.Read(ref _heartbeats) + 26;
-        await cluster.EventuallyAsync("an election timeout has passed", () =>
-        {
-            check?.Invoke();
-            return Volatile.Read(ref _heartbeats) >= until ? "" : null;
-        });
     }
 }

@@ -15,7 +15,7 @@ public sealed class InterruptedBootstrapTests
     {
         await using TestCluster cluster = Cluster();
         cluster.StartAll();
-        await _sent.Task;
+        await _sent.Task.WaitAsync(TestCluster.Patience);
         await cluster.EventuallyAsync(
             "the first entry is written", () => cluster.Running.FirstOrDefault(n => !n.Replica.Status.DirectoryEmpty));
         await cluster.KillAsync(0, 1, 2);
@@ -31,13 +31,14 @@ public sealed class InterruptedBootstrapTests
     {
         await using TestCluster cluster = Cluster();
         cluster.StartAll();
-        await _sent.Task;
+        await _sent.Task.WaitAsync(TestCluster.Patience);
         TestCluster.Node[] empty = [.. cluster.Running.Where(n => n.Replica.Status.DirectoryEmpty)];
         // As often as in gale-lb, whose replicas introduce themselves all the time.
         using CancellationTokenSource ended = new();
         Task introducing = cluster.IntroduceAsync(ended.Token);
-        while (!empty.All(n => n.Replica.Status.Bootstrap.Reason.Contains("belongs to a cluster", StringComparison.Ordinal)))
-            await Task.Delay(10);
+        await cluster.UntilAsync(
+            "the others know of the log",
+            () => empty.All(n => n.Replica.Status.Bootstrap.Reason.Contains("belongs to a cluster", StringComparison.Ordinal)));
         await Task.Delay(TimeSpan.FromMilliseconds(300)); // Longer than Arrival.
         Volatile.Write(ref _isLost, false);
 
@@ -53,7 +54,7 @@ public sealed class InterruptedBootstrapTests
     {
         await using TestCluster cluster = Cluster(arrival: TimeSpan.FromHours(1));
         cluster.StartAll();
-        await _sent.Task;
+        await _sent.Task.WaitAsync(TestCluster.Patience);
         await ((DotNextReplica)cluster.Running.First().Replica).Log.DurableAsync(new LogIndex(1));
         await cluster.KillAsync(0, 1, 2);
         TestCluster.Node second = cluster.Start(1);
@@ -70,6 +71,7 @@ public sealed class InterruptedBootstrapTests
 
     private TestCluster Cluster(TimeSpan? arrival = null) => new(3)
     {
+        ElectsByTimeout = true,
         Configure = options => options with { Bootstrap = new BootstrapOptions { Arrival = arrival ?? TimeSpan.FromMilliseconds(100) } },
         Carry = (from, _, message, deliver) =>
         {

@@ -1,4 +1,3 @@
-using System.Text;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
 
@@ -35,21 +34,18 @@ public sealed class LaterTermTests
         void Answer(CalledMessage call, Message body) =>
             running!.Running.First(n => n.Replica.Self == call.From).Replica.Receive(
                 new CalledMessage(body.From, body.To, body.Term, call.Call, IsAnswer: true, body));
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("first");
         for (int i = 0; i < 100; i++)
             await cluster.WriteAsync($"{i}");
         TestCluster.Node leader = await cluster.LeaderAsync();
         Term term = leader.Replica.Status.Term;
+        await cluster.UntilAsync("the log is compacted", () => leader.Replica.Status.FirstIndex > new LogIndex(2));
 
         // From now on, one member answers as if it had lost its log and knew a later leader.
         Volatile.Write(ref away, cluster.Running.First(n => n != leader).Number);
 
-        await cluster.EventuallyAsync("the leadership ends", async () =>
-        {
-            await leader.Replica.ProposeAsync("more"u8.ToArray(), CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(30));
-            return leader.Replica.Status.Term > term ? "" : null;
-        });
+        await cluster.UntilAsync("the leadership ends", () => leader.Replica.Status.Term > term && !leader.Replica.IsLeading);
     }
 
     [Fact]
@@ -65,7 +61,7 @@ public sealed class LaterTermTests
                 deliver();
             },
         };
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
         TestCluster.Node leader = await cluster.LeaderAsync(), follower = cluster.Running.First(n => n != leader);
         SnapshotMetadata metadata = new(new LogIndex(1000), new Term(1), leader.Replica.Status.Membership);
@@ -73,7 +69,7 @@ public sealed class LaterTermTests
 
         follower.Replica.Receive(new CalledMessage(chunk.From, chunk.To, chunk.Term, 1, IsAnswer: false, chunk));
 
-        SnapshotChunkResponse refusal = await answered.Task.WaitAsync(TimeSpan.FromSeconds(30));
+        SnapshotChunkResponse refusal = await answered.Task.WaitAsync(TestCluster.Patience);
         refusal.Term.Should().BeGreaterThanOrEqualTo(leader.Replica.Status.Term);
         refusal.NextOffset.Should().Be(0, "nothing of it was kept");
     }
@@ -84,46 +80,36 @@ public sealed class LaterTermTests
     [Fact]
     public async Task Election_TheLongerLogHasTheEarlierTerm_ItsMemberIsElected()
     {
-        int alone = -1;
         bool votesAreLost = false;
         await using TestCluster cluster = new(3)
         {
-            Carry = (from, to, message, deliver) =>
+            Carry = (_, _, message, deliver) =>
             {
-                bool isVote = message is CalledMessage { Body: VoteRequest { PreVote: false } };
-                if (from != Volatile.Read(ref alone) && to != Volatile.Read(ref alone) && !(isVote && Volatile.Read(ref votesAreLost)))
+                if (message is not CalledMessage { Body: VoteRequest { PreVote: false } } || !Volatile.Read(ref votesAreLost))
                     deliver();
             },
         };
-        cluster.StartAll();
+        TestCluster.Node longer = await cluster.StartAllAsync(), later = cluster.Running.Last();
         await cluster.WriteAsync("one");
-        TestCluster.Node longer = await cluster.LeaderAsync();
-        TestCluster.Node[] others = [.. cluster.Running.Where(n => n != longer)];
+        await cluster.SettleAsync();
         Volatile.Write(ref votesAreLost, true);
-        Volatile.Write(ref alone, longer.Number);
-        Task<ProposalResult> write = longer.Replica.ProposeAsync(Encoding.UTF8.GetBytes("two"), CancellationToken.None);
-        Term term = longer.Replica.Status.Term;
-        TestCluster.Node later = await WaitAsync(() => others.FirstOrDefault(n => n.Replica.Status.Term > term));
-        await WaitAsync(() => longer.Replica.IsLeading ? null : longer);
-        await cluster.KillAsync(others.Single(n => n != later).Number);
+        cluster.Cut(longer.Number);
+        await cluster.DrainAsync();
+        LogIndex next = longer.Engine.Log.LastIndex.Next();
+        _ = longer.Replica.ProposeAsync("two"u8.ToArray(), CancellationToken.None);
+        await cluster.UntilAsync("the log has the entry", () => longer.Engine.Log.LastIndex == next);
+        await later.Engine.CampaignAsync();
+        await cluster.UntilAsync("the candidacy begins", () => later.Engine.Term > longer.Engine.Term);
+        await Task.WhenAll(longer.Engine.Log.DurableAsync(next), later.Engine.Log.HardStateDurableAsync());
+        await cluster.KillAsync(0, 1, 2);
         Volatile.Write(ref votesAreLost, false);
-        Volatile.Write(ref alone, -1);
+        cluster.Cut(longer.Number, isCut: false);
+        cluster.ElectsByTimeout = true;
+        cluster.Start(longer.Number);
+        cluster.Start(later.Number);
 
         await cluster.WriteAsync("three");
 
         (await cluster.ReadAsync(later.Number)).Should().Equal("one", "two", "three");
-        await write;
-    }
-
-    private static async Task<TestCluster.Node> WaitAsync(Func<TestCluster.Node?> find)
-    {
-        for (int i = 0; i < 3000; i++)
-        {
-            if (find() is { } found)
-                return found;
-            await Task.Delay(10);
-        }
-
-        throw new TimeoutException("The members did not reach the state that this test needs.");
     }
 }

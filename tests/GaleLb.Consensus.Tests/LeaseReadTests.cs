@@ -1,5 +1,6 @@
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
+using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 
@@ -8,33 +9,19 @@ public sealed class LeaseReadTests
     [Fact]
     public async Task ReadBarrierAsync_UnderALease_AsksNobody()
     {
-        int requests = 0;
-        bool isCut = false;
-        await using TestCluster cluster = new(3)
-        {
-            Configure = options => options with { LeaseReads = true, Raft = new RaftOptions { ElectionTicks = 200 } },
-            Carry = (_, _, _, deliver) =>
-            {
-                Interlocked.Increment(ref requests);
-                if (!Volatile.Read(ref isCut))
-                    deliver();
-            },
-        };
-        cluster.StartAll();
+        ManualTime time = new();
+        await using TestCluster cluster = new(3, time: time) { Configure = options => options with { LeaseReads = true } };
+        TestCluster.Node leader = await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
-        TestCluster.Node leader = await cluster.LeaderAsync();
 
-        // The others cannot answer, but they have promised not to elect another leader for 2 s.
-        Volatile.Write(ref isCut, true);
-        ReadResult read = await leader.Replica.ReadBarrierAsync(CancellationToken.None);
+        // The others cannot answer, but they have promised not to elect another leader for an election timeout.
+        cluster.Cut(leader.Number);
+        ReadResult read = await leader.Replica.ReadBarrierAsync(CancellationToken.None).WaitAsync(TestCluster.Patience);
 
         read.Index.Should().NotBeNull();
         leader.Machine.Commands.Should().Equal("one");
-        await Task.Run(async () =>
-        {
-            while ((await leader.Replica.ReadBarrierAsync(CancellationToken.None)).Index is not null)
-                await Task.Delay(10);
-        }).WaitAsync(TimeSpan.FromSeconds(60));
+        time.Advance(TestCluster.ElectionTimeout);
+        (await cluster.BeatUntilAsync(leader.Replica.ReadBarrierAsync(CancellationToken.None))).Index.Should().BeNull();
     }
 
     [Theory]
@@ -56,7 +43,7 @@ public sealed class LeaseReadTests
         TaskCompletionSource<VoteResponse> answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using TestCluster cluster = new(3)
         {
-            Configure = options => options with { LeaseReads = true, Raft = new RaftOptions { ElectionTicks = 6000 } },
+            Configure = options => options with { LeaseReads = true },
             Carry = (_, _, message, _) =>
             {
                 if (message is CalledMessage { IsAnswer: true, Body: VoteResponse answer })
@@ -70,6 +57,6 @@ public sealed class LeaseReadTests
 
         voter.Replica.Receive(new CalledMessage(request.From, request.To, request.Term, 1, IsAnswer: false, request));
 
-        (await answered.Task.WaitAsync(TimeSpan.FromSeconds(30))).Granted.Should().BeFalse("it may have promised a leader not to vote");
+        (await answered.Task.WaitAsync(TestCluster.Patience)).Granted.Should().BeFalse("it may have promised a leader not to vote");
     }
 }

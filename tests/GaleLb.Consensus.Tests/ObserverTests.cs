@@ -1,4 +1,5 @@
 using GaleLb.State.Log;
+using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 
@@ -7,8 +8,8 @@ public sealed class ObserverTests
     [Fact]
     public async Task Observer_OfACluster_HasTheLogAndNoVote()
     {
-        await using TestCluster cluster = new(3);
-        cluster.StartAll();
+        await using TestCluster cluster = new(3, time: new ManualTime());
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
         TestCluster.Node observer = cluster.Start(3);
         MemberId id = observer.Replica.Self;
@@ -26,15 +27,13 @@ public sealed class ObserverTests
                 : null;
         });
         // A new leader continues, and the observer does not help to elect one.
+        await cluster.SettleAsync();
         await cluster.KillAsync(leader.Number);
+        await cluster.ElectAsync();
         await cluster.WriteAsync("after the leader");
         (await cluster.ReadAsync(3)).Should().EndWith("after the leader");
         leader = await cluster.LeaderAsync();
         await cluster.KillAsync(cluster.Running.First(n => n.Number < 3 && n != leader).Number);
-        await Task.Run(async () =>
-        {
-            while (leader.Replica.IsLeading)
-                await Task.Delay(10);
-        }).WaitAsync(TimeSpan.FromSeconds(30));
+        await cluster.UntilAsync("the leader steps down", () => !leader.Replica.IsLeading, passing: TestCluster.Heartbeat);
     }
 }

@@ -152,11 +152,10 @@ public sealed class ReplicationRuleTests
         await using ScriptedMember member = await StartAsync();
         await member.ElectAsync();
 
-        await member.UntilAsync(() =>
-        {
-            member.Beat();
-            return member.Sent.Any(call => call.Body is VoteRequest { PreVote: true, Term.Value: 2 });
-        });
+        await member.UntilAsync(() => !member.Node.Engine.Cluster.IsElected, ticks: true);
+
+        await member.Node.EndElectionTimerAsync();
+        await member.UntilAsync(() => member.Sent.Any(call => call.Body is VoteRequest { PreVote: true, Term.Value: 2 }), ticks: true);
     }
 
     [Fact]

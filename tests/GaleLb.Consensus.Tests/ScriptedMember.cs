@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
@@ -14,7 +13,7 @@ namespace GaleLb.Consensus.Tests;
 internal sealed class ScriptedMember : IAsyncDisposable
 {
     public static readonly MemberId Second = new(2), Third = new(3);
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan Patience = TestCluster.Patience;
 
     private readonly ManualTime _time = new();
     private readonly TestCluster _cluster;
@@ -52,7 +51,8 @@ internal sealed class ScriptedMember : IAsyncDisposable
         ]);
         Entry first = new(new LogIndex(1), new Term(1), EntryKind.Membership, MembershipCodec.Encode(membership));
         await member.AppendAsync(Second, term: 1, previous: (0, 0), commit: 0, first);
-        await member.UntilAsync(() => ((DotNextReplica)member.Replica).IsMembershipInForce, ticks: true);
+        await member.UntilAsync(() => member.Node.Engine.IsMembershipInForce, ticks: true);
+        await member.UntilAsync(() => member.Node.Engine.MayCampaign);
         await member.AppendAsync(Second, term: 1, previous: (1, 1));
         return member;
     }
@@ -64,7 +64,7 @@ internal sealed class ScriptedMember : IAsyncDisposable
     {
         await _cluster.KillAsync(0);
         Node = _cluster.Start(0, Disk.Wrap);
-        await UntilAsync(() => ((DotNextReplica)Replica).IsMembershipInForce, ticks: true);
+        await UntilAsync(() => Node.Engine.IsMembershipInForce, ticks: true);
     }
 
     public Task<AppendResponse> AppendAsync(
@@ -133,19 +133,11 @@ internal sealed class ScriptedMember : IAsyncDisposable
         Replica.Receive(new CalledMessage(body.From, body.To, body.Term, call.Call, IsAnswer: true, body));
 
     /// <summary>Lets the time between two heartbeats pass.</summary>
-    public void Beat() => _time.Advance(TimeSpan.FromMilliseconds(50));
+    public void Beat() => _time.Advance(TestCluster.Heartbeat);
 
-    /// <param name="ticks">Whether time passes meanwhile, though much more slowly than real time.</param>
-    public async Task UntilAsync(Func<bool> condition, bool ticks = false)
-    {
-        for (Stopwatch waited = Stopwatch.StartNew(); !condition(); await Task.Delay(ticks ? 50 : 2))
-        {
-            if (waited.Elapsed > Patience)
-                throw new TimeoutException($"The replica did not reach the state that this test needs.{_cluster}");
-            if (ticks)
-                _time.Advance(TimeSpan.FromMilliseconds(10));
-        }
-    }
+    /// <param name="ticks">Whether time passes meanwhile.</param>
+    public Task UntilAsync(Func<bool> condition, bool ticks = false) =>
+        _cluster.UntilAsync("the replica has the state that this test needs", condition, ticks ? TestCluster.Heartbeat : default);
 
     public ValueTask DisposeAsync()
     {
@@ -153,6 +145,6 @@ internal sealed class ScriptedMember : IAsyncDisposable
         return _cluster.DisposeAsync();
     }
 
-    private void Grant(CalledMessage call) =>
+    public void Grant(CalledMessage call) =>
         Answer(call, new VoteResponse(call.To, call.From, call.Term, ((VoteRequest)call.Body).PreVote, Granted: true));
 }

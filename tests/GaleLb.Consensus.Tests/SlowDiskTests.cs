@@ -1,18 +1,17 @@
-using System.Text;
-using GaleLb.Consensus.Wire;
 using GaleLb.Storage;
 
 namespace GaleLb.Consensus.Tests;
 
 public sealed class SlowDiskTests
 {
-    /// <summary>A vote takes two syncs, so DotNext's own limit for an election is exceeded.</summary>
+    /// <summary>A vote takes two syncs, so DotNext's own limit for an election is exceeded. It counts real time.</summary>
+    [Trait("Category", "Long")]
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
     public async Task Start_EachSyncTakes200Milliseconds_ALeaderIsElected(int count)
     {
-        await using TestCluster cluster = new(count);
+        await using TestCluster cluster = new(count) { ElectsByTimeout = true };
         for (int number = 0; number < count; number++)
         {
             cluster.Start(number, disk => new HookedDisk(disk)
@@ -33,7 +32,7 @@ public sealed class SlowDiskTests
     public async Task Disks_OfAllStallAndRespondAgain_ALeaderIsElected()
     {
         using ManualResetEventSlim responds = new(true);
-        await using TestCluster cluster = new(3);
+        await using TestCluster cluster = new(3) { ElectsByTimeout = true };
         for (int number = 0; number < 3; number++)
         {
             cluster.Start(number, disk => new HookedDisk(disk)
@@ -47,11 +46,11 @@ public sealed class SlowDiskTests
         }
 
         await cluster.WriteAsync("one");
-        TestCluster.Node leader = await cluster.LeaderAsync();
 
         responds.Reset();
-        Task write = leader.Replica.ProposeAsync(Encoding.UTF8.GetBytes("two"), CancellationToken.None);
-        await Task.Delay(TimeSpan.FromSeconds(2));
+        Task write = cluster.WriteAsync("two");
+        await cluster.UntilAsync(
+            "a disk has stalled", () => cluster.Running.Any(n => n.Engine.Log.DiskBusy > 3 * n.Replica.ElectionTimeoutMax));
         responds.Set();
 
         await cluster.WriteAsync("three");

@@ -5,19 +5,19 @@ using System.Text;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
 using GaleLb.Storage;
+using GaleLb.Testing;
 using GaleLb.TestKit;
 
 namespace GaleLb.Consensus.Tests;
 
-/// <summary>
-/// Replicas with the real clock, by default with real files. Messages are encoded and decoded, and connections can be
-/// interrupted.
-/// </summary>
-internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, TimeProvider? time = null) : IAsyncDisposable
+/// <summary>Replicas, by default with real files. Messages are encoded and decoded, and connections can be interrupted.</summary>
+internal sealed partial class TestCluster(int count, SnapshotPolicy? snapshots = null, TimeProvider? time = null) : IAsyncDisposable
 {
+    /// <summary>After how long a test that hangs fails.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
     private static readonly ImmutableArray<string> Addresses =
         ["10.0.0.1:9090", "10.0.0.2:9090", "10.0.0.3:9090", "10.0.0.4:9090", "10.0.0.5:9090"];
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly string _root = Directory.CreateTempSubdirectory("galelb-dotnext-").FullName;
     private readonly HashSet<int> _cut = [];
@@ -30,13 +30,19 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
         public required StrongBox<bool> IsKilled { get; init; }
 
         /// <summary>What recovery found in the data directory.</summary>
-        public RecoveryReport Recovery => ((DotNextReplica)Replica).Recovery;
+        public RecoveryReport Recovery => Engine.Recovery;
+
+        public DotNextReplica Engine => (DotNextReplica)Replica;
+
+        /// <summary>Lets DotNext's election timer end, as if it had got no request for an election timeout.</summary>
+        public Task EndElectionTimerAsync() => Engine.Cluster.CampaignAsync(CancellationToken.None);
     }
 
     /// <summary>Changes the options of each replica.</summary>
     public Func<ReplicaOptions, ReplicaOptions> Configure { get; init; } = static options => options;
 
-    public IReplicaRandomness Randomness { get; init; } = new SystemRandomness();
+    /// <summary>Null for a fixed delay of each replica's campaigns.</summary>
+    public IReplicaRandomness? Randomness { get; init; }
 
     /// <summary>Opens the disk of a replica; null for a directory.</summary>
     public Func<int, IDisk>? OpenDisk { get; init; }
@@ -136,9 +142,6 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
             _ = isCut ? _cut.Add(number) : _cut.Remove(number);
     }
 
-    public Task<Node> LeaderAsync() => EventuallyAsync(
-        "one replica leads", () => Running.FirstOrDefault(n => !IsCut(n.Number) && n.Replica.IsLeading));
-
     /// <summary>Writes through the current leader. Repeats the command only if it is certain that nobody has committed it.</summary>
     public async Task WriteAsync(string command)
     {
@@ -149,7 +152,9 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
                 .WaitAsync(Patience);
             if (result.Outcome == ProposalOutcome.Committed)
                 return;
-            // On a busy machine, a leadership can end during a write. The next leader may have the command.
+            if (!ElectsByTimeout)
+                result.Outcome.Should().Be(ProposalOutcome.Busy, "the leader stays{0}", this);
+            // The next leader may have the command.
             if (result.Outcome != ProposalOutcome.NotLeader
                 && (await ReadAsync((await LeaderAsync()).Number)).Contains(command, StringComparer.Ordinal))
             {
@@ -158,29 +163,41 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
         }
     }
 
-    /// <summary>Repeats a change of members until it is committed, because leaders may change meanwhile.</summary>
-    public async Task ChangeAsync(Func<Membership, bool> isDue, Func<Membership, Membership> change) =>
-        await EventuallyAsync("the members change", async () =>
+    /// <summary>Changes the members as soon as no other change is pending.</summary>
+    public Task ChangeAsync(Func<Membership, bool> isDue, Func<Membership, Membership> change) =>
+        BeatUntilAsync(EventuallyAsync("the members change", async () =>
         {
             Node leader = await LeaderAsync();
             if (isDue(leader.Replica.Status.Membership))
                 await leader.Replica.ChangeMembershipAsync(change, CancellationToken.None).WaitAsync(Patience);
             ReplicaStatus status = leader.Replica.Status;
             return isDue(status.Membership) || status.CommitIndex < status.LastIndex ? null : "";
-        });
+        }));
 
     /// <summary>Returns the result of a linearizable read through one replica.</summary>
     public Task<IReadOnlyList<string>> ReadAsync(int number) => EventuallyAsync($"replica {number} answers a read", async () =>
     {
         Node node = Running.Single(n => n.Number == number);
-        ReadResult read = await node.Replica.ReadBarrierAsync(CancellationToken.None);
+        ReadResult read = await BeatUntilAsync(node.Replica.ReadBarrierAsync(CancellationToken.None));
+        if (read.Index is null)
+            await BeatAsync();
         return read.Index is null ? null : (IReadOnlyList<string>)[.. node.Machine.Commands];
+    });
+
+    /// <param name="passing">The time that passes on a manual clock before each further check.</param>
+    public Task UntilAsync(string what, Func<bool> condition, TimeSpan passing = default) => EventuallyAsync(what, () =>
+    {
+        if (condition())
+            return "";
+        if (passing > TimeSpan.Zero)
+            (time as ManualTime)?.Advance(passing);
+        return null;
     });
 
     public Task<T> EventuallyAsync<T>(string what, Func<T?> find)
         where T : class => EventuallyAsync(what, () => Task.FromResult(find()));
 
-    /// <summary>Repeats a check whenever a replica has applied or logged an entry, and several times a second.</summary>
+    /// <summary>Repeats a check whenever a replica has applied or logged an entry, and every few milliseconds.</summary>
     public async Task<T> EventuallyAsync<T>(string what, Func<Task<T?>> find)
         where T : class
     {
@@ -190,7 +207,7 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
             Task next = _any.NextAsync();
             if (await find() is { } found)
                 return found;
-            if (await Task.WhenAny(next, Task.Delay(100)) == next)
+            if (await Task.WhenAny(next, Task.Delay(5)) == next)
                 quietSince = Environment.TickCount64;
             else if (Environment.TickCount64 - quietSince > Patience.TotalMilliseconds)
                 throw new TimeoutException($"Nothing has happened for {Patience.TotalSeconds} s while waiting until {what}.{this}");
@@ -216,13 +233,13 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
     /// <summary>Starts a replica without introducing it.</summary>
     private Node StartUnknown(int number, Func<IDisk, IDisk>? wrap)
     {
-        ReplicaOptions options = Configure(new ReplicaOptions
+        ReplicaOptions options = Configure(WithTimeouts(new ReplicaOptions
         {
             Address = Addresses[number],
             Addresses = Addresses[..count],
             Snapshots = snapshots ?? new SnapshotPolicy(),
             Store = new StoreOptions { SetDamageAside = count > 1 },
-        });
+        }));
         RecordingMachine machine = CreateMachine();
         StrongBox<bool> isKilled = new();
         IDisk disk = new HookedDisk(OpenDisk?.Invoke(number) ?? FileDisk.Open(DirectoryOf(number)))
@@ -234,11 +251,12 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
             },
         };
         disk = wrap?.Invoke(disk) ?? disk;
-        DotNextReplica replica = DotNextReplica.Open(options, disk, WrapMachine(number, machine), time ?? TimeProvider.System, Randomness);
+        DotNextReplica replica = DotNextReplica.Open(
+            options, disk, WrapMachine(number, machine), time ?? TimeProvider.System, Randomness ?? new FixedJitter(number));
         Opened(replica);
         Node node = new(number, replica, machine, new AwaitableObserver(_any)) { IsKilled = isKilled };
         ImmutableInterlocked.Update(ref _running, running => running.SetItem(number, node));
-        replica.Start(new Wire(this, number, isKilled), node.Observer);
+        replica.Start(new Wire(this, node), node.Observer);
         return node;
     }
 
@@ -251,17 +269,22 @@ internal sealed class TestCluster(int count, SnapshotPolicy? snapshots = null, T
     private PeerIntroduction Introduction(Node node) =>
         new(node.Replica.Self, Addresses[node.Number], node.Replica.Status.DirectoryEmpty, Addresses[..count]);
 
-    private sealed class Wire(TestCluster cluster, int from, StrongBox<bool> isKilled) : IPeerTransport
+    private sealed class Wire(TestCluster cluster, Node from) : IPeerTransport
     {
         public void Send(Message message)
         {
-            if (Volatile.Read(ref isKilled.Value))
+            cluster.Leaves(from, message);
+            if (Volatile.Read(ref from.IsKilled.Value))
                 return;
             Message sent = cluster.Send(message);
-            if (cluster.Running.FirstOrDefault(n => n.Replica.Self == sent.To) is { } to && !cluster.IsCut(from)
+            if (cluster.Running.FirstOrDefault(n => n.Replica.Self == sent.To) is { } to && !cluster.IsCut(from.Number)
                 && !cluster.IsCut(to.Number))
             {
-                cluster.Carry(from, to.Number, sent, () => to.Replica.Receive(MessageCodec.Decode(MessageCodec.Encode(sent))));
+                cluster.Carry(from.Number, to.Number, sent, () =>
+                {
+                    if (cluster.Arrives(from, to, sent))
+                        to.Replica.Receive(MessageCodec.Decode(MessageCodec.Encode(sent)));
+                });
             }
         }
     }

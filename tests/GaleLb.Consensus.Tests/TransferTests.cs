@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
+using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 
@@ -9,10 +10,7 @@ public sealed class TransferTests
     [Fact]
     public async Task Start_OfASingleReplica_LeadsWithoutAnElectionTimeout()
     {
-        await using TestCluster cluster = new(1)
-        {
-            Configure = options => options with { Raft = new RaftOptions { ElectionTicks = 100_000 } },
-        };
+        await using TestCluster cluster = new(1, time: new ManualTime());
         cluster.StartAll();
 
         await cluster.WriteAsync("one");
@@ -23,42 +21,39 @@ public sealed class TransferTests
     [InlineData(5)]
     public async Task TransferLeadershipAsync_ToEachMember_ItLeadsWithoutAnElectionTimeout(int count)
     {
-        // Nobody would campaign by itself during this test. Votes are requested only after another heartbeat of the leader.
-        ConcurrentQueue<(int Candidate, Action Deliver)> requests = new();
+        ManualTime time = new();
+        ConcurrentQueue<Action> requests = new();
         bool isLed = false;
-        await using TestCluster cluster = new(count)
+        await using TestCluster cluster = new(count, time: time)
         {
-            Configure = options => options with { Raft = new RaftOptions { ElectionTicks = 200 } },
-            Carry = (from, to, message, deliver) =>
+            Carry = (_, _, message, deliver) =>
             {
-                if (Volatile.Read(ref isLed) && message is CalledMessage { IsAnswer: false, Body: VoteRequest })
-                {
-                    requests.Enqueue((from, deliver));
-                    return;
-                }
-
-                deliver();
-                if (message is not CalledMessage { IsAnswer: false, Body: AppendRequest })
-                    return;
-                for (int left = requests.Count; left > 0 && requests.TryDequeue(out (int Candidate, Action Deliver) request); left--)
-                {
-                    if (request.Candidate == to)
-                        request.Deliver();
-                    else
-                        requests.Enqueue(request);
-                }
+                if (Volatile.Read(ref isLed) && message is CalledMessage { Body: VoteRequest })
+                    requests.Enqueue(deliver);
+                else
+                    deliver();
             },
         };
-        cluster.StartAll();
-        await cluster.WriteAsync("one");
+        await cluster.StartAllAsync();
         Volatile.Write(ref isLed, true);
 
-        foreach (TestCluster.Node next in cluster.Running.ToArray())
+        // The requests of the pre-vote and of the vote each arrive after another heartbeat of the leader.
+        async Task VoteAsync()
         {
-            TestCluster.Node leader = await cluster.LeaderAsync();
-            if (leader == next)
-                continue;
-            (await leader.Replica.TransferLeadershipAsync(next.Replica.Self, CancellationToken.None)).Should().BeTrue();
+            for (int ballot = 0; ballot < 2; ballot++)
+            {
+                await cluster.UntilAsync("the successor has asked all", () => requests.Count == count - 1);
+                time.Advance(TestCluster.Heartbeat);
+                for (int left = count - 1; left > 0 && requests.TryDequeue(out Action? deliver); left--)
+                    deliver();
+            }
+        }
+
+        foreach (TestCluster.Node next in cluster.Running.Reverse())
+        {
+            await cluster.SettleAsync();
+            await cluster.BeatAsync(2);
+            await cluster.TransferAsync(next, VoteAsync);
             (await cluster.LeaderAsync()).Should().Be(next);
             await cluster.WriteAsync("more");
         }
@@ -69,28 +64,32 @@ public sealed class TransferTests
     public async Task TransferLeadershipAsync_TheLeaderLearnsTheNextTermFromAnAnswer_KnowsNoLeaderUntilItHearsTheSuccessor()
     {
         int unreachable = -1;
-        await using TestCluster cluster = new(3)
+        await using TestCluster cluster = new(3, time: new ManualTime())
         {
-            Configure = options => options with { Raft = new RaftOptions { ElectionTicks = 200 } },
             Carry = (_, to, message, deliver) =>
             {
                 if (to != Volatile.Read(ref unreachable) || message is CalledMessage { IsAnswer: true })
                     deliver();
             },
         };
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
+        await cluster.SettleAsync();
         TestCluster.Node leader = await cluster.LeaderAsync();
         MemberId next = cluster.Running.First(n => n != leader).Replica.Self;
         Volatile.Write(ref unreachable, leader.Number);
 
         Task<bool> transfer = leader.Replica.TransferLeadershipAsync(next, CancellationToken.None);
 
-        await cluster.EventuallyAsync("the leader steps down", () => leader.Replica.IsLeading ? null : "");
+        await cluster.UntilAsync("the successor leads", () => cluster.Running.Any(n => n != leader && n.Replica.IsLeading));
+        // A heartbeat that is not accepted leads to a round.
+        await cluster.BeatAsync(3);
+        await cluster.UntilAsync("the leader steps down", () => !leader.Replica.IsLeading);
         leader.Replica.Status.Leader.Should().Be(MemberId.None);
         (await leader.Replica.ProposeAsync("two"u8.ToArray(), CancellationToken.None)).Leader.Should().Be(MemberId.None);
         Volatile.Write(ref unreachable, -1);
-        (await transfer).Should().BeTrue();
-        leader.Replica.Status.Leader.Should().Be(next);
+        await cluster.BeatAsync(2);
+        await cluster.UntilAsync("it hears the successor", () => leader.Replica.Status.Leader == next);
+        (await cluster.BeatUntilAsync(transfer)).Should().BeTrue();
     }
 }

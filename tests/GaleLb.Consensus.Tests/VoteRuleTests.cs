@@ -63,6 +63,20 @@ public sealed class VoteRuleTests
     }
 
     [Fact]
+    public async Task Campaign_VoteTakesThreeElectionTimeouts_IsWon()
+    {
+        await using ScriptedMember member = await StartAsync();
+        await member.CampaignAsync();
+        CalledMessage request = await member.RequestAsync<VoteRequest>(vote => !vote.PreVote);
+        for (int beat = 0; beat < 3 * TestCluster.ElectionTimeout / TestCluster.Heartbeat; beat++)
+            member.Beat();
+
+        member.Grant(request);
+
+        (await member.RequestAsync<AppendRequest>(static _ => true)).Term.Should().Be(new Term(2));
+    }
+
+    [Fact]
     public async Task PreVote_Granted_ChangesNeitherTermNorVote()
     {
         await using ScriptedMember member = await StartAsync();

@@ -1,6 +1,7 @@
 namespace GaleLb.Consensus.Tests.Campaign;
 
-/// <summary>Shows with one plan of fixed faults that the campaign works. `./build.sh fuzz consensus` searches with random ones.</summary>
+/// <summary>Shows with one plan that the campaign works. Its faults are fixed, but the order of all other events is random.</summary>
+[Trait("Category", "Search")]
 public sealed class CampaignTests
 {
     [Fact]

@@ -83,6 +83,8 @@ internal sealed class Storm : IAsyncDisposable
                 Store = options.Store with { SegmentBytes = 64 << 10 },
                 DiskRetry = TimeSpan.FromMilliseconds(50),
             },
+            ElectsByTimeout = true,
+            Randomness = new SystemRandomness(),
             OpenDisk = n => _machines[n].Disk,
             CreateMachine = () => new RecordingMachine { Applying = _safety.Applying, SnapshotTime = plan.SnapshotTime },
             WrapMachine = (n, list) =>

@@ -1,4 +1,5 @@
 using GaleLb.State.Log;
+using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests.Contract;
 
@@ -14,6 +15,7 @@ public sealed partial class ReplicaContractTests
         await using TestCluster cluster = Create(3);
         cluster.Start(0);
         cluster.Start(1);
+        await cluster.ElectAsync();
         await cluster.WriteAsync("one");
         cluster.Running.First().Replica.Status.Membership.Members.Should().ContainSingle(m => m.Vacant).Which.Address
             .Should().Be(TestCluster.AddressOf(2));
@@ -22,6 +24,7 @@ public sealed partial class ReplicaContractTests
             await cluster.KillAsync(0, 1);
             cluster.Start(0);
             cluster.Start(1);
+            await cluster.ElectAsync();
             await cluster.WriteAsync("two");
         }
 
@@ -30,7 +33,9 @@ public sealed partial class ReplicaContractTests
         await cluster.EventuallyAsync("it votes", () => third.Replica.Status.Membership.IsVoter(third.Replica.Self) ? "" : null);
         (await cluster.ReadAsync(2)).Should().Equal(isRestartedBefore ? ["one", "two"] : ["one"]);
         (await cluster.LeaderAsync()).Replica.Status.Membership.Members.Should().HaveCount(3).And.NotContain(m => m.Vacant);
+        await cluster.SettleAsync();
         await cluster.KillAsync(0);
+        await cluster.ElectAsync();
         await cluster.WriteAsync("three");
     }
 
@@ -38,7 +43,7 @@ public sealed partial class ReplicaContractTests
     public async Task ChangeMembershipAsync_MemberReplaced_NewOneHasTheLog()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
         TestCluster.Node leader = await cluster.LeaderAsync();
         int number = (leader.Number + 1) % 3;
@@ -59,7 +64,7 @@ public sealed partial class ReplicaContractTests
     public async Task ChangeMembershipAsync_NewMemberDoesNotAnswerYet_IsAddedAndVotesLater()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
         TestCluster.Node leader = await cluster.LeaderAsync(), silent = cluster.Running.First(n => n != leader);
         Member member = leader.Replica.Status.Membership.Find(silent.Replica.Self)!;
@@ -84,7 +89,7 @@ public sealed partial class ReplicaContractTests
     public async Task ChangeMembershipAsync_ClusterGrowsToFiveMembers_TwoMayFail()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
         foreach (int number in (int[])[3, 4])
         {
@@ -96,6 +101,7 @@ public sealed partial class ReplicaContractTests
 
         int leader = (await cluster.LeaderAsync()).Number;
         await cluster.KillAsync(leader, (leader + 1) % 5);
+        await cluster.ElectAsync();
         await cluster.WriteAsync("two");
 
         (await cluster.ReadAsync((leader + 2) % 5)).Should().Equal("one", "two");
@@ -104,20 +110,14 @@ public sealed partial class ReplicaContractTests
     [Fact]
     public async Task TransferLeadershipAsync_ToEachMember_ItLeads()
     {
-        // Nobody campaigns by itself during this test.
-        await using TestCluster cluster = new(3)
-        {
-            Configure = static options => options with { Raft = new RaftOptions { ElectionTicks = 200 } },
-        };
-        cluster.StartAll();
+        await using TestCluster cluster = new(3, time: new ManualTime());
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("before");
-        foreach (TestCluster.Node next in cluster.Running)
+        foreach (TestCluster.Node next in cluster.Running.Reverse())
         {
-            TestCluster.Node leader = await cluster.LeaderAsync();
-            if (leader == next)
-                continue;
+            await cluster.SettleAsync();
 
-            (await leader.Replica.TransferLeadershipAsync(next.Replica.Self, CancellationToken.None).WaitAsync(Patience)).Should().BeTrue();
+            await cluster.TransferAsync(next);
 
             (await cluster.LeaderAsync()).Should().Be(next);
         }
@@ -129,7 +129,7 @@ public sealed partial class ReplicaContractTests
     public async Task ChangeMembershipAsync_ObserverIsAdded_HasTheLogAndNoVote()
     {
         await using TestCluster cluster = Create(1);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
         MemberId id = cluster.Start(1).Replica.Self;
 
@@ -149,11 +149,9 @@ public sealed partial class ReplicaContractTests
             new PeerIntroduction(
                 new MemberId(7), TestCluster.AddressOf(1), Empty: true, [TestCluster.AddressOf(1), TestCluster.AddressOf(4)]));
 
-        DateTime limit = DateTime.UtcNow + Patience;
-        while (!first.Replica.Status.Bootstrap.Reason.Contains("its list differs", StringComparison.Ordinal) && DateTime.UtcNow < limit)
-            await Task.Delay(20);
+        await cluster.UntilAsync(
+            "the status names it", () => first.Replica.Status.Bootstrap.Reason.Contains("its list differs", StringComparison.Ordinal));
 
-        first.Replica.Status.Bootstrap.Reason.Should().Contain("its list differs");
         first.Replica.Status.Should().BeEquivalentTo(
             new { DirectoryEmpty = true, Role = RaftRole.Follower, Membership = Membership.Empty });
     }
@@ -162,7 +160,7 @@ public sealed partial class ReplicaContractTests
     public async Task ChangeMembershipAsync_ToAFollower_IsRefused()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         TestCluster.Node leader = await cluster.LeaderAsync(), follower = cluster.Running.First(n => n != leader);
 
         ProposalResult result = await follower.Replica.ChangeMembershipAsync(m => m.Without(follower.Replica.Self), CancellationToken.None)

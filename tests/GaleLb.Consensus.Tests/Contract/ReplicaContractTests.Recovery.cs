@@ -10,13 +10,13 @@ public sealed partial class ReplicaContractTests
     public async Task Restart_OfAllReplicas_KeepsWhatWasAcknowledged()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("kept");
         MemberId[] members = [.. cluster.Running.Select(n => n.Replica.Self)];
         for (int number = 0; number < 3; number++)
             await cluster.StopAsync(number);
 
-        cluster.StartAll();
+        await cluster.StartAllAsync();
 
         cluster.Running.Select(n => n.Replica.Self).Should().Equal(members);
         (await cluster.ReadAsync(2)).Should().Equal("kept");
@@ -26,7 +26,7 @@ public sealed partial class ReplicaContractTests
     [Fact]
     public async Task Leader_Lost_IsReplacedWithoutLoss()
     {
-        await using TestCluster cluster = Create(3);
+        await using TestCluster cluster = new(3) { ElectsByTimeout = true };
         cluster.StartAll();
         await cluster.WriteAsync("before");
         int lost = (await cluster.LeaderAsync()).Number;
@@ -43,8 +43,9 @@ public sealed partial class ReplicaContractTests
     public async Task LeaderAndFollowerLost_WhileTheOtherLags_LosesNothing()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("all have it");
+        await cluster.SettleAsync();
         int leader = (await cluster.LeaderAsync()).Number, lagging = (leader + 1) % 3, other = (leader + 2) % 3;
         cluster.Cut(lagging);
         for (int i = 0; i < 20; i++)
@@ -54,6 +55,7 @@ public sealed partial class ReplicaContractTests
         await cluster.StopAsync(other);
         cluster.Cut(lagging, isCut: false);
         cluster.Start(other);
+        await cluster.ElectAsync(other);
 
         (await cluster.ReadAsync(lagging)).Should().HaveCount(21);
     }
@@ -62,7 +64,7 @@ public sealed partial class ReplicaContractTests
     public async Task Follower_BehindTheLog_ReceivesASnapshot()
     {
         await using TestCluster cluster = Create(3, new SnapshotPolicy { EntriesMax = 20, TrailingEntries = 5 });
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("0");
         int lagging = (await cluster.LeaderAsync()).Number == 0 ? 1 : 0;
         await cluster.StopAsync(lagging);
@@ -79,12 +81,13 @@ public sealed partial class ReplicaContractTests
     public async Task Log_Damaged_IsReceivedAgainFromTheOthers()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         for (int i = 0; i < 5; i++)
             await cluster.WriteAsync($"{i}");
         // Damage to the last record would look like a write that was interrupted.
-        await cluster.ReadAsync(0);
+        await cluster.SettleAsync();
         await cluster.StopAsync(0);
+        await cluster.ElectAsync();
         string segment = Directory.GetFiles(cluster.DirectoryOf(0), "wal-*").Order(StringComparer.Ordinal).First();
         byte[] bytes = await File.ReadAllBytesAsync(segment);
         bytes[200] ^= 1;
@@ -103,7 +106,7 @@ public sealed partial class ReplicaContractTests
     public async Task Logs_AllInDoubt_AreCompleteAfterAnElection()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("kept");
         for (int number = 0; number < 3; number++)
             await cluster.ReadAsync(number);
@@ -113,7 +116,7 @@ public sealed partial class ReplicaContractTests
             cluster.MarkInDoubt(number);
         }
 
-        cluster.StartAll();
+        await cluster.StartAllAsync();
 
         await cluster.EventuallyAsync(
             "all logs are complete", () => cluster.Running.All(n => n.Replica.Status.Loss == LogLoss.None) ? "" : null);
@@ -130,7 +133,7 @@ public sealed partial class ReplicaContractTests
     public async Task ProposeAsync_LeadersDiskIsFull_AnotherReplicaLeadsUntilThereIsSpace()
     {
         int full = -1;
-        await using TestCluster cluster = Create(3);
+        await using TestCluster cluster = new(3) { ElectsByTimeout = true };
         for (int number = 0; number < 3; number++)
         {
             int own = number;

@@ -1,4 +1,5 @@
 using GaleLb.State.Log;
+using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests.Contract;
 
@@ -9,64 +10,55 @@ public sealed partial class ReplicaContractTests
     [Fact]
     public async Task SinceLeaderBefore_LeaderLost_IsAtLeastTheTimeSinceThen()
     {
-        // On a busy machine, the next leader can fail too, or the last heartbeat is handled late. Both shorten the time, and rightly so.
-        for (int attempt = 1; ; attempt++)
-        {
-            await using TestCluster cluster = Create(3);
-            cluster.StartAll();
-            await cluster.WriteAsync("before");
-            await cluster.StopAsync((await cluster.LeaderAsync()).Number);
-            long lost = TimeProvider.System.GetTimestamp();
+        ManualTime time = new();
+        await using TestCluster cluster = new(3, time: time);
+        TestCluster.Node lost = await cluster.StartAllAsync();
+        await cluster.WriteAsync("before");
+        await cluster.SettleAsync();
+        await cluster.BeatAsync();
+        await cluster.StopAsync(lost.Number);
+        await cluster.DrainAsync();
+        TimeSpan passed = TimeSpan.FromSeconds(1);
+        time.Advance(passed);
 
-            await cluster.WriteAsync("after");
+        Term term = (await cluster.ElectAsync()).Replica.Status.Term;
 
-            Term term = (await cluster.LeaderAsync()).Replica.Status.Term;
-            // The others may handle its last heartbeat just after it has stopped. An election takes several times as long.
-            TimeSpan atLeast = TimeProvider.System.GetElapsedTime(lost) - TimeSpan.FromMilliseconds(50);
-            TimeSpan?[] times = [.. cluster.Running.Select(node => node.Replica.SinceLeaderBefore(term))];
-            times.Should().NotContain(since => since > TimeProvider.System.GetElapsedTime(lost) + TimeSpan.FromSeconds(10));
-            if (Array.TrueForAll(times, since => since >= atLeast))
-                return;
-            attempt.Should().BeLessThan(10, "the times {0} should be at least {1}", string.Join(" and ", times), atLeast);
-        }
+        cluster.Running.Select(node => node.Replica.SinceLeaderBefore(term))
+            .Should().OnlyContain(since => since >= passed && since <= passed + TestCluster.Heartbeat);
     }
 
     /// <summary>The leases that a leader grants count from this moment.</summary>
     [Fact]
     public async Task SinceConfirmed_LeaderIsCutOff_IsAtLeastTheTimeSinceThen()
     {
-        await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        ManualTime time = new();
+        await using TestCluster cluster = new(3, time: time);
+        TestCluster.Node leader = await cluster.StartAllAsync();
         await cluster.WriteAsync("before");
-        TestCluster.Node leader = await cluster.LeaderAsync();
         Term term = leader.Replica.Status.Term;
-        DateTime limit = DateTime.UtcNow + Patience;
-        // The first heartbeats may come after the write.
-        while (leader.Replica.SinceConfirmed(term) is null && DateTime.UtcNow < limit)
-            await Task.Delay(10);
         leader.Replica.SinceConfirmed(term).Should().NotBeNull();
         leader.Replica.SinceConfirmed(term.Next()).Should().BeNull();
         cluster.Running.Where(n => n != leader).Should().OnlyContain(n => n.Replica.SinceConfirmed(term) == null);
 
         cluster.Cut(leader.Number);
-        long cut = TimeProvider.System.GetTimestamp();
+        long cut = time.GetTimestamp();
 
-        // Nothing reports when the leader gives up, so the test has to ask again and again.
-        while (true)
+        bool HasGivenUp()
         {
-            TimeSpan atLeast = TimeProvider.System.GetElapsedTime(cut);
             if (leader.Replica.SinceConfirmed(term) is not { } since)
-                break;
-            since.Should().BeGreaterThanOrEqualTo(atLeast);
-            await Task.Delay(TimeSpan.FromMilliseconds(10));
+                return true;
+            since.Should().BeGreaterThanOrEqualTo(time.GetElapsedTime(cut));
+            return false;
         }
+
+        await cluster.UntilAsync("the leader gives up", HasGivenUp, passing: TestCluster.Heartbeat);
     }
 
     [Fact]
     public async Task Status_OfEachMember_AgreesWithTheLeader()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("one");
 
         await cluster.EventuallyAsync("all agree", () =>
@@ -102,14 +94,12 @@ public sealed partial class ReplicaContractTests
     public async Task Turns_OfAnIdleReplica_Increase()
     {
         await using TestCluster cluster = Create(1);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         TestCluster.Node node = await cluster.LeaderAsync();
         for (int i = 0; i < 3; i++)
         {
             long turns = node.Replica.Turns;
-            DateTime limit = DateTime.UtcNow + Patience;
-            while (node.Replica.Turns == turns && DateTime.UtcNow < limit)
-                await Task.Delay(20);
+            await cluster.UntilAsync("the number changes", () => node.Replica.Turns != turns);
             node.Replica.Turns.Should().BeGreaterThan(turns);
         }
     }

@@ -1,3 +1,5 @@
+using GaleLb.Testing;
+
 namespace GaleLb.Consensus.Tests.Contract;
 
 /// <summary>
@@ -5,7 +7,7 @@ namespace GaleLb.Consensus.Tests.Contract;
 /// </summary>
 public sealed partial class ReplicaContractTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = TestCluster.Patience;
 
     [Theory]
     [InlineData(1)]
@@ -14,7 +16,7 @@ public sealed partial class ReplicaContractTests
     public async Task ProposeAsync_EachSizeOfCluster_IsAppliedEverywhere(int count)
     {
         await using TestCluster cluster = Create(count);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
 
         await cluster.WriteAsync("one");
         await cluster.WriteAsync("two");
@@ -27,7 +29,7 @@ public sealed partial class ReplicaContractTests
     public async Task ProposeAsync_ToAFollower_IsRefused()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         TestCluster.Node leader = await cluster.LeaderAsync();
 
         ProposalResult result = await cluster.Running.First(n => n != leader).Replica.ProposeAsync("x"u8.ToArray(), CancellationToken.None);
@@ -38,15 +40,17 @@ public sealed partial class ReplicaContractTests
     [Fact]
     public async Task ReadBarrierAsync_AtALeaderThatWasReplaced_DoesNotAnswer()
     {
-        await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await using TestCluster cluster = new(3, time: new ManualTime());
+        TestCluster.Node replaced = await cluster.StartAllAsync();
         await cluster.WriteAsync("old");
-        TestCluster.Node replaced = await cluster.LeaderAsync();
         cluster.Cut(replaced.Number);
+        await cluster.ElectAsync();
         await cluster.WriteAsync("new");
+        replaced.Replica.IsLeading.Should().BeTrue("no time has passed");
 
-        (await replaced.Replica.ReadBarrierAsync(CancellationToken.None)).Index.Should().BeNull("it cannot know of the later write");
+        ReadResult read = await cluster.BeatUntilAsync(replaced.Replica.ReadBarrierAsync(CancellationToken.None));
 
+        read.Index.Should().BeNull("it cannot know of the later write");
         cluster.Cut(replaced.Number, isCut: false);
         (await cluster.ReadAsync(replaced.Number)).Should().Equal("old", "new");
     }
@@ -55,32 +59,31 @@ public sealed partial class ReplicaContractTests
     public async Task ProposeAsync_ManyAtOnce_AreAppliedOnceEachAndAnsweredInTheOrderOfTheLog()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("first");
         TestCluster.Node leader = await cluster.LeaderAsync();
 
         ProposalResult[] results = await Task.WhenAll(
             Enumerable.Range(0, 200).Select(i => leader.Replica.ProposeAsync(BitConverter.GetBytes(i), CancellationToken.None)));
 
-        // A leader may be lost on a busy machine. What it has acknowledged is in the list at the place that the answer names.
-        ProposalResult[] committed = [.. results.Where(r => r.Outcome == ProposalOutcome.Committed)];
-        committed.Should().NotBeEmpty();
-        committed.Select(r => r.Index).Should().OnlyHaveUniqueItems();
-        committed.OrderBy(r => r.Index).Select(r => BitConverter.ToInt32(r.Answer.Span))
+        results.Should().OnlyContain(r => r.Outcome == ProposalOutcome.Committed);
+        results.Select(r => r.Index).Should().OnlyHaveUniqueItems();
+        results.OrderBy(r => r.Index).Select(r => BitConverter.ToInt32(r.Answer.Span))
             .Should().BeInAscendingOrder().And.OnlyHaveUniqueItems();
-        (await cluster.ReadAsync(leader.Number)).Count.Should().BeGreaterThan(committed.Length);
+        (await cluster.ReadAsync(leader.Number)).Should().HaveCount(1 + results.Length);
     }
 
     [Fact]
     public async Task ProposeAsync_LeaderIsReplacedBeforeTheEntryIsCommitted_EndsAsUnknownOrRefused()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("before");
         TestCluster.Node replaced = await cluster.LeaderAsync();
         cluster.Cut(replaced.Number);
 
         Task<ProposalResult> lost = replaced.Replica.ProposeAsync("lost"u8.ToArray(), CancellationToken.None);
+        await cluster.ElectAsync();
         await cluster.WriteAsync("after");
         cluster.Cut(replaced.Number, isCut: false);
 
@@ -92,7 +95,7 @@ public sealed partial class ReplicaContractTests
     public async Task ProposeAsync_Cancelled_EndsAtOnce()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("before");
         TestCluster.Node leader = await cluster.LeaderAsync();
         cluster.Cut(leader.Number);
@@ -109,7 +112,7 @@ public sealed partial class ReplicaContractTests
     public async Task ProposeAsync_CommandThatThisProgramCannotApply_EndsTheReplicaWithTheReason()
     {
         await using TestCluster cluster = Create(1);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         TestCluster.Node leader = await cluster.LeaderAsync();
 
         _ = leader.Replica.ProposeAsync(System.Text.Encoding.UTF8.GetBytes(TestKit.RecordingMachine.Beyond), CancellationToken.None);
@@ -121,7 +124,7 @@ public sealed partial class ReplicaContractTests
     public async Task ReadBarrierAsync_WithoutAMajority_ReturnsNoIndex()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("before");
         TestCluster.Node follower = cluster.Running.First(n => !n.Replica.IsLeading);
         foreach (TestCluster.Node node in cluster.Running)
@@ -134,7 +137,7 @@ public sealed partial class ReplicaContractTests
     public async Task DisposeAsync_WithWaitingRequests_EndsThem()
     {
         await using TestCluster cluster = Create(3);
-        cluster.StartAll();
+        await cluster.StartAllAsync();
         await cluster.WriteAsync("before");
         TestCluster.Node leader = await cluster.LeaderAsync();
         cluster.Cut(leader.Number);
