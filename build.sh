@@ -468,6 +468,7 @@ verb_test() { # [NAME...] [--filter FILTER]
 		--filter)
 			[[ -n ${2:-} ]] || die 2 "test: --filter needs a part of a test's name, or an expression as for dotnet test --filter"
 			filter="($2)&$no_campaigns" options=(--partial)
+			[[ $2 != *Category=* ]] || filter=$2
 			shift
 			;;
 		-*) die 2 "test: unknown option $1; --filter is known" ;;
