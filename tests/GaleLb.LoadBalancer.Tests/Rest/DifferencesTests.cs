@@ -62,8 +62,8 @@ public sealed class DifferencesTests : IAsyncLifetime
     private static Introduction With(string checksTimeout)
     {
         FileSettings file = new(SampleOptions.Of(checksTimeout: checksTimeout, enforce: true));
-        Introduction said =
-            new() { MemberId = 0x22, Address = Other, Consensus = "dotnext", ConfigDigest = file.Digest, EnforceSingleConfiguration = true };
+        Introduction said = new() { MemberId = 0x22, Address = Other, ConfigDigest = file.Digest, EnforceSingleConfiguration = true };
+        said.Consensus = "dotnext";
         said.Settings.AddRange(file.List.Select(s => new Setting { Key = s.Key, Value = s.Value }));
         return said;
     }
