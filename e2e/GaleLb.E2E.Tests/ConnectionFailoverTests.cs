@@ -57,6 +57,12 @@ public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
             await Command.SucceedAsync(
                 "nsenter", $"--net={Topology.Replica(2).Path}", Repository.Binary("gale-lb"), "--config",
                 Path.Combine(Cluster.Directory, "lb-2", "lb.toml"), "--detach");
+            // A machine boots without the addresses that gale-lb has added. Its kernel would reset the connections to them.
+            foreach (var device in new[] { "pub", "priv" })
+            {
+                await Command.SucceedAsync("ip", "-n", Topology.Replica(2).Name, "address", "flush", "dev", device, "dynamic");
+            }
+
             await Topology.PlugMachineAsync(2, plugged: true);
             Cluster.StartReplica(2);
 
