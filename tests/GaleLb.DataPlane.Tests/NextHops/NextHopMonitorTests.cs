@@ -83,19 +83,16 @@ public sealed class NextHopMonitorTests
         using ManualResetEventSlim overrun = new();
         _meanwhile.Enqueue(() => overrun.Wait(TimeSpan.FromSeconds(30)));
         _meanwhile.Enqueue(() => space.Ip("neigh replace 10.74.0.3 lladdr 02:00:00:00:00:77 dev priv0 nud permanent"));
-        string flood = Path.GetTempFileName();
-        File.WriteAllLines(
-            flood,
-            Enumerable.Range(0, 4000).Select(i => $"neigh replace 10.74.0.200 lladdr 02:00:00:00:01:0{i % 2} dev priv0 nud permanent"));
+        IEnumerable<string> flood =
+            Enumerable.Range(0, 4000).Select(i => $"neigh replace 10.74.0.200 lladdr 02:00:00:00:01:0{i % 2} dev priv0 nud permanent");
 
         ChangeMac(space, 0x98);
-        space.Ip($"-batch {flood}");
+        space.Ip([.. flood]);
         space.Ip("neigh replace 10.74.0.2 lladdr 02:00:00:00:00:99 dev priv0 nud permanent");
         overrun.Set();
 
         Wait.Until(() => _written[1].DestinationMac == new MacAddress(2, 0, 0, 0, 0, 0x77), "the other node's new MAC");
         _written[0].DestinationMac.Should().Be(new MacAddress(2, 0, 0, 0, 0, 0x99));
-        File.Delete(flood);
     }
 
     /// <summary>This happens if the kernel was booted with ipv6.disable=1.</summary>
