@@ -1,8 +1,8 @@
 namespace GaleLb.Consensus;
 
 /// <summary>
-/// Lets reads share the heartbeats that confirm a leader (thesis §6.4). At most one round is under way. A read that arrives meanwhile waits
-/// for the next one. Thread-safe.
+/// Lets reads share the heartbeats that confirm a leader (thesis §6.4). At most one round is under way. A read that arrives meanwhile
+/// waits for the next one. Thread-safe.
 /// </summary>
 /// <param name="send">Sends a heartbeat to each member.</param>
 internal sealed class ReadRounds(Action send)
