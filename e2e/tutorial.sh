@@ -60,6 +60,8 @@ done
 	echo 'unset -f curl'
 	sed -n '/^## 7\./,$p' docs/tutorial.md | blocks
 } | sed "s/galetutorial-/$prefix/g; s,/galetutorial\"$,/${prefix%-}\"," >"$script"
+# The programs that the tests have built will do.
+sed -i 's,^\./build\.sh build$,& --unoptimized,' "$script"
 # shellcheck source=/dev/null
 source "$script"
 echo "tutorial: every block ran as the pages say"
