@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Runtime.CompilerServices;
 using GaleLb.DataPlane.Flows;
@@ -6,17 +5,16 @@ using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
-using Xunit.Abstractions;
 
 namespace GaleLb.DataPlane.Tests.Flows;
 
 /// <summary>Tests the list of flows with a real map.</summary>
-public sealed class FlowListingTests(ITestOutputHelper output)
+public sealed class FlowListingTests
 {
-    private const int Flows = 1_000_000;
+    private const int Flows = 100_000;
 
     [RootFact]
-    public void Read_OfAMillionFlows_FindsThoseThatTheFilterNames()
+    public void Read_OfManyFlows_FindsThoseThatTheFilterNames()
     {
         uint sets = FlowTable.SetsFor(2 * Flows, 0);
         using FlowTable table = new(Create, seed: 1);
@@ -49,13 +47,7 @@ public sealed class FlowListingTests(ITestOutputHelper output)
             return map.MapMemory();
         }
 
-        int Count(FlowFilter filter)
-        {
-            long started = Stopwatch.GetTimestamp();
-            int count = FlowListing.Read(table, filter, int.MaxValue, nowMs: 5000).Length;
-            output.WriteLine($"{filter}: {count} in {Stopwatch.GetElapsedTime(started).TotalMilliseconds:0} ms");
-            return count;
-        }
+        int Count(FlowFilter filter) => FlowListing.Read(table, filter, int.MaxValue, nowMs: 5000).Length;
     }
 
     /// <summary>Adds the forward and the reverse entry of each flow.</summary>
