@@ -37,8 +37,9 @@ public sealed partial class DotNextReplica
             await _applier.AppliedAsync(index, timeout.Token);
             return new ReadResult(index);
         }
-        catch (Exception e) when (!cancellation.IsCancellationRequested && IsPassing(e))
+        catch (Exception e) when (IsPassing(e))
         {
+            cancellation.ThrowIfCancellationRequested();
             return new ReadResult(null);
         }
     }

@@ -18,4 +18,30 @@ public sealed class PendingReadTests
         member.Replica.Status.Leader.Should().Be(ScriptedMember.Third);
         (await read.WaitAsync(ScriptedMember.Patience)).Index.Should().BeNull();
     }
+
+    /// <summary>The caller and the request to the leader have the same timeout, so both can end at the same moment.</summary>
+    [Fact]
+    public async Task ReadBarrierAsync_CancelledWhileTheLeaderDoesNotAnswer_EndsAsCancelled()
+    {
+        using CancellationTokenSource caller = new();
+        await using TestCluster cluster = new(3)
+        {
+            Send = message =>
+            {
+                if (message is not CalledMessage { Body: ReadIndexRequest })
+                    return message;
+                caller.Cancel();
+                throw new TimeoutException();
+            },
+        };
+        cluster.StartAll();
+        await cluster.ElectAsync();
+        await cluster.WriteAsync("one");
+        TestCluster.Node follower = await cluster.EventuallyAsync(
+            "a replica follows", () => cluster.Running.FirstOrDefault(n => !n.Replica.IsLeading && !n.Replica.Status.Leader.IsNone));
+
+        Func<Task> read = () => follower.Replica.ReadBarrierAsync(caller.Token);
+
+        await read.Should().ThrowAsync<OperationCanceledException>();
+    }
 }
