@@ -592,7 +592,8 @@ verb_upgrade() {
 	export GALE_RELEASE_BIN=$release
 	if [[ $commit == "$last_release"* ]]; then
 		run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
-		GALE_E2E_REPLICAS=5 run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
+		# Several clusters of this size would lose their leases to each other's load.
+		GALE_E2E_LANES=1 GALE_E2E_REPLICAS=5 run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
 	else
 		# Older releases lack the keys that the other cases set.
 		run_tests --partial --filter 'FullyQualifiedName~Tests.ReleaseTests' e2e/GaleLb.E2E.Tests

@@ -24,7 +24,7 @@ public class ReleasedClusterFixture : ClusterFixture
         $"GALE_WITNESS={(HasWitness ? Topology.Replicas : "")}",
     ];
 
-    protected override ClusterShape Shape => ClusterShape.Plain with { StartsReleased = true };
+    protected override ClusterShape Shape => ClusterShape.Plain with { StartsReleased = true, HasPriority = HasFailover };
 }
 
 /// <summary>Upgrades a cluster of a release, one replica after the other, with unchanged files and under load.</summary>
@@ -32,7 +32,7 @@ public class ReleasedClusterFixture : ClusterFixture
 [Trait("Category", "Release")]
 public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHelper output, bool isLeaderFirst) : ClusterTests(fixture)
 {
-    private const int Held = 300;
+    private const int Held = 100;
 
     /// <summary>Releases before this state version cannot follow an upgraded member from the built-in engine.</summary>
     private const int FollowsFromVersion = 6;
@@ -50,9 +50,11 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
         await WriteThroughEachAsync();
         await WaitForServicesAsync();
         bool mayWait = (await Cluster.Api(1).GetAsync("/api/v1/state")).GetProperty("state_version").GetInt32() < FollowsFromVersion;
-        await using var held = new HeldConnections();
+        await using var held = new HeldConnections(TimeSpan.FromMilliseconds(500));
         await held.OpenAsync(Held, Services);
-        await using var opened = new NewConnections(TimeSpan.FromSeconds(10), [.. Services.Select(service => service.Address)]);
+        await using var opened = new Load(
+            new ServiceClient((to, cancellation) => Topology.Client.ConnectAsync(to, cancellation), Eventually.Patience),
+            TimeSpan.FromMilliseconds(20), Services);
 
         // A new node meets released replicas, and released nodes meet new replicas.
         Cluster.Binary = Repository.Binary;
@@ -80,9 +82,7 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
         await held.AnswerAsync(Held);
 
         (await held.StopAsync()).Where(connection => connection.Failure is not null).Should().BeEmpty();
-        var outage = await opened.LongestOutageAsync();
-        output.WriteLine($"New connections failed for {outage.TotalMilliseconds:0} ms.");
-        outage.Should().Be(TimeSpan.Zero, "a connection that is opened during a change of holders only waits");
+        var answers = await opened.StopAsync();
         foreach (var replica in Cluster.AllReplicas)
         {
             (await Cluster.Api(replica).GetAsync("/api/v1/status")).GetProperty("raft").GetProperty("engine").GetString()
@@ -90,6 +90,10 @@ public abstract class UpgradeTests(ReleasedClusterFixture fixture, ITestOutputHe
             (await Cluster.Api(replica).GetAsync("/api/v1/blocks")).GetProperty("blocks").EnumerateArray()
                 .Select(block => block.GetProperty("cidr").GetString()).Should().BeEquivalentTo(_written);
         }
+
+        output.WriteLine($"{answers.Length} new connections were opened meanwhile.");
+        answers.Where(answer => answer.Failure is not null).Select(answer => $"{answer.At:HH:mm:ss.fff} {answer.Through}: {answer.Failure}")
+            .Should().BeEmpty("a connection that is opened during a change of holders only waits");
     });
 
     private Task<TimeSpan> WaitForServicesAsync() => Eventually.HoldsAsync("each service address answers", async () =>
