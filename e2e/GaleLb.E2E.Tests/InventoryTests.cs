@@ -19,7 +19,7 @@ public sealed partial class InventoryTests
             .Should().HaveCount(7).And.OnlyContain(count => count == "3", listed);
     }
 
-    [GeneratedRegex(@"hosts \((?<count>\d+)\):", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(@"hosts \((?<count>\d+)\):", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Hosts();
 
     /// <summary>Skips a test if Ansible is not installed.</summary>

@@ -171,6 +171,6 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
             .GroupBy(pair => pair[0], pair => pair[1], StringComparer.Ordinal)
             .ToDictionary(group => group.Key, group => group.ToList(), StringComparer.Ordinal);
 
-    [GeneratedRegex("""^(# )?pin_path = "(?<path>[^"]+)"$""", RegexOptions.Multiline | RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("""^(# )?pin_path = "(?<path>[^"]+)"$""", RegexOptions.Multiline | RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex PinPath();
 }

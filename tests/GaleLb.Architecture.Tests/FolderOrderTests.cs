@@ -42,6 +42,6 @@ public sealed partial class FolderOrderTests
     /// <summary>A namespace of gale-lb, an include, or a declaration whose type is qualified with a folder.</summary>
     [GeneratedRegex(
         """GaleLb\.LoadBalancer\.(?<folder>\w+)|#include "(?<folder>\w+)/|[ (](?<folder>[A-Z]\w+)\.[A-Z]\w+\?? [_a-z]\w*[;,)]""",
-        RegexOptions.ExplicitCapture, 60_000)]
+        RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Use();
 }

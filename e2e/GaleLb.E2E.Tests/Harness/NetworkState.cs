@@ -29,6 +29,7 @@ public sealed partial record NetworkState(string Text)
 
     // Values that the kernel itself changes all the time, and what ip says while other tests remove their namespaces.
     [GeneratedRegex(
-        @"\b(valid_lft|preferred_lft) \S+| tentative\b|Error: Peer netns reference is invalid\.\n", RegexOptions.ExplicitCapture, 1000)]
+        @"\b(valid_lft|preferred_lft) \S+| tentative\b|Error: Peer netns reference is invalid\.\n",
+        RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Changing();
 }

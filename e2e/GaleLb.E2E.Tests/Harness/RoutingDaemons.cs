@@ -119,7 +119,7 @@ public sealed partial class RoutingDaemons : IDisposable
 
     private static IPAddress Router(AddressFamily family) => Topology.Address(1, 100, family);
 
-    [GeneratedRegex("^    # /etc/bird/bird.conf\n(    .*\n|\n)+", RegexOptions.Multiline | RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("^    # /etc/bird/bird.conf\n(    .*\n|\n)+", RegexOptions.Multiline | RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Configuration();
 }
 

@@ -175,15 +175,16 @@ internal sealed partial class LayoutSource
 
     [GeneratedRegex(
         @"(/\*(?<comment>((?!\*/).)*)\*/\n)?(struct|enum) (?<name>gale\w+) \{\n(?<members>.*?)\n\}",
-        RegexOptions.Singleline | RegexOptions.ExplicitCapture, 1000)]
+        RegexOptions.Singleline | RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Declaration();
 
-    [GeneratedRegex(@"\b(?<name>\w+)(\[[^\n]*\])?( = \w+)?[,;][ \t]*/\*(?<comment>[^\n]*)\*/", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(
+        @"\b(?<name>\w+)(\[[^\n]*\])?( = \w+)?[,;][ \t]*/\*(?<comment>[^\n]*)\*/", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Member();
 
-    [GeneratedRegex(@"^\s*enum (?<name>gale\w+)[:,]?", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex(@"^\s*enum (?<name>gale\w+)[:,]?", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex EnumName();
 
-    [GeneratedRegex(@"\n \*? ?", RegexOptions.None, 1000)]
+    [GeneratedRegex(@"\n \*? ?", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex LineBreak();
 }

@@ -192,7 +192,7 @@ public sealed partial class HostCluster : IAsyncLifetime
     {
         public int Changed => Changes().Matches(Output).Sum(m => int.Parse(m.Groups["count"].ValueSpan, CultureInfo.InvariantCulture));
 
-        [GeneratedRegex(@"\bchanged=(?<count>\d+)", RegexOptions.ExplicitCapture, 1000)]
+        [GeneratedRegex(@"\bchanged=(?<count>\d+)", RegexOptions.ExplicitCapture, Timeout.Infinite)]
         private static partial Regex Changes();
     }
 }
