@@ -133,7 +133,7 @@ internal static class DomainFormats
         if (flags.HasFlag(ServiceFlags.Range))
             service = service with { LastPort = codec.U16(value?.LastPort) };
         if (flags.HasFlag(ServiceFlags.Check))
-            service = service with { HealthCheck = Check(ref codec, value?.HealthCheck) };
+            service = service with { HealthCheck = codec.Check(value?.HealthCheck) };
         if (flags.HasFlag(ServiceFlags.Allow))
         {
             service = service with
@@ -160,24 +160,6 @@ internal static class DomainFormats
             ? service
             : throw codec.Bad(TextCode.RedundantFlags);
     }
-
-    private static ServiceCheck Check(scoped ref FieldCodec codec, ServiceCheck? value) => new()
-    {
-        Type = (CheckType)codec.Choice((byte?)value?.Type, (byte)CheckType.Https, "a type of check"),
-        Port = codec.U16(value?.Port),
-        Path = codec.Text(value?.Path),
-        Host = codec.Text(value?.Host),
-        Verify = codec.Bool(value?.Verify),
-        StatusFirst = codec.U16(value?.StatusFirst),
-        StatusLast = codec.U16(value?.StatusLast),
-        DrainStatus = codec.U16(value?.DrainStatus),
-        Send = codec.Text(value?.Send),
-        Expect = codec.Text(value?.Expect),
-        IntervalMs = codec.I64(value?.IntervalMs),
-        TimeoutMs = codec.I64(value?.TimeoutMs),
-        Rise = codec.U8(value?.Rise),
-        Fall = codec.U8(value?.Fall),
-    };
 
     public static ClusterSettings Settings(this scoped ref FieldCodec codec, ClusterSettings? value)
     {
