@@ -165,7 +165,8 @@ public static class Planner
         MapImage image, ForwardingTable table, long nowMs, long graceMs, out List<WriteRing> newRings)
     {
         HashSet<RingId> named = [.. table.Services.Where(s => s.Ring is not null).Select(s => s.Ring!.Value)];
-        ILookup<ulong, KeyValuePair<RingSlot, ImmutableArray<NodeIndex>>> present = image.Rings.ToLookup(r => ContentHash(r.Value));
+        Dictionary<RingContent, RingSlot> present = [];
+        foreach ((RingSlot slot, ImmutableArray<NodeIndex> content) in image.Rings) present[RingContent.Of(content)] = slot;
         Dictionary<RingId, RingSlot> slots = [];
         newRings = [];
         int next = 0;
@@ -175,19 +176,13 @@ public static class Planner
             if (ring.Slots.Length != GaleLimit.RingSlots)
                 throw new PlanException($"ring {ring.Id.Value} has {ring.Slots.Length} slots, not {GaleLimit.RingSlots}");
 
-            RingSlot? found = null;
-            foreach ((RingSlot slot, ImmutableArray<NodeIndex> content) in present[ContentHash(ring.Slots)])
-            {
-                if (Words(content).SequenceEqual(Words(ring.Slots))) found = slot;
-            }
-
-            if (found is null)
+            if (!present.TryGetValue(RingContent.Of(ring.Slots), out RingSlot found))
             {
                 found = NextFree(image, ref next, nowMs, graceMs);
-                newRings.Add(new WriteRing(found.Value, ring.Slots));
+                newRings.Add(new WriteRing(found, ring.Slots));
             }
 
-            slots.Add(ring.Id, found.Value);
+            slots.Add(ring.Id, found);
         }
 
         return slots;
@@ -292,20 +287,10 @@ public static class Planner
         bool[] named = new bool[ushort.MaxValue + 1];
         foreach (ImmutableArray<NodeIndex> ring in rings)
         {
-            foreach (NodeIndex node in ring.AsSpan()) named[node.Value] = true;
+            foreach (NodeIndex node in RingContent.Of(ring).Nodes) named[node.Value] = true;
         }
 
         return named;
-    }
-
-    private static ReadOnlySpan<ushort> Words(ImmutableArray<NodeIndex> ring) => MemoryMarshal.Cast<NodeIndex, ushort>(ring.AsSpan());
-
-    /// <summary>FNV-1a over 64-bit words. It only finds candidates, which are then compared completely.</summary>
-    private static ulong ContentHash(ImmutableArray<NodeIndex> ring)
-    {
-        ulong hash = 14695981039346656037;
-        foreach (ulong word in MemoryMarshal.Cast<NodeIndex, ulong>(ring.AsSpan())) hash = (hash ^ word) * 1099511628211;
-        return hash;
     }
 }
 
