@@ -34,7 +34,8 @@ internal sealed class HeartbeatRegistry(
     public void Hear(Heartbeat heartbeat)
     {
         (string Node, ulong Instance) key = ReceivedHeartbeat.KeyOf(heartbeat);
-        if (_heard.Count >= ForwardingTable.NodesMax && !_heard.ContainsKey(key) && !ForgetSilent())
+        // Count takes all locks of the dictionary, so only a new process asks for it.
+        if (!_heard.ContainsKey(key) && _heard.Count >= ForwardingTable.NodesMax && !ForgetSilent())
             throw new RpcException(new Status(StatusCode.ResourceExhausted, $"a cluster has at most {ForwardingTable.NodesMax} nodes"));
         bool leads = replica.IsLeading;
         ReceivedHeartbeat heard = new(heartbeat, time.GetTimestamp(), Unsent: !leads, default);
