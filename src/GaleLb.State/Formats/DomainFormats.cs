@@ -1,4 +1,3 @@
-using System.Net;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -73,17 +72,6 @@ internal static class DomainFormats
     public static NodeDefinition Definition(this scoped ref FieldCodec codec, NodeDefinition? value) => new(
         codec.Text(value?.Name), codec.Address(value?.Address), codec.U16(value?.Port),
         codec.Weight(value?.Weight, value?.MaxConnections, out uint maxConnections),
-        codec.Texts(value?.Services, NodeDescription.ServicesMax))
-    {
-        MaxConnections = maxConnections,
-    };
-
-    private static NodeSource Source(this scoped ref FieldCodec codec, NodeSource? value) => new(
-        codec.Text(value?.Name), codec.Text(value?.Location),
-        codec.List(
-            value?.NameServers, NodeSource.NameServersMax, 7,
-            static (scoped ref c, server) => new IPEndPoint(c.Address(server?.Address), c.U16((ushort?)server?.Port))),
-        codec.U16(value?.Port), codec.Weight(value?.Weight, value?.MaxConnections, out uint maxConnections),
         codec.Texts(value?.Services, NodeDescription.ServicesMax))
     {
         MaxConnections = maxConnections,

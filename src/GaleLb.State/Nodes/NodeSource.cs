@@ -3,12 +3,20 @@ using System.Net;
 
 namespace GaleLb.State.Nodes;
 
+/// <summary>The addresses of a name in DNS that become nodes.</summary>
+public enum SourceFamily : byte
+{
+    Both,
+    IPv4,
+    IPv6,
+}
+
 /// <summary>
 /// A name in DNS or a file with the addresses of nodes. The leader defines a node for each address, and follows changes.
 /// </summary>
 /// <param name="Name">The beginning of the names of its nodes.</param>
 /// <param name="Location">The name in DNS, or the path of the file.</param>
-/// <param name="NameServers">The only servers that are asked for the name; empty for a file.</param>
+/// <param name="NameServers">The only servers that are asked for the name; empty for a file, and for those of the machine.</param>
 /// <param name="Port">As in <see cref="NodeDefinition"/>, for addresses without a port of their own.</param>
 public sealed record NodeSource(
     string Name, string Location, ImmutableArray<IPEndPoint> NameServers, ushort Port, ushort Weight, ImmutableArray<string> Services)
@@ -20,10 +28,28 @@ public sealed record NodeSource(
     /// <summary>Leaves space for an address and a port in the names of nodes.</summary>
     public const int NameMax = 200;
 
+    /// <summary>The first state version with <see cref="HasDnsOptions"/>.</summary>
+    public const uint DnsOptionsVersionMin = 7;
+
+    public const long HoldMsMax = 24 * 3_600_000;
+
     /// <summary>Of each node, as in <see cref="NodeDescription"/>.</summary>
     public uint MaxConnections { get; init; }
 
-    public bool IsFile => NameServers.IsEmpty;
+    /// <summary>The leader asks the name servers of its own machine for the name.</summary>
+    public bool UsesMachineServers { get; init; }
+
+    public SourceFamily Family { get; init; }
+
+    /// <summary>How long an address still counts after answers from DNS have begun to leave it out.</summary>
+    public long HoldMs { get; init; }
+
+    public bool IsFile => NameServers.IsEmpty && !UsesMachineServers;
+
+    /// <summary>The first state version that can store this source.</summary>
+    public uint StateVersionMin => HasDnsOptions ? DnsOptionsVersionMin : NodeDefinition.VersionMin;
+
+    internal bool HasDnsOptions => UsesMachineServers || Family != SourceFamily.Both || HoldMs != 0;
 
     /// <summary>Returns the invalid field and the reason; null if the source can be stored.</summary>
     public (string Field, string Message)? Check() =>
@@ -32,6 +58,9 @@ public sealed record NodeSource(
         + $"{Name.Length}")
         : Location.Length is 0 or > NameRules.TextMax ? (IsFile ? "file"
             : "dns", $"1 to {NameRules.TextMax} characters expected, not {Location.Length}")
+        : UsesMachineServers && !NameServers.IsEmpty ? ("name_servers", "either a list or the name servers of the machine expected")
+        : IsFile && HasDnsOptions ? (HoldMs != 0 ? "hold" : "family", "is only for dns")
+        : HoldMs is < 0 or > HoldMsMax ? ("hold", $"0 to {HoldMsMax} ms expected, not {HoldMs}")
         : Define(IPAddress.Loopback, Port, Weight).Check();
 
     /// <summary>Returns the node at an address of this source.</summary>
@@ -40,6 +69,15 @@ public sealed record NodeSource(
 
     /// <summary>Whether a node comes from this source. Its name says so, because it contains the node's own address and port.</summary>
     public bool Owns(NodeDefinition node) => node.Name == NameOf(node.Address, node.Port);
+
+    /// <summary>Compares by value.</summary>
+    public bool Equals(NodeSource? other) =>
+        other is not null
+        && (Name, Location, Port, Weight, MaxConnections) == (other.Name, other.Location, other.Port, other.Weight, other.MaxConnections)
+        && (UsesMachineServers, Family, HoldMs) == (other.UsesMachineServers, other.Family, other.HoldMs)
+        && NameServers.SequenceEqual(other.NameServers) && Services.SequenceEqual(other.Services);
+
+    public override int GetHashCode() => HashCode.Combine(Name, Location);
 
     private string NameOf(IPAddress address, ushort port) =>
         $"{Name}-{address.ToString().Replace(':', '-')}{(port == 0 ? "" : $"_{port}")}";

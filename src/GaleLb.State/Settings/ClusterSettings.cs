@@ -19,7 +19,9 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
     internal bool HasNodes => !Nodes.IsEmpty || !Sources.IsEmpty;
 
     /// <summary>The first state version that can store these settings.</summary>
-    public uint StateVersionMin => !HasNodes ? ServicesVersionMin : Math.Max(ServicesVersionMin, NodeDefinition.VersionMin);
+    public uint StateVersionMin => !HasNodes ? ServicesVersionMin : Math.Max(ServicesVersionMin, NodesVersionMin);
+
+    private uint NodesVersionMin => Sources.IsEmpty ? NodeDefinition.VersionMin : Sources.Max(s => s.StateVersionMin);
 
     private uint ServicesVersionMin =>
         Math.Max(
@@ -28,7 +30,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
 
     private int Rows => Services.Sum(s => s.Rows);
 
-    /// <summary>Returns the settings as a state version can store them, without services that need a later one.</summary>
+    /// <summary>Returns the settings as a state version can store them, without services and nodes that need a later one.</summary>
     public ClusterSettings For(uint stateVersion)
     {
         int rows = 0;
@@ -37,7 +39,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
             Services = [.. Services.Select(s => s.For(stateVersion)).OfType<ServiceDefinition>()
                 .TakeWhile(s => (rows += s.Rows) <= ForwardingTable.AddressesMaxIn(stateVersion))],
             Nodes = stateVersion >= NodeDefinition.VersionMin ? Nodes : [],
-            Sources = stateVersion >= NodeDefinition.VersionMin ? Sources : [],
+            Sources = [.. Sources.Where(s => stateVersion >= s.StateVersionMin)],
         };
     }
 

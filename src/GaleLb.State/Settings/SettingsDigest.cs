@@ -79,8 +79,12 @@ public static class SettingsDigest
         {
             string prefix = $"nodes.{source.Name}.";
             Add(prefix + (source.IsFile ? "file" : "dns"), source.Location);
-            if (!source.IsFile)
+            if (!source.NameServers.IsEmpty)
                 Add(prefix + "name_servers", string.Join(',', source.NameServers));
+            if (source.Family != SourceFamily.Both)
+                Add(prefix + "family", source.Family == SourceFamily.IPv4 ? "ipv4" : "ipv6");
+            if (source.HoldMs != 0)
+                AddNumber(prefix + "hold", source.HoldMs);
             AddNumber(prefix + "port", source.Port);
             AddNumber(prefix + "weight", source.Weight);
             if (source.MaxConnections > 0)
