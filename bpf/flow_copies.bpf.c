@@ -94,10 +94,19 @@ static __always_inline int copy_update(const struct flow_order *order, const str
 	is_later = (__s32)(flow->created_ms - slot->created_ms) >= REOPENED_MS;
 	if (slot->version != order->version || slot->traits & GALE_FLOW_REPLACED) {
 		error = -ENOENT;
+	} else if (flow->node_generation == GALE_GENERATION_ENDED) {
+		/* Unless the report is about an earlier connection at the same ports. */
+		if ((__s32)(slot->created_ms - flow->created_ms) < REOPENED_MS) {
+			slot->node_generation = GALE_GENERATION_ENDED;
+			slot_close(slot, CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN);
+		}
+	} else if (slot->node_generation == GALE_GENERATION_ENDED && !is_later) {
+		/* The other replica has yet to learn that the connection was ended. */
 	} else if (state_is_half_open(slot->state) || (state_is_over(slot->state) && is_later) ||
 		   (slot->state == GALE_FLOW_CLOSED && flow->state == GALE_FLOW_ESTABLISHED)) {
 		/* A new connection at the same ports, or one that the client had reset and the node has not given up. */
 		slot->state = flow->state;
+		slot->node_generation = flow->node_generation;
 		slot->fin_client = flow->fin_client;
 		slot->fin_node = flow->fin_node;
 		slot->created_ms = flow->created_ms;
@@ -136,6 +145,15 @@ static __always_inline int copy_delete(const struct flow_order *order, __u16 cop
 	return flow_change_from(FLOW_ORDER_SWEEP, FLOW_DELETE, 0, 0);
 }
 
+/* Whether this replica has ended the connections of the copy's service to its node. The other replica may not know that yet. */
+static __always_inline int copy_has_departed(const struct gale_copy *copy)
+{
+	struct gale_node *node = node_lookup(copy->flow.node_index);
+
+	return node && node->flags & GALE_NODE_DEPARTED && node->generation == copy->flow.node_generation &&
+	       node_has_departed(node, copy->flow.service_id);
+}
+
 SEC("tc")
 int gale_copy(struct __sk_buff *skb)
 {
@@ -169,7 +187,7 @@ int gale_copy(struct __sk_buff *skb)
 			return 0;
 		flow_change_from(FLOW_ORDER_SWEEP, FLOW_DELETE, 0, 0);
 	}
-	if (copy->flow.state == GALE_FLOW_NONE || state_is_over(copy->flow.state))
+	if (copy->flow.state == GALE_FLOW_NONE || state_is_over(copy->flow.state) || copy_has_departed(copy))
 		return 0;
 
 	order->key = copy->key;

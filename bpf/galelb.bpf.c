@@ -14,7 +14,7 @@
 
 const volatile struct gale_options options SEC(".rodata.options") = {};
 
-/* Brings into BTF the enums that no map or program names, so that user space can compare its own. */
+/* Brings into BTF the types that no map or program names, so that user space can compare its own. */
 struct gale_enums {
 	enum gale_limit limit;
 	enum gale_forwarding forwarding;
@@ -29,9 +29,12 @@ struct gale_enums {
 	enum gale_flow_trait flow_trait;
 	enum gale_flow_proxy flow_proxy;
 	enum gale_port_mark port_mark;
+	enum gale_end_mark end_mark;
+	enum gale_end_result end_result;
 	enum gale_reason reason;
 	enum gale_trace_side trace_side;
 	enum gale_lease_flag lease_flag;
+	struct gale_end_request end_request;
 };
 const struct gale_enums gale_enums SEC(".rodata.enums") = {};
 
@@ -66,6 +69,15 @@ int gale_sweep(struct __sk_buff *skb)
 {
 	sweep_next();
 	return 0;
+}
+
+/* Not attached either. Ends one flow. */
+SEC("tc")
+int gale_end(struct __sk_buff *skb)
+{
+	struct gale_end_request request;
+
+	return bpf_skb_load_bytes(skb, sizeof(struct ethhdr), &request, sizeof(request)) ? GALE_END_GONE : flow_end_requested(&request);
 }
 
 SEC("tc")

@@ -4,6 +4,7 @@
 #define GALELB_CONNTRACK_H
 
 #include "flows/flow_change.h"
+#include "flows/flow_end.h"
 
 /* Returns the key of packets of the other direction. */
 static __always_inline void flow_turn(const struct gale_flow *flow, __u8 protocol, struct gale_flow_key *other)
@@ -60,7 +61,7 @@ static __always_inline int flow_is_over(const struct gale_flow *flow)
 }
 
 /* Records FIN and RST of an established flow. */
-static __noinline int flow_track_close(struct gale_flow *flow, __u8 tcp_flags)
+maybe_unused static __noinline int flow_track_close(struct gale_flow *flow, __u8 tcp_flags)
 {
 	__u32 how;
 
@@ -72,12 +73,6 @@ static __noinline int flow_track_close(struct gale_flow *flow, __u8 tcp_flags)
 		how = flow->direction & GALE_FLOW_REVERSE ? CLOSE_NODE_FIN : CLOSE_CLIENT_FIN;
 	flow_change(FLOW_CLOSE, how, 0);
 	return 0;
-}
-
-/* Closes the flow of a removed node, whatever its state. */
-static __always_inline void flow_give_up(struct gale_flow *flow)
-{
-	flow_track_close(flow, TCP_RST);
 }
 
 /* Confirms the half-open flow that was found last. 0, or -1 if it has just lost its port or slot. */

@@ -95,7 +95,7 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	counts->removed += is_removed;
 	if (is_half_open)
 		counts->half_open++;
-	else
+	else if (order->found.state != GALE_FLOW_TIME_WAIT && order->found.state != GALE_FLOW_CLOSED)
 		counts->flows++;
 	return 0;
 }

@@ -27,10 +27,11 @@ enum gale_limit {
 	GALE_FLOW_SLOTS = 30,	/* flows per bucket of flow_table */
 	GALE_BLOCKS_MAX = 65536,
 	GALE_RANGES_MAX = 262144,
-	GALE_ALLOWED_MAX = 524288,   /* twice as many as a table has, so that all can be replaced at once */
-	GALE_STATS_MAX = 32,	     /* reasons in the map stats; more_stats has the others */
-	GALE_RING_NONE = 0x7fffffff, /* the ring number of a service without nodes */
-	GALE_TRACE_ANY = 0x7ffffffe, /* matches any service or node */
+	GALE_ALLOWED_MAX = 524288,	    /* twice as many as a table has, so that all can be replaced at once */
+	GALE_STATS_MAX = 32,		    /* reasons in the map stats; more_stats has the others */
+	GALE_RING_NONE = 0x7fffffff,	    /* the ring number of a service without nodes */
+	GALE_TRACE_ANY = 0x7ffffffe,	    /* matches any service or node */
+	GALE_GENERATION_ENDED = 0x7ffffffd, /* the node generation of flows that GaleLB has ended */
 };
 
 enum gale_forwarding {
@@ -62,7 +63,7 @@ enum gale_node_flag {
 	GALE_NODE_VALID = 1,
 	GALE_NODE_REFUSE = 2,	/* the node was given up: the next packet of its flows is refused */
 	GALE_NODE_LEAVING = 4,	/* about to stop: the node keeps its TCP connections, but UDP flows follow the ring again */
-	GALE_NODE_DEPARTED = 8, /* the same, but only for the services in node_departures */
+	GALE_NODE_DEPARTED = 8, /* the node takes no flows of the services in node_departures */
 };
 
 enum gale_next_hop_state {
@@ -232,7 +233,7 @@ struct gale_node {
 
 /*
  * Value of node_departures (HASH by the generation of a node): bit (service id & 63) of word (service id >> 6) is set if the node has left
- * that UDP service for longer than flow_grace.
+ * that service for longer than flow_grace.
  */
 struct gale_departures {
 	__u64 services[GALE_SERVICES_MAX / 64];
@@ -397,13 +398,33 @@ enum gale_port_mark {
 	GALE_PORT_HELD = 3,
 };
 
+/* Further bits of fin_client and fin_node in a flow with GALE_GENERATION_ENDED. */
+enum gale_end_mark {
+	GALE_END_ASKED = 2, /* user space tries to make this side send a packet */
+	GALE_END_HEARD = 4, /* a packet of this side was refused */
+};
+
+/* What gale_end reads from its frame, behind the Ethernet header. */
+struct gale_end_request {
+	__u32 slot;    /* 32 * bucket + slot */
+	__u32 version; /* of that slot */
+	__u32 deletes; /* 1: delete the flow, and do not tell other replicas */
+};
+
+/* What gale_end returns. */
+enum gale_end_result {
+	GALE_END_GONE = 0,    /* the slot has another flow by now, or none */
+	GALE_END_DELETED = 1, /* also for handshakes and datagrams */
+	GALE_END_CLOSED = 2,
+};
+
 /*
  * Value of sweep (ARRAY of two): the progress and results of a pass over the flow table. User space sets the first element to zero, and
  * runs gale_sweep until next is past the last slot. The packet programs use the second one, in which next counts buckets.
  */
 struct gale_sweep {
 	__u64 next;  /* position of the next entry: 32 * bucket + slot */
-	__u64 flows; /* remaining confirmed flows */
+	__u64 flows; /* remaining confirmed flows that have not ended */
 	__u64 half_open;
 	__u64 expired;	   /* expired flows that were deleted */
 	__u64 orphans;	   /* half-open flows that expired after another flow had taken their port */
@@ -562,6 +583,7 @@ GALE_ASSERT_SIZE(gale_flow_addresses, 1536);
 GALE_ASSERT_SIZE(gale_proxy_starts, 128);
 GALE_ASSERT_SIZE(gale_proxy_check, 8);
 GALE_ASSERT_SIZE(gale_proxy_checks, 256);
+GALE_ASSERT_SIZE(gale_end_request, 12);
 GALE_ASSERT_SIZE(gale_sweep, 48);
 GALE_ASSERT_SIZE(gale_control_ports, 16384);
 GALE_ASSERT_SIZE(gale_block_key, 20);

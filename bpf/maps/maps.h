@@ -186,7 +186,8 @@ enum flow_order_place {
 	FLOW_ORDER_PACKET = 0,
 	FLOW_ORDER_SWEEP = 1,
 	FLOW_ORDER_UNATTENDED = 2,
-	FLOW_ORDERS = 3,
+	FLOW_ORDER_END = 3,
+	FLOW_ORDERS = 4,
 };
 
 struct {

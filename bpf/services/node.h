@@ -19,25 +19,24 @@ static __always_inline int node_accepts(const struct gale_node *node, __u32 gene
 	return node->generation == generation && (node->flags & (GALE_NODE_VALID | GALE_NODE_REFUSE)) == GALE_NODE_VALID;
 }
 
-/* Whether a node is about to stop, or has left a service. The key is read from the node, so that it takes no room on the stack. */
-static __always_inline int node_has_left(const struct gale_node *node, __u32 service_id)
+/* Whether a node with GALE_NODE_DEPARTED has left a service. The key is read from the node, so that it takes no room on the stack. */
+static __always_inline int node_has_departed(const struct gale_node *node, __u32 service_id)
 {
-	struct gale_departures *departures;
+	struct gale_departures *departures = bpf_map_lookup_elem(&node_departures, &node->generation);
 
-	if (node->flags & GALE_NODE_LEAVING)
-		return 1;
-	departures = bpf_map_lookup_elem(&node_departures, &node->generation);
 	return departures && departures->services[(service_id & (GALE_SERVICES_MAX - 1)) >> 6] >> (service_id & 63) & 1;
 }
 
 /*
- * Like node_accepts, for a client's packet. UDP flows leave a node that is about to stop or has left their service, because they have no
- * end. Fragmented datagrams stay complete, and errors about its responses still reach it.
+ * Like node_accepts, for a client's packet. Flows leave a node that has left their service. UDP flows also leave one that is about to stop,
+ * because they have no end. Fragmented datagrams stay complete, and errors about its responses still reach it.
  */
 static __always_inline int node_takes(const struct gale_node *node, __u32 generation, __u32 service_id, const struct packet *packet)
 {
-	if (unlikely(node->flags & (GALE_NODE_LEAVING | GALE_NODE_DEPARTED)) && packet->key.protocol == IPPROTO_UDP &&
-	    !(packet->traits & (PACKET_FRAGMENT_LATER | PACKET_QUOTED)) && node_has_left(node, service_id))
+	if (unlikely(node->flags & (GALE_NODE_LEAVING | GALE_NODE_DEPARTED)) &&
+	    !(packet->traits & (PACKET_FRAGMENT_LATER | PACKET_QUOTED)) &&
+	    ((node->flags & GALE_NODE_LEAVING && packet->key.protocol == IPPROTO_UDP) ||
+	     (node->flags & GALE_NODE_DEPARTED && node_has_departed(node, service_id))))
 		return 0;
 	return node_accepts(node, generation);
 }

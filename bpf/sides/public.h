@@ -95,6 +95,21 @@ static __always_inline int is_response(const struct packet *packet)
 	return is_response_order();
 }
 
+/*
+ * Whether the segment of a client that gets no service belongs to a connection that was ended. The client is then told, and the flow notes
+ * that.
+ */
+static __noinline int flow_has_ended(const struct packet *packet)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+
+	if (!packet || !order || packet->key.protocol != IPPROTO_TCP || (packet->tcp_flags & (TCP_SYN | TCP_ACK)) != TCP_ACK ||
+	    flow_find(order, &packet->key) < 0 || order->found.node_generation != GALE_GENERATION_ENDED)
+		return 0;
+	flow_mark_ended(FLOW_ORDER_PACKET, GALE_END_HEARD, 0);
+	return 1;
+}
+
 /* Dropped, not reset: the client's next attempt finds the replica that holds the address. */
 static __always_inline int is_fenced(const struct packet *packet)
 {
@@ -154,7 +169,10 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 	confirmed = slot >= 0 && !flow_is_half_open(flow);
 	if (likely(confirmed)) {
 		node = node_lookup(flow->node_index);
-		refused = !node || !node_takes(node, flow->node_generation, service->service_id, packet);
+		/* User space ends the connections of a service that a node has left, so that those of its other services pay nothing. */
+		refused =
+		    !node || !(packet->key.protocol == IPPROTO_TCP ? node_accepts(node, flow->node_generation)
+								   : node_takes(node, flow->node_generation, service->service_id, packet));
 		if (unlikely(refused || state_may_lose_port(flow->state) || packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST)))
 			reason = flow_update_state(packet, flow, service, refused);
 		if (likely(!reason))
@@ -308,12 +326,16 @@ static __always_inline int public_packet(struct public_md *ctx)
 		if (unlikely(packet.traits & PACKET_BLOCKED)) {
 			if (is_for_host(ctx, &packet, service))
 				return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+			if (flow_has_ended(&packet))
+				return refuse(ctx, &packet, GALE_DROP_NODE_REFUSED);
 			count_blocked(packet.block, packet.ip_length);
 			return PUBLIC_DROP;
 		}
 		if (unlikely(service->flags & GALE_SERVICE_ALLOW) && !is_allowed(&packet, service->service_id)) {
 			if (is_response(&packet) || is_for_host(ctx, &packet, service))
 				return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+			if (flow_has_ended(&packet))
+				return refuse(ctx, &packet, GALE_DROP_NODE_REFUSED);
 			return public_exit(&packet, GALE_DROP_NOT_ALLOWED, PUBLIC_DROP);
 		}
 		if (unlikely(public_is_for_tc(&packet, cursor, end, settings->public_mtu)))

@@ -36,7 +36,8 @@ public interface IDataPlane : IDisposable
     Task<string> Fatal { get; }
 
     /// <summary>
-    /// Writes a forwarding table to the kernel, as far as it differs. After it returns, every new packet sees the new table.
+    /// Writes a forwarding table to the kernel, as far as it differs. After it returns, every new packet sees the new table. L4
+    /// flows that the table does not let continue end a moment later.
     /// </summary>
     /// <exception cref="DataPlaneException">The kernel rejected a write. The old table stays in effect where the change was not written
     /// yet. Calling again completes it.</exception>
@@ -62,6 +63,13 @@ public interface IDataPlane : IDisposable
 
     /// <summary>Finds the flow of a client's packet; null if there is none.</summary>
     FlowRow? FindFlow(Protocol protocol, System.Net.IPEndPoint client, System.Net.IPEndPoint service);
+
+    /// <summary>
+    /// Ends the matching L4 flows, also those that are copies. Both ends of TCP connections are told as on_node_failure says. Returns how
+    /// many flows were open.
+    /// </summary>
+    /// <exception cref="DataPlaneException">The kernel cannot run the program for it.</exception>
+    long EndFlows(FlowFilter filter) => 0;
 
     /// <summary>Copies flows from and to other replicas; null unless <see cref="DataPlaneOptions.CopyFlows"/> is set.</summary>
     Copies.IFlowCopier? Copier => null;
@@ -185,7 +193,7 @@ public sealed record NodeCounter(NodeIndex Node, string Name, TrafficCounter Tra
 
 public sealed record ServiceCounter(ServiceId Service, string Name, TrafficCounter Traffic);
 
-/// <param name="Flows">Flows in the table at the end of the last complete pass.</param>
+/// <param name="Flows">Confirmed flows that had not ended at the last complete pass.</param>
 /// <param name="Expired">Flows deleted because their timeout had passed.</param>
 /// <param name="Orphans">Entries deleted because the entry of the other direction was gone.</param>
 public readonly record struct SweeperCounters(long Flows, long HalfOpen, long Expired, long Orphans, long Sweeps);

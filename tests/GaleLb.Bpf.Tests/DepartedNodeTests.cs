@@ -4,7 +4,7 @@ using GaleLb.State.Forwarding;
 
 namespace GaleLb.Bpf.Tests;
 
-/// <summary>Which node gets the datagrams of a flow whose node, node 0, has left one service. Node 1 replaces it in the ring.</summary>
+/// <summary>Which node gets the packets of a flow whose node, node 0, has left one service. Node 1 replaces it in the ring.</summary>
 public sealed class DepartedNodeTests(PacketRig rig) : IClassFixture<PacketRig>
 {
     private static readonly ServiceId Own = new(65), Other = new(1);
@@ -40,6 +40,37 @@ public sealed class DepartedNodeTests(PacketRig rig) : IClassFixture<PacketRig>
         NodeOf(Send()).Should().Be(1, "the flow has its new node");
     }
 
+    [RootTheory]
+    [InlineData(ForwardingMode.L3)]
+    [InlineData(ForwardingMode.L2)]
+    public void Connection_NodeHasLeftItsService_GoesToAnotherNodeForGood(ForwardingMode forwarding)
+    {
+        World.SetUp(rig, 2, _ => 0, forwarding: forwarding);
+        foreach (byte flags in (byte[])[PacketBuilder.Syn, PacketBuilder.Ack, PacketBuilder.Ack]) Send(PacketBuilder.Tcp, flags);
+        rig.PutRing(0, _ => 1);
+
+        Leave(new ServiceId(2));
+        NodeOf(Send(PacketBuilder.Tcp, PacketBuilder.Ack)).Should().Be(0, "the node has left another service");
+        Leave(new ServiceId(1));
+        NodeOf(Send(PacketBuilder.Tcp, PacketBuilder.Ack)).Should().Be(1, "which resets the connection");
+        Leave(new ServiceId(2));
+        NodeOf(Send(PacketBuilder.Tcp, PacketBuilder.Ack)).Should().Be(1);
+    }
+
+    [RootFact]
+    public void Handshake_NodeLeavesItsService_IsReset()
+    {
+        World.SetUp(rig, 2, _ => 0);
+        ParsedFrame syn = ParsedFrame.From(Send(PacketBuilder.Tcp, PacketBuilder.Syn));
+        rig.Run(
+            GaleObject.TcPrivate,
+            PacketBuilder.Build(syn.Destination, syn.Source, PacketBuilder.Tcp, PacketBuilder.Syn | PacketBuilder.Ack));
+
+        Leave(new ServiceId(1));
+
+        ParsedFrame.From(Send(PacketBuilder.Tcp, PacketBuilder.Ack)).TcpFlags.Should().Be(PacketBuilder.Rst);
+    }
+
     private void Leave(ServiceId service)
     {
         rig.Map("nodes").TryLookUp(0u, out GaleNode node);
@@ -51,10 +82,10 @@ public sealed class DepartedNodeTests(PacketRig rig) : IClassFixture<PacketRig>
     private int NodeOf(byte[] frame) => Enumerable.Range(0, 2).Single(index =>
         rig.Map("next_hops").TryLookUp((uint)index, out GaleNextHop hop) && hop.DestinationMac == MacAddress.From(frame.AsSpan(0, 6)));
 
-    private byte[] Send()
+    private byte[] Send(byte protocol = PacketBuilder.Udp, byte flags = 0)
     {
         (uint verdict, byte[] frame) =
-            rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(World.Client(ipv4: true, 1), World.VipFour, PacketBuilder.Udp));
+            rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(World.Client(ipv4: true, 1), World.VipFour, protocol, flags));
         Verdict.Name(GaleObject.XdpPublic, verdict).Should().Be(Verdict.Redirect);
         return frame;
     }

@@ -31,7 +31,7 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
 
     [RootTheory]
     [InlineData(GaleFlowState.Established, 1, 0)]
-    [InlineData(GaleFlowState.TimeWait, 1, 0)]
+    [InlineData(GaleFlowState.TimeWait, 0, 0)]
     [InlineData(GaleFlowState.SynReceived, 0, 1)]
     [InlineData(GaleFlowState.UdpOneWay, 0, 1)]
     public void Sweep_FlowWithinItsTimeout_StaysAndIsCounted(GaleFlowState state, ulong flows, ulong halfOpen)

@@ -16,12 +16,27 @@ public sealed partial class KernelDataPlane
     private bool _looksForRemoved;
     private long _removedUntilPass;
 
+    /// <summary>At first, an earlier process may have written a table and not ended its flows.</summary>
+    private bool _mayHaveUnserved = true;
+
     public ApplyResult Apply(ForwardingTable table)
     {
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             return Apply(table, _binding);
+        }
+    }
+
+    public long EndFlows(FlowFilter filter)
+    {
+        try
+        {
+            return _ender.End(filter);
+        }
+        catch (BpfException e)
+        {
+            throw new DataPlaneException($"connections could not be ended: {e.Message}", e);
         }
     }
 
@@ -36,9 +51,12 @@ public sealed partial class KernelDataPlane
                 _image, next, bound with { HostPorts = hostPorts }, NowMs(), (long)RingGrace.TotalMilliseconds);
 
             if (plan.Any(step => step is RemoveServiceEntry or RemoveRange)) LookForRemoved();
+            _mayHaveUnserved |= UnservedFlows.MayFollow(plan, _image);
             _counterPlaces.Prepare(_table, next, _image);
             int limits = WriteLimits(next);
             Execute(plan, next);
+            if (_mayHaveUnserved) _ender.Follow(next, bound);
+            _mayHaveUnserved = false;
             _programs.Maps.Limits.NoteGivenUp(next.Nodes, MonotonicClock.Milliseconds(_time));
             _counterPlaces.Settle(_table, next);
             _unserved = [.. Planner.Overlaps(next, bound), .. ServicesWithoutL2(next)];

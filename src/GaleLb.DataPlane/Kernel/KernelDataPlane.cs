@@ -33,6 +33,7 @@ public sealed partial class KernelDataPlane : IDataPlane
     private readonly BpfMappedArray _silenceMemory;
     private readonly uint _flowSeed;
     private readonly FlowSweeper _sweeper;
+    private readonly FlowEnder _ender;
     private readonly DeadMan _deadMan;
     private readonly FlowCopier? _copier;
     private readonly MapImage _image;
@@ -182,6 +183,9 @@ public sealed partial class KernelDataPlane : IDataPlane
             rollback.OnFailure(_copier.Dispose);
         }
 
+        _ender = new FlowEnder(
+            _programs.End, () => FlowTable.OpenPinned(_pins.Root, _flowSeed), () => _copier?.Sources,
+            options.OnNodeFailure == RefusalPolicy.Reset ? new EndNotices(_publicLink.Name, time) : null, time);
         _startWarnings = [.. warnings];
     }
 
@@ -192,7 +196,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             ImmutableArray<InterfaceStatus> interfaces = _attachments.Status();
             string? obstacle = Obstacle;
             string?[] failures =
-                [_moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _traceFailure, obstacle
+                [_moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure, obstacle
                     ?? _redirectErrors?.Doubt];
             lock (_gate)
             {
@@ -251,6 +255,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             KernelDataPlane started = new(options, refusal, time, rollback);
             started._nextHops.Start();
             started._sweeper.Start();
+            started._ender.Start();
             started._attachments.DetachUnused(started._pins);
             started._pins.RemoveFormerMaps();
             if (started._moving is null) started.ForgetLeases();
@@ -356,6 +361,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _moving?.Dispose();
         _routed?.Dispose();
         lock (_explaining) _explainer?.Dispose();
+        _ender.Dispose();
         _copier?.Dispose();
         _sweeper.Dispose();
         _silenceMemory.Dispose();

@@ -9,8 +9,7 @@ namespace GaleLb.DataPlane.Kernel;
 /// <summary>The loaded programs and maps of one replica. The maps are pinned: created, or taken over from the last process.</summary>
 internal sealed class ProgramSet(
     KernelMaps maps, BpfProgram publicSide, BpfProgram? tcBehind, BpfProgram xdpPass, BpfProgram tcPrivate, BpfProgram sweep,
-    GaleConfig? former,
-    bool movesFlows) : IDisposable
+    BpfProgram end, GaleConfig? former, bool movesFlows) : IDisposable
 {
     /// <summary>The template of the inner maps. It is not pinned, because the kernel keeps it inside rings.</summary>
     private const string RingShape = "ring_shape";
@@ -30,6 +29,8 @@ internal sealed class ProgramSet(
     public BpfProgram TcPrivate { get; } = tcPrivate;
 
     public BpfProgram Sweep { get; } = sweep;
+
+    public BpfProgram End { get; } = end;
 
     /// <summary>The configuration in the maps of an earlier process; null if there is none.</summary>
     public GaleConfig? Former { get; } = former;
@@ -64,11 +65,11 @@ internal sealed class ProgramSet(
 
         rollback.OnFailure(() => created.ForEach(PinDirectory.Remove));
         KeptPrograms kept = new(pins, rollback);
-        ImmutableArray<BpfProgram> programs =
-            kept.Load(obj, GaleObject.Public(options.PublicHook), GaleObject.XdpPass, GaleObject.TcPrivate, GaleObject.Sweep);
+        ImmutableArray<BpfProgram> programs = kept.Load(
+            obj, GaleObject.Public(options.PublicHook), GaleObject.XdpPass, GaleObject.TcPrivate, GaleObject.Sweep, GaleObject.End);
         ProgramSet loaded = new(
-            new KernelMaps(obj), programs[0], tcBehind || tcMeanwhile ? LoadBehind() : null, programs[1], programs[2], programs[3], former,
-            movesFlows);
+            new KernelMaps(obj), programs[0], tcBehind || tcMeanwhile ? LoadBehind() : null, programs[1], programs[2], programs[3],
+            programs[4], former, movesFlows);
         kept.RemoveOthers();
         return loaded;
 
@@ -77,7 +78,8 @@ internal sealed class ProgramSet(
         BpfProgram LoadBehind()
         {
             using BpfObject behind = Prepare(GaleObject.Open(PublicHook.Tc), options, explain: false);
-            foreach (string program in (string[])[GaleObject.XdpPass, GaleObject.TcPrivate, GaleObject.Sweep]) behind.SkipProgram(program);
+            foreach (string program in (string[])[GaleObject.XdpPass, GaleObject.TcPrivate, GaleObject.Sweep, GaleObject.End])
+                behind.SkipProgram(program);
             foreach (BpfMapDefinition map in Pinned(behind)) map.SetPinPath(PinOf(map));
             return kept.Load(behind, GaleObject.TcPublic)[0];
         }
@@ -92,6 +94,7 @@ internal sealed class ProgramSet(
         {
             obj.SkipProgram(GaleObject.XdpPass);
             obj.SkipProgram(GaleObject.Sweep);
+            obj.SkipProgram(GaleObject.End);
             if (explain) obj.Map("traces").SetMaxEntries((uint)Environment.SystemPageSize); // nothing is told
             foreach (BpfMapDefinition map in Pinned(obj)) map.SetPinPath(pins.Path(map.Name));
             Load(obj);
@@ -112,6 +115,7 @@ internal sealed class ProgramSet(
         XdpPass.Dispose();
         TcPrivate.Dispose();
         Sweep.Dispose();
+        End.Dispose();
     }
 
     private static BpfObject Prepare(BpfObject obj, DataPlaneOptions options, bool explain, bool tcBehind = false)

@@ -107,11 +107,23 @@ public partial record struct GaleCounter
     [FieldOffset(8)] public ulong Bytes;
 }
 
-/// <summary>Value of node_departures (HASH by the generation of a node): bit (service id &amp; 63) of word (service id &gt;&gt; 6) is set if the node has left that UDP service for longer than flow_grace.</summary>
+/// <summary>Value of node_departures (HASH by the generation of a node): bit (service id &amp; 63) of word (service id &gt;&gt; 6) is set if the node has left that service for longer than flow_grace.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 512)]
 public partial struct GaleDepartures
 {
     [FieldOffset(0)] public InlineArray64<ulong> Services;
+}
+
+/// <summary>What gale_end reads from its frame, behind the Ethernet header.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 12)]
+public partial record struct GaleEndRequest
+{
+    /// <summary>32 * bucket + slot</summary>
+    [FieldOffset(0)] public uint Slot;
+    /// <summary>of that slot</summary>
+    [FieldOffset(4)] public uint Version;
+    /// <summary>1: delete the flow, and do not tell other replicas</summary>
+    [FieldOffset(8)] public uint Deletes;
 }
 
 /// <summary>A flow in one direction: the new addresses and ports of its packets. The key of the other direction has them reversed: (destination, source, destination_port, source_port).</summary>
@@ -382,7 +394,7 @@ public partial record struct GaleSweep
 {
     /// <summary>position of the next entry: 32 * bucket + slot</summary>
     [FieldOffset(0)] public ulong Next;
-    /// <summary>remaining confirmed flows</summary>
+    /// <summary>remaining confirmed flows that have not ended</summary>
     [FieldOffset(8)] public ulong Flows;
     [FieldOffset(16)] public ulong HalfOpen;
     /// <summary>expired flows that were deleted</summary>
@@ -494,6 +506,27 @@ public enum GaleConfigFlag : uint
     Limits = 1024,
 }
 
+/// <summary>Further bits of fin_client and fin_node in a flow with GALE_GENERATION_ENDED.</summary>
+[Flags]
+public enum GaleEndMark : uint
+{
+    None = 0,
+    /// <summary>user space tries to make this side send a packet</summary>
+    Asked = 2,
+    /// <summary>a packet of this side was refused</summary>
+    Heard = 4,
+}
+
+/// <summary>What gale_end returns.</summary>
+public enum GaleEndResult : uint
+{
+    /// <summary>the slot has another flow by now, or none</summary>
+    Gone = 0,
+    /// <summary>also for handshakes and datagrams</summary>
+    Deleted = 1,
+    Closed = 2,
+}
+
 public enum GaleFlowDirection : byte
 {
     /// <summary>client to node</summary>
@@ -586,6 +619,8 @@ public static class GaleLimit
     public const int RingNone = 2147483647;
     /// <summary>matches any service or node</summary>
     public const int TraceAny = 2147483646;
+    /// <summary>the node generation of flows that GaleLB has ended</summary>
+    public const int GenerationEnded = 2147483645;
 }
 
 public enum GaleNextHopState : byte
@@ -603,7 +638,7 @@ public enum GaleNodeFlag : byte
     Refuse = 2,
     /// <summary>about to stop: the node keeps its TCP connections, but UDP flows follow the ring again</summary>
     Leaving = 4,
-    /// <summary>the same, but only for the services in node_departures</summary>
+    /// <summary>the node takes no flows of the services in node_departures</summary>
     Departed = 8,
 }
 

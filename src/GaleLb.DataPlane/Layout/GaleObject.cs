@@ -18,6 +18,9 @@ public static class GaleObject
     /// <summary>Removes expired flows, one slot per run. It is not attached, but run by <see cref="Flows.FlowSweeper"/>.</summary>
     public const string Sweep = "gale_sweep";
 
+    /// <summary>Ends one flow per run. It is not attached, but run by <see cref="Flows.FlowEnder"/>.</summary>
+    public const string End = "gale_end";
+
     /// <summary>
     /// In <see cref="OpenMove"/>: moves flows from a table of another size, one slot per run. It is not attached.
     /// </summary>

@@ -20,7 +20,7 @@ public sealed class MapImage
 
     public GaleNode[] Nodes { get; } = new GaleNode[GaleLimit.NodesMax];
 
-    /// <summary>The UDP services that nodes have left, in the order of their ids.</summary>
+    /// <summary>The services that nodes have left, in the order of their ids.</summary>
     public Dictionary<Generation, ImmutableArray<ServiceId>> Departures { get; } = [];
 
     /// <summary>Rings that are in use or that a plan has just written. Empty for a ring that this process may not read.</summary>

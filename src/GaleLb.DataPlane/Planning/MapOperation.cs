@@ -32,7 +32,7 @@ public sealed record WriteRing(RingSlot Slot, ImmutableArray<NodeIndex> Nodes) :
 /// <summary>Writes a node. A value of zeros removes it.</summary>
 public sealed record WriteNode(NodeIndex Index, GaleNode Value) : MapOperation;
 
-/// <summary>Sets the UDP services whose flows leave a node with <see cref="GaleNodeFlag.Departed"/>. None removes the entry.</summary>
+/// <summary>Sets the services whose flows leave a node with <see cref="GaleNodeFlag.Departed"/>. None removes the entry.</summary>
 public sealed record WriteDepartures(Generation Node, ImmutableArray<ServiceId> Services) : MapOperation;
 
 /// <summary>Clears the next hop of an index before another node gets it.</summary>

@@ -6,20 +6,22 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.DataPlane.Tracing;
 
 /// <summary>
-/// Creates frames as a client would send them, to run the packet programs on: Ethernet, IP, and TCP or UDP without a payload,
-/// with valid checksums.
+/// Creates frames to run the packet programs on, or to send: Ethernet, IP, and TCP or UDP without a payload, with valid checksums.
 /// </summary>
 internal static class ProbeFrame
 {
-    private const int EthernetLength = 14;
+    public const int EthernetLength = 14;
+    public const byte TcpSyn = 0x02;
+    public const byte TcpAck = 0x10;
     private const int TcpLength = 20;
     private const int UdpLength = 8;
     private const byte HopsLeft = 64;
-    private const byte TcpSyn = 0x02;
-    private const byte TcpAck = 0x10;
 
     /// <param name="opening">For TCP: true for a SYN, false for an ACK of an open connection.</param>
-    public static byte[] Build(Protocol protocol, IPEndPoint source, IPEndPoint destination, bool opening)
+    public static byte[] Build(Protocol protocol, IPEndPoint source, IPEndPoint destination, bool opening) =>
+        Build(protocol, source, destination, opening ? TcpSyn : TcpAck);
+
+    public static byte[] Build(Protocol protocol, IPEndPoint source, IPEndPoint destination, byte tcpFlags)
     {
         bool v6 = source.AddressFamily == AddressFamily.InterNetworkV6;
         int l4Length = protocol == Protocol.Tcp ? TcpLength : UdpLength;
@@ -35,7 +37,7 @@ internal static class ProbeFrame
         if (protocol == Protocol.Tcp)
         {
             l4[12] = TcpLength / 4 << 4;
-            l4[13] = opening ? TcpSyn : TcpAck;
+            l4[13] = tcpFlags;
             BinaryPrimitives.WriteUInt16BigEndian(l4[14..], ushort.MaxValue);
         }
         else

@@ -52,6 +52,47 @@ public sealed class FlowCopierTests : IDisposable
         Wait.Until(() => Changed(plane) is [.., { Flow.State: GaleFlowState.TimeWait }], "its end is told");
     }
 
+    [RootFact]
+    public void Copy_OfAConnectionThatWasEnded_EndsItHereForGood()
+    {
+        using KernelDataPlane plane = Start();
+        using FlowTable table = Table();
+        FlowRecord open = Flow(plane.Copier!, 1);
+        plane.Copier!.Insert([open], Number);
+        plane.EndFlows(FlowFilter.Everything).Should().Be(1);
+        FlowRecord ended = Changed(plane).Should().ContainSingle().Which;
+        (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = new FlowEncoder().Encode([ended], plane.Copier.NowMs);
+        table.Remove(open.Key).Should().BeTrue();
+        plane.Copier.Insert([open], Number);
+
+        plane.Copier.Insert([new FlowDecoder().Decode(routes.Span, bytes.Span, plane.Copier.NowMs).Single()], Number);
+        plane.Copier.Insert([open], Number);
+
+        table.TryLookUp(open.Key, out GaleFlow found).Should().BeTrue();
+        (found.State, found.NodeGeneration).Should().Be((GaleFlowState.Closed, (uint)GaleLimit.GenerationEnded));
+    }
+
+    [RootFact]
+    public void Copy_NodeLeavesItsService_IsDeletedWithoutAReportAndNotTakenAgain()
+    {
+        using KernelDataPlane plane = Start();
+        using FlowTable table = Table();
+        FlowRecord flow = Flow(plane.Copier!, 1, ageMs: 2000);
+        plane.Copier!.Insert([flow], Number);
+        ForwardingTable left = Tables.TwoNodes(2);
+
+        _lab.Balancer.Do(() => plane.Apply(left with
+        {
+            Rings = [Tables.Ring(0, 1)],
+            Nodes = [left.Nodes[0] with { DepartedServices = [new ServiceId(0)] }, left.Nodes[1] with { Generation = new Generation(2) }],
+        }));
+
+        Wait.Until(() => Count(table) == 0, "the copy is deleted");
+        Changed(plane).Should().BeEmpty();
+        plane.Copier.Insert([flow], Number);
+        Count(table).Should().Be(0);
+    }
+
     /// <summary>When the service address moves here, the node already has its connections.</summary>
     [RootFact]
     public void Copy_NodeHasALimitOfConnections_CountsForIt()

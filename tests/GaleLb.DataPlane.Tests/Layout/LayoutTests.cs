@@ -63,7 +63,7 @@ public sealed class LayoutTests : IDisposable
     public void Programs_InCSharp_AreInTheObjects()
     {
         using BpfObject move = GaleObject.OpenMove(), copies = GaleObject.OpenCopies();
-        _obj.Programs.Should().Contain([GaleObject.XdpPublic, GaleObject.XdpPass, GaleObject.TcPrivate, GaleObject.Sweep]);
+        _obj.Programs.Should().Contain([GaleObject.XdpPublic, GaleObject.XdpPass, GaleObject.TcPrivate, GaleObject.Sweep, GaleObject.End]);
         move.Programs.Should().Equal(GaleObject.Move, GaleObject.MoveEntries);
         copies.Programs.Should().Equal(GaleObject.Copy);
         copies.Map("copies").MaxEntries.Should().Be(FlowCopier.StepSize);

@@ -1,0 +1,61 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using GaleLb.DataPlane.Tracing;
+using GaleLb.State.Forwarding;
+
+namespace GaleLb.DataPlane.Flows;
+
+/// <summary>
+/// Sends TCP segments without data from any source address, by the routes of the calling thread's network namespace. Needs CAP_NET_RAW. Not
+/// thread-safe.
+/// </summary>
+/// <param name="device">The interface that the segments must leave through; null for any.</param>
+internal sealed class SegmentSender(string? device) : IDisposable
+{
+    private const int LevelSocket = 1, BindToDevice = 25, SendBufferForce = 32;
+
+    /// <summary>Segments for machines that do not answer ARP stay in the buffer for some seconds, and must leave room for others.</summary>
+    private const int BufferBytes = 16 << 20;
+
+    private readonly Dictionary<AddressFamily, Socket> _sockets = [];
+
+    /// <summary>A segment without a route, or for a full queue, is lost as it could be on its way.</summary>
+    /// <exception cref="SocketException">The kernel does not let this process open a raw socket.</exception>
+    public void Send(IPEndPoint source, IPEndPoint destination, byte tcpFlags)
+    {
+        if (!_sockets.TryGetValue(source.AddressFamily, out Socket? socket))
+            _sockets[source.AddressFamily] = socket = Open(source.AddressFamily);
+        try
+        {
+            socket.SendTo(
+                ProbeFrame.Build(Protocol.Tcp, source, destination, tcpFlags).AsSpan(ProbeFrame.EthernetLength),
+                new IPEndPoint(destination.Address, 0));
+        }
+        catch (SocketException)
+        {
+            // The caller repeats it.
+        }
+    }
+
+    public void Dispose()
+    {
+        foreach (Socket socket in _sockets.Values) socket.Dispose();
+    }
+
+    private Socket Open(AddressFamily family)
+    {
+        Socket socket = new(family, SocketType.Raw, ProtocolType.Raw) { Blocking = false };
+        try
+        {
+            if (device is not null) socket.SetRawSocketOption(LevelSocket, BindToDevice, Encoding.UTF8.GetBytes(device));
+            socket.SetRawSocketOption(LevelSocket, SendBufferForce, BitConverter.GetBytes(BufferBytes));
+            return socket;
+        }
+        catch (SocketException)
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}
