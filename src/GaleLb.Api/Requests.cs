@@ -25,7 +25,8 @@ public sealed record HolderRequest(string? Replica);
 /// names a version of the service with the same target_port, which was not set explicitly, it stays that way.
 /// </param>
 /// <param name="Scheduler">
-/// "maglev" or "least_load". If omitted: the current scheduler if If-Match names a version of the service, otherwise "maglev".
+/// "maglev", "least_load", "least_connections" or "first". If omitted: the current scheduler if If-Match names a version of the service,
+/// otherwise "maglev". The same holds for nodes and the fields after it.
 /// </param>
 /// <param name="ProxyProtocol">
 /// Whether nodes get a PROXY protocol header with the client's address. If omitted: the current value if If-Match names a version of the
@@ -47,11 +48,32 @@ public sealed record HolderRequest(string? Replica);
 /// The time over which a node that begins to get connections reaches its weight, such as "30s"; "0s" for none. If omitted: the current one
 /// if If-Match names a version of the service, otherwise none.
 /// </param>
+/// <param name="Nodes">The nodes of the service in order; an empty list (default) for all nodes that are for it.</param>
+/// <param name="Failback">For the scheduler "first": whether a node that returns takes over from a later one; default: true.</param>
+/// <param name="BackupUse">"all" (default), or "first" for only the first backup node that can take connections.</param>
+/// <param name="FlowGrace">
+/// The time after which connections end when their node fails the check: a duration from "0s", "forever", or "default".
+/// </param>
+/// <param name="IdleTimeout">The time without a packet after which a flow is forgotten, or "default" for that of the replica.</param>
+/// <param name="ClientLimits">Limits for each client; an object without fields for none.</param>
 public sealed record ServiceRequest(
     string? Name, IReadOnlyList<string>? Addresses, PortRequest? Port, int? LastPort, string? Protocol, string? Forwarding,
     string? Hash, int? TargetPort, bool? TargetPortSet, string? Scheduler, bool? ProxyProtocol,
     CheckFields? Check = null, IReadOnlyList<string>? Allow = null,
-    IReadOnlyList<string>? BackupNodes = null, int? MinNodes = null, string? SlowStart = null);
+    IReadOnlyList<string>? BackupNodes = null, int? MinNodes = null, string? SlowStart = null,
+    IReadOnlyList<ListedNodeFields>? Nodes = null, bool? Failback = null, string? BackupUse = null, string? FlowGrace = null,
+    string? IdleTimeout = null, ClientLimitsFields? ClientLimits = null);
+
+/// <summary>An item in the list of a service's nodes. A request can have only the name instead.</summary>
+/// <param name="Name">The name of a node; "web-*" stands for all that begin with "web-".</param>
+/// <param name="Weight">0 to 1000; default: the weight of the node.</param>
+public sealed record ListedNodeFields(string? Name, int? Weight = null);
+
+/// <summary>What one client may use of a service, on each replica.</summary>
+/// <param name="Connections">Open connections; default: no limit.</param>
+/// <param name="PerSecond">New connections in a second; default: no limit.</param>
+/// <param name="Except">The networks whose clients have no limits.</param>
+public sealed record ClientLimitsFields(int? Connections, int? PerSecond, IReadOnlyList<string>? Except);
 
 /// <summary>How to check a service on nodes. Fields that a request omits have their defaults.</summary>
 /// <param name="Type">"tcp" (default), "http" or "https".</param>

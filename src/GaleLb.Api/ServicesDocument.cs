@@ -52,6 +52,12 @@ public sealed record ServiceDocument : AnswerDocument
     /// <summary>The time over which a node that begins to get connections reaches its weight; null for none.</summary>
     public string? SlowStart { get; set; }
 
+    /// <summary>Null if all of its fields have their defaults.</summary>
+    public ServicePolicyDocument? Policy { get; set; }
+
+    /// <summary>The node that the scheduler "first" uses, or the backup node of backup_use "first"; null if there is none.</summary>
+    public string? Chosen { get; set; }
+
     /// <summary>The nodes that have not reached their weight yet.</summary>
     public IReadOnlyList<string> Starting { get; set; } = [];
 
@@ -68,6 +74,6 @@ public sealed record ServiceDocument : AnswerDocument
     public ulong Bytes { get; set; }
     public ulong Index { get; set; }
 
-    /// <summary>Nodes whose service_port is ignored, because target_port was set to another port.</summary>
+    /// <summary>What does not work as its settings suggest; null if there is nothing.</summary>
     public string? Warning { get; set; }
 }

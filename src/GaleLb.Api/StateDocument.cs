@@ -69,6 +69,12 @@ public sealed record ServiceStateDocument
     /// <summary>The networks whose clients may use the service; empty for everyone.</summary>
     public IReadOnlyList<string> Allow { get; set; } = [];
 
+    /// <summary>Null if all of its fields have their defaults.</summary>
+    public ServicePolicyDocument? Policy { get; set; }
+
+    /// <summary>The node that the scheduler "first" uses, or the backup node of backup_use "first"; null if there is none.</summary>
+    public string? Chosen { get; set; }
+
     /// <summary>The service's ids in the forwarding table, in the order of its addresses.</summary>
     public IReadOnlyList<int> Ids { get; set; } = [];
 

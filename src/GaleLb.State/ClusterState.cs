@@ -151,5 +151,6 @@ public sealed record ClusterState
 
     /// <summary>Returns the services that a node belongs to.</summary>
     public IEnumerable<ServiceRecord> ServicesOf(NodeRecord node) =>
-        node.Services.IsEmpty ? Services.Values : node.Services.Select(FindService).OfType<ServiceRecord>();
+        (node.Services.IsEmpty ? Services.Values : node.Services.Select(FindService).OfType<ServiceRecord>())
+            .Where(service => service.Includes(node));
 }

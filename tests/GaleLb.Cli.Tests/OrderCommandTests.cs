@@ -46,6 +46,16 @@ public sealed class OrderCommandTests
     [InlineData("services add db --port 5432 --allow 198.51.100.0/24 --allow 2001:db8::/32", "POST", "/api/v1/services",
         """{"name":"db","port":5432,"allow":["198.51.100.0/24","2001:db8::/32"]}""")]
     [InlineData("services add db --port 5432 --allow all", "POST", "/api/v1/services", """{"name":"db","port":5432,"allow":[]}""")]
+    [InlineData(
+        "services add db --port 1 --node a --node b*=5 --failback off --backup-use first --flow-grace forever --idle-timeout 9s", "POST",
+        "/api/v1/services", """{"name":"db","port":1,"nodes":[{"name":"a"},{"name":"b*","weight":5}],"failback":false,"""
+        + "\"backup_use\":\"first\",\"flow_grace\":\"forever\",\"idle_timeout\":\"9s\"}")]
+    [InlineData(
+        "services add db --port 1 --client-limit connections=9 --client-limit except=10.0.0.0/8 --client-limit except=fd00::/8", "POST",
+        "/api/v1/services", """{"name":"db","port":1,"client_limits":{"connections":9,"except":["10.0.0.0/8","fd00::/8"]}}""")]
+    [InlineData(
+        "services add db --port 1 --node all --client-limit none", "POST", "/api/v1/services",
+        """{"name":"db","port":1,"nodes":[],"client_limits":{}}""")]
     [InlineData("services remove web", "DELETE", "/api/v1/services/web", "")]
     [InlineData("block 203.0.113.7 --for 1h", "POST", "/api/v1/blocks", """{"cidr":"203.0.113.7/32","duration":"1h"}""")]
     [InlineData("block 2001:db8::/32", "POST", "/api/v1/blocks", """{"cidr":"2001:db8::/32"}""")]

@@ -92,6 +92,8 @@ internal sealed class ServiceOrders
         HelpName = "DURATION",
     };
 
+    private readonly ServicePolicyOptions _policy = new();
+
     private ServiceOrders()
     {
         _proxyProtocol.AcceptOnlyFromAmong("on", "off");
@@ -150,11 +152,11 @@ internal sealed class ServiceOrders
     }
 
     private Command Described(string verb, string description, Argument<string> name) =>
-        new(verb, description)
+        _policy.AddTo(new(verb, description)
         {
             name, _ports, _addresses, _protocol, _forwarding, _scheduler, _hash, _targetPort, _proxyProtocol, _check, _allow, _backupNodes,
             _minNodes, _slowStart,
-        };
+        });
 
     private ServiceRequest Request(ParseResult parsed, string name, ServiceDocument? present)
     {
@@ -176,7 +178,7 @@ internal sealed class ServiceOrders
             }
         }
 
-        return new ServiceRequest(
+        ServiceRequest request = new(
             name,
             Addresses: addresses.Length > 0 ? addresses : present?.Addresses,
             Port: (ports?.First ?? present?.Port) is { } port ? new PortRequest(port, null) : null,
@@ -194,6 +196,7 @@ internal sealed class ServiceOrders
             BackupNodes: parsed.GetValue(_backupNodes) switch { ["none"] => [], { Length: > 0 } names => names, _ => null },
             MinNodes: parsed.GetValue(_minNodes),
             SlowStart: parsed.GetValue(_slowStart));
+        return _policy.Fill(request, parsed, present?.Policy);
     }
 
     private static ServicePorts? ReadPorts(ArgumentResult argument)

@@ -44,6 +44,11 @@ internal static class ServicesCommand
             call.Output.WriteLine($"{s.Name}: the service is new or changed, and waits for the checks of its nodes", Tone.Attention);
         }
 
+        foreach (ServiceDocument s in services.Services.Where(s => s.Chosen is not null))
+        {
+            call.Output.WriteLine($"{s.Name}: {s.Chosen} is the {(s.Scheduler == "first" ? "node" : "backup node")} in use");
+        }
+
         foreach (ServiceDocument s in services.Services.Where(s => s.OnBackup))
         {
             call.Output.WriteLine($"{s.Name}: backup nodes get connections, because fewer than {s.MinNodes} others can", Tone.Attention);

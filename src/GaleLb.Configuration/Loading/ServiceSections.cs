@@ -31,6 +31,19 @@ internal static class ServiceSections
             TargetPortSet = isTargetSet,
             HealthCheck = CheckSection.Read(section),
         };
-        return LoadBalancerSchema.Services.Section.Fill(service, section);
+        SectionValues? limits = section.ReadNested(LoadBalancerSchema.Limits.Section, LoadBalancerSchema.Sections, "connections = 1000");
+        service = LoadBalancerSchema.Services.Section.Fill(service, section) with
+        {
+            ClientLimits = limits is null ? null : LoadBalancerSchema.Limits.Section.Fill(new(0, 0), limits),
+        };
+        bool isRead = !LoadBalancerSchema.Services.Section.Keys.Any(section.IsWrong)
+            && (limits is null || !LoadBalancerSchema.Limits.Section.Keys.Any(limits.IsWrong));
+        if (isRead && service.CheckPolicy() is { } wrong)
+        {
+            bool isOfLimits = wrong.Field.Split('.') is [_, _];
+            (isOfLimits ? limits! : section).Error(wrong.Field.Split('.')[^1], wrong.Message);
+        }
+
+        return service;
     }
 }

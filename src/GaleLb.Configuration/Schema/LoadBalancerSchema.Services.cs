@@ -36,7 +36,19 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<Scheduler> Scheduler = Section.Key("scheduler", ValueKinds.Choice(Schedulers.Choices),
             "\"maglev\"", (o, v) => o with { Scheduler = v },
             "Distribution of new connections among nodes. \"maglev\": by weight. \"least_load\": by weight, with fewer connections "
-            + "for busy nodes (docs/operations/scheduling.md).");
+            + "for busy nodes. \"least_connections\": to the node with the fewest, for forwarding \"l4\". \"first\": all to the first "
+            + "node of the list that can take them (docs/operations/scheduling.md).");
+
+        public static readonly ConfigurationKey<ImmutableArray<ListedNode>> Nodes = Section.Key("nodes",
+            ValueKinds.ListOf(ListedNodeKind.Kind, "a list of nodes such as [\"db-1\", { name = \"db-2\", weight = 50 }, \"web-*\"]"), "[]",
+            (o, v) => o with { Nodes = new NodeList(v) },
+            $"Nodes of the service in order, at most {NodeList.ItemsMax}. A weight replaces that of the node in this service. A '*' at the "
+            + "end of a name stands for any text. Empty: all nodes that are for the service (docs/operations/scheduling.md).");
+
+        public static readonly ConfigurationKey<bool> Failback = Section.Key("failback", ValueKinds.Boolean, "true",
+            (o, v) => o with { Failback = v },
+            "For the scheduler \"first\": whether a node that returns takes over from a later one of the list. With false, a node stays "
+            + "until it fails.");
 
         public static readonly ConfigurationKey<HashPolicy> Hash = Section.Key("hash",
             ValueKinds.Choice(("five_tuple", HashPolicy.FiveTuple), ("source", HashPolicy.Source)), "\"five_tuple\"",
@@ -71,8 +83,42 @@ internal static partial class LoadBalancerSchema
             ValueKinds.Integer(1, ServiceDefinition.MinNodesMax), "1", (o, v) => o with { MinNodes = (ushort)v },
             "Number of other nodes below which backup_nodes get connections too.");
 
+        public static readonly ConfigurationKey<BackupUse> BackupUse = Section.Key("backup_use",
+            ValueKinds.Choice(("all", State.Services.BackupUse.All), ("first", State.Services.BackupUse.First)), "\"all\"",
+            (o, v) => o with { BackupUse = v },
+            "Backup nodes that get connections when they are needed. \"first\": only the first one of backup_nodes that can take them.");
+
         public static readonly ConfigurationKey<TimeSpan> SlowStart = Section.Key("slow_start", ValueKinds.Duration("1s", "1h"), "none",
             (o, v) => o with { SlowStartMs = Ms(v) },
             "Time over which a node that begins to get connections reaches its weight (docs/operations/nodes.md).");
+
+        public static readonly ConfigurationKey<TimeSpan?> FlowGrace = Section.Key("flow_grace",
+            ValueKinds.DurationOr("0s", "365d", ("forever", TimeSpan.MaxValue)), "that of [node_health]",
+            (o, v) => o with { FlowGraceMs = v is null ? null : v == TimeSpan.MaxValue ? ServiceDefinition.Forever : Ms(v.Value) },
+            "Time after which connections end when their node fails the check of this service, also if it serves others. Without it, TCP "
+            + "connections end only if the whole node is down (docs/operations/scheduling.md).");
+
+        public static readonly ConfigurationKey<TimeSpan> IdleTimeout = Section.Key("idle_timeout", ValueKinds.Duration("1s", "7d"),
+            "that of [data_plane.timeouts]", (o, v) => o with { IdleTimeoutMs = Ms(v) },
+            "Time without a packet after which replicas forget an established TCP connection or a UDP flow of this service.");
+    }
+
+    public static class Limits
+    {
+        public static readonly ConfigurationSection<ClientLimits> Section = new("services.client_limits",
+            "Limits for each client of the service before it, usually written as `client_limits = { connections = 1000 }`. They are for "
+            + "TCP with forwarding \"l4\", and each replica counts for itself. A client is an IPv4 address, or an IPv6 network of 64 bits.")
+        { Change = KeyChange.Api, InDigest = true };
+
+        public static readonly ConfigurationKey<int> Connections = Section.Key("connections", ValueKinds.Integer(1, ClientLimits.LimitMax),
+            "no limit", (o, v) => o with { Connections = (uint)v }, "Open connections of one client. Further ones are reset.");
+
+        public static readonly ConfigurationKey<int> PerSecond = Section.Key("per_second", ValueKinds.Integer(1, ClientLimits.LimitMax),
+            "no limit", (o, v) => o with { PerSecond = (uint)v },
+            "New connections of one client in a second. Further SYNs are dropped, so that the client repeats them.");
+
+        public static readonly ConfigurationKey<ImmutableArray<ClientPrefix>> Except = Section.Key("except",
+            ValueKinds.ListOf(NetworkKinds.Clients, "a list of networks such as [\"10.0.0.0/8\"]"), "[]", (o, v) => o with { Except = v },
+            $"Networks whose clients have no limits, at most {ClientLimits.ExceptMax}.");
     }
 }

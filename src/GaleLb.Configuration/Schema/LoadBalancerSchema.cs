@@ -15,6 +15,7 @@ internal static partial class LoadBalancerSchema
         Security.Section,
         Services.Section,
         Check.Section,
+        Limits.Section,
         Nodes.Section,
     ];
 

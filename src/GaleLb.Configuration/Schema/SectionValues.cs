@@ -57,7 +57,8 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
     }
 
     /// <summary>Reads a section within this one; null if the file does not have it.</summary>
-    public SectionValues? ReadNested(ConfigurationSection section, IReadOnlyList<ConfigurationSection> all)
+    public SectionValues? ReadNested(
+        ConfigurationSection section, IReadOnlyList<ConfigurationSection> all, string example = "type = \"http\"")
     {
         string name = section.Name[(section.Name.LastIndexOf('.') + 1)..];
         if (table is null || !table.TryGet(name, out TomlEntry? entry))
@@ -70,7 +71,7 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
             return Read(section, nested, $"{Path}.{name}", all, report);
         }
 
-        report.Error(entry.Value.Position, $"{Path}.{name}", $"is {entry.Value.Display}; expected a table such as {{ type = \"http\" }}");
+        report.Error(entry.Value.Position, $"{Path}.{name}", $"is {entry.Value.Display}; expected a table such as {{ {example} }}");
         return null;
     }
 

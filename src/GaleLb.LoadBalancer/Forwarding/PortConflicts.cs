@@ -37,6 +37,8 @@ internal sealed class PortConflicts
             if (!everywhere.TryGetValue(service.TargetPort, out NodeRecord[]? nodes))
                 everywhere.Add(service.TargetPort, nodes = [.. naming[true].Where(n => n.Port != service.TargetPort)]);
             NodeRecord[] chosen = [.. naming[false].Where(n => IsConflict(n, service))];
+            if (!service.Nodes.IsEmpty)
+                nodes = [.. nodes.Where(n => service.Admits(n.Name))];
             if (nodes.Length + chosen.Length > 0)
             {
                 _nodes.Add(
@@ -86,13 +88,12 @@ internal sealed class PortConflicts
     private string Condition => IsInForce ? "" : " once all replicas run this release";
 
     private static bool IsConflict(NodeRecord node, ServiceDefinition service) =>
-        node.Port != 0 && node.Port != service.TargetPort
-        && (node.Services.IsEmpty || node.Services.BinarySearch(service.Name, StringComparer.Ordinal) >= 0);
+        node.Port != 0 && node.Port != service.TargetPort && node.BelongsTo(service.Name) && service.Admits(node.Name);
 
     private string Words(ServiceDefinition service) =>
         $"target_port {service.TargetPort} {(IsInForce ? "wins" : "will win")} over the service_port of "
         + $"{Join([.. _nodes[service.Name].Select(n => $"{n.Name} ({n.Port})")])}{Condition}";
 
-    private static string Join(string[] names) =>
+    public static string Join(string[] names) =>
         names.Length <= NamesMax ? string.Join(", ", names) : $"{string.Join(", ", names[..NamesMax])} and {names.Length - NamesMax} more";
 }

@@ -27,7 +27,7 @@ internal static class ListFilter
             throw Problem.NotFound("service", service, state.Services.Keys);
         string[] names = Read(request, "name");
         return node => (states.Length == 0 || Matches(states, Word(node.State)) || node.IsSuspect && Matches(states, Suspect))
-            && (service.Length == 0 || node.Services.IsEmpty || node.Services.Contains(service))
+            && (service.Length == 0 || state.Services[service].Includes(node))
             && (names.Length == 0 || Matches(names, node.Name));
     }
 

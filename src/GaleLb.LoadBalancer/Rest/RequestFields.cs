@@ -106,12 +106,43 @@ internal static class RequestFields
             {
                 Write(writer, field.Value, nested, name + ".");
             }
+            else if (field.Value.ValueKind != JsonValueKind.Null && ItemType(type, property) is { } item)
+            {
+                WriteItems(writer, field.Value, item, name);
+            }
             else if (Write(writer, property.PropertyType, field.Value) is { } expected)
             {
                 throw Problem.Invalid(name, $"{expected} expected, not {Shown(field.Value)}");
             }
         }
         writer.WriteEndObject();
+    }
+
+    /// <summary>Returns the type of the items if a property is a list of objects.</summary>
+    private static JsonTypeInfo? ItemType(JsonTypeInfo type, JsonPropertyInfo property) =>
+        type.Options.GetTypeInfo(property.PropertyType) is { Kind: JsonTypeInfoKind.Enumerable, ElementType: { } element }
+        && type.Options.GetTypeInfo(element) is { Kind: JsonTypeInfoKind.Object } item ? item : null;
+
+    /// <summary>Writes a list of objects. A text stands for an object with only that name.</summary>
+    private static void WriteItems(Utf8JsonWriter writer, JsonElement list, JsonTypeInfo type, string name)
+    {
+        writer.WriteStartArray();
+        foreach (JsonElement item in list.ValueKind == JsonValueKind.Array ? [.. list.EnumerateArray()] : new[] { list })
+        {
+            if (item.ValueKind == JsonValueKind.Object)
+            {
+                Write(writer, item, type, name + ".");
+                continue;
+            }
+
+            if (type.Properties[0].Name != "name" || Text(item) is not { } text)
+                throw Problem.Invalid(name, $"a list of objects with {Names(type)} expected, not {Shown(item)}");
+            writer.WriteStartObject();
+            writer.WriteString("name", text);
+            writer.WriteEndObject();
+        }
+
+        writer.WriteEndArray();
     }
 
     /// <summary>

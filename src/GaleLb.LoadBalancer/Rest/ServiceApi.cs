@@ -75,13 +75,15 @@ internal sealed class ServiceApi(ServiceRequestParser requests, IDataPlane dataP
             Checking = service.Pending is not null,
             OnBackup = service.IsOnBackup,
             SlowStart = definition.SlowStartMs > 0 ? DurationText.Format(TimeSpan.FromMilliseconds(definition.SlowStartMs)) : null,
+            Policy = PolicyOf(definition),
+            Chosen = service.Chosen,
             Starting = [.. service.SlowStart.Nodes.Keys],
             Nodes = service.Input.Nodes,
             Connections = traffic.Connections,
             Packets = traffic.PacketsToNode + traffic.PacketsFromNode,
             Bytes = traffic.BytesToNode + traffic.BytesFromNode,
             Index = service.LastChange.Value,
-            Warning = states.ConflictsIn(state).Warning(service),
+            Warning = ServiceWarnings.Of(state, service, states.ConflictsIn(state)),
         };
     }
 

@@ -58,6 +58,7 @@ internal sealed class ServiceRequestParser(
             MinNodes = (ushort)(body.MinNodes ?? (body.BackupNodes is { Count: 0 } ? 1 : read?.MinNodes ?? 1)),
             SlowStartMs = body.SlowStart == "0s" ? 0 : RequestValues.ReadDuration(body.SlowStart, "slow_start") ?? read?.SlowStartMs ?? 0,
         };
+        service = ServicePolicyParser.Read(service, body, read);
         if (service.Check() is { } wrong)
             throw Problem.Invalid(wrong.Field, wrong.Message);
         RefuseCollision(service);
@@ -65,6 +66,7 @@ internal sealed class ServiceRequestParser(
         return service.For(stateVersion)
             ?? throw Problem.TooNew(
                 stateVersion < scheduler.Implementation().StateVersionMin ? "scheduler"
+                : service.Policy.Any() && stateVersion < ServiceDefinition.PolicyVersionMin ? service.Policy.First().Key
                 : service.HealthCheck is not null && stateVersion < ServiceCheck.VersionMin ? "check"
                 : !service.Allow.IsEmpty && stateVersion < ServiceDefinition.ProxyProtocolVersionMin ? "allow"
                 : !service.BackupNodes.IsEmpty && stateVersion < ServiceDefinition.ProxyProtocolVersionMin ? "backup_nodes"

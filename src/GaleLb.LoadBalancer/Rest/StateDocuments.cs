@@ -61,12 +61,28 @@ internal static class StateDocuments
             MinNodes = defined.MinNodes,
             SlowStartMs = defined.SlowStartMs,
             Check = defined.HealthCheck is { } check ? Of(check) : null,
+            Policy = PolicyOf(defined),
+            Chosen = service.Chosen,
             Ids = [.. service.Endpoints.Select(e => (int)e.Id.Value)],
             Ring = service.Ring?.Value,
             Nodes = service.Input.Nodes,
             Index = service.LastChange.Value,
         };
     }
+
+    public static ServicePolicyDocument? PolicyOf(ServiceDefinition service) => !service.Policy.Any() ? null : new()
+    {
+        Nodes = [.. service.Nodes.Items.Select(node => new ListedNodeFields(node.Name, node.Weight))],
+        Failback = service.Failback,
+        BackupUse = service.BackupUse == BackupUse.First ? "first" : "all",
+        FlowGrace = service.FlowGraceMs is not { } grace ? null : grace == ServiceDefinition.Forever ? "forever" : Duration(grace),
+        IdleTimeout = service.IdleTimeoutMs == 0 ? null : Duration(service.IdleTimeoutMs),
+        ClientLimits = service.ClientLimits is not { } limits ? null : new ClientLimitsFields(
+            limits.Connections == 0 ? null : (int)limits.Connections, limits.PerSecond == 0 ? null : (int)limits.PerSecond,
+            [.. limits.Except.Select(network => network.ToString())]),
+    };
+
+    private static string Duration(long ms) => DurationText.Format(TimeSpan.FromMilliseconds(ms));
 
     public static CheckFields Of(ServiceCheck check)
     {

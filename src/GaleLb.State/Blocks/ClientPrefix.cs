@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.State.Nodes;
@@ -28,4 +29,20 @@ public sealed record ClientPrefix(IPAddress Address, byte Length) : IComparable<
     }
 
     public override string ToString() => $"{Address}/{Length}";
+
+    /// <summary>Returns why a list of a service's networks is invalid; null if it is valid.</summary>
+    internal static string? CheckList(ImmutableArray<ClientPrefix> networks, int countMax)
+    {
+        if (networks.Length > countMax)
+            return $"a service has at most {countMax} networks of clients, not {networks.Length}";
+        for (int i = 0; i < networks.Length; i++)
+        {
+            if (networks[i].Check() is { } wrong)
+                return wrong;
+            if (networks.AsSpan(0, i).IndexOf(networks[i]) >= 0)
+                return $"{networks[i]} is listed twice";
+        }
+
+        return null;
+    }
 }

@@ -66,8 +66,7 @@ public static partial class CommandCodec
             CommandKind.NodeReturned => new NodeReturned(node, seen),
             CommandKind.NodeRoutable => new NodeRoutable(node, seen),
             CommandKind.NodeSuspectCleared => new NodeSuspectCleared(node, seen),
-            CommandKind.NodeDown => new NodeDown(
-                node, seen, (DownReason)codec.Choice((byte?)((NodeDown?)value)?.Reason, (byte)DownReason.Unanswered, TextCode.Reason)),
+            CommandKind.NodeDown => new NodeDown(node, seen, codec.Reason(((NodeDown?)value)?.Reason)),
             CommandKind.NodeServiceHealth => new NodeServiceHealth(
                 node, seen, codec.Texts(((NodeServiceHealth?)value)?.NotServing, NodeDescription.ServicesMax)),
             CommandKind.NodeDrainRequests => new NodeDrainRequests(

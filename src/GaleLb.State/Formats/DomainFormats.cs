@@ -39,6 +39,9 @@ internal static class DomainFormats
 
         /// <summary>The duration of the slow start follows. From state version 6 on.</summary>
         SlowStart = 64,
+
+        /// <summary>The policy follows. From state version 7 on.</summary>
+        Policy = 128,
     }
 
     public static LogIndex Index(this scoped ref FieldCodec codec, LogIndex? value) => new(codec.U64(value?.Value));
@@ -104,14 +107,16 @@ internal static class DomainFormats
         ServiceFlags all = ServiceFlags.TargetPortSet | ServiceFlags.Range
             | (codec.StateVersion >= ServiceDefinition.ProxyProtocolVersionMin
                 ? ServiceFlags.ProxyProtocol | ServiceFlags.Check | ServiceFlags.Allow | ServiceFlags.Backups | ServiceFlags.SlowStart
-                : ServiceFlags.None);
+                : ServiceFlags.None)
+            | (codec.StateVersion >= ServiceDefinition.PolicyVersionMin ? ServiceFlags.Policy : ServiceFlags.None);
         ServiceFlags written = (value is { TargetPortSet: true } ? ServiceFlags.TargetPortSet : ServiceFlags.None)
             | (value is { IsRange: true } ? ServiceFlags.Range : ServiceFlags.None)
             | (value is { ProxyProtocol: true } ? ServiceFlags.ProxyProtocol : ServiceFlags.None)
             | (value is { HealthCheck: not null } ? ServiceFlags.Check : ServiceFlags.None)
             | (value is { Allow.IsEmpty: false } ? ServiceFlags.Allow : ServiceFlags.None)
             | (value is { BackupNodes.IsEmpty: false } ? ServiceFlags.Backups : ServiceFlags.None)
-            | (value is { SlowStartMs: > 0 } ? ServiceFlags.SlowStart : ServiceFlags.None);
+            | (value is { SlowStartMs: > 0 } ? ServiceFlags.SlowStart : ServiceFlags.None)
+            | (value is { HasPolicy: true } ? ServiceFlags.Policy : ServiceFlags.None);
         ServiceFlags flags = (ServiceFlags)codec.Choice((byte)written, (byte)all, TextCode.ServiceFlags);
         ServiceDefinition service = plain with
         {
@@ -141,13 +146,39 @@ internal static class DomainFormats
 
         if (flags.HasFlag(ServiceFlags.SlowStart))
             service = service with { SlowStartMs = codec.I64(value?.SlowStartMs) };
+        if (flags.HasFlag(ServiceFlags.Policy))
+            service = WithPolicy(ref codec, service, value);
         return service.NeedsFlags && service.SlowStartMs > 0 == flags.HasFlag(ServiceFlags.SlowStart)
+            && service.HasPolicy == flags.HasFlag(ServiceFlags.Policy)
             && service.IsRange == flags.HasFlag(ServiceFlags.Range)
             && service.Allow.IsEmpty != flags.HasFlag(ServiceFlags.Allow)
             && service.BackupNodes.IsEmpty != flags.HasFlag(ServiceFlags.Backups)
             ? service
             : throw codec.Bad(TextCode.RedundantFlags);
     }
+
+    private static ServiceDefinition WithPolicy(scoped ref FieldCodec codec, ServiceDefinition plain, ServiceDefinition? value) =>
+        plain with
+        {
+            Nodes = new NodeList(codec.List(
+                value?.Nodes.Items, NodeList.ItemsMax, 3,
+                static (scoped ref c, node) => new ListedNode(c.Text(node?.Name), c.OptionalU16(node?.Weight)))),
+            Failback = codec.Bool(value?.Failback),
+            BackupUse = (BackupUse)codec.Choice((byte?)value?.BackupUse, (byte)BackupUse.First, "a use of backup nodes"),
+            FlowGraceMs = codec.OptionalI64(value?.FlowGraceMs),
+            IdleTimeoutMs = codec.I64(value?.IdleTimeoutMs),
+            ClientLimits = codec.Bool(value?.ClientLimits is not null) ? Limits(ref codec, value?.ClientLimits) : null,
+        };
+
+    private static ClientLimits Limits(scoped ref FieldCodec codec, ClientLimits? value) =>
+        new(codec.U32(value?.Connections), codec.U32(value?.PerSecond))
+        {
+            Except = codec.List(value?.Except, ClientLimits.ExceptMax, 6, static (scoped ref c, network) => c.Prefix(network)),
+        };
+
+    public static DownReason Reason(this scoped ref FieldCodec codec, DownReason? value) => (DownReason)codec.Choice(
+        (byte?)value, (byte)(codec.StateVersion >= ServiceDefinition.PolicyVersionMin ? DownReason.Drained : DownReason.Unanswered),
+        TextCode.Reason);
 
     public static ClusterSettings Settings(this scoped ref FieldCodec codec, ClusterSettings? value)
     {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.State.Blocks;
 using GaleLb.State.Log;
+using GaleLb.State.Services;
 
 namespace GaleLb.State.Forwarding;
 
@@ -70,8 +71,8 @@ public sealed record NodeRow(NodeIndex Index, Generation Generation, string Name
     public uint MaxConnections { get; init; }
 
     /// <summary>
-    /// The rows of UDP services that the node has left for longer than flow_grace, in order. Their packets go to the node that the ring
-    /// selects.
+    /// The rows of services whose flows to the node end, in order. UDP packets go to the node that the ring selects. TCP connections get
+    /// the response of on_node_failure.
     /// </summary>
     public ImmutableArray<ServiceId> DepartedServices { get; init; } = [];
 }
@@ -116,6 +117,14 @@ public sealed record ServiceRow(
     /// <summary>The networks whose clients may use the service. Empty: everyone may. Packets of others are dropped.</summary>
     public ImmutableArray<ClientPrefix> Allow { get; init; } = [];
 
+    /// <summary>Whether a new connection goes to the node with the fewest, relative to <see cref="RingRow.Weights"/>.</summary>
+    public bool LeastConnections { get; init; }
+
+    /// <summary>The time without a packet after which an established flow is forgotten; 0 for the timeouts of the replica.</summary>
+    public long IdleTimeoutMs { get; init; }
+
+    public ClientLimits? ClientLimits { get; init; }
+
     public bool Has(int port) => port >= Port && port <= LastPort;
 
     /// <summary>
@@ -129,7 +138,16 @@ public sealed record ServiceRow(
 }
 
 /// <summary>A Maglev ring with <see cref="ForwardingTable.RingSlots"/> slots (a prime number), each of which names a node.</summary>
-public sealed record RingRow(RingId Id, ImmutableArray<NodeIndex> Slots);
+public sealed record RingRow(RingId Id, ImmutableArray<NodeIndex> Slots)
+{
+    /// <summary>
+    /// The nodes of a ring for <see cref="ServiceRow.LeastConnections"/>, in the order of their names; empty for other rings.
+    /// </summary>
+    public ImmutableArray<RingWeight> Weights { get; init; } = [];
+}
+
+/// <param name="Weight">The weight in the service times the percentage of a slow start: 20 to 100,000.</param>
+public readonly record struct RingWeight(NodeIndex Node, uint Weight);
 
 /// <summary>
 /// The table with which all replicas forward packets. It is a pure function of the log up to <see cref="Index"/>. Rows are in order of

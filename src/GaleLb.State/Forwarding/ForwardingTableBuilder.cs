@@ -82,6 +82,9 @@ public sealed class ForwardingTableBuilder
                     TargetPortSet = knowsSetPorts && defined.TargetPortSet,
                     ProxyProtocol = defined.ProxyProtocol,
                     Allow = defined.Allow,
+                    LeastConnections = defined.Scheduler == Scheduler.LeastConnections,
+                    IdleTimeoutMs = defined.IdleTimeoutMs,
+                    ClientLimits = defined.ClientLimits,
                 });
             }
         }
@@ -108,34 +111,26 @@ public sealed class ForwardingTableBuilder
     private static BuiltRing BuildRing(ClusterState state, NodeRecord[] records, RingInput input, RingId id)
     {
         ServiceRecord service = state.Services.Values.First(s => s.Ring == id);
-        ImmutableArray<NodeIndex> slots = input.Scheduler.Implementation()
-            .BuildRing(state.HashSeed, records.Where(service.HasInRing), service.PercentOf);
-        return new BuiltRing(input, new RingRow(id, slots), ForwardingTableDigest.OfSlots(slots));
+        NodeRecord[] nodes = [.. records.Where(service.HasInRing)];
+        RingRow row = new(id, Maglev.Build(state.HashSeed, nodes, service.RingWeightOf))
+        {
+            Weights = input.Scheduler != Scheduler.LeastConnections
+                ? [] : [.. nodes.Select(node => new RingWeight(node.Place!.Index, service.RingWeightOf(node)))],
+        };
+        return new BuiltRing(input, row, ForwardingTableDigest.OfSlots(row.Slots));
     }
-
-    private static NodeFlows FlowsOf(ClusterState state, NodeRecord node) =>
-        node.FlowsRefused ? NodeFlows.Refuse
-        : node is { Phase: NodePhase.Down, DownReason: DownReason.Leaving }
-        && state.StateVersion >= ForwardingTable.LeavingVersionMin ? NodeFlows.KeepConnections
-        : NodeFlows.Keep;
-
-    private static ImmutableArray<ServiceId> DepartedServices(ClusterState state, NodeRecord node) => node.Departures.IsEmpty ? [] :
-    [
-        .. node.Departures.Where(d => d.Since is null).Select(d => state.Services.GetValueOrDefault(d.Service))
-            .SelectMany(service => service is { Definition.Protocol: Protocol.Udp } ? service.Endpoints : [])
-            .Select(endpoint => endpoint.Id).OrderBy(id => id.Value),
-    ];
 
     private ImmutableArray<NodeRow> NodeRows(ClusterState state, NodeRecord[] records)
     {
         List<NodeRow> rows = new(records.Length + state.Retired.Count);
+        FlowEndings endings = new(state);
         foreach (NodeRecord node in records)
         {
             if (node.Place is not null)
             {
-                Add(new NodeRow(
-                    node.Place.Index, node.Place.Generation, node.Name, node.Place.Address, node.Port, FlowsOf(state, node))
-                { MaxConnections = node.MaxConnections, DepartedServices = DepartedServices(state, node) });
+                (NodeFlows flows, ImmutableArray<ServiceId> departed) = endings.Of(node);
+                Add(new NodeRow(node.Place.Index, node.Place.Generation, node.Name, node.Place.Address, node.Port, flows)
+                { MaxConnections = node.MaxConnections, DepartedServices = departed });
             }
         }
 
@@ -152,7 +147,9 @@ public sealed class ForwardingTableBuilder
         {
             // The cache can still have the row of an earlier node. Only an equal row is reused.
             ref NodeRow? last = ref _nodeRows[row.Index.Value];
-            last = row == last ? last : row;
+            bool isSame = last is not null && last.DepartedServices.AsSpan().SequenceEqual(row.DepartedServices.AsSpan())
+                && (row.DepartedServices.IsEmpty ? row : row with { DepartedServices = last.DepartedServices }) == last;
+            last = isSame ? last! : row;
             rows.Add(last);
         }
     }

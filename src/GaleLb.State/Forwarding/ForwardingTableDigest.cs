@@ -24,6 +24,11 @@ internal static class ForwardingTableDigest
         {
             writer.U32(ring.Row.Id.Value);
             writer.Bytes(ring.SlotsHash.AsSpan());
+            foreach (RingWeight node in ring.Row.Weights)
+            {
+                writer.U16(node.Node.Value);
+                writer.U32(node.Weight);
+            }
         }
 
         writer.Count(nodes.Length);
@@ -64,6 +69,7 @@ internal static class ForwardingTableDigest
     private const byte Range = 0x40;
     private const byte ProxyProtocol = 0x20;
     private const byte Allow = 0x10;
+    private const byte Policy = 0x08;
 
     /// <summary>Added to the flows of a node in the same way.</summary>
     private const byte MaxConnections = 0x80;
@@ -71,13 +77,14 @@ internal static class ForwardingTableDigest
 
     private static void Write(CanonicalWriter writer, ServiceRow service)
     {
+        bool hasPolicy = service.LeastConnections || service.IdleTimeoutMs != 0 || service.ClientLimits is not null;
         writer.U16(service.Id.Value);
         writer.Text(service.Name);
         writer.OptionalAddress(service.Address);
         writer.U16(service.Port);
         writer.U8((byte)service.Protocol);
         writer.U8((byte)((byte)service.Forwarding | (service.TargetPortSet ? TargetPortSet : 0) | (service.IsRange ? Range : 0)
-            | (service.ProxyProtocol ? ProxyProtocol : 0) | (service.Allow.IsEmpty ? 0 : Allow)));
+            | (service.ProxyProtocol ? ProxyProtocol : 0) | (service.Allow.IsEmpty ? 0 : Allow) | (hasPolicy ? Policy : 0)));
         writer.U8((byte)service.Hash);
         writer.U16(service.TargetPort);
         writer.Bool(service.Ring is not null);
@@ -85,6 +92,13 @@ internal static class ForwardingTableDigest
         if (service.IsRange)
             writer.U16(service.LastPort);
         Write(writer, service.Allow);
+        if (!hasPolicy)
+            return;
+        writer.Bool(service.LeastConnections);
+        writer.I64(service.IdleTimeoutMs);
+        writer.U32(service.ClientLimits?.Connections ?? 0);
+        writer.U32(service.ClientLimits?.PerSecond ?? 0);
+        Write(writer, service.ClientLimits?.Except ?? []);
     }
 
     private static void Write(CanonicalWriter writer, ImmutableArray<ClientPrefix> ranges)

@@ -86,7 +86,7 @@ public sealed partial class NodeHealthEvaluator
         bool isLate = now - awaited.Since >= Timeout + Timeout, takesUnnamed = now - awaited.Since >= Interval + UnnamedChecksTime;
         bool isComplete = true, isServed = false;
         List<NodeIndex> passed = [];
-        foreach (NodeRecord node in _state.Nodes.Values.Where(node => node.BelongsTo(service.Name)))
+        foreach (NodeRecord node in _state.Nodes.Values.Where(service.Includes))
         {
             if (node.Place is null || _trackers.GetValueOrDefault(node.Name)?.Find(node.Instance) is not { IsLeaving: false } process)
                 continue;

@@ -79,9 +79,8 @@ public sealed partial class NodeHealthEvaluator
             bool neverHeard = record.Phase == NodePhase.Probing && (holder.Last is null || holder.HeardAt <= tracker.ProbationAt);
             if (silent && neverHeard && record.IsDefined)
                 return null; // The replicas have not finished its first checks.
-            // A node that has asked for a drain may end.
             DownReason reason = !silent
-                ? (record.DrainRequests.IsEmpty ? DownReason.NotServing : DownReason.Leaving)
+                ? ReasonOfFailedCheck(record, holder)
                 : neverHeard
                 ? DownReason.Silent
                 : holder.IsUnanswered && _state.StateVersion >= NodeDown.UnansweredVersionMin ? DownReason.Unanswered : DownReason.Timeout;
@@ -109,6 +108,13 @@ public sealed partial class NodeHealthEvaluator
             : null;
     }
 
+    /// <summary>A drained node may close its ports. If it does not even refuse connections, those that are open are lost too.</summary>
+    private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance holder) =>
+        (record.Draining || record.EffectiveWeight == 0 || !record.DrainRequests.IsEmpty) && holder.Last is { Silent.IsEmpty: true }
+        && _state.StateVersion >= Services.ServiceDefinition.PolicyVersionMin ? DownReason.Drained
+        : record.DrainRequests.IsEmpty ? DownReason.NotServing
+        : DownReason.Leaving;
+
     private Command? DecideDown(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
     {
@@ -119,7 +125,8 @@ public sealed partial class NodeHealthEvaluator
                 : new NodeReturned(record.Name, record.LastChange);
         }
 
-        if (DecideFlows(record, logTimeNow) is { } refused)
+        bool isFinishing = record.DownReason == DownReason.Drained && !silent && holder.Last is null or { Silent.IsEmpty: true };
+        if (!isFinishing && DecideFlows(record, logTimeNow) is { } refused)
             return refused;
         return silent && !record.IsDefined && logTimeNow.Since(record.PhaseSince) >= Settings.ForgetAfterMs
             && IsSilentForLong(record, holder, now)
@@ -133,7 +140,7 @@ public sealed partial class NodeHealthEvaluator
     /// sending.
     /// </summary>
     private bool IsSilentForLong(NodeRecord record, NodeInstance holder, TimeSpan now) =>
-        (holder.Last is null && record.DownReason != DownReason.NotServing)
+        (holder.Last is null && record.DownReason is not (DownReason.NotServing or DownReason.Drained))
         || now - holder.HeardAt >= TimeSpan.FromMilliseconds(Settings.ForgetAfterMs);
 
     private NodeFlowsRefused? DecideFlows(NodeRecord record, LogTime logTimeNow) =>

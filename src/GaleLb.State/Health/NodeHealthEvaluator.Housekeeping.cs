@@ -43,7 +43,7 @@ public sealed partial class NodeHealthEvaluator
             state.Retired, state.Retired.Values, r => r.Since.Plus(grace), r => new PlaceReleased(r.Place.Index, r.Place.Generation),
             commands, logTimeNow, now);
         _departures.Collect(
-            state.Nodes, state.Nodes.Values, n => DepartureRules.NextExpiry(n, grace), n => new DeparturesExpired(n.Name), commands,
+            state.Nodes, state.Nodes.Values, n => DepartureRules.NextExpiry(state, n), n => new DeparturesExpired(n.Name), commands,
             logTimeNow, now);
         _blocks.Collect(
             state.Blocks, state.Blocks.Values, b => b.Until, b => new BlockExpired(b.Prefix, b.LastChange), commands, logTimeNow, now);

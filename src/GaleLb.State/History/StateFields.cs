@@ -52,6 +52,9 @@ internal static class StateFields
             string.Join(
                 ',', service.SlowStart.Nodes.Keys.Select(node => $"{node} {service.SlowStart.PercentOf(node, defined.SlowStartMs)} %")));
         Add(fields, "min_nodes", defined.BackupNodes.IsEmpty ? null : Text(defined.MinNodes));
+        Add(fields, "chosen", service.Chosen);
+        // "nodes" is the number of those in the ring.
+        fields.AddRange(defined.Policy.Select(setting => setting.Key == "nodes" ? setting with { Key = "listed_nodes" } : setting));
         return fields;
     }
 

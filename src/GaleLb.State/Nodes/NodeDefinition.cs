@@ -30,7 +30,7 @@ public sealed record NodeDefinition(string Name, IPAddress Address, ushort Port,
     /// <summary>Returns why a limit of connections has no effect; null if it has one, or if there is none.</summary>
     public string? FindLimitObstacle(IEnumerable<ServiceDefinition> services) =>
         MaxConnections > 0 && !Services.IsEmpty
-        && services.Where(service => IsFor(service.Name)).Select(service => service.Forwarding).Distinct()
+        && services.Where(service => service.Includes(this)).Select(service => service.Forwarding).Distinct()
             .ToArray() is { Length: > 0 } modes
             && !modes.Contains(ForwardingMode.L4)
             ? "has no effect, because no service of the node has forwarding \"l4\", and replicas see the end of no other "

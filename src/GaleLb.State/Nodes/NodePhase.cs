@@ -41,6 +41,9 @@ public enum DownReason : byte
     /// <see cref="Commands.NodeDown.UnansweredVersionMin"/>.
     /// </summary>
     Unanswered = 6,
+
+    /// <summary>The node was drained, and has closed its ports since. Not a failure. Requires state version 7.</summary>
+    Drained = 7,
 }
 
 /// <summary>The state of a node as users and the node itself see it. It combines the phase with draining.</summary>

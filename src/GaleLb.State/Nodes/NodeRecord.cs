@@ -49,7 +49,7 @@ public sealed record NodeRecord
     /// <summary>Whether the node asks for a drain and serves nothing else.</summary>
     public bool IsDrainRequested { get; init; }
 
-    /// <summary>The UDP services that the node has left, in the order of their names.</summary>
+    /// <summary>The services that the node has left, in the order of their names.</summary>
     public ImmutableArray<ServiceDeparture> Departures { get; init; } = [];
 
     public required NodePhase Phase { get; init; }
@@ -74,7 +74,7 @@ public sealed record NodeRecord
     public LogIndex LastChange { get; init; }
 
     /// <summary>
-    /// The node's part of the inputs of rings (<see cref="Services.RingInput"/>), one for each scheduler. Set when the record is stored.
+    /// The node's part of the inputs of rings (<see cref="Services.RingInput"/>). Set when the record is stored.
     /// </summary>
     internal ImmutableArray<UInt128> RingTokens { get; init; } = [];
 
@@ -99,6 +99,7 @@ public sealed record NodeRecord
         _ => NodeState.Probing,
     };
 
+    /// <summary>Whether the node is for a service. <see cref="Services.ServiceRecord.Includes"/> considers its list too.</summary>
     public bool BelongsTo(string service) => Services.IsEmpty || Services.BinarySearch(service, StringComparer.Ordinal) >= 0;
 
     public bool Serves(string service) =>

@@ -229,6 +229,7 @@ internal static class HealthRules
         DownReason.AddressLost => TextCode.AddressTaken,
         DownReason.Silent => TextCode.Silent,
         DownReason.Unanswered => TextCode.Unanswered,
+        DownReason.Drained => TextCode.StoppedAfterDrain,
         _ => TextCode.NoReason,
     };
 }

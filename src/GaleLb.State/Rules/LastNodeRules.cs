@@ -31,7 +31,7 @@ internal static class LastNodeRules
         {
             if (state.FindNode(name) is not { Phase: NodePhase.Down } node)
                 continue; // Removed or banned by the same batch.
-            if (FindServed(node, deserted) is { } service)
+            if (FindServed(state, node, deserted) is { } service)
                 t.Record(EventKind.NodeDown, name, new(TextCode.LastOfService, cause, service));
             else
                 BlacklistRules.BlacklistForFails(t, node, node, cause);
@@ -41,18 +41,20 @@ internal static class LastNodeRules
             return;
         foreach (BlacklistEntry entry in state.Blacklist.Values)
         {
-            if (!entry.Ordered && state.FindNode(entry.Node) is { } node && FindServed(node, deserted) is { } service)
+            if (!entry.Ordered && state.FindNode(entry.Node) is { } node && FindServed(state, node, deserted) is { } service)
                 BlacklistRules.EndEarly(t, node, new(TextCode.BanEndedEarly, service));
         }
     }
 
     /// <summary>Returns the first deserted service that the node would serve if it were routable; null if there is none.</summary>
-    private static string? FindServed(NodeRecord node, SortedSet<string> deserted)
+    private static string? FindServed(ClusterState state, NodeRecord node, SortedSet<string> deserted)
     {
         if (node.Place is null || node.Draining || node.EffectiveWeight == 0)
             return null;
         IEnumerable<string> candidates = node.Services.IsEmpty ? deserted : node.Services;
-        return candidates.FirstOrDefault(service => deserted.Contains(service) && node.Serves(service));
+        return candidates.FirstOrDefault(
+            service => deserted.Contains(service) && node.Serves(service) && state.Services[service].Includes(node)
+            && state.Services[service].WeightOf(node) > 0);
     }
 
     private static SortedSet<string> Deserted(ClusterState state)
@@ -69,7 +71,8 @@ internal static class LastNodeRules
         return deserted;
 
         // Backup nodes stand in for the others, and do not make them dispensable.
-        int Suspects(ServiceRecord service) => service.Definition.BackupNodes.IsEmpty
+        int Suspects(ServiceRecord service) => state.Tally.Suspect == 0 ? 0
+            : service.Definition is { BackupNodes.IsEmpty: true, Nodes.IsEmpty: true }
             ? everywhere + suspects.GetValueOrDefault(service.Name)
             : state.Nodes.Values.Count(node => node.IsSuspect && service.HasAsRegular(node));
     }

@@ -22,7 +22,7 @@ internal static class OrderGuard
 
         foreach (ServiceRecord service in state.Services.Values)
         {
-            if ((service.Input.Nodes == 1 && service.HasInRing(node)) || (service.Regular.Nodes == 1 && service.HasAsRegular(node)))
+            if (service.DependsOn(node))
                 return t.Conflict($"node '{node.Name}' is the last one of service '{service.Name}'; set force to do it anyway", "force");
         }
 

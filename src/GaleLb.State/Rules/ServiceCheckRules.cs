@@ -20,7 +20,7 @@ internal static class ServiceCheckRules
     {
         if (t.State.StateVersion < PendingCheck.VersionMin)
             return after;
-        NodeRecord[] nodes = [.. t.State.Nodes.Values.Where(node => node.BelongsTo(after.Name))];
+        NodeRecord[] nodes = [.. t.State.Nodes.Values.Where(after.Includes)];
         if (after.Definition.EffectiveCheck is null || nodes.Length == 0)
             return after with { Pending = null };
         if (before is null)
@@ -34,6 +34,23 @@ internal static class ServiceCheckRules
         return after with { CheckChange = t.Index, Pending = fits && before.Pending is not { IsNew: true } ? kept : PendingCheck.New };
     }
 
+    /// <summary>
+    /// Keeps defined nodes that a changed list has added out of the ring until they are checked. Other nodes check all services that they
+    /// are for.
+    /// </summary>
+    public static void AwaitListed(Transition t, ServiceRecord former)
+    {
+        ServiceRecord service = t.State.Services[former.Name];
+        if (service.Definition.EffectiveCheck is null || t.State.StateVersion < ServiceDefinition.PolicyVersionMin)
+            return;
+        NodeRecord[] added = [.. t.State.Nodes.Values.Where(node => node.IsDefined && service.Includes(node) && !former.Includes(node))];
+        if (added.Length == 0)
+            return;
+        t.PutService(service with { CheckChange = t.Index });
+        foreach (NodeRecord node in added.Where(node => node.Phase is NodePhase.Routable or NodePhase.Probing))
+            t.PutNode(node, node with { NotServing = NodeDescription.Canonical(node.NotServing.Add(service.Name)) });
+    }
+
     public static CommandAnswer Finish(Transition t, ServiceChecked command)
     {
         if (t.State.FindService(command.Service) is not { } service)
@@ -41,7 +58,7 @@ internal static class ServiceCheckRules
         if (service.Pending is null || service.CheckChange != command.Seen)
             return t.Stale($"service '{service.Name}' does not wait for the checks of index {command.Seen}");
         HashSet<NodeIndex> passed = [.. command.Passed];
-        ILookup<bool, NodeRecord> nodes = t.State.Nodes.Values.Where(node => node.BelongsTo(service.Name))
+        ILookup<bool, NodeRecord> nodes = t.State.Nodes.Values.Where(service.Includes)
             .ToLookup(node => node.Place is { } place && passed.Contains(place.Index));
         foreach (NodeRecord node in nodes[true].Where(node => !node.Serves(service.Name)))
             SetHealth(t, node, node.NotServing.Remove(service.Name));

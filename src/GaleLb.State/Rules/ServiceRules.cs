@@ -34,6 +34,7 @@ internal static class ServiceRules
             SlowStart = definition.SlowStartMs > 0 ? new SlowStart { EmptyAt = t.Now } : SlowStart.None,
         };
         t.PutService(ServiceCheckRules.Await(t, before: null, added).Count(t.State.Nodes.Values));
+        DepartureRules.Follow(t, definition.Name, former: null);
         t.Record(EventKind.ServiceAdded, definition.Name, definition.Describe());
         return t.Ok();
     }
@@ -51,11 +52,17 @@ internal static class ServiceRules
             Endpoints = Number(t.State, definition, service.Endpoints),
             LastChange = t.Index,
         });
-        bool hasSameNodes = changed.Pending is { IsNew: true } == service.Pending is { IsNew: true }
+        bool hasSameStart = changed.Pending is { IsNew: true } == service.Pending is { IsNew: true }
             && definition.Scheduler == service.Definition.Scheduler
             && definition.SlowStartMs == service.Definition.SlowStartMs
             && definition.BackupNodes.AsSpan().SequenceEqual(service.Definition.BackupNodes.AsSpan());
-        t.PutService(hasSameNodes ? changed : (changed with { SlowStart = SlowStart.None }).Count(t.State.Nodes.Values));
+        if (!hasSameStart)
+            changed = (changed with { SlowStart = SlowStart.None }).Count(t.State.Nodes.Values);
+        else if (!definition.Nodes.Equals(service.Definition.Nodes))
+            changed = changed.Relist(service, t.State.Nodes, t.Now);
+        t.PutService(changed);
+        ServiceCheckRules.AwaitListed(t, service);
+        DepartureRules.Follow(t, definition.Name, service);
         t.Record(EventKind.ServiceChanged, definition.Name, definition.Describe());
         return t.Ok();
     }

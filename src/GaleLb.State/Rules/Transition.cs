@@ -116,8 +116,25 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     /// Assigns rings to the services whose nodes have changed. This is done once for each entry, so that a batch changes each ring only
     /// once.
     /// </summary>
-    public void AssignRings(ClusterState before) =>
+    public void AssignRings(ClusterState before)
+    {
+        foreach (string name in _servicesWithChangedInput)
+            Choose(State.Services[name]);
         State = RingAssignment.Assign(before, State, _servicesWithChangedInput);
+    }
+
+    private void Choose(ServiceRecord service)
+    {
+        if (!service.ChoosesNode && service.Chosen is null)
+            return;
+        ServiceRecord next = service.Choose(NodeChoice.Of(service, State.Nodes.Values));
+        State = State with { Services = State.Services.SetItem(service.Name, next) };
+        if (next.Chosen != service.Chosen && service.Definition.Scheduler == Scheduler.First)
+        {
+            StateText cause = next.Chosen is null ? new(TextCode.NoNodeChosen, service.Chosen!) : new(TextCode.NodeChosen, next.Chosen);
+            Record(EventKind.ServiceChanged, service.Name, cause);
+        }
+    }
 
     private void Exchange(NodeRecord? before, NodeRecord? after)
     {
@@ -131,7 +148,8 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
         }
 
         State = State with { AddressHolders = holders, Tally = State.Tally.With(before, after) };
-        if (before?.InRing == true || after?.InRing == true)
+        // A choice also waits for nodes that are probing.
+        if (before?.InRing == true || after?.InRing == true || before?.Phase == NodePhase.Probing)
             ExchangeInRings(before, after);
     }
 
@@ -141,9 +159,10 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
         foreach (ServiceRecord service in State.Services.Values)
         {
             ServiceRecord changed = service.Exchange(before, after, Now);
-            if (ReferenceEquals(changed, service))
+            if (!ReferenceEquals(changed, service))
+                services = services.SetItem(service.Name, changed);
+            else if (!service.ChoosesNode || before is null || !service.Includes(before))
                 continue;
-            services = services.SetItem(service.Name, changed);
             _servicesWithChangedInput = _servicesWithChangedInput.Add(service.Name);
         }
 

@@ -36,7 +36,7 @@ public sealed record NodeCollision(ServiceDefinition Service, NodeDefinition Nod
             Dictionary<(IpKey, ushort), NodeDefinition> taken = [];
             foreach (NodeDefinition node in neighbours)
             {
-                if (node.IsFor(service.Name) && !taken.TryAdd((IpKey.Of(node.Address), service.PortOn(node.Port)), node))
+                if (service.Includes(node) && !taken.TryAdd((IpKey.Of(node.Address), service.PortOn(node.Port)), node))
                     return new NodeCollision(service, node, taken[(IpKey.Of(node.Address), service.PortOn(node.Port))]);
             }
         }

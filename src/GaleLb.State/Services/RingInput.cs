@@ -17,10 +17,15 @@ namespace GaleLb.State.Services;
 /// </remarks>
 public readonly record struct RingInput(Scheduler Scheduler, UInt128 Sum, int Nodes) : IComparable<RingInput>
 {
-    internal RingInput Add(NodeRecord node) => this with { Sum = unchecked(Sum + TokenOf(node)), Nodes = Nodes + 1 };
+    /// <param name="weight">The weight in the service, if that is not the node's own.</param>
+    internal RingInput Add(NodeRecord node, ushort? weight) =>
+        this with { Sum = unchecked(Sum + TokenOf(node, weight)), Nodes = Nodes + 1 };
+
     internal RingInput Add(RingInput others) => this with { Sum = unchecked(Sum + others.Sum), Nodes = Nodes + others.Nodes };
     internal RingInput Add(SlowStart start) => start.Token == 0 ? this : this with { Sum = unchecked(Sum + start.Token) };
-    internal RingInput Remove(NodeRecord node) => this with { Sum = unchecked(Sum - TokenOf(node)), Nodes = Nodes - 1 };
+
+    internal RingInput Remove(NodeRecord node, ushort? weight) =>
+        this with { Sum = unchecked(Sum - TokenOf(node, weight)), Nodes = Nodes - 1 };
 
     public int CompareTo(RingInput other)
     {
@@ -29,15 +34,16 @@ public readonly record struct RingInput(Scheduler Scheduler, UInt128 Sum, int No
         return sum != 0 ? sum : nodes != 0 ? nodes : ((byte)Scheduler).CompareTo((byte)other.Scheduler);
     }
 
-    /// <summary>
-    /// Returns the tokens of a node, in the order of <see cref="Schedulers.All"/>. A token depends on the node's name, index and weight.
-    /// </summary>
-    internal static ImmutableArray<UInt128> Tokens(ulong hashSeed, NodeRecord node) =>
-        node.Place is { } place
-            ? [.. Schedulers.All.Select(scheduler => Token(hashSeed, place.Index, scheduler.WeightOf(node), node.Name))]
-            : [];
+    /// <summary>Returns the tokens of a node without and with its load share. A token depends on its name, index and weight.</summary>
+    internal static ImmutableArray<UInt128> Tokens(ulong hashSeed, NodeRecord node) => node.Place is not { } place ? [] :
+    [
+        Token(hashSeed, place.Index, Scheduler.Maglev.Implementation().WeightOf(node), node.Name),
+        Token(hashSeed, place.Index, Scheduler.LeastLoad.Implementation().WeightOf(node), node.Name),
+    ];
 
-    private UInt128 TokenOf(NodeRecord node) => node.RingTokens[(int)Scheduler];
+    /// <summary>A weight of the service multiplies the token. No weight has the factor 1.</summary>
+    private UInt128 TokenOf(NodeRecord node, ushort? weight) =>
+        unchecked(node.RingTokens[Scheduler.Implementation().UsesLoad ? 1 : 0] * (weight + 2u ?? 1u));
 
     private static UInt128 Token(ulong hashSeed, NodeIndex index, uint weight, string name)
     {

@@ -12,7 +12,7 @@ namespace GaleLb.State.Services;
 /// A service as defined in a configuration file or a request. If <paramref name="Addresses"/> is empty (<em>self</em>), each replica uses
 /// its own public address. <paramref name="TargetPort"/> is the port on the nodes.
 /// </summary>
-public sealed record ServiceDefinition(
+public sealed partial record ServiceDefinition(
     string Name, ImmutableArray<IPAddress> Addresses, ushort Port, Protocol Protocol, ForwardingMode Forwarding,
     HashPolicy Hash, ushort TargetPort, Scheduler Scheduler = Scheduler.Maglev)
 {
@@ -101,17 +101,18 @@ public sealed record ServiceDefinition(
     /// <summary>The first state version that can store this definition.</summary>
     public uint StateVersionMin => Math.Max(
         Scheduler.Implementation().StateVersionMin,
-        NeedsVersion6 ? ProxyProtocolVersionMin : IsRange ? RangeVersionMin : NeedsFlags ? TargetPortSetVersionMin : 1);
+        HasPolicy ? PolicyVersionMin
+        : NeedsVersion6 ? ProxyProtocolVersionMin : IsRange ? RangeVersionMin : NeedsFlags ? TargetPortSetVersionMin : 1);
 
     private bool NeedsVersion6 => ProxyProtocol || HealthCheck is not null || !Allow.IsEmpty || !BackupNodes.IsEmpty || SlowStartMs != 0;
 
     /// <summary>Whether the encoding of state version 1 cannot express this definition.</summary>
-    internal bool NeedsFlags => IsRange || NeedsVersion6 || TargetPortSet != (TargetPort != Port);
+    internal bool NeedsFlags => IsRange || NeedsVersion6 || HasPolicy || TargetPortSet != (TargetPort != Port);
 
     /// <summary>Returns the definition as a state version can store it; null if it would become a different service.</summary>
     public ServiceDefinition? For(uint stateVersion) =>
         stateVersion >= StateVersionMin ? this
-        : IsRange || NeedsVersion6 || stateVersion < Scheduler.Implementation().StateVersionMin ? null
+        : IsRange || NeedsVersion6 || HasPolicy || stateVersion < Scheduler.Implementation().StateVersionMin ? null
         : this with { TargetPortSet = TargetPort != Port };
 
     /// <summary>Returns the invalid field and the reason; null if the service can be added.</summary>
@@ -148,19 +149,14 @@ public sealed record ServiceDefinition(
                 + "PROXY protocol header");
         }
 
-        if (Allow.Length > AllowMax)
-            return ("allow", $"a service has at most {AllowMax} networks of clients, not {Allow.Length}");
-        for (int i = 0; i < Allow.Length; i++)
-        {
-            if (Allow[i].Check() is { } wrong)
-                return ("allow", wrong);
-            if (Allow.AsSpan(0, i).IndexOf(Allow[i]) >= 0)
-                return ("allow", $"{Allow[i]} is listed twice");
-        }
+        if (ClientPrefix.CheckList(Allow, AllowMax) is { } allow)
+            return ("allow", allow);
         if (CheckBackupNodes() is { } backups)
             return backups;
         if (SlowStartMs is not 0 and (< SlowStart.DurationMsMin or > SlowStart.DurationMsMax))
             return ("slow_start", $"from 1 s to 1 h expected, not {SlowStartMs} ms");
+        if (CheckPolicy() is { } policy)
+            return policy;
         if (HealthCheck?.Check() is { } check)
             return ($"check.{check.Field}", check.Message);
         return CheckPortFault is { } fault ? ("check.port", fault) : null;
@@ -193,7 +189,7 @@ public sealed record ServiceDefinition(
         && Forwarding == other.Forwarding && Hash == other.Hash && TargetPort == other.TargetPort && TargetPortSet == other.TargetPortSet
         && LastPort == other.LastPort && ProxyProtocol == other.ProxyProtocol && HealthCheck == other.HealthCheck
         && Scheduler == other.Scheduler && Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
-        && Allow.AsSpan().SequenceEqual(other.Allow.AsSpan())
+        && Allow.AsSpan().SequenceEqual(other.Allow.AsSpan()) && HasSamePolicy(other)
         && SlowStartMs == other.SlowStartMs && MinNodes == other.MinNodes && BackupNodes.AsSpan().SequenceEqual(other.BackupNodes.AsSpan());
 
     public override int GetHashCode() => HashCode.Combine(Name, Port, Protocol, TargetPort);
@@ -217,6 +213,7 @@ public sealed record ServiceDefinition(
             options.Add($"backup_nodes {string.Join(',', BackupNodes)} below {MinNodes}");
         if (SlowStartMs > 0)
             options.Add($"slow_start {SlowStartMs} ms");
+        options.AddRange(Policy.Select(setting => (StateText)$"{setting.Key} {setting.Value}"));
         return new StateText(
             TextCode.Service, Name, Protocol == Protocol.Udp ? TextCode.Udp : TextCode.Tcp, string.Join(',', Addresses),
             PortText.Of(Port, LastPort), TargetPort,

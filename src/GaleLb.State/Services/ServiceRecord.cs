@@ -3,6 +3,7 @@ using System.Net;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
 
 namespace GaleLb.State.Services;
 
@@ -31,7 +32,16 @@ public sealed record ServiceRecord
     /// <summary>Whether backup nodes get connections.</summary>
     public bool IsOnBackup => Backups.Nodes > 0 && Regular.Nodes < Definition.MinNodes;
 
-    public RingInput Input => (IsOnBackup ? Regular.Add(Backups) : Regular.Nodes > 0 ? Regular : Draining).Add(SlowStart);
+    public RingInput Input => Definition.Scheduler == Scheduler.First ? ChosenInput
+        : (IsOnBackup ? Regular.Add(ChoosesNode ? ChosenInput : Backups) : Regular.Nodes > 0 ? Regular : Draining).Add(SlowStart);
+
+    /// <summary>Whether the service uses only one of its nodes, or only one of its backup nodes.</summary>
+    public bool ChoosesNode => Definition.Scheduler == Scheduler.First || Definition.BackupUse == BackupUse.First;
+
+    /// <summary>The name of that node; null if the service needs none or has none.</summary>
+    public string? Chosen { get; init; }
+
+    private RingInput ChosenInput { get; init; }
 
     /// <summary>The nodes that do not have their whole weight yet.</summary>
     public SlowStart SlowStart { get; init; } = SlowStart.None;
@@ -61,8 +71,24 @@ public sealed record ServiceRecord
 
     public string Name => Definition.Name;
 
+    /// <summary>Whether a node belongs to the service, whatever its state.</summary>
+    public bool Includes(NodeRecord node) => node.BelongsTo(Name) && Definition.Admits(node.Name);
+
     public bool HasInRing(NodeRecord node) => CanServe(node)
-        && (AsksForDrain(node) ? Regular.Nodes + Backups.Nodes == 0 : IsOnBackup || !IsBackup(node));
+        && (Definition.Scheduler == Scheduler.First ? node.Name == Chosen
+            : AsksForDrain(node) ? Regular.Nodes + Backups.Nodes == 0
+            : !IsBackup(node) || (IsOnBackup && (!ChoosesNode || node.Name == Chosen)));
+
+    /// <summary>Whether the service would have no node without this one, or only backup nodes.</summary>
+    public bool DependsOn(NodeRecord node) => HasAsRegular(node) ? Regular.Nodes == 1
+        : HasInRing(node) && Regular.Nodes + (Backups.Nodes > 0 ? Backups.Nodes : Draining.Nodes) == 1;
+
+    /// <summary>Returns the weight of a node in this service, without a slow start.</summary>
+    public ushort WeightOf(NodeRecord node) => ListedWeight(node) ?? node.EffectiveWeight;
+
+    /// <summary>Returns the part of the ring that a node gets, relative to the other nodes.</summary>
+    internal uint RingWeightOf(NodeRecord node) =>
+        Definition.Scheduler.Implementation().WeightOf(node, ListedWeight(node)) * (uint)PercentOf(node);
 
     /// <summary>Returns the percentage of its weight that a node has.</summary>
     public int PercentOf(NodeRecord node) => Definition.SlowStartMs == 0 ? 100 : SlowStart.PercentOf(node.Name, Definition.SlowStartMs);
@@ -79,11 +105,29 @@ public sealed record ServiceRecord
         RingInput regular = new(Definition.Scheduler, 0, 0), backups = regular, draining = regular;
         foreach (NodeRecord node in nodes)
         {
-            if (CanServe(node))
-                Of(node, ref regular, ref backups, ref draining) = Of(node, ref regular, ref backups, ref draining).Add(node);
+            if (!CanServe(node))
+                continue;
+            ref RingInput group = ref Of(node, ref regular, ref backups, ref draining);
+            group = group.Add(node, ListedWeight(node));
         }
 
         return this with { Regular = regular, Backups = backups, Draining = draining };
+    }
+
+    /// <summary>Counts the nodes again after the list has changed. Nodes that were added to it start slowly.</summary>
+    internal ServiceRecord Relist(ServiceRecord former, ImmutableSortedDictionary<string, NodeRecord> nodes, LogTime now)
+    {
+        SlowStart start = SlowStart;
+        int regular = former.Regular.Nodes;
+        if (Definition.SlowStartMs > 0)
+        {
+            foreach (NodeRecord node in nodes.Values.Where(node => former.HasAsRegular(node) && !HasAsRegular(node)))
+                start = start.Remove(node.Name, --regular, now, Definition.SlowStartMs);
+            foreach (NodeRecord node in nodes.Values.Where(node => !former.HasAsRegular(node) && HasAsRegular(node)))
+                start = start.Add(node.Name, regular++, now, Definition.SlowStartMs);
+        }
+
+        return (this with { SlowStart = start }).Count(nodes.Values);
     }
 
     /// <summary>Counts a node that has changed. Returns this object if that makes no difference.</summary>
@@ -101,31 +145,42 @@ public sealed record ServiceRecord
 
         RingInput regular = Regular, backups = Backups, draining = Draining;
         if (before is not null && CanServe(before))
-            Of(before, ref regular, ref backups, ref draining) = Of(before, ref regular, ref backups, ref draining).Remove(before);
+        {
+            ref RingInput group = ref Of(before, ref regular, ref backups, ref draining);
+            group = group.Remove(before, ListedWeight(before));
+        }
+
         if (after is not null && CanServe(after))
-            Of(after, ref regular, ref backups, ref draining) = Of(after, ref regular, ref backups, ref draining).Add(after);
+        {
+            ref RingInput group = ref Of(after, ref regular, ref backups, ref draining);
+            group = group.Add(after, ListedWeight(after));
+        }
+
         return regular == Regular && backups == Backups && draining == Draining
             ? this : this with { Regular = regular, Backups = backups, Draining = draining, SlowStart = start };
     }
 
     /// <summary>Whether a node can get connections if it is needed.</summary>
-    public bool CanServe(NodeRecord node) => Pending is not { IsNew: true } && node.InRing && (node.Serves(Name) || AsksForDrain(node));
+    public bool CanServe(NodeRecord node) => Pending is not { IsNew: true } && node.InRing && (node.Serves(Name) || AsksForDrain(node))
+        && (Definition.Nodes.IsEmpty || (Definition.Admits(node.Name) && ListedWeight(node) != 0));
+
+    /// <summary>Returns the service with the result of <see cref="NodeChoice"/>.</summary>
+    internal ServiceRecord Choose(NodeRecord? node) => this with
+    {
+        Chosen = node?.Name,
+        ChosenInput = node is null ? default : new RingInput(Definition.Scheduler, 0, 0).Add(node, ListedWeight(node)),
+    };
+
+    /// <summary>A weight that an operator has set for the node takes precedence over that of the list, unless that is 0.</summary>
+    private ushort? ListedWeight(NodeRecord node) =>
+        Definition.Nodes.WeightOf(node.Name) is { } weight && (weight == 0 || node.OrderedWeight is null) ? weight : null;
 
     private ref RingInput Of(NodeRecord node, ref RingInput regular, ref RingInput backups, ref RingInput draining) =>
         ref AsksForDrain(node) ? ref draining : ref IsBackup(node) ? ref backups : ref regular;
 
     private bool AsksForDrain(NodeRecord node) => !node.DrainRequests.IsEmpty && node.DrainRequests.Contains(Name);
 
-    private bool IsBackup(NodeRecord node)
-    {
-        foreach (string name in Definition.BackupNodes)
-        {
-            if (name.EndsWith('*') ? node.Name.AsSpan().StartsWith(name.AsSpan(..^1), StringComparison.Ordinal) : name == node.Name)
-                return true;
-        }
-
-        return false;
-    }
+    private bool IsBackup(NodeRecord node) => Definition.BackupIndexOf(node.Name) >= 0;
 }
 
 /// <summary>The id of a ring, and the number of services that use it.</summary>

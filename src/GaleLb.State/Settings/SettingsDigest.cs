@@ -62,6 +62,8 @@ public static class SettingsDigest
 
             if (service.SlowStartMs > 0)
                 AddNumber(prefix + "slow_start", service.SlowStartMs);
+            foreach (Setting setting in service.Policy)
+                Add(prefix + setting.Key, setting.Value);
         }
 
         foreach (NodeDefinition node in settings.Nodes)

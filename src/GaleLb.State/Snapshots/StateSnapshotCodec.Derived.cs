@@ -37,6 +37,13 @@ public static partial class StateSnapshotCodec
         foreach (ServiceRecord service in state.Services.Values)
         {
             ServiceRecord counted = service.Count(state.Nodes.Values);
+            if (service.Chosen is { } chosen)
+            {
+                counted = state.FindNode(chosen) is { } node && counted.CanServe(node)
+                    ? counted.Choose(node)
+                    : throw codec.Bad($"service '{service.Name}' uses the node '{chosen}', which cannot serve it");
+            }
+
             RingInput input = counted.Input;
             if (service.Ring is null != (input.Nodes == 0))
                 throw codec.Bad($"service '{service.Name}' has ring {service.Ring?.Value ?? 0} with {input.Nodes} nodes");

@@ -49,7 +49,7 @@ public static partial class StateSnapshotCodec
         Phase = Phase(ref codec, value, out bool isDefined, out asksForDrain),
         IsDefined = isDefined,
         PhaseSince = codec.Time(value?.PhaseSince),
-        DownReason = (DownReason)codec.Choice((byte?)value?.DownReason, (byte)DownReason.Unanswered, TextCode.Reason),
+        DownReason = codec.Reason(value?.DownReason),
         Draining = codec.Bool(value?.Draining),
         SuspectSince = codec.OptionalTime(value?.SuspectSince),
         Fails = codec.I32(value?.Fails),
@@ -57,10 +57,17 @@ public static partial class StateSnapshotCodec
         RegisteredIndex = codec.Index(value?.RegisteredIndex),
         LastChange = codec.Index(value?.LastChange),
         LoadShare = codec.StateVersion >= SetLoadShare.VersionMin ? LoadShare(ref codec, value?.LoadShare) : (byte)100,
-        Departures = codec.StateVersion < ServiceDeparture.VersionMin ? [] : codec.List(
-            value?.Departures, ForwardingTable.ServicesMax, elementBytesMin: 3,
-            static (scoped ref c, departure) => new ServiceDeparture(c.Text(departure?.Service), c.OptionalTime(departure?.Since))),
+        Departures = codec.StateVersion < ServiceDeparture.VersionMin
+            ? [] : codec.List(value?.Departures, ForwardingTable.ServicesMax, elementBytesMin: 3, Departure),
     };
+
+    private static ServiceDeparture Departure(scoped ref FieldCodec codec, ServiceDeparture? value)
+    {
+        const byte expired = 0, waiting = 1, drained = 2;
+        string service = codec.Text(value?.Service);
+        byte kind = codec.Choice(value?.Since is null ? expired : value.IsDrained ? drained : waiting, drained, "a kind of departure");
+        return new ServiceDeparture(service, kind == expired ? null : codec.Time(value?.Since)) { IsDrained = kind == drained };
+    }
 
     private static NodePhase Phase(scoped ref FieldCodec codec, NodeRecord? value, out bool isDefined, out bool asksForDrain)
     {
@@ -101,6 +108,8 @@ public static partial class StateSnapshotCodec
         ServiceRecord service = WithoutStart(ref codec, value);
         if (service.Definition.SlowStartMs != 0)
             service = service with { SlowStart = Start(ref codec, value?.SlowStart).WithToken(service.Definition.SlowStartMs) };
+        if (service.ChoosesNode)
+            service = service with { Chosen = codec.OptionalText(value?.Chosen) };
         return codec.StateVersion < PendingCheck.VersionMin ? service : service with
         {
             CheckChange = codec.Index(value?.CheckChange),

@@ -10,6 +10,7 @@ internal static class CurrentTexts
     {
         TextCode.CheckFailed => "its health check failed",
         TextCode.Left => "it announced that it leaves",
+        TextCode.StoppedAfterDrain => "it was drained and takes no more connections; the open ones last",
         TextCode.Silent => "no heartbeat since its blacklisting ended",
 
         TextCode.Probing => "probing",
@@ -48,6 +49,8 @@ internal static class CurrentTexts
         TextCode.Source => "source",
         TextCode.ProxyProtocol => "proxy_protocol",
         TextCode.ServiceChecked => "{0} of {1} nodes pass its check",
+        TextCode.NodeChosen => "{0} gets the connections",
+        TextCode.NoNodeChosen => "{0} gets no more connections, and no other node can",
 
         TextCode.BadTime => "a replicated time of 0 or more expected, {0} found",
         TextCode.RedundantFlags => "flags that add no information",

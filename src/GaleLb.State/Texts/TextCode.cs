@@ -32,6 +32,7 @@ public enum TextCode : byte
     AddressTaken = 24,
     Silent = 25,
     Unanswered = 26,
+    StoppedAfterDrain = 27,
 
     // Phases of a node.
     Probing = 30,
@@ -101,6 +102,8 @@ public enum TextCode : byte
     BlockExpired = 111,
     ProxyProtocol = 112,
     ServiceChecked = 113,
+    NodeChosen = 114,
+    NoNodeChosen = 115,
 
     // Service addresses.
     AssignedTo = 120,

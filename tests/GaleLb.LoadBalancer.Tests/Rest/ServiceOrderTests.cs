@@ -164,6 +164,44 @@ public sealed class ServiceOrderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Put_Policy_IsShownAndKeptByWhoDoesNotKnowIt()
+    {
+        const string Body = """
+            {"name":"db","port":80,"nodes":["a",{"name":"b*","weight":"5"}],"flow_grace":"0s","idle_timeout":"90s",
+             "client_limits":{"perSecond":5,"except":"10.0.0.0/8"}}
+            """;
+        (await _api.SendAsync("POST", "services", Body)).Being(409)["field"].Should().Be("nodes");
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        (await _api.SendAsync("POST", "services", Body)).Being(200);
+
+        (await _api.SendAsync("PUT", "services/db", """{"port":81}""", (await _api.GetAsync("services/db")).ETag)).Being(200);
+
+        _api.State.FindService("db")!.Definition.Policy.Select(setting => $"{setting.Key}: {setting.Value}").Should().Equal(
+            "nodes: a,b*=5", "flow_grace: 0", "idle_timeout: 90000", "client_limits: per_second = 5, except = 10.0.0.0/8");
+        ApiAnswer shown = await _api.GetAsync("services/db");
+        shown["policy"].Should().Contain("\"flow_grace\":\"0s\",\"idle_timeout\":\"1m30s\"");
+        shown["warning"].Should().Be("these listed nodes do not exist or are for other services: a");
+        const string Reset = """{"port":81,"nodes":[],"flow_grace":"default","idle_timeout":"default","client_limits":{}}""";
+        (await _api.SendAsync("PUT", "services/db", Reset, shown.ETag)).Being(200);
+        _api.State.FindService("db")!.Definition.Policy.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("\"nodes\":[true]", "nodes")]
+    [InlineData("\"nodes\":[{\"weight\":1}]", "nodes")]
+    [InlineData("\"nodes\":[{\"name\":\"a\",\"weight\":65537}]", "nodes")]
+    [InlineData("\"failback\":false", "failback")]
+    [InlineData("\"flow_grace\":\"5\"", "flow_grace")]
+    [InlineData("\"idle_timeout\":\"8d\"", "idle_timeout")]
+    [InlineData("\"client_limits\":{\"connections\":0}", "client_limits.connections")]
+    public async Task Post_WrongPolicy_NamesTheField(string field, string name)
+    {
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+
+        (await _api.SendAsync("POST", "services", $$"""{"name":"db","port":80,{{field}} }""")).Being(422)["field"].Should().Be(name);
+    }
+
+    [Fact]
     public async Task Put_SlowStart_IsShownAndKeptByWhoDoesNotKnowIt()
     {
         const string Body = """{"name":"shop","port":80,"slow_start":"30s"}""";
@@ -316,7 +354,7 @@ public sealed class ServiceOrderTests : IAsyncLifetime
     [InlineData("""{"name":"web","port":80,"protocol":"sctp"}""", 422, "protocol", "tcp or udp expected, not \"sctp\"")]
     [InlineData("""{"name":"web","port":80,"forwarding":"l7"}""", 422, "forwarding", "l4 or l3 or l2 expected")]
     [InlineData("""{"name":"web","port":80,"hash":"random"}""", 422, "hash", "five_tuple or source expected")]
-    [InlineData("""{"name":"web","port":80,"scheduler":"rr"}""", 422, "scheduler", "maglev or least_load expected")]
+    [InlineData("""{"name":"web","port":80,"scheduler":"rr"}""", 422, "scheduler", "least_connections expected")]
     [InlineData("""{"name":"web","port":80,"forwarding":"l3"}""", 422, "addresses", "needs addresses")]
     [InlineData("""{"name":"web","port":"80-"}""", 422, "port", "a range of ports as \"10000-10999\", expected; not \"80-\"")]
     [InlineData(

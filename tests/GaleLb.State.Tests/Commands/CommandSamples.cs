@@ -72,6 +72,15 @@ internal static class CommandSamples
         new AddService(Cluster.Web with { Allow = [V4, V6] }),
         new AddService(Cluster.Web with { BackupNodes = ["page", "dr-*"], MinNodes = 2 }),
         new AddService(Cluster.Web with { SlowStartMs = 30_000 }),
+        new AddService(Cluster.Web with
+        {
+            Nodes = new NodeList([new("db-1"), new("web-*", 5)]),
+            Failback = false,
+            BackupUse = BackupUse.First,
+            FlowGraceMs = 0,
+            IdleTimeoutMs = 5_000,
+            ClientLimits = new(10, 5) { Except = [V4, V6] },
+        }),
         new AddService(Cluster.Web with { TargetPort = 1, TargetPortSet = false }),
         new AddService(
             Cluster.Web with

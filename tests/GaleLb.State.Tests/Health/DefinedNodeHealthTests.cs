@@ -108,7 +108,7 @@ public sealed class DefinedNodeHealthTests
         Fail(3, new Vote(Both));
         Run(0.5);
 
-        Db.Should().Match<NodeRecord>(db => db.Phase == NodePhase.Down && db.DownReason == DownReason.Leaving && db.Fails == 0);
+        Db.Should().Match<NodeRecord>(db => db.Phase == NodePhase.Down && db.DownReason == DownReason.Drained && db.Fails == 0);
 
         Fail(3, new Vote(None));
         Run(1);

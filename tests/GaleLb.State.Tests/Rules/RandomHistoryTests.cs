@@ -166,12 +166,12 @@ public sealed class RandomHistoryTests
         LogIndex seen = random.Next(10) == 0 ? new LogIndex((ulong)random.Next(50)) : state.FindNode(name)?.LastChange ?? LogIndex.Zero;
         string service = $"s{random.Next(1, 5)}";
         ClientPrefix prefix = new(IPAddress.Parse($"192.0.{random.Next(3)}.0"), 24);
-        return random.Next(state.StateVersion >= PendingCheck.VersionMin ? 30 : 27) switch
+        return random.Next(state.StateVersion >= PendingCheck.VersionMin ? 32 : 27) switch
         {
             0 or 1 or 2 => new NodeRegister(name, seen, Description(random), random.Next(4) != 0),
             3 or 4 => new NodeReturned(name, seen),
             5 or 6 or 7 => new NodeRoutable(name, seen),
-            8 => new NodeDown(name, seen, (DownReason)random.Next(6)),
+            8 => new NodeDown(name, seen, (DownReason)random.Next(8)),
             9 => new NodeSuspectCleared(name, seen),
             10 => random.Next(2) == 0 || state.StateVersion < NodeDrainRequests.VersionMin
                 ? new NodeServiceHealth(name, seen, random.Next(2) == 0 ? [] : [service]) : new NodeDrainRequests(
@@ -198,11 +198,29 @@ public sealed class RandomHistoryTests
             24 or 25 => new DefineNode(Definition(random, name)),
             23 => random.Next(2) == 0 || state.StateVersion < SlowStart.VersionMin
                 ? new SetLoadShare(name, (byte)(10 * random.Next(12))) : new AdvanceSlowStart(service),
+            30 => new ReplaceService(WithPolicy(random, Cluster.Service(service, (ushort)random.Next(1, 6)))),
+            31 => new DeparturesExpired(name),
             27 => new NodeFailureConfirmed(name, seen),
             28 or 29 => new ServiceChecked(
                 service, state.FindService(service)?.CheckChange ?? seen,
                 [.. state.Nodes.Values.Where(node => node.Place is not null && random.Next(4) != 0).Select(node => node.Place!.Index)]),
             _ => random.Next(2) == 0 ? new BlockClients(prefix, 1_000, "") : new UnblockClients(prefix),
+        };
+    }
+
+    private static ServiceDefinition WithPolicy(Random random, ServiceDefinition service)
+    {
+        string[] names = [.. Names];
+        random.Shuffle(names);
+        bool isFirst = random.Next(2) == 0, hasBackups = random.Next(2) == 0;
+        return service with
+        {
+            Scheduler = isFirst ? Scheduler.First : Scheduler.LeastConnections,
+            Failback = !isFirst || random.Next(2) == 0,
+            Nodes = new([.. names[..random.Next(5)].Select(name => new ListedNode(name, random.Next(5) == 0 ? (ushort)0 : null))]),
+            BackupNodes = hasBackups ? [.. names[^2..]] : [],
+            BackupUse = hasBackups && random.Next(2) == 0 ? BackupUse.First : BackupUse.All,
+            FlowGraceMs = random.Next(3) == 0 ? null : random.Next(2) * 10_000,
         };
     }
 

@@ -107,9 +107,10 @@ internal static class StateInvariants
             ImmutableArray<string> backups = state.Services[service].Definition.BackupNodes;
             if (state.Services[service].Pending is { IsNew: true })
                 continue;
-            if (state.Nodes.Values.Any(n => n.InRing && !n.IsSuspect && n.Serves(service) && !backups.Contains(n.Name)))
+            NodeRecord[] listed = Listed(state, service);
+            if (listed.Any(n => n.InRing && !n.IsSuspect && n.Serves(service) && !backups.Contains(n.Name)))
                 continue;
-            foreach (NodeRecord node in state.Nodes.Values)
+            foreach (NodeRecord node in listed)
             {
                 bool couldServe = node.Place is not null && !node.Draining && node.EffectiveWeight > 0 && node.Serves(service);
                 if (couldServe && state.Blacklist.TryGetValue(node.Name, out BlacklistEntry? entry) && !entry.Ordered)
@@ -125,18 +126,37 @@ internal static class StateInvariants
         if (state.Services[service].Pending is { IsNew: true })
             return [];
         bool usesLoad = defined.Scheduler == Scheduler.LeastLoad;
-        NodeRecord[] able =
-            [.. state.Nodes.Values.Where(
-                n => n.Phase == NodePhase.Routable && !n.Draining && n.Place is not null && n.EffectiveWeight > 0)];
+        NodeRecord[] able = [.. Listed(state, service).Where(
+            n => n.Phase == NodePhase.Routable && !n.Draining && n.Place is not null && n.EffectiveWeight > 0)];
         NodeRecord[] serving = [.. able.Where(n => n.Serves(service))];
         NodeRecord[] regular = [.. serving.Where(n => !defined.BackupNodes.Contains(n.Name))];
+        NodeRecord[] members = serving.Length == 0 ? [.. able.Where(n => n.DrainRequests.Contains(service))]
+            : regular.Length < defined.MinNodes ? serving : regular;
+        string? chosen = state.Services[service].Chosen;
+        if (defined.Scheduler == Scheduler.First)
+        {
+            // Only a node that is about to pass its checks can delay the choice.
+            Assert.True(chosen is not null || members.Length == 0 || state.Tally.Probing > 0);
+            members = [.. able.Where(n => n.Name == chosen)];
+        }
+        else if (defined.BackupUse == BackupUse.First && regular.Length == 0 && serving.Length > 0)
+        {
+            members = [members.Single(n => n.Name == chosen)];
+        }
+
         return
         [
-            .. (serving.Length == 0 ? able.Where(n => n.DrainRequests.Contains(service)) : regular.Length < defined.MinNodes ? serving
-                : regular)
-                .Select(
-                    n => $"{n.Name} {n.Place!.Index.Value} {n.EffectiveWeight}{(usesLoad ? $" {n.LoadShare} %" : "")} "
-                    + $"{state.Services[service].PercentOf(n)}"),
+            .. members.Select(
+                n => $"{defined.Scheduler} {n.Name} {n.Place!.Index.Value} {n.EffectiveWeight}{(usesLoad ? $" {n.LoadShare} %" : "")} "
+                + $"{state.Services[service].PercentOf(n)}"),
         ];
+    }
+
+    /// <summary>Returns the nodes that a service admits. The histories have no patterns, and no weights but 0.</summary>
+    private static NodeRecord[] Listed(ClusterState state, string service)
+    {
+        ServiceDefinition defined = state.Services[service].Definition;
+        return [.. state.Nodes.Values.Where(
+            n => defined.Nodes.IsEmpty || defined.Nodes.Items.Contains(new(n.Name)) || defined.BackupNodes.Contains(n.Name))];
     }
 }

@@ -26,9 +26,9 @@ public sealed class TargetPortTests
 
     [Theory]
     [InlineData("8000", "flags that add no information")]
-    [InlineData("8080", "flags of a service")]
-    [InlineData("82", "a scheduler")]
-    [InlineData("02", "a scheduler")]
+    [InlineData("8080" + "00000000" + "010000" + "0000000000000000" + "00", "flags that add no information")]
+    [InlineData("84", "a scheduler")]
+    [InlineData("04", "a scheduler")]
     public void Decode_OtherFlags_AreRefused(string end, string fault)
     {
         byte[] good = CommandCodec.Encode(new CommandEnvelope(new AddService(Plain)));

@@ -39,8 +39,8 @@ public sealed class StoredTextTests
 
         Enum.GetValues<TextCode>().Except(state.Events.Select(e => e.Text).Concat(answers).SelectMany(Codes))
             .Should().BeEquivalentTo(
-                [TextCode.ServiceCount, TextCode.NoReason, TextCode.AddressTaken],
-                "a cluster starts with version 1, and a node that returns has an address");
+                [TextCode.ServiceCount, TextCode.NoReason, TextCode.AddressTaken, TextCode.ServiceFlags],
+                "a cluster starts with version 1, a node that returns has an address, and all flags of a service have a meaning");
 
         static IEnumerable<TextCode> Codes(StateText text) => text.Values.SelectMany(Codes).Prepend(text.Code);
     }

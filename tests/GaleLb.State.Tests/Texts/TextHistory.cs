@@ -135,6 +135,8 @@ internal sealed class TextHistory
             Do(new ReplaceService(Cluster.Service("one", 8000) with { ProxyProtocol = true }));
         if (_cluster.State.StateVersion >= PendingCheck.VersionMin)
             Do(new ServiceChecked("one", _cluster.State.Services["one"].CheckChange, []));
+        if (_cluster.State.StateVersion >= ServiceDefinition.PolicyVersionMin)
+            ChooseAndDrain();
         Do(new RemoveService("one"));
         ClientPrefix prefix = new(IPAddress.Parse("198.51.100.0"), 24);
         Do(new BlockClients(prefix, 5000, "noise"));
@@ -262,5 +264,12 @@ internal sealed class TextHistory
     {
         CommandAnswer answer = _cluster.Apply(new CommandEnvelope(command) { IdempotencyKey = $"key-{_key++}" });
         answer.IsOk.Should().BeTrue("{0}: {1}", command, answer.Message);
+    }
+
+    private void ChooseAndDrain()
+    {
+        _cluster.Route("writer", "10.9.9.9");
+        Do(new ReplaceService(Cluster.Service("one", 8000) with { Scheduler = Scheduler.First, Nodes = new([new("writer")]) }));
+        Do(new NodeDown("writer", _cluster.Seen("writer"), DownReason.Drained));
     }
 }

@@ -1,0 +1,45 @@
+using System.Collections.Immutable;
+using GaleLb.Configuration.Schema;
+using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
+
+namespace GaleLb.Configuration.Loading;
+
+/// <summary>Checks that services and the nodes of the same file fit together.</summary>
+internal static class ServiceNodeRules
+{
+    public static void Check(
+        ImmutableArray<PlacedService> services, ImmutableArray<NodeDefinition> nodes, ImmutableArray<NodeSource> sources)
+    {
+        ILookup<string, NodeDefinition> named = nodes.ToLookup(node => node.Name, StringComparer.Ordinal);
+        foreach (PlacedService service in services)
+        {
+            ServiceDefinition definition = service.Options;
+            for (int i = 0; i < definition.Nodes.Items.Length; i++)
+            {
+                string name = definition.Nodes.Items[i].Name;
+                if (named[name].Any(node => !node.IsFor(definition.Name)))
+                {
+                    service.Section.Error(LoadBalancerSchema.Services.Nodes, i,
+                        $"node \"{name}\" has a list of services without \"{definition.Name}\"; expected the service there, or no list");
+                }
+                else if (!named.Contains(name) && sources.Any(source => source.Name == name))
+                {
+                    service.Section.Error(LoadBalancerSchema.Services.Nodes, i,
+                        $"the names of the nodes of \"{name}\" continue with their addresses; expected \"{name}-*\"");
+                }
+            }
+
+            if (definition.Scheduler == Scheduler.LeastLoad && (nodes.Any(definition.Includes) || sources.Any(s => IsFor(s, definition))))
+            {
+                service.Section.Warn(LoadBalancerSchema.Services.Scheduler,
+                    "\"least_load\" has no effect on the nodes in [[nodes]], because only gale-node reports load; expected "
+                    + "\"least_connections\" or \"maglev\"");
+            }
+        }
+    }
+
+    private static bool IsFor(NodeSource source, ServiceDefinition service) =>
+        (source.Services.IsEmpty || source.Services.Contains(service.Name)) && service.Admits($"{source.Name}-");
+}

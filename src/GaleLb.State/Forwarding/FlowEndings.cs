@@ -1,0 +1,40 @@
+using System.Collections.Immutable;
+using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
+
+namespace GaleLb.State.Forwarding;
+
+/// <summary>Derives which of the open flows of each node end.</summary>
+internal sealed class FlowEndings(ClusterState state)
+{
+    private readonly ServiceRecord[] _withOneNode = [.. state.Services.Values.Where(s => s.Definition.Scheduler == Scheduler.First)];
+
+    /// <summary>Returns what happens to all flows of a node, and the rows of services whose flows end in any case.</summary>
+    public (NodeFlows Flows, ImmutableArray<ServiceId> Departed) Of(NodeRecord node)
+    {
+        NodeFlows flows = node.FlowsRefused ? NodeFlows.Refuse
+            : node is { Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained }
+                && state.StateVersion >= ForwardingTable.LeavingVersionMin ? NodeFlows.KeepConnections
+            : NodeFlows.Keep;
+        if (node.Departures.IsEmpty && _withOneNode.Length == 0)
+            return (flows, []);
+        if (flows == NodeFlows.Refuse && LongerThanTheCluster(node) is { Count: > 0 } lasting)
+            return (NodeFlows.Keep, Rows(state.Services.Values.Where(service => !lasting.Contains(service.Name))));
+        return (flows, Rows(
+            node.Departures.Where(d => d.Since is null).Select(d => state.FindService(d.Service)).OfType<ServiceRecord>()
+                .Concat(_withOneNode.Where(service => service.Chosen != node.Name && service.Includes(node)))));
+    }
+
+    private static ImmutableArray<ServiceId> Rows(IEnumerable<ServiceRecord> services) =>
+        [.. services.SelectMany(service => service.Endpoints).Select(endpoint => endpoint.Id).Distinct().OrderBy(id => id.Value)];
+
+    /// <summary>The services whose own flow_grace has not passed yet. It does not delay a ban.</summary>
+    private HashSet<string> LongerThanTheCluster(NodeRecord node) => IsBanned(node) ? [] :
+    [
+        .. node.Departures.Where(d => d is { Since: not null, IsDrained: false })
+            .Select(d => d.Service).Where(service => state.FindService(service)?.Definition.FlowGraceMs is not null),
+    ];
+
+    private bool IsBanned(NodeRecord node) => state.Blacklist.GetValueOrDefault(node.Name) is { Ordered: true };
+}

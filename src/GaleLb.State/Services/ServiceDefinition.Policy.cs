@@ -1,0 +1,126 @@
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
+using GaleLb.State.Settings;
+
+namespace GaleLb.State.Services;
+
+/// <summary>Which backup nodes get connections when they are needed. The values are part of the log and snapshot formats.</summary>
+public enum BackupUse : byte
+{
+    All = 0,
+
+    /// <summary>Only the first one of <see cref="ServiceDefinition.BackupNodes"/> that can.</summary>
+    First = 1,
+}
+
+// The policy of a service: which nodes it uses, how long connections last, and how many a client gets.
+public sealed partial record ServiceDefinition
+{
+    /// <summary>The first state version that stores the properties in this file.</summary>
+    public const uint PolicyVersionMin = 7;
+
+    /// <summary>The value of <see cref="FlowGraceMs"/> with which connections never end for a failed check.</summary>
+    public const long Forever = long.MaxValue;
+    public const long IdleTimeoutMsMin = 1_000;
+    public const long IdleTimeoutMsMax = 7 * 86_400_000L;
+
+    /// <summary>The nodes of the service, beside its backup nodes. Empty: all nodes that are for it.</summary>
+    public NodeList Nodes { get; init; } = NodeList.None;
+
+    /// <summary>With <see cref="Scheduler.First"/>: whether a node that returns takes over from one that is later in the list.</summary>
+    public bool Failback { get; init; } = true;
+
+    public BackupUse BackupUse { get; init; }
+
+    /// <summary>
+    /// How long connections stay on a node that has left the service by a failure. With null, the time of the cluster applies, and TCP
+    /// connections end only if the whole node is down.
+    /// </summary>
+    public long? FlowGraceMs { get; init; }
+
+    /// <summary>The time without a packet after which an established flow is forgotten; 0 for the timeouts of the replica.</summary>
+    public long IdleTimeoutMs { get; init; }
+
+    public ClientLimits? ClientLimits { get; init; }
+
+    /// <summary>The keys of the policy that differ from their defaults. Replicas compare these texts.</summary>
+    public IEnumerable<Setting> Policy
+    {
+        get
+        {
+            if (!Nodes.IsEmpty)
+                yield return new("nodes", Nodes.ToString());
+            if (!Failback)
+                yield return new("failback", "false");
+            if (BackupUse == BackupUse.First)
+                yield return new("backup_use", "first");
+            if (FlowGraceMs is { } grace)
+                yield return new("flow_grace", grace == Forever ? "forever" : $"{grace}");
+            if (IdleTimeoutMs != 0)
+                yield return new("idle_timeout", $"{IdleTimeoutMs}");
+            if (ClientLimits is not null)
+                yield return new("client_limits", ClientLimits.ToString());
+        }
+    }
+
+    internal bool HasPolicy =>
+        !Nodes.IsEmpty || !Failback || BackupUse != BackupUse.All || FlowGraceMs is not null || IdleTimeoutMs != 0
+        || ClientLimits is not null;
+
+    /// <summary>Whether the service uses a node of this name, if the node is for it.</summary>
+    public bool Admits(string node) => Nodes.IsEmpty || Nodes.IndexOf(node) >= 0 || BackupIndexOf(node) >= 0;
+
+    /// <summary>Whether a defined node belongs to the service.</summary>
+    public bool Includes(NodeDefinition node) => node.IsFor(Name) && Admits(node.Name);
+
+    /// <summary>Returns the position of a node in <see cref="BackupNodes"/>; -1 if it is no backup node.</summary>
+    public int BackupIndexOf(string node)
+    {
+        for (int i = 0; i < BackupNodes.Length; i++)
+        {
+            if (ListedNode.Matches(BackupNodes[i], node))
+                return i;
+        }
+
+        return -1;
+    }
+
+    /// <summary>Returns the invalid field of the policy and the reason; null if it is valid and fits the other fields.</summary>
+    public (string Field, string Message)? CheckPolicy()
+    {
+        if (Nodes.Check() is { } list)
+            return ("nodes", list);
+        if (Scheduler == Scheduler.First && CheckFirst() is { } first)
+            return first;
+        if (!Failback && Scheduler != Scheduler.First)
+            return ("failback", "it is for the scheduler \"first\"; expected that scheduler, or nothing");
+        if (Scheduler == Scheduler.LeastConnections && Forwarding != ForwardingMode.L4)
+            return ("scheduler", "replicas see the end of connections only with forwarding \"l4\"; expected that, or another scheduler");
+        if (Scheduler == Scheduler.LeastConnections && Hash == HashPolicy.Source)
+            return ("hash", "\"least_connections\" does not keep a client with one node; expected another scheduler, or no hash");
+        if (BackupUse != BackupUse.All && BackupNodes.IsEmpty)
+            return ("backup_use", "there are no backup_nodes; expected those too, or nothing");
+        if (FlowGraceMs is (< 0 or > NodeHealthSettings.DurationMsMax) and not Forever)
+            return ("flow_grace", $"from 0 to 10 years, or \"forever\", expected; not {FlowGraceMs} ms");
+        if (IdleTimeoutMs is not 0 and (< IdleTimeoutMsMin or > IdleTimeoutMsMax))
+            return ("idle_timeout", $"from 1 s to 7 days expected, not {IdleTimeoutMs} ms");
+        if (ClientLimits is not null && (Protocol != Protocol.Tcp || Forwarding != ForwardingMode.L4))
+            return ("client_limits", "replicas see whole connections only of TCP with forwarding \"l4\"; expected that, or nothing");
+        return ClientLimits?.Check() is { } limits ? ($"client_limits.{limits.Field}", limits.Message) : null;
+    }
+
+    private (string Field, string Message)? CheckFirst()
+    {
+        const string reason = "the scheduler \"first\" gives all connections to one node";
+        return Nodes.Items.FirstOrDefault(node => node.Weight > 0) is { } weighted
+                ? ("nodes", $"{reason}; expected no weight for '{weighted.Name}', or 0")
+            : SlowStartMs != 0 ? ("slow_start", $"{reason}; expected another scheduler, or nothing")
+            : MinNodes != 1 ? ("min_nodes", $"{reason}; expected another scheduler, or nothing")
+            : null;
+    }
+
+    private bool HasSamePolicy(ServiceDefinition other) =>
+        Nodes.Equals(other.Nodes) && Failback == other.Failback && BackupUse == other.BackupUse && FlowGraceMs == other.FlowGraceMs
+        && IdleTimeoutMs == other.IdleTimeoutMs && ClientLimits == other.ClientLimits;
+}
