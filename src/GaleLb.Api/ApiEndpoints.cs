@@ -30,15 +30,25 @@ public static class ApiEndpoints
 
     public static ApiEndpoint Traffic { get; } = Read<TrafficDocument>(
         "/api/v1/traffic",
-        "The traffic through all replicas: now, in the last five minutes and in the last hour.");
+        "The traffic through all replicas: now, in the last five minutes and in the last hour.",
+        Patterns("service", "List only services of these names."),
+        Number("top", "List only this many nodes, those with most new connections; default: all.", least: 0));
 
     public static ApiEndpoint Nodes { get; } = Read<NodesDocument>(
         "/api/v1/nodes",
         "All nodes.",
         Consistency,
-        Patterns("state", "Only nodes in these states: routable, probing, draining, blacklisted, down, suspect."),
+        Patterns("state", "Only nodes in these states: routable, probing, draining, blacklisted, down, suspect, failing."),
         NameOf("service", "Only nodes of this service."),
         Patterns("name", "Only nodes of these names."),
+        Search("name, address, services or reason"),
+        Value(
+            "sort",
+            "name, state, address, reason, heartbeat, weight, connection_rate or byte_rate; descending with a - in front. "
+            + "Numbers in texts count by their value."),
+        new("rates", "true: add the traffic of each node through all replicas.", ParameterType.Flag) { Refusals = [422] },
+        Offset,
+        Limit,
         Watch,
         From,
         LastEventId) with
@@ -57,12 +67,19 @@ public static class ApiEndpoints
         Consistency);
 
     public static ApiEndpoint Blocks { get; } = Read<BlocksDocument>(
-        "/api/v1/blocks", "Client ranges whose packets are dropped.", Consistency);
+        "/api/v1/blocks", "Client ranges whose packets are dropped.", Consistency, Search("range or reason"), Offset, Limit);
 
     public static ApiEndpoint Addresses { get; } = Read<AddressesDocument>(
         "/api/v1/addresses", "Service addresses, and the replicas that hold them.", Consistency);
 
-    public static ApiEndpoint Services { get; } = Read<ServicesDocument>("/api/v1/services", "All services.", Consistency);
+    public static ApiEndpoint Services { get; } = Read<ServicesDocument>(
+        "/api/v1/services",
+        "All services.",
+        Consistency,
+        Patterns("state", "Only services in these states: serving, on_backup, checking, no_nodes."),
+        Search("name, addresses or port"),
+        Offset,
+        Limit);
 
     public static ApiEndpoint Service { get; } = Read<ServiceDocument>(
         "/api/v1/services/{name}",

@@ -82,6 +82,10 @@ public sealed record ApiParameter(string Name, string Description, ParameterType
         Most = 255,
     };
 
+    public static ApiParameter Offset { get; } = Number("offset", "The number of results to skip; default: 0.", least: 0);
+
+    public static ApiParameter Limit { get; } = Number("limit", "The largest number of results; default: all.", least: 0);
+
     /// <summary>Options of all write requests.</summary>
     public static IReadOnlyList<ApiParameter> OrderTerms { get; } =
     [
@@ -103,6 +107,9 @@ public sealed record ApiParameter(string Name, string Description, ParameterType
 
     public static ApiParameter Patterns(string name, string description) =>
         new(name, $"{description} Separate several with commas; * matches any characters.");
+
+    /// <param name="fields">The fields that are searched.</param>
+    public static ApiParameter Search(string fields) => new("search", $"Only those with this text in their {fields}, in any case.");
 
     /// <summary>A value with a fixed format; 422 for others.</summary>
     public static ApiParameter Value(string name, string description) => new(name, description) { Refusals = [422] };

@@ -2,6 +2,8 @@ namespace GaleLb.Api;
 
 public sealed record BlocksDocument : AnswerDocument
 {
+    /// <summary>The number of ranges that match the filters, also those outside of offset and limit.</summary>
+    public int Total { get; set; }
     public IReadOnlyList<BlockDocument> Blocks { get; set; } = [];
 }
 

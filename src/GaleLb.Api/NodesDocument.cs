@@ -2,6 +2,8 @@ namespace GaleLb.Api;
 
 public sealed record NodesDocument : AnswerDocument
 {
+    /// <summary>The number of nodes that match the filters, also those outside of offset and limit.</summary>
+    public int Total { get; set; }
     public IReadOnlyList<NodeDocument> Nodes { get; set; } = [];
 }
 
@@ -59,10 +61,21 @@ public sealed record NodeDocument : AnswerDocument
     public ulong Connections { get; set; }
     public ulong Packets { get; set; }
     public ulong Bytes { get; set; }
+
+    /// <summary>The traffic through all replicas; null unless the list was requested with rates=true.</summary>
+    public NodeRatesDocument? Rates { get; set; }
     public ulong Index { get; set; }
 
     /// <summary>Services whose target_port takes precedence over this node's service_port.</summary>
     public string? Warning { get; set; }
+}
+
+/// <summary>Averages per second of the last 5 s.</summary>
+public sealed record NodeRatesDocument
+{
+    public double Connections { get; set; }
+    public double Packets { get; set; }
+    public double Bytes { get; set; }
 }
 
 /// <summary>The changes that a stream of nodes sends after the complete list.</summary>

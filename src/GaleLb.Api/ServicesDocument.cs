@@ -2,6 +2,8 @@ namespace GaleLb.Api;
 
 public sealed record ServicesDocument : AnswerDocument
 {
+    /// <summary>The number of services that match the filters, also those outside of offset and limit.</summary>
+    public int Total { get; set; }
     public IReadOnlyList<ServiceDocument> Services { get; set; } = [];
 }
 

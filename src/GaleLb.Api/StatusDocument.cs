@@ -60,6 +60,9 @@ public sealed record NodeCountsDocument
     public int Blacklisted { get; set; }
     public int Down { get; set; }
     public int Suspect { get; set; }
+
+    /// <summary>Routable nodes that fail the check of one of their services.</summary>
+    public int Failing { get; set; }
 }
 
 public sealed record DataPlaneDocument

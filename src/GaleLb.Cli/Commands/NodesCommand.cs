@@ -106,14 +106,18 @@ internal static class NodesCommand
         : n.Port == 0 ? n.Address
         : n.Address.Contains(':', StringComparison.Ordinal) ? $"[{n.Address}]:{n.Port}" : $"{n.Address}:{n.Port}";
 
-    private static Cell State(NodeDocument n) => new(
-        n.Suspect ? n.State + ", suspect" : n.State,
-        n.State switch
-        {
-            "routable" => n.Suspect ? Tone.Attention : Tone.Good,
-            "probing" or "draining" => Tone.Attention,
-            _ => Tone.Bad,
-        });
+    internal static Cell State(NodeDocument n)
+    {
+        string marks = (n.Suspect ? ", suspect" : "") + (n is { State: "routable", NotServing.Count: > 0 } ? ", failing" : "");
+        return new Cell(
+            n.State + marks,
+            n.State switch
+            {
+                "routable" => marks.Length > 0 ? Tone.Attention : Tone.Good,
+                "probing" or "draining" => Tone.Attention,
+                _ => Tone.Bad,
+            });
+    }
 
     private static Cell Fails(NodeDocument n) => new($"{n.Fails}", n.Fails > 0 ? Tone.Attention : Tone.Plain);
 

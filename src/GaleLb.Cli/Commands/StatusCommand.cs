@@ -78,7 +78,7 @@ internal static class StatusCommand
         (int Count, string Name)[] others =
         [
             (nodes.Probing, "probing"), (nodes.Draining, "draining"), (nodes.Blacklisted, "blacklisted"),
-            (nodes.Down, "down"), (nodes.Suspect, "suspect"),
+            (nodes.Down, "down"), (nodes.Suspect, "suspect"), (nodes.Failing, "failing a check"),
         ];
         return string.Concat(
             others.Where(o => o.Count > 0).Select(o => $", {o.Count} {o.Name}").Prepend($"{nodes.Routable} of {nodes.Total} routable"));

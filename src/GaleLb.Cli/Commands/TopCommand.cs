@@ -137,7 +137,7 @@ internal static class TopCommand
         {
             table.Add(
             [
-                n.Id, new Cell(n.State, n.State == "routable" ? Tone.Good : Tone.Attention), $"{n.Weight}",
+                n.Id, NodesCommand.State(n), $"{n.Weight}",
                 n.LastHeartbeatMsAgo is { } ms ? Quantity.Milliseconds(ms) : "-", $"{n.Connections}", .. Rates(growth(n.Id), seconds),
             ]);
         }

@@ -32,7 +32,7 @@ internal sealed class RestModule : IAsyncDisposable
                 new ClusterApi(parts, cluster.Members, states, orders, time).Map,
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(states, cluster.Settings, orders).Map,
-                new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, orders).Map,
+                new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, orders, cluster.Traffic).Map,
                 new ServiceApi(services, plane.DataPlane, states, orders).Map,
                 new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, orders, options.Fitness).Map,
                 new BlockApi(plane.DataPlane, states, orders).Map,

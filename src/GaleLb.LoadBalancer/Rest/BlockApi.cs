@@ -11,7 +11,7 @@ internal sealed class BlockApi(IDataPlane dataPlane, StateReader states, Command
 {
     public void Map(ApiRoutes routes)
     {
-        routes.Map(ApiEndpoints.Blocks, request => states.ReadAsync(request, Blocks));
+        routes.Map(ApiEndpoints.Blocks, request => states.ReadAsync(request, () => Blocks(request)));
         routes.Map(ApiEndpoints.BlockClients, request => orders.RunAsync(
             request, RestJson.Default.BlockRequest,
             (body, _) => new BlockClients(
@@ -21,12 +21,13 @@ internal sealed class BlockApi(IDataPlane dataPlane, StateReader states, Command
             request, _ => new UnblockClients(RequestValues.ReadRange(Uri.UnescapeDataString(cidr)))));
     }
 
-    private IResult Blocks()
+    private IResult Blocks(HttpRequest request)
     {
         ClusterState state = states.State;
+        BlockRecord[] found = [.. state.Blocks.Values.Where(ListFilter.OfBlocks(request))];
+        BlockDocument[] page = [.. ListPage.Read(request).Of(found).Select(Describe)];
         return Results.Json(
-            states.Describe(state, new BlocksDocument { Blocks = [.. state.Blocks.Values.Select(Describe)] }),
-            RestJson.Answers.BlocksDocument);
+            states.Describe(state, new BlocksDocument { Total = found.Length, Blocks = page }), RestJson.Answers.BlocksDocument);
     }
 
     private BlockDocument Describe(BlockRecord block)

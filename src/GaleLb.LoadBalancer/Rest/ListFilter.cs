@@ -1,34 +1,80 @@
 using System.Collections.Immutable;
 using System.IO.Enumeration;
 using GaleLb.State;
+using GaleLb.State.Blocks;
 using GaleLb.State.Events;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 using static GaleLb.LoadBalancer.Rest.StateDocuments;
 
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>
-/// Filters lists of nodes and events by query parameters. A parameter takes several values, separated by commas, with <c>*</c>
+/// Filters lists by query parameters. A parameter takes several values, separated by commas, with <c>*</c>
 /// for any characters. Case does not matter.
 /// </summary>
 internal static class ListFilter
 {
-    /// <summary>Suspect nodes also have the state routable.</summary>
-    private const string Suspect = "suspect";
-    private static readonly ImmutableArray<string> States = [.. Enum.GetValues<NodeState>().Select(Word), Suspect];
+    /// <summary>Suspect and failing nodes also have the state routable.</summary>
+    private const string Suspect = "suspect", Failing = "failing";
+    private static readonly ImmutableArray<string> States = [.. Enum.GetValues<NodeState>().Select(Word), Suspect, Failing];
+    private static readonly ImmutableArray<string> ServiceStates = ["serving", "on_backup", "checking", "no_nodes"];
     private static readonly ImmutableArray<EventKind> Kinds = [.. Enum.GetValues<EventKind>()];
 
-    /// <summary>Nodes by <c>state</c>, <c>service</c> and <c>name</c>.</summary>
-    public static Func<NodeRecord, bool> OfNodes(HttpRequest request, ClusterState state)
+    /// <summary>Nodes by <c>state</c>, <c>service</c>, <c>name</c> and <c>search</c>.</summary>
+    /// <param name="current">Returns the state that the nodes are from.</param>
+    public static Func<NodeRecord, bool> OfNodes(HttpRequest request, Func<ClusterState> current)
     {
-        string[] states = Read(request, "state", States);
+        ClusterState state = current();
+        Func<string, bool> hasState = OfWords(request, "state", States);
+        Func<NodeRecord, bool> isFound = Search<NodeRecord>(
+            request, node => [node.Name, node.Place?.Address.ToString(), ReasonOf(node, current()), .. node.Services, .. node.NotServing]);
         string service = request.Query["service"].ToString();
         if (service.Length > 0 && state.FindService(service) is null)
             throw Problem.NotFound("service", service, state.Services.Keys);
         string[] names = Read(request, "name");
-        return node => (states.Length == 0 || Matches(states, Word(node.State)) || node.IsSuspect && Matches(states, Suspect))
+        return node => (hasState(Word(node.State)) || (node.IsSuspect && hasState(Suspect)) || (node.IsFailing && hasState(Failing)))
             && (service.Length == 0 || state.Services[service].Includes(node))
-            && (names.Length == 0 || Matches(names, node.Name));
+            && (names.Length == 0 || Matches(names, node.Name))
+            && isFound(node);
+    }
+
+    /// <summary>Services by <c>state</c> and <c>search</c>.</summary>
+    public static Func<ServiceRecord, bool> OfServices(HttpRequest request)
+    {
+        Func<string, bool> hasState = OfWords(request, "state", ServiceStates);
+        Func<ServiceRecord, bool> isFound = Search<ServiceRecord>(
+            request,
+            service => [service.Name, PortText.Of(service.Definition.Port, service.Definition.LastPort),
+                .. service.Definition.Addresses.Select(address => address.ToString())]);
+        return service => isFound(service)
+            && (hasState(service.Input.Nodes > 0 ? "serving" : "no_nodes") || (service.IsOnBackup && hasState("on_backup"))
+                || (service.Pending is not null && hasState("checking")));
+    }
+
+    /// <summary>Blocked ranges by <c>search</c>.</summary>
+    public static Func<BlockRecord, bool> OfBlocks(HttpRequest request) =>
+        Search<BlockRecord>(request, block => [block.Prefix.ToString(), block.Reason]);
+
+    /// <summary>Names by the patterns of a parameter.</summary>
+    public static Func<string, bool> OfNames(HttpRequest request, string key)
+    {
+        string[] patterns = Read(request, key);
+        return name => patterns.Length == 0 || Matches(patterns, name);
+    }
+
+    /// <summary>Known words by the patterns of a parameter, each of which must match one.</summary>
+    public static Func<string, bool> OfWords(HttpRequest request, string key, ImmutableArray<string> known)
+    {
+        string[] patterns = Read(request, key, known);
+        return known.Where(word => patterns.Length == 0 || Matches(patterns, word)).ToHashSet(StringComparer.Ordinal).Contains;
+    }
+
+    /// <summary>Items that have the text of <c>search</c> in one of their fields.</summary>
+    public static Func<T, bool> Search<T>(HttpRequest request, Func<T, string?[]> fields)
+    {
+        string text = request.Query["search"].ToString().Trim();
+        return item => text.Length == 0 || fields(item).Any(field => field?.Contains(text, StringComparison.OrdinalIgnoreCase) == true);
     }
 
     /// <summary>Events by <c>kind</c>, <c>node</c> and <c>service</c>.</summary>

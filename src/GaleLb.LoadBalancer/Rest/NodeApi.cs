@@ -3,6 +3,7 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Rest.Watching;
+using GaleLb.LoadBalancer.Traffic;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
@@ -15,14 +16,21 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <param name="definitions">Reads the definitions of nodes that send no heartbeats.</param>
 internal sealed class NodeApi(
     ClusterMachine machine, NodeRequestParser definitions, LeaderHeartbeats heartbeats, IDataPlane dataPlane, StateReader states,
-    EventStreamEndpoints watches, CommandRunner orders)
+    EventStreamEndpoints watches, CommandRunner orders, ClusterTraffic traffic)
 {
+    /// <summary>Query parameters that a stream of changes cannot follow.</summary>
+    private static readonly string[] OfSingleReads = ["sort", "rates", "offset", "limit"];
+
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Nodes, async request =>
         {
             await heartbeats.RefreshAsync(request.HttpContext.RequestAborted);
-            return await watches.ReadAsync(request, () => Nodes(request), after => BeginNodes(request, after));
+            NodeSorting sorting = NodeSorting.Read(request);
+            Func<string, NodeRatesDocument?> rates = TableQuery.Flag(request, "rates") || sorting.NeedsRates
+                ? await ReadRatesAsync(request.HttpContext.RequestAborted)
+                : _ => null;
+            return await watches.ReadAsync(request, () => Nodes(request, sorting, rates), after => BeginNodes(request, after));
         });
         routes.Map(ApiEndpoints.Node, async (request, id) =>
         {
@@ -41,21 +49,40 @@ internal sealed class NodeApi(
         routes.Map(ApiEndpoints.UnbanNode, (request, id) => orders.RunAsync(request, _ => new UnbanNode(id)));
     }
 
-    private IResult Nodes(HttpRequest request)
+    private IResult Nodes(HttpRequest request, NodeSorting sorting, Func<string, NodeRatesDocument?> rates)
     {
         ClusterState state = states.State;
-        return Results.Json(Nodes(state, state.Nodes.Values.Where(ListFilter.OfNodes(request, state))), RestJson.Answers.NodesDocument);
+        NodeRecord[] found = [.. state.Nodes.Values.Where(ListFilter.OfNodes(request, () => state))];
+        IEnumerable<NodeRecord> sorted = sorting.Sort(found, state, node => heartbeats.Of(node).AgeMs, rates);
+        NodesDocument answer = Nodes(state, ListPage.Read(request).Of(sorted));
+        foreach (NodeDocument node in answer.Nodes)
+            node.Rates = rates(node.Id);
+        return Results.Json(answer with { Total = found.Length }, RestJson.Answers.NodesDocument);
     }
 
-    private NodesDocument Nodes(ClusterState state, IEnumerable<NodeRecord> nodes) =>
-        states.Describe(state, new NodesDocument { Nodes = Describe(nodes, state) });
+    private async Task<Func<string, NodeRatesDocument?>> ReadRatesAsync(CancellationToken cancellation)
+    {
+        Dictionary<string, NodeRatesDocument> rates = (await traffic.ReadAsync(cancellation)).Nodes.ToDictionary(
+            node => node.Name, node => new NodeRatesDocument { Connections = node.Connections, Packets = node.Packets, Bytes = node.Bytes },
+            StringComparer.Ordinal);
+        NodeRatesDocument none = new();
+        return node => rates.GetValueOrDefault(node, none);
+    }
+
+    private NodesDocument Nodes(ClusterState state, IEnumerable<NodeRecord> nodes)
+    {
+        NodeDocument[] described = Describe(nodes, state);
+        return states.Describe(state, new NodesDocument { Total = described.Length, Nodes = described });
+    }
 
     private NodeChangesDocument NodeChanges(ClusterState state, IEnumerable<NodeRecord> nodes, IReadOnlyList<string> removed) =>
         states.DescribeWithoutDigest(state, new NodeChangesDocument { Nodes = Describe(nodes, state), Removed = removed });
 
     private NodeFeed BeginNodes(HttpRequest request, LogIndex? after)
     {
-        Func<NodeRecord, bool> selects = ListFilter.OfNodes(request, states.State);
+        if (OfSingleReads.FirstOrDefault(request.Query.ContainsKey) is { } key)
+            throw Problem.Invalid(key, $"{key} cannot be combined with watch=true");
+        Func<NodeRecord, bool> selects = ListFilter.OfNodes(request, () => states.State);
         ClusterState? sent = after is { } index ? IndexQuery.Find(index, "from", machine) : null;
         return new NodeFeed(machine, sent, selects, heartbeats.RefreshAsync, Nodes, NodeChanges);
     }
@@ -105,7 +132,7 @@ internal sealed class NodeApi(
             Replica = live.Replica,
             BlacklistedUntil = expiry?.WallClock,
             BlacklistedMsLeft = expiry?.MsLeft,
-            Reason = ban?.Reason ?? (node.Phase == NodePhase.Down ? Word(node.DownReason) : null),
+            Reason = ReasonOf(node, state),
             CheckFailure = live.CheckFailure,
             Services = node.Services,
             NotServing = node.Failing,

@@ -27,7 +27,7 @@ internal sealed record RequestOptions(
                 throw Problem.Invalid(name, $"the query of a write request supports {string.Join(", ", Known)}; not {name}");
         }
 
-        bool force = Flag(request, "force"), dryRun = Flag(request, "dry_run");
+        bool force = TableQuery.Flag(request, "force"), dryRun = TableQuery.Flag(request, "dry_run");
         TimeSpan? wait = ReadWait(request);
         (Preconditions? conditions, Problem? badTag) = Preconditions.Read(request);
         if (conditions is null)
@@ -37,13 +37,6 @@ internal sealed record RequestOptions(
             throw Problem.Invalid("Idempotency-Key", $"1 to {CommandEnvelope.IdempotencyKeyMax} characters expected");
         string origin = $"rest {CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress)}";
         return new RequestOptions(conditions, key, force, dryRun, wait, origin);
-    }
-
-    private static bool Flag(HttpRequest request, string name)
-    {
-        string? text = request.Query[name];
-        return text is not null
-            && (bool.TryParse(text, out bool value) ? value : throw Problem.Invalid(name, $"true or false expected, not \"{text}\""));
     }
 
     private static TimeSpan? ReadWait(HttpRequest request)

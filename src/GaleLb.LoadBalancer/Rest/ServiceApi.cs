@@ -16,7 +16,7 @@ internal sealed class ServiceApi(ServiceRequestParser requests, IDataPlane dataP
 {
     public void Map(ApiRoutes routes)
     {
-        routes.Map(ApiEndpoints.Services, request => states.ReadAsync(request, Services));
+        routes.Map(ApiEndpoints.Services, request => states.ReadAsync(request, () => Services(request)));
         routes.Map(ApiEndpoints.Service, (request, name) => states.ReadAsync(request, () => Service(request.HttpContext, name)));
         routes.Map(ApiEndpoints.Ring, (request, name) => states.ReadAsync(request, () => Ring(name)));
         routes.Map(ApiEndpoints.AddService, request => orders.RunAsync(
@@ -27,14 +27,14 @@ internal sealed class ServiceApi(ServiceRequestParser requests, IDataPlane dataP
         routes.Map(ApiEndpoints.RemoveService, (request, name) => orders.RunAsync(request, _ => new RemoveService(name)));
     }
 
-    private IResult Services()
+    private IResult Services(HttpRequest request)
     {
         ClusterState state = states.State;
         ILookup<string, ServiceCounter> counters = Counters();
+        ServiceRecord[] found = [.. state.Services.Values.Where(ListFilter.OfServices(request))];
+        ServiceDocument[] page = [.. ListPage.Read(request).Of(found).Select(s => Describe(s, state, counters))];
         return Results.Json(
-            states.Describe(
-                state, new ServicesDocument { Services = [.. state.Services.Values.Select(s => Describe(s, state, counters))] }),
-            RestJson.Answers.ServicesDocument);
+            states.Describe(state, new ServicesDocument { Total = found.Length, Services = page }), RestJson.Answers.ServicesDocument);
     }
 
     private IResult Service(HttpContext context, string name)

@@ -15,6 +15,10 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <summary>Converts the whole replicated state to a JSON document.</summary>
 internal static class StateDocuments
 {
+    /// <summary>Why a node is down or blacklisted; null for other nodes.</summary>
+    public static string? ReasonOf(NodeRecord node, ClusterState state) =>
+        state.Blacklist.GetValueOrDefault(node.Name)?.Reason ?? (node.Phase == NodePhase.Down ? Word(node.DownReason) : null);
+
     public static StateDocument Of(ClusterState state, string tableDigest) => new()
     {
         AppliedIndex = state.AppliedIndex.Value,

@@ -8,14 +8,21 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <summary>Reads query parameters about packets and connections. A parameter that is not given is null or empty.</summary>
 internal static class TableQuery
 {
-    public static int Number(HttpRequest request, string key, int otherwise, int most)
+    public static int Number(HttpRequest request, string key, int otherwise, int most, int least = 1)
     {
         string text = request.Query[key].ToString();
         if (text.Length == 0)
             return otherwise;
-        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= 1 && number <= most
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= least && number <= most
             ? number
-            : throw Problem.Invalid(key, $"\"{text}\": a number from 1 to {most} expected");
+            : throw Problem.Invalid(key, $"\"{text}\": a number from {least} to {most} expected");
+    }
+
+    public static bool Flag(HttpRequest request, string key)
+    {
+        string? text = request.Query[key];
+        return text is not null
+            && (bool.TryParse(text, out bool value) ? value : throw Problem.Invalid(key, $"true or false expected, not \"{text}\""));
     }
 
     /// <summary>A range as 10.0.0.0/8, or one address.</summary>

@@ -46,6 +46,9 @@ public sealed record NodeRecord
     /// <summary>Those of <see cref="NotServing"/> whose check fails.</summary>
     public ImmutableArray<string> Failing => DrainRequests.IsEmpty ? NotServing : [.. NotServing.Except(DrainRequests)];
 
+    /// <summary>Whether the node is routable, but fails the check of one of its services.</summary>
+    public bool IsFailing => State == NodeState.Routable && NotServing.Length > DrainRequests.Length;
+
     /// <summary>Whether the node asks for a drain and serves nothing else.</summary>
     public bool IsDrainRequested { get; init; }
 

@@ -4,6 +4,9 @@ namespace GaleLb.State.Nodes;
 public readonly record struct NodeTally(
     int Total, int Probing, int Routable, int Draining, int Blacklisted, int Down, int Suspect, int InRing)
 {
+    /// <summary>The routable nodes that fail the check of one of their services.</summary>
+    public int Failing { get; init; }
+
     internal NodeTally With(NodeRecord? removed, NodeRecord? added)
     {
         NodeTally tally = this;
@@ -21,6 +24,7 @@ public readonly record struct NodeTally(
         Blacklisted = Blacklisted + (node.State == NodeState.Blacklisted ? by : 0),
         Down = Down + (node.State == NodeState.Down ? by : 0),
         Suspect = Suspect + (node.IsSuspect ? by : 0),
+        Failing = Failing + (node.IsFailing ? by : 0),
         InRing = InRing + (node.InRing ? by : 0),
     };
 }
