@@ -75,24 +75,6 @@ public sealed record ListedNodeFields(string? Name, int? Weight = null);
 /// <param name="Except">The networks whose clients have no limits.</param>
 public sealed record ClientLimitsFields(int? Connections, int? PerSecond, IReadOnlyList<string>? Except);
 
-/// <summary>How to check a service on nodes. Fields that a request omits have their defaults.</summary>
-/// <param name="Type">"tcp" (default), "http" or "https".</param>
-/// <param name="Port">The port on the nodes; default: the one that receives the service's packets.</param>
-/// <param name="Path">Of http and https: the path of the GET request; default: "/".</param>
-/// <param name="Host">Of http and https: the host name in the request and in the certificate; default: the node's address.</param>
-/// <param name="Verify">Of https: whether the certificate must be valid; default: true.</param>
-/// <param name="Status">Of http and https: the expected status, or a range; default: "200-399".</param>
-/// <param name="DrainStatus">Of http and https: the status by which the node asks for a drain; default: none.</param>
-/// <param name="Send">Of tcp: a text to send.</param>
-/// <param name="Expect">Of tcp: a text that the answer must contain.</param>
-/// <param name="Interval">The time between two checks by a replica; default: "2s".</param>
-/// <param name="Timeout">The time after which a check without a result has failed; default: "1s".</param>
-/// <param name="Rise">Passed checks in a row after which the node gets connections; default: 2.</param>
-/// <param name="Fall">Failed checks in a row after which it gets none; default: 3.</param>
-public sealed record CheckFields(
-    string? Type, int? Port, string? Path, string? Host, bool? Verify, string? Status, int? DrainStatus, string? Send, string? Expect,
-    string? Interval, string? Timeout, int? Rise, int? Fall);
-
 /// <param name="Address">The node's IP address, within the allowed networks.</param>
 /// <param name="Port">The port for services without target_port; default: the port of each service.</param>
 /// <param name="Weight">0 to 1000; default: 100.</param>

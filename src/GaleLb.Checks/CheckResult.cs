@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace GaleLb.Checks;
 
 public enum CheckOutcome
@@ -18,4 +20,11 @@ public enum CheckOutcome
 public readonly record struct CheckResult(CheckOutcome Outcome, string Detail)
 {
     public static CheckResult Passed { get; } = new(CheckOutcome.Passed, "");
+
+    internal static CheckResult Failed(string detail) => new(CheckOutcome.Failed, detail);
+
+    /// <summary>The server has sent nothing until the timeout. Without a connection, nothing shows that its machine is alive.</summary>
+    internal static CheckResult Late(IPEndPoint target, bool isUdp) => isUdp
+        ? new CheckResult(CheckOutcome.Unreached, $"sending to {target}: no answer in time")
+        : Failed($"{target} accepted a connection, but did not answer in time");
 }

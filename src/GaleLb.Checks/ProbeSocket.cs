@@ -2,14 +2,14 @@ using System.Net.Sockets;
 
 namespace GaleLb.Checks;
 
-/// <summary>Creates the sockets of checks. They close with a reset, which leaves no connection in TIME_WAIT.</summary>
+/// <summary>Creates the sockets of checks.</summary>
 public static class ProbeSocket
 {
     /// <summary>TCP_QUICKACK of Linux.</summary>
     private const int QuickAck = 12;
 
-    public static Socket Create(AddressFamily family) =>
-        new(family, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, LingerState = new LingerOption(true, 0) };
+    internal static Socket Create(AddressFamily family, bool isUdp) =>
+        isUdp ? new(family, SocketType.Dgram, ProtocolType.Udp) : new(family, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
 
     /// <summary>
     /// Creates a socket whose connection the server does not see, if it sends nothing and is closed within 200 ms. Linux delays the last
@@ -21,7 +21,8 @@ public static class ProbeSocket
     /// </remarks>
     public static Socket CreateUnseen(AddressFamily family)
     {
-        Socket socket = Create(family);
+        Socket socket = Create(family, isUdp: false);
+        socket.LingerState = new LingerOption(true, 0);
         socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, QuickAck, BitConverter.GetBytes(0));
         return socket;
     }

@@ -140,6 +140,7 @@ public sealed class ConfigurationErrorTests
         { "security", "key", "'/key.pem'", "is given without ca and certificate" },
         { "security", "api_token_file", "1", "1 is an integer; expected a path to a file" },
         { "security", "node_token_file", "\"a\\u0000b\"", "is not one; expected a path to a file" },
+        { "security", "secrets_directory", "'secrets'", "is not one; expected an absolute path to a directory" },
         { "security", "allowed_nodes", "['10.0.0.1']", "[0]: \"10.0.0.1\" is not a network; expected a network such as \"10.0.0.0/8\"" },
         { "security", "allowed_nodes", "['10.0.0.1/8']", "[0]: \"10.0.0.1/8\" has bits set beyond /8; expected \"10.0.0.0/8\"" },
         { "security", "allowed_nodes", "['10.0.0.0/33']", "[0]: \"10.0.0.0/33\" is not a network" },
@@ -218,6 +219,7 @@ public sealed class ConfigurationErrorTests
         { "security", "certificate", "'/c.pem'", "is given without ca and key" },
         { "security", "key", "false", "false is a boolean; expected a path to a file" },
         { "security", "node_token_file", "[]", "is []; expected a path to a file" },
+        { "security", "secrets_directory", "'secrets'", "is not one; expected an absolute path to a directory" },
     };
 
     [Theory]

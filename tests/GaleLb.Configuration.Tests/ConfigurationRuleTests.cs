@@ -112,7 +112,7 @@ public sealed class ConfigurationRuleTests
         "lb.toml:10:11: services[0].check.hots: unknown key; did you mean host?")]
     [InlineData(
         "[[services]]\nname = 'web'\nport = 80\ncheck = { path = '/health' }\n",
-        "services[0].check.type: path, host, verify, status and drain_status are for the types \"http\" and \"https\"")]
+        "services[0].check.type: path is for the types \"http\" and \"https\", not for \"tcp\"")]
     [InlineData(
         "[[services]]\nname = 'web'\nport = 80\ncheck = { type = 'http', path = 'http://10.0.0.9/' }\n",
         "lb.toml:10:33: services[0].check.path: a path that begins with / expected")]

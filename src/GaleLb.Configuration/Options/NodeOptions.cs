@@ -121,4 +121,5 @@ public sealed record NodeSecurityOptions
     public string? CertificateFile { get; init; }
     public string? KeyFile { get; init; }
     public string? NodeTokenFile { get; init; }
+    public string SecretsDirectory { get; init; } = "/etc/gale-node/secrets";
 }

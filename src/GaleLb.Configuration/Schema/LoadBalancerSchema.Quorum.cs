@@ -78,6 +78,10 @@ internal static partial class LoadBalancerSchema
             (o, v) => o with { NodeTokenFile = v },
             "File with the bearer tokens of nodes, one per line. A node needs one of them. `#` starts a comment.");
 
+        public static readonly ConfigurationKey<string> SecretsDirectory = Section.Key("secrets_directory", TextKinds.DirectoryPath,
+            "\"/etc/gale-lb/secrets\"", (o, v) => o with { SecretsDirectory = v },
+            "Directory with the passwords and certificates of health checks (docs/operations/checks.md). Checks read no other files.");
+
         public static readonly ConfigurationKey<ImmutableArray<IPNetwork>> AllowedNodes = Section.Key("allowed_nodes",
             ValueKinds.ListOf(NetworkKinds.Network, "a list of networks such as [\"10.0.0.0/8\"]"), "[]",
             (o, v) => o with { AllowedNodes = v },

@@ -130,6 +130,10 @@ internal static class NodeSchema
 
         public static readonly ConfigurationKey<string?> NodeTokenFile = Section.Key("node_token_file", TextKinds.OptionalFilePath, "none",
             (o, v) => o with { NodeTokenFile = v }, "File with the bearer token that the replicas expect.");
+
+        public static readonly ConfigurationKey<string> SecretsDirectory = Section.Key("secrets_directory", TextKinds.DirectoryPath,
+            "\"/etc/gale-node/secrets\"", (o, v) => o with { SecretsDirectory = v },
+            "Directory with the passwords and certificates of health checks (docs/operations/checks.md). Checks read no other files.");
     }
 
     public static IReadOnlyList<ConfigurationSection> Sections =>

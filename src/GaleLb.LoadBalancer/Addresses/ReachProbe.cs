@@ -44,7 +44,7 @@ internal sealed class ReachProbe(
 
     /// <summary>Connects as the default check does: the server does not see the connection.</summary>
     public static async Task<CheckOutcome> ConnectAsync(IPEndPoint node, CancellationToken timeout) =>
-        (await ServiceProbe.RunAsync(ServiceCheck.Default, node, own: [], expectsHeader: false, timeout)).Outcome;
+        (await ServiceProbe.ConnectAsync(node, own: [], timeout)).Outcome;
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {

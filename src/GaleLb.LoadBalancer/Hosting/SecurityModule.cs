@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Checks;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Native;
 using GaleLb.LoadBalancer.Access;
@@ -27,6 +28,7 @@ internal sealed class SecurityModule : IAsyncDisposable
     {
         _log = logging.CreateLogger("gale-lb");
         Refusals = new Refusals(logging.CreateLogger<Refusals>());
+        Secrets = new CheckSecrets(options.SecretsDirectory);
         _tokenFiles = [.. new[] { options.ApiTokenFile, options.NodeTokenFile }.OfType<string>()];
         if (options is { CaFile: { } ca, CertificateFile: { } certificate, KeyFile: { } key })
             Tls = TlsIdentity.Load(ca, certificate, key, time);
@@ -50,6 +52,8 @@ internal sealed class SecurityModule : IAsyncDisposable
     public ApiAccess Api { get; }
 
     public NodeAccess Nodes { get; }
+
+    public CheckSecrets Secrets { get; }
 
     public CertificateHealth? CertificateHealth => _certificates?.Health;
 

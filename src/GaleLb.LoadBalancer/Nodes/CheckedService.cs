@@ -11,6 +11,8 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>The number of results in a row like the last one.</summary>
     private int _inRow;
 
+    private readonly ServiceCheck _asked = check with { IntervalMs = 0, Rise = 0, Fall = 0 };
+
     public string Service { get; } = service;
 
     public ServiceCheck Check { get; } = check;
@@ -28,6 +30,12 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
 
     /// <summary>Whether the server expects a PROXY protocol header.</summary>
     public bool ExpectsHeader { get; set; }
+
+    /// <summary>Whether the clients of the service use TCP.</summary>
+    public bool IsTcp { get; set; }
+
+    /// <summary>What runs for this service. It is equal for services that differ only in what they make of the results.</summary>
+    public ProbeTarget Probe => new(_asked, Target) { ExpectsHeader = ExpectsHeader, AsksByTcp = IsTcp && Check.Type == CheckType.Dns };
 
     /// <summary>The last result; null before the first one.</summary>
     public CheckResult? Last { get; private set; }

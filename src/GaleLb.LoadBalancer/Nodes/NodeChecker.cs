@@ -21,13 +21,15 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <param name="turn">The position of this replica among all, from 0 to less than 1: the checks of the replicas take turns.</param>
 /// <param name="lag">How far this process is behind with received data.</param>
 internal sealed class NodeChecker(
-    ClusterMachine machine, HeartbeatRegistry heartbeats, Func<IPAddress, bool> isAllowed, Func<double> turn, Func<TimeSpan> lag,
-    TimeProvider time,
-    ILogger<NodeChecker> log)
+    ClusterMachine machine, HeartbeatRegistry heartbeats, ServiceProbe probe, Func<IPAddress, bool> isAllowed, Func<double> turn,
+    Func<TimeSpan> lag, TimeProvider time, ILogger<NodeChecker> log)
     : PeriodicWork(RoundThread.Interval, time, log)
 {
     /// <summary>The time between the passed checks that a new or changed service waits for.</summary>
     private static readonly TimeSpan AwaitedInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>A check runs this much earlier if an equal one of another service is due. Then they stay together.</summary>
+    private static readonly TimeSpan SharingTolerance = TimeSpan.FromMilliseconds(40);
 
     private readonly Lock _gate = new();
     private readonly long _startedAt = time.GetTimestamp();
@@ -35,11 +37,17 @@ internal sealed class NodeChecker(
     private ClusterState _followed = ClusterState.Empty;
     private ulong _checksIndex;
 
+    /// <summary>The services that have defined nodes.</summary>
+    private ServiceDefinition[] _served = [];
+
     /// <summary>The services of which a node answers this replica; null if a result has changed that since.</summary>
     private HashSet<string>? _reached;
 
     /// <summary>Whether this replica is a witness, or has no packet programs.</summary>
     public bool ForwardsNothing { get; init; }
+
+    /// <summary>What keeps this replica from checking services.</summary>
+    public IEnumerable<string> Warnings => CheckWarnings.Find(Volatile.Read(ref _served), probe.Secrets);
 
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
@@ -55,68 +63,86 @@ internal sealed class NodeChecker(
             Follow(state);
             foreach (CheckedNode node in _nodes.Values)
             {
-                foreach (CheckedService service in node.Services)
-                {
-                    if (service.IsRunning || service.NextAt > Now)
-                        continue;
-                    service.IsRunning = true;
-                    service.NextAt = Now + UntilNext(node.Record.Name, service);
-                    _ = CheckAsync(node, service, stop);
-                }
+                StartDue(node, stop);
                 if (Now >= node.ReportAt)
                     Report(node);
             }
         }
     }
 
-    private async Task CheckAsync(CheckedNode node, CheckedService service, CancellationToken stop)
+    /// <summary>Returns the last result of a node's service on this replica; null if there is none.</summary>
+    public CheckResult? FindLastResult(string node, string service)
+    {
+        lock (_gate)
+            return _nodes.GetValueOrDefault(node)?.Services.FirstOrDefault(s => s.Service == service)?.Last;
+    }
+
+    /// <summary>Starts the checks of a node that are due. Equal ones run once for all their services.</summary>
+    private void StartDue(CheckedNode node, CancellationToken stop)
+    {
+        TimeSpan now = Now;
+        if (!node.Services.Any(service => !service.IsRunning && service.NextAt <= now))
+            return;
+        foreach (IGrouping<ProbeTarget, CheckedService> equal in
+            node.Services.Where(s => !s.IsRunning && s.NextAt <= now + SharingTolerance).GroupBy(s => s.Probe))
+        {
+            if (equal.All(service => service.NextAt > now))
+                continue;
+            foreach (CheckedService service in equal)
+                (service.IsRunning, service.NextAt) = (true, now + UntilNext(node.Record.Name, service));
+            _ = CheckAsync(node, equal.Key, [.. equal], stop);
+        }
+    }
+
+    private async Task CheckAsync(CheckedNode node, ProbeTarget target, CheckedService[] services, CancellationToken stop)
     {
         try
         {
             CheckResult result = new(
-                CheckOutcome.Unreached, $"{service.Target.Address} is in none of the allowed networks of this replica");
-            if (isAllowed(service.Target.Address))
+                CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
+            if (isAllowed(target.EndPoint.Address))
             {
-                using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(service.Check.TimeoutMs), Time);
-                result = await ServiceProbe.RunAsync(service.Check, service.Target, own: [], service.ExpectsHeader, timeout.Token);
+                using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs), Time);
+                result = await probe.RunAsync(target, timeout.Token);
             }
             lock (_gate)
             {
-                service.IsRunning = false;
+                Array.ForEach(services, service => service.IsRunning = false);
                 // A failure during a delay of this process may be its own.
                 if (stop.IsCancellationRequested || (result.Outcome != CheckOutcome.Passed && lag() > PauseTolerantClock.LagMax))
                     return;
-                CheckOutcome? before = service.State;
-                service.Take(result);
                 _reached = null;
-                if (service.IsAwaited)
-                    service.NextAt = Now + AwaitedInterval;
-                if (before == service.State)
-                    return;
-                if (service.State == CheckOutcome.Draining)
-                {
-                    Log.LogInformation(
-                        "Node {Node} asks to drain service {Service}: {Detail}", node.Record.Name, service.Service, result.Detail);
-                }
-                else if (service.State == CheckOutcome.Failed)
-                {
-                    Log.LogInformation(
-                        "The check of service {Service} on node {Node} fails here: {Detail}", service.Service, node.Record.Name,
-                        result.Detail);
-                }
-                else
-                {
-                    Log.LogInformation("The check of service {Service} on node {Node} passes here", service.Service, node.Record.Name);
-                }
-                Report(node);
+                bool hasChanged = false;
+                foreach (CheckedService service in services)
+                    hasChanged |= Take(node.Record.Name, service, result);
+                if (hasChanged)
+                    Report(node);
             }
         }
         catch (Exception error)
         {
             // For instance, there are no file descriptors left. That says nothing about the node.
-            Log.LogWarning(error, "The check of service {Service} at {Target} could not run", service.Service, service.Target);
-            lock (_gate) service.IsRunning = false;
+            Log.LogWarning(error, "The check of service {Service} at {Target} could not run", services[0].Service, target.EndPoint);
+            lock (_gate) Array.ForEach(services, service => service.IsRunning = false);
         }
+    }
+
+    /// <summary>Counts a result. Returns whether it has changed the state of the service on this node.</summary>
+    private bool Take(string node, CheckedService service, CheckResult result)
+    {
+        CheckOutcome? before = service.State;
+        service.Take(result);
+        if (service.IsAwaited)
+            service.NextAt = Now + AwaitedInterval;
+        if (before == service.State)
+            return false;
+        if (service.State == CheckOutcome.Draining)
+            Log.LogInformation("Node {Node} asks to drain service {Service}: {Detail}", node, service.Service, result.Detail);
+        else if (service.State == CheckOutcome.Failed)
+            Log.LogInformation("The check of service {Service} on node {Node} fails here: {Detail}", service.Service, node, result.Detail);
+        else
+            Log.LogInformation("The check of service {Service} on node {Node} passes here", service.Service, node);
+        return true;
     }
 
     /// <summary>
@@ -164,7 +190,8 @@ internal sealed class NodeChecker(
         _reached = null;
         foreach (string name in _nodes.Keys.Where(name => state.FindNode(name) is not { IsDefined: true, Place: not null }).ToArray())
             _nodes.Remove(name);
-        int started = 0;
+        (TimeSpan now, long started) = (Now, 0);
+        HashSet<string> served = new(StringComparer.Ordinal);
         foreach (NodeRecord record in state.Nodes.Values)
         {
             if (record is not { IsDefined: true, Place: { } place })
@@ -173,21 +200,29 @@ internal sealed class NodeChecker(
             if (known?.Record.Instance != record.Instance)
                 known = null;
             List<CheckedService> services = [];
+            Dictionary<string, CheckedService> former = (known?.Services ?? []).ToDictionary(s => s.Service, StringComparer.Ordinal);
+            Dictionary<IPEndPoint, long> delays = [];
             ServiceDefinition[] withHeader = [.. state.ServicesOf(record).Select(s => s.Definition).Where(s => s.ProxyProtocol)];
             foreach (ServiceRecord service in state.ServicesOf(record))
             {
                 ServiceDefinition defined = service.Definition;
+                served.Add(defined.Name);
                 if (defined.EffectiveCheck is not { } check)
                     continue;
                 IPEndPoint target = new(place.Address, check.Port != 0 ? check.Port : defined.PortOn(record.Port));
-                CheckedService one = known?.Services.FirstOrDefault(
-                    s => s.Service == service.Name && s.Check == check && s.Target.Equals(target))
-                    ?? new CheckedService(service.Name, check, target, service.Pending is null ? StateOf(record, service.Name) : null)
+                if (!former.TryGetValue(service.Name, out CheckedService? one) || one.Check != check || !one.Target.Equals(target))
+                {
+                    // A thousand new nodes are not checked at the same moment, but the services at one port are.
+                    if (delays.TryAdd(target, started))
+                        started++;
+                    one = new CheckedService(service.Name, check, target, service.Pending is null ? StateOf(record, service.Name) : null)
                     {
                         AwaitedBy = service.Pending is null ? 0 : service.CheckChange.Value,
-                        // A thousand new nodes are not checked at the same moment.
-                        NextAt = Now + TimeSpan.FromMilliseconds(started++ % check.IntervalMs),
+                        NextAt = now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs),
                     };
+                }
+
+                one.IsTcp = defined.Protocol == Protocol.Tcp;
                 one.ExpectsHeader = withHeader.Any(s => s.ExpectsHeaderAt(target.Port, record.Port));
                 services.Add(one);
             }
@@ -197,6 +232,11 @@ internal sealed class NodeChecker(
                 _nodes[record.Name] = known = new CheckedNode();
             (known.Record, known.Services) = (record, [.. services]);
         }
+
+        ServiceDefinition[] definitions = [.. state.Services.Values.Select(s => s.Definition).Where(s => served.Contains(s.Name))];
+        foreach (string warning in CheckWarnings.Find(definitions.Except(_served), probe.Secrets))
+            Log.LogWarning("{Warning}", warning);
+        Volatile.Write(ref _served, definitions);
     }
 
     /// <summary>The state that the cluster has agreed on; null if the service does not work.</summary>

@@ -71,25 +71,11 @@ internal sealed class NodeConfig(ClusterMachine machine)
                 && state.StateVersion >= ServiceDefinition.TargetPortSetVersionMin,
             };
             if (definition.HealthCheck is { } check)
-                config.Check = Describe(check);
+                CheckMessages.AddTo(config, check);
             config.Addresses.AddRange(definition.Addresses.Select(a => a.ToString()));
             response.Services.Add(config);
         }
 
         return response;
     }
-
-    private static CheckConfig Describe(ServiceCheck check) => new()
-    {
-        Type = check.Type.ToString().ToLowerInvariant(),
-        Port = check.Port,
-        Path = check.Path,
-        Host = check.Host,
-        Verify = check.Verify,
-        StatusFirst = check.StatusFirst,
-        StatusLast = check.StatusLast,
-        DrainStatus = check.DrainStatus,
-        Send = check.Send,
-        Expect = check.Expect,
-    };
 }

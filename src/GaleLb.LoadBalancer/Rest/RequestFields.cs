@@ -181,6 +181,23 @@ internal static class RequestFields
             writer.WriteBooleanValue(flag);
             return null;
         }
+        if (type == typeof(IReadOnlyDictionary<string, string>))
+        {
+            const string expected = "an object with a text for each name";
+            if (value.ValueKind != JsonValueKind.Object)
+                return expected;
+            HashSet<string> names = new(StringComparer.Ordinal);
+            writer.WriteStartObject();
+            foreach (JsonProperty entry in value.EnumerateObject())
+            {
+                if (Text(entry.Value) is not { } entryText || !names.Add(entry.Name))
+                    return expected;
+                writer.WriteString(entry.Name, entryText);
+            }
+
+            writer.WriteEndObject();
+            return null;
+        }
         if (type != typeof(string) && type.IsAssignableTo(typeof(IEnumerable)))
         {
             writer.WriteStartArray();

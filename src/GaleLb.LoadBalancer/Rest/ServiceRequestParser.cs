@@ -67,7 +67,7 @@ internal sealed class ServiceRequestParser(
             ?? throw Problem.TooNew(
                 stateVersion < scheduler.Implementation().StateVersionMin ? "scheduler"
                 : service.Policy.Any() && stateVersion < ServiceDefinition.PolicyVersionMin ? service.Policy.First().Key
-                : service.HealthCheck is not null && stateVersion < ServiceCheck.VersionMin ? "check"
+                : stateVersion < service.HealthCheck?.StateVersionMin ? "check"
                 : !service.Allow.IsEmpty && stateVersion < ServiceDefinition.ProxyProtocolVersionMin ? "allow"
                 : !service.BackupNodes.IsEmpty && stateVersion < ServiceDefinition.ProxyProtocolVersionMin ? "backup_nodes"
                 : service.SlowStartMs > 0 && stateVersion < SlowStart.VersionMin ? "slow_start"

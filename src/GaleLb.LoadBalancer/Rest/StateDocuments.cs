@@ -88,17 +88,7 @@ internal static class StateDocuments
 
     private static string Duration(long ms) => DurationText.Format(TimeSpan.FromMilliseconds(ms));
 
-    public static CheckFields Of(ServiceCheck check)
-    {
-        bool isHttp = check.Type != CheckType.Tcp;
-        return new CheckFields(
-            Word(check.Type), check.Port == 0 ? null : check.Port, isHttp ? check.Path : null, check.Host.Length > 0 ? check.Host : null,
-            check.Type == CheckType.Https ? check.Verify : null, isHttp ? check.StatusText : null,
-            check.DrainStatus == 0 ? null : check.DrainStatus, check.Send.Length > 0 ? check.Send : null,
-            check.Expect.Length > 0 ? check.Expect : null, Duration(check.IntervalMs), Duration(check.TimeoutMs), check.Rise, check.Fall);
-
-        static string Duration(long ms) => DurationText.Format(TimeSpan.FromMilliseconds(ms));
-    }
+    public static CheckFields Of(ServiceCheck check) => CheckDocuments.Of(check);
 
     private static NodeStateDocument Of(NodeRecord node) => new()
     {

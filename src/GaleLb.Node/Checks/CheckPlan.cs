@@ -13,6 +13,9 @@ namespace GaleLb.Node.Checks;
 internal sealed record PortTarget(string Service, IPEndPoint EndPoint)
 {
     public ServiceCheck Check { get; init; } = ServiceCheck.Default;
+
+    /// <inheritdoc cref="GaleLb.Checks.ProbeTarget.AsksByTcp"/>
+    public bool AsksByTcp { get; init; }
 }
 
 /// <summary>Selects the ports to check if the configuration contains no check: those on which the node's services must listen.</summary>
@@ -20,13 +23,13 @@ internal static class CheckPlan
 {
     /// <param name="services">The services of the cluster.</param>
     /// <param name="own">The node's own address.</param>
-    /// <returns>Empty if no TCP connection can tell whether the services work.</returns>
+    /// <returns>Empty if no check can tell whether the services work.</returns>
     public static ImmutableArray<PortTarget> Ports(NodeOptions options, IReadOnlyCollection<ServiceConfig> services, IPAddress own)
     {
         if (options.HealthCheck.Tcp is { } tcp)
             return [new PortTarget("", new IPEndPoint(tcp.Address ?? own, tcp.Port))];
         ServiceConfig[] mine = Mine(options, services);
-        if (options.Node.ServicePort != 0 && mine.All(service => service.Check is null)
+        if (options.Node.ServicePort != 0 && mine.All(service => CheckConfigReader.Read(service) is null)
             && !mine.Any(service => IsChecked(service) && IsElsewhere(options.Node, service)))
         {
             return mine.Length > 0 && !mine.Any(IsChecked) ? [] : [new PortTarget("", new IPEndPoint(own, options.Node.ServicePort))];
@@ -36,8 +39,7 @@ internal static class CheckPlan
         return
         [
             .. mine
-                .Where(
-                    service => (service.Check is { Port: > 0 } || IsChecked(service)) && service.TargetPort is > 0 and <= ushort.MaxValue)
+                .Where(service => HasCheck(service) && service.TargetPort is > 0 and <= ushort.MaxValue)
                 .OrderBy(service => service.Name, StringComparer.Ordinal)
                 .Select(service => TargetOf(options.Node, service, held, own)),
         ];
@@ -45,25 +47,19 @@ internal static class CheckPlan
 
     private static PortTarget TargetOf(NodeIdentityOptions node, ServiceConfig service, ImmutableArray<IPAddress> held, IPAddress own)
     {
+        ServiceCheck check = CheckConfigReader.Read(service) ?? ServiceCheck.Default;
         // A check of another port is for the node itself, not for the service's address.
-        if (service.Check is { Port: > 0 and <= ushort.MaxValue } elsewhere)
-            return new PortTarget(service.Name, new IPEndPoint(own, (int)elsewhere.Port)) { Check = Read(elsewhere) };
-        PortTarget target = new(service.Name, new IPEndPoint(AddressOf(service, held, own), PortOf(node, service)));
-        return service.Check is { } check ? target with { Check = Read(check) } : target;
+        IPEndPoint target = check.Port > 0 ? new(own, check.Port) : new(AddressOf(service, held, own), PortOf(node, service));
+        return new PortTarget(service.Name, target)
+        {
+            Check = check with { Port = 0 },
+            AsksByTcp = check.Type == CheckType.Dns && service.Protocol == "tcp",
+        };
     }
 
-    private static ServiceCheck Read(CheckConfig check) => new()
-    {
-        Type = check.Type switch { "http" => CheckType.Http, "https" => CheckType.Https, _ => CheckType.Tcp },
-        Path = check.Path,
-        Host = check.Host,
-        Verify = check.Verify,
-        StatusFirst = (ushort)check.StatusFirst,
-        StatusLast = (ushort)check.StatusLast,
-        DrainStatus = (ushort)check.DrainStatus,
-        Send = check.Send,
-        Expect = check.Expect,
-    };
+    /// <summary>Whether the cluster's check of a service, or else a connection, can tell that it works.</summary>
+    public static bool HasCheck(ServiceConfig service) =>
+        IsChecked(service) || CheckConfigReader.Read(service) is { Port: > 0 } or { SpeaksUdp: true };
 
     /// <summary>The ports of this node's TCP services that use its load. A load from a program or URL is for all ports.</summary>
     public static ImmutableArray<PortRange> LoadPorts(NodeOptions options, IReadOnlyCollection<ServiceConfig> services)

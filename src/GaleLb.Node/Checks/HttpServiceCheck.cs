@@ -10,9 +10,8 @@ using GaleLb.State.Services;
 namespace GaleLb.Node.Checks;
 
 /// <summary>Passes when a GET request is answered with a status from 200 to 399.</summary>
-/// <param name="own">See <see cref="ServiceProbe.RunAsync"/>.</param>
 /// <param name="proxyPorts">Ports whose servers expect a PROXY protocol header.</param>
-internal sealed class HttpServiceCheck(Uri target, ImmutableArray<IPAddress> own, ImmutableArray<PortRange> proxyPorts) : IServiceCheck
+internal sealed class HttpServiceCheck(Uri target, ServiceProbe probe, ImmutableArray<PortRange> proxyPorts) : IServiceCheck
 {
     /// <summary>The certificate is for the service's public names, which this URL need not contain.</summary>
     private readonly ServiceCheck _check = new()
@@ -29,13 +28,15 @@ internal sealed class HttpServiceCheck(Uri target, ImmutableArray<IPAddress> own
         bool expectsHeader = proxyPorts.Any(ports => ports.Contains(target.Port));
         try
         {
-            // A lookup that has begun ignores the token.
-            IPAddress[] addresses = await Dns.GetHostAddressesAsync(target.DnsSafeHost, cancellationToken).WaitAsync(cancellationToken);
+            // A lookup refuses 0.0.0.0, which curl and Linux take for this machine. One that has begun ignores the token.
+            IPAddress[] addresses = IPAddress.TryParse(target.DnsSafeHost, out IPAddress? literal)
+                ? [Specified(literal)]
+                : await Dns.GetHostAddressesAsync(target.DnsSafeHost, cancellationToken).WaitAsync(cancellationToken);
             // A name can have several addresses, as localhost has, and the service may listen on one of them.
             foreach (IPAddress address in addresses)
             {
-                CheckResult result = await ServiceProbe.RunAsync(
-                    _check, new IPEndPoint(address, target.Port), own, expectsHeader, cancellationToken);
+                CheckResult result = await probe.RunAsync(
+                    new ProbeTarget(_check, new IPEndPoint(address, target.Port)) { ExpectsHeader = expectsHeader }, cancellationToken);
                 if (result.Outcome == CheckOutcome.Passed)
                     return ServiceReport.Serving;
                 failures.Add(result.Detail);
@@ -48,4 +49,7 @@ internal sealed class HttpServiceCheck(Uri target, ImmutableArray<IPAddress> own
 
         return new ServiceReport(ServingStatus.NotServing, [], string.Join("; ", failures));
     }
+
+    private static IPAddress Specified(IPAddress address) =>
+        address.Equals(IPAddress.Any) ? IPAddress.Loopback : address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : address;
 }

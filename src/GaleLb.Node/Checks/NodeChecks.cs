@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Checks;
 using GaleLb.Configuration.Options;
 using GaleLb.DataPlane;
 using GaleLb.Node.Forwarding;
@@ -19,6 +20,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
 {
     // Kept when the ports change, so that services that are still checked in the same way keep their counts.
     private readonly ConsecutiveFailures _failures = new(options.HealthCheck.Fall, log);
+    private readonly CheckSecrets _secrets = new(options.Security.SecretsDirectory);
     private ImmutableArray<PortTarget> _ports;
     private ImmutableArray<IPAddress> _own;
     private ImmutableArray<PortRange> _proxyPorts;
@@ -56,12 +58,13 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
 
     private Running Start(HealthCheckOptions settings)
     {
+        ServiceProbe probe = new(_secrets, time) { Own = _own };
         IServiceCheck check = settings switch
         {
-            { Http: { } target } => new HttpServiceCheck(target, _own, _proxyPorts),
+            { Http: { } target } => new HttpServiceCheck(target, probe, _proxyPorts),
             { Exec.IsEmpty: false } => new ExecServiceCheck(settings.Exec),
-            // UDP services alone have no port to connect to: the node counts as serving while it runs.
-            _ => new PortServiceCheck(_ports, _own, _proxyPorts),
+            // Without ports, as with UDP services that have no check, the node counts as serving while it runs.
+            _ => new PortServiceCheck(_ports, probe, _proxyPorts),
         };
         ImmutableArray<string> services = [.. _ports.Select(port => port.Service)];
         return new Running(check, settings, time, result => _failures.Count(result, services), changed);

@@ -1,15 +1,28 @@
+using System.Collections.Immutable;
 using System.Globalization;
 
 namespace GaleLb.State.Services;
 
 public enum CheckType : byte
 {
-    /// <summary>A connection succeeds. Optionally, the node answers a text.</summary>
+    /// <summary>A connection succeeds. Optionally, the node answers as expected.</summary>
     Tcp = 0,
 
-    /// <summary>A GET request is answered with an expected status.</summary>
+    /// <summary>A request is answered with an expected status.</summary>
     Http = 1,
     Https = 2,
+
+    /// <summary>As <see cref="Tcp"/>, after a TLS handshake.</summary>
+    Tls = 3,
+
+    /// <summary>Datagrams are answered as expected, or at least not refused.</summary>
+    Udp = 4,
+
+    /// <summary>A query is answered with a record.</summary>
+    Dns = 5,
+
+    /// <summary>A login at MySQL or MariaDB succeeds.</summary>
+    MySql = 6,
 }
 
 /// <summary>
@@ -19,14 +32,42 @@ public sealed record ServiceCheck
 {
     /// <summary>The first state version that stores checks.</summary>
     public const uint VersionMin = 6;
+
+    /// <summary>The first state version that stores checks with <see cref="IsExtended"/>.</summary>
+    public const uint ExtendedVersionMin = 7;
     public const int TextMax = 1024;
+    public const int StepsMax = 32;
+    public const int HeadersMax = 16;
     public const int CountMax = 100;
     public const long IntervalMsMax = 3_600_000;
+
+    /// <summary>Stands for the password in texts to send and in the values of headers.</summary>
+    public const string PasswordMark = "{password}";
 
     /// <summary>The check of TCP services without another one.</summary>
     public static readonly ServiceCheck Default = new();
 
+    /// <summary>The names of the types in files, requests and messages. The first is the default.</summary>
+    public static readonly ImmutableArray<(string Name, CheckType Value)> Types =
+        [.. Enum.GetValues<CheckType>().Select(type => (type.ToString().ToLowerInvariant(), type))];
+
+    /// <summary>The types of DNS records that a check can ask for, with their numbers. The first is the default.</summary>
+    public static readonly ImmutableArray<(string Name, ushort Value)> QueryTypes =
+        [("A", 1), ("AAAA", 28), ("CNAME", 5), ("MX", 15), ("NS", 2), ("PTR", 12), ("SOA", 6), ("SRV", 33), ("TXT", 16)];
+
+    private readonly ComparedList<CheckStep> _steps = new([]);
+    private readonly ComparedList<CheckHeader> _headers = new([]);
+
     public CheckType Type { get; init; }
+
+    public string TypeName => Types[(int)Type].Name;
+
+    public bool IsHttp => Type is CheckType.Http or CheckType.Https;
+
+    public bool UsesTls => Type is CheckType.Https or CheckType.Tls;
+
+    /// <summary>Whether the check can test the port of a UDP service.</summary>
+    public bool SpeaksUdp => Type is CheckType.Udp or CheckType.Dns;
 
     /// <summary>0 for the port on which the node receives the service's packets.</summary>
     public ushort Port { get; init; }
@@ -48,8 +89,47 @@ public sealed record ServiceCheck
     /// <summary>The text to send after connecting; empty for none.</summary>
     public string Send { get; init; } = "";
 
-    /// <summary>The text that the answer must contain; empty for none.</summary>
+    /// <summary>The text that the answer or the body must contain, or a value in the result of an SQL query; empty for none.</summary>
     public string Expect { get; init; } = "";
+
+    /// <summary>A dialogue in place of <see cref="Send"/> and <see cref="Expect"/>.</summary>
+    public ImmutableArray<CheckStep> Steps
+    {
+        get => _steps.Items;
+        init => _steps = new(value);
+    }
+
+    public string Method { get; init; } = "GET";
+
+    /// <summary>Sorted by name, because neither TOML nor JSON gives their order a meaning.</summary>
+    public ImmutableArray<CheckHeader> Headers
+    {
+        get => _headers.Items;
+        init => _headers = new([.. value.OrderBy(header => header.Name, StringComparer.Ordinal)]);
+    }
+
+    /// <summary>The name to look up in DNS, or an SQL statement; empty for none.</summary>
+    public string Query { get; init; } = "";
+
+    /// <summary>One of <see cref="QueryTypes"/>.</summary>
+    public ushort QueryType { get; init; } = 1;
+
+    public string QueryTypeName => QueryTypes.FirstOrDefault(type => type.Value == QueryType).Name ?? "";
+
+    /// <summary>The user of a login, or of HTTP's basic authentication; empty for none.</summary>
+    public string User { get; init; } = "";
+
+    /// <summary>The name of a file in the directory of secrets of the machine that checks; empty for none.</summary>
+    public string PasswordFile { get; init; } = "";
+
+    /// <inheritdoc cref="PasswordFile"/>
+    public string CaFile { get; init; } = "";
+
+    /// <inheritdoc cref="PasswordFile"/>
+    public string CertFile { get; init; } = "";
+
+    /// <inheritdoc cref="PasswordFile"/>
+    public string KeyFile { get; init; } = "";
     public long IntervalMs { get; init; } = 2_000;
     public long TimeoutMs { get; init; } = 1_000;
 
@@ -59,34 +139,23 @@ public sealed record ServiceCheck
     /// <summary>The number of failed checks in a row after which it gets none.</summary>
     public byte Fall { get; init; } = 3;
 
+    /// <summary>The files that the check reads, each with its key.</summary>
+    public IEnumerable<(string Field, string Name)> Files =>
+        new (string Field, string Name)[]
+        {
+            ("password_file", PasswordFile), ("ca_file", CaFile), ("cert_file", CertFile), ("key_file", KeyFile),
+        }.Where(file => file.Name.Length > 0);
+
+    /// <summary>Whether the check needs more than state version 6 can store, and than the nodes of its release can run.</summary>
+    public bool IsExtended =>
+        Type > CheckType.Https || (IsHttp && Expect.Length > 0) || !Steps.IsEmpty || Method != Default.Method || !Headers.IsEmpty
+        || Query.Length > 0 || QueryType != Default.QueryType || User.Length > 0 || Files.Any();
+
+    /// <summary>The first state version that can store this check.</summary>
+    public uint StateVersionMin => IsExtended ? ExtendedVersionMin : VersionMin;
+
     /// <summary>Returns the invalid field and the reason; null if the check is valid.</summary>
-    public (string Field, string Message)? Check()
-    {
-        bool isHttp = Type != CheckType.Tcp;
-        if (isHttp && (Path is not ['/', ..] || Path.Length > TextMax || Path.Any(c => c is <= ' ' or > '~')))
-            return ("path", $"a path that begins with / expected, of at most {TextMax} ASCII characters without spaces; not \"{Path}\"");
-        if (Host.Length > 253 || !Host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'))
-            return ("host", $"a host name expected, without a port; not \"{Host}\"");
-        if (StatusFirst < 100 || StatusLast > 599 || StatusLast < StatusFirst)
-            return ("status", $"a status from 100 to 599, or a range such as \"200-399\", expected; not {StatusText}");
-        if (DrainStatus is not 0 and (< 100 or > 599))
-            return ("drain_status", $"a status from 100 to 599 expected, not {DrainStatus}");
-        if (Send.Length > TextMax || Expect.Length > TextMax)
-            return (Send.Length > TextMax ? "send" : "expect", $"at most {TextMax} characters expected");
-        if (!isHttp && (Path != "/" || Host.Length > 0 || !Verify || StatusText != Default.StatusText || DrainStatus != 0))
-            return ("type", "path, host, verify, status and drain_status are for the types \"http\" and \"https\"");
-        if (isHttp && (Send.Length > 0 || Expect.Length > 0))
-            return ("type", "send and expect are for the type \"tcp\"");
-        if (Type == CheckType.Http && !Verify)
-            return ("verify", "certificates are for the type \"https\"");
-        if (IntervalMs is < 100 or > IntervalMsMax)
-            return ("interval", $"from 100 ms to 1 h expected, not {IntervalMs} ms");
-        if (TimeoutMs < 10 || TimeoutMs > IntervalMs)
-            return ("timeout", $"from 10 ms to the interval of {IntervalMs} ms expected, not {TimeoutMs} ms");
-        if (Rise is < 1 or > CountMax || Fall is < 1 or > CountMax)
-            return (Rise is < 1 or > CountMax ? "rise" : "fall", $"from 1 to {CountMax} expected");
-        return null;
-    }
+    public (string Field, string Message)? Check() => CheckValidation.FindFault(this);
 
     public string StatusText => StatusFirst == StatusLast
         ? StatusFirst.ToString(CultureInfo.InvariantCulture)
@@ -95,7 +164,7 @@ public sealed record ServiceCheck
     /// <summary>Lists all fields that differ from the defaults, as in a configuration file. Replicas compare this text.</summary>
     public override string ToString()
     {
-        List<string> fields = [$"type = \"{Type.ToString().ToLowerInvariant()}\""];
+        List<string> fields = [$"type = \"{TypeName}\""];
         Add("port", Port, Default.Port);
         Add("path", Path, Default.Path);
         Add("host", Host, Default.Host);
@@ -104,6 +173,18 @@ public sealed record ServiceCheck
         Add("drain_status", DrainStatus, Default.DrainStatus);
         Add("send", Send, Default.Send);
         Add("expect", Expect, Default.Expect);
+        if (!Steps.IsEmpty)
+            fields.Add($"steps = [{string.Join(", ", Steps.Select(step => $"{{ {step.Key} = {Quote(step.Text)} }}"))}]");
+        Add("method", Method, Default.Method);
+        if (!Headers.IsEmpty)
+            fields.Add($"headers = {{ {string.Join(", ", Headers.Select(header => $"{header.Name} = {Quote(header.Value)}"))} }}");
+        if (Query.Length > 0)
+            fields.Add($"query = {Quote(Query)}");
+        Add("query_type", QueryTypeName, Default.QueryTypeName);
+        if (User.Length > 0)
+            fields.Add($"user = {Quote(User)}");
+        foreach ((string field, string name) in Files)
+            Add(field, name, "");
         Add("interval_ms", IntervalMs, Default.IntervalMs);
         Add("timeout_ms", TimeoutMs, Default.TimeoutMs);
         Add("rise", Rise, Default.Rise);
@@ -118,5 +199,21 @@ public sealed record ServiceCheck
                     value is string text ? $"{name} = \"{text}\"" : string.Create(CultureInfo.InvariantCulture, $"{name} = {value}"));
             }
         }
+    }
+
+    private static string Quote(string text) => '"' + string.Concat(text.Select(c => c switch
+    {
+        '"' or '\\' => $"\\{c}",
+        '\r' => "\\r",
+        '\n' => "\\n",
+        _ => char.IsControl(c) ? string.Create(CultureInfo.InvariantCulture, $"\\u{(int)c:X4}") : c.ToString(),
+    })) + '"';
+
+    /// <summary>Lets the record compare the items of a list.</summary>
+    private readonly record struct ComparedList<T>(ImmutableArray<T> Items)
+    {
+        public bool Equals(ComparedList<T> other) => Items.SequenceEqual(other.Items);
+
+        public override int GetHashCode() => Items.Length;
     }
 }

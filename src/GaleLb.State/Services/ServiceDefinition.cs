@@ -83,8 +83,9 @@ public sealed partial record ServiceDefinition(
     public ServiceCheck? EffectiveCheck => HealthCheck ?? (IsCheckable ? ServiceCheck.Default : null);
 
     /// <summary>Why the check needs a port; null if it has one, or can use that of the service.</summary>
-    public string? CheckPortFault =>
-        HealthCheck is { Port: 0 } && !IsCheckable ? "a port is expected, because the service has no single TCP port" : null;
+    public string? CheckPortFault => HealthCheck is { Port: 0 } check && !IsCheckable && (IsRange || !check.SpeaksUdp)
+        ? "a port is expected, because the service has no single TCP port"
+        : null;
 
     private bool IsCheckable => Protocol == Protocol.Tcp && !IsRange;
 
@@ -100,7 +101,7 @@ public sealed partial record ServiceDefinition(
 
     /// <summary>The first state version that can store this definition.</summary>
     public uint StateVersionMin => Math.Max(
-        Scheduler.Implementation().StateVersionMin,
+        Math.Max(Scheduler.Implementation().StateVersionMin, HealthCheck?.StateVersionMin ?? 1),
         HasPolicy ? PolicyVersionMin
         : NeedsVersion6 ? ProxyProtocolVersionMin : IsRange ? RangeVersionMin : NeedsFlags ? TargetPortSetVersionMin : 1);
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using GaleLb.Checks;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -66,7 +67,8 @@ public sealed class CheckReportTests : IAsyncDisposable
         _side.Replica.Apply(new DefineNode(new NodeDefinition("refusing", Refusing, 0, 100, ["web"]))).IsOk.Should().BeTrue();
         _side.Replica.Role = RaftRole.Follower;
         await using NodeChecker checker = new(
-            _side.Machine, _side.Observations, isAllowed, () => 0, () => TimeSpan.Zero, _side.Time, NullLogger<NodeChecker>.Instance);
+            _side.Machine, _side.Observations, new ServiceProbe(new CheckSecrets("/nonexistent"), _side.Time), isAllowed, () => 0,
+            () => TimeSpan.Zero, _side.Time, NullLogger<NodeChecker>.Instance);
 
         await checker.RunOnceAsync(CancellationToken.None);
         // New nodes are not checked at the same moment.

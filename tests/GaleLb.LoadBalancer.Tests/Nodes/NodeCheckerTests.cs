@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using GaleLb.Checks;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
@@ -45,6 +46,61 @@ public sealed class NodeCheckerTests : IDisposable
     public Task Round_CheckOfAPortWithoutProxyProtocol_HasNoHeader() =>
         CheckAsync(
             Get, Service("web", 443) with { ProxyProtocol = true, HealthCheck = new ServiceCheck { Type = CheckType.Http, Port = Port } });
+
+    [Fact]
+    public async Task Round_EqualChecksOfManyServices_RunOnceForAllOfThem()
+    {
+        await using NodeSide side = new();
+        side.Replica.Apply(new RaiseStateVersion(NodeDefinition.VersionMin)).IsOk.Should().BeTrue();
+        string[] names = [.. Enumerable.Range(1, 20).Select(n => $"web-{n}").Order(StringComparer.Ordinal)];
+        foreach ((int index, string name) in names.Index())
+        {
+            ServiceCheck check = new() { Port = Port, Send = index == 0 ? "B" : "A", Expect = "+", Fall = (byte)(1 + (index % 3)) };
+            side.Replica.Apply(new AddService(Service(name, (ushort)(1000 + index)) with { HealthCheck = check })).IsOk.Should().BeTrue();
+        }
+
+        side.Replica.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Loopback, 0, 100, [.. names]))).IsOk.Should().BeTrue();
+
+        await side.Checker.RunOnceAsync(CancellationToken.None);
+        for (int connections = 0; connections < 2; connections++)
+        {
+            using Socket accepted = await _server.AcceptSocketAsync();
+            byte[] request = new byte[1];
+            await accepted.ReceiveAsync(request);
+            await accepted.SendAsync(request[0] == 'A' ? "+"u8.ToArray() : "-"u8.ToArray());
+        }
+
+        await side.Time.UntilAsync(() => names.All(name => side.Checker.FindLastResult("db", name) is not null));
+        names.Where(name => side.Checker.FindLastResult("db", name) != CheckResult.Passed).Should().Equal(names[0]);
+        _server.Pending().Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Warnings_ServicesThatCannotBeChecked_AreNamedIfTheyHaveDefinedNodes()
+    {
+        await using NodeSide side = new();
+        side.Replica.Apply(new RaiseStateVersion(ServiceCheck.ExtendedVersionMin)).IsOk.Should().BeTrue();
+        ServiceDefinition udp = Service("log", Port) with { Protocol = Protocol.Udp };
+        ServiceCheck login = new() { Type = CheckType.MySql, User = "check", PasswordFile = "db" };
+        foreach (ServiceDefinition service in new[]
+        {
+            udp, Service("db", Port) with { HealthCheck = login }, Service("others", 1) with { Protocol = Protocol.Udp },
+        })
+        {
+            side.Replica.Apply(new AddService(service)).IsOk.Should().BeTrue();
+        }
+
+        side.Replica.Apply(new DefineNode(new NodeDefinition("a", IPAddress.Loopback, 0, 100, ["db", "log"]))).IsOk.Should().BeTrue();
+        await side.Checker.RunOnceAsync(CancellationToken.None);
+
+        side.Checker.Warnings.Should().SatisfyRespectively(
+            first => first.Should().StartWith("This replica cannot check service db: password_file /nonexistent/db is missing"),
+            second => second.Should().StartWith("The UDP service log has no check"));
+
+        side.Replica.Apply(new ReplaceService(udp with { HealthCheck = new ServiceCheck { Type = CheckType.Udp } })).IsOk.Should().BeTrue();
+        await side.Checker.RunOnceAsync(CancellationToken.None);
+        side.Checker.Warnings.Should().ContainSingle();
+    }
 
     [Fact]
     public void TurnOf_NumberedNodes_AreSpreadOverTheInterval()

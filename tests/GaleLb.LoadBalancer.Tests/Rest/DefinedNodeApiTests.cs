@@ -79,7 +79,7 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("""{"type":"ping"}""", 422, "check.type", "tcp or http or https expected, not \"ping\"")]
+    [InlineData("""{"type":"ping"}""", 422, "check.type", "tcp or http or https or * expected, not \"ping\"")]
     [InlineData("""{"type":"http","path":"http://10.0.0.9/"}""", 422, "check.path", "a path that begins with / expected*")]
     [InlineData("""{"type":"http","host":"10.0.0.9:80"}""", 422, "check.host", "a host name expected, without a port; not \"10.0.0.9:80\"")]
     [InlineData("""{"fall":"many"}""", 422, "check.fall", "a whole number expected, not \"many\"")]

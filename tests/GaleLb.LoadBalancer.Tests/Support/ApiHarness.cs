@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using GaleLb.Checks;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Addresses;
@@ -71,8 +72,8 @@ internal sealed class ApiHarness : IAsyncDisposable
                 Time),
         };
         _nodes = new NodesModule(
-            _cluster, new NodeAccess([IPNetwork.Parse("10.98.0.0/16")], null, Refusals), () => TimeSpan.Zero, Time,
-            NullLoggerFactory.Instance);
+            _cluster, new NodeAccess([IPNetwork.Parse("10.98.0.0/16")], null, Refusals), new CheckSecrets("/nonexistent"),
+            () => TimeSpan.Zero, Time, NullLoggerFactory.Instance);
         RestOptions rest = new()
         {
             Listeners = [new ApiListener(new IPEndPoint(IPAddress.Loopback, 0), tls)],

@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Checks;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Cluster;
@@ -61,8 +62,8 @@ internal sealed class NodeSide : IAsyncDisposable
                 (_, _) => Task.CompletedTask, Time),
         };
         _nodes = new NodesModule(
-            _cluster, new NodeAccess(null, null, new Refusals(NullLogger<Refusals>.Instance)), () => Lag, Time,
-            new LoggerFactoryOf<LeaderLoop>(Told));
+            _cluster, new NodeAccess(null, null, new Refusals(NullLogger<Refusals>.Instance)), new CheckSecrets("/nonexistent"),
+            () => Lag, Time, new LoggerFactoryOf<LeaderLoop>(Told));
         Contact.Set(true, TimeSpan.Zero);
         _cluster.Connect();
         if (founded)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using GaleLb.Checks;
 using GaleLb.DataPlane;
 using GaleLb.Node.Checks;
 using GaleLb.Node.Heartbeats;
@@ -34,12 +35,12 @@ public sealed class ServiceChecksTests : IDisposable
 
     [Fact]
     public async Task Tcp_PortOpen_Passes() =>
-        (await CheckAsync(new PortServiceCheck([new PortTarget("", Open)], [], []))).Should().Be(ServiceReport.Serving);
+        (await CheckAsync(new PortServiceCheck([new PortTarget("", Open)], Probe(), []))).Should().Be(ServiceReport.Serving);
 
     [Fact]
     public async Task Tcp_PortClosed_FailsAndNamesIt()
     {
-        ServiceReport report = await CheckAsync(new PortServiceCheck([new PortTarget("", _closed)], [], []));
+        ServiceReport report = await CheckAsync(new PortServiceCheck([new PortTarget("", _closed)], Probe(), []));
 
         report.Status.Should().Be(ServingStatus.NotServing);
         report.Detail.Should().Contain(_closed.ToString());
@@ -49,7 +50,7 @@ public sealed class ServiceChecksTests : IDisposable
     public async Task Tcp_OneOfTwoClosed_NamesItsService()
     {
         ServiceReport report = await CheckAsync(
-            new PortServiceCheck([new PortTarget("mail", _closed), new PortTarget("web", Open)], [], []));
+            new PortServiceCheck([new PortTarget("mail", _closed), new PortTarget("web", Open)], Probe(), []));
 
         report.Status.Should().Be(ServingStatus.Serving);
         report.NotServing.Should().Equal("mail");
@@ -59,7 +60,7 @@ public sealed class ServiceChecksTests : IDisposable
     public async Task Tcp_AllClosed_IsTheWholeNode()
     {
         ServiceReport report = await CheckAsync(
-            new PortServiceCheck([new PortTarget("mail", _closed), new PortTarget("web", _closed)], [], []));
+            new PortServiceCheck([new PortTarget("mail", _closed), new PortTarget("web", _closed)], Probe(), []));
 
         report.Status.Should().Be(ServingStatus.NotServing);
         report.NotServing.Should().BeEmpty();
@@ -69,7 +70,7 @@ public sealed class ServiceChecksTests : IDisposable
     [Fact]
     public async Task Tcp_NoAnswerInTime_NamesThePort()
     {
-        ServiceReport report = await new PortServiceCheck([new PortTarget("mail", Open)], [], [])
+        ServiceReport report = await new PortServiceCheck([new PortTarget("mail", Open)], Probe(), [])
             .CheckAsync(new CancellationToken(canceled: true));
 
         report.Should().Match<ServiceReport>(
@@ -85,7 +86,7 @@ public sealed class ServiceChecksTests : IDisposable
     public async Task Http_Answer_DecidesByStatus(string head, bool passes)
     {
         Task served = ServeAsync(head);
-        HttpServiceCheck check = new(new Uri($"http://{Open}/health"), [], []);
+        HttpServiceCheck check = new(new Uri($"http://{Open}/health"), Probe(), []);
 
         ServiceReport report = await CheckAsync(check);
         await served;
@@ -96,7 +97,7 @@ public sealed class ServiceChecksTests : IDisposable
     [Fact]
     public async Task Http_NobodyListens_Fails()
     {
-        HttpServiceCheck check = new(new Uri($"http://{_closed}/"), [], []);
+        HttpServiceCheck check = new(new Uri($"http://{_closed}/"), Probe(), []);
 
         (await CheckAsync(check)).Status.Should().Be(ServingStatus.NotServing);
     }
@@ -111,9 +112,11 @@ public sealed class ServiceChecksTests : IDisposable
         using TcpListener service = new(own, 0);
         service.Start();
         IPEndPoint target = (IPEndPoint)service.LocalEndpoint;
-        HttpServiceCheck http = new(new Uri($"http://{target}/"), [own], []);
+        HttpServiceCheck http = new(new Uri($"http://{target}/"), Probe(own), []);
         Task<ServiceReport> check = CheckAsync(
-            isHttp ? http : new PortServiceCheck([new PortTarget("", target) { Check = new ServiceCheck { Send = "PING" } }], [own], []));
+            isHttp
+                ? http
+                : new PortServiceCheck([new PortTarget("", target) { Check = new ServiceCheck { Send = "PING" } }], Probe(own), []));
 
         using (Socket accepted = await service.AcceptSocketAsync())
             ((IPEndPoint)accepted.RemoteEndPoint!).Address.Should().Be(own);
@@ -127,13 +130,16 @@ public sealed class ServiceChecksTests : IDisposable
         Task served = ServeAsync("HTTP/1.1 503 Service Unavailable");
 
         ServiceReport report = await CheckAsync(
-            new PortServiceCheck([new PortTarget("mail", _closed), new PortTarget("web", Open) { Check = http }], [], []));
+            new PortServiceCheck([new PortTarget("mail", _closed), new PortTarget("web", Open) { Check = http }], Probe(), []));
         await served;
 
         report.Status.Should().Be(ServingStatus.Serving);
         report.NotServing.Should().Equal("mail", "web");
         report.Draining.Should().Equal("web");
     }
+
+    private static ServiceProbe Probe(params IPAddress[] own) =>
+        new(new CheckSecrets("/nonexistent"), TimeProvider.System) { Own = [.. own] };
 
     private Task ServeAsync(string head) => Task.Run(async () =>
     {
@@ -149,8 +155,8 @@ public sealed class ServiceChecksTests : IDisposable
     public async Task Check_OfAServiceWithProxyProtocol_BeginsWithTheHeaderAndEndsWithoutReset(bool isHttp)
     {
         PortRange port = new((ushort)Open.Port, (ushort)Open.Port);
-        HttpServiceCheck http = new(new Uri($"http://{Open}/"), [], [port]);
-        PortServiceCheck tcp = new([new PortTarget("", Open) { Check = new ServiceCheck { Send = "PING" } }], [], [port]);
+        HttpServiceCheck http = new(new Uri($"http://{Open}/"), Probe(), [port]);
+        PortServiceCheck tcp = new([new PortTarget("", Open) { Check = new ServiceCheck { Send = "PING" } }], Probe(), [port]);
         Task<ServiceReport> check = CheckAsync(isHttp ? http : tcp);
 
         using Socket accepted = await _open.AcceptSocketAsync();

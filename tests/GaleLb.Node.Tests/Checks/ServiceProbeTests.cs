@@ -11,6 +11,7 @@ namespace GaleLb.Node.Tests.Checks;
 public sealed class ServiceProbeTests : IDisposable
 {
     private readonly TcpListener _server = new(IPAddress.Loopback, 0);
+    private readonly ServiceProbe _probe = new(new CheckSecrets("/nonexistent"), TimeProvider.System);
 
     public ServiceProbeTests() => _server.Start();
 
@@ -65,8 +66,8 @@ public sealed class ServiceProbeTests : IDisposable
         using CertificatesWithUrls urls = new(withIntermediate);
         IPEndPoint server = urls.Serve("up");
 
-        CheckResult result = await ServiceProbe.RunAsync(
-            new ServiceCheck { Type = CheckType.Https, Verify = verify }, server, [], expectsHeader: false, CancellationToken.None);
+        CheckResult result = await _probe.RunAsync(
+            new ProbeTarget(new ServiceCheck { Type = CheckType.Https, Verify = verify }, server), CancellationToken.None);
 
         urls.Fetches.Should().Be(0);
         result.Outcome.Should().Be(verify ? CheckOutcome.Failed : CheckOutcome.Passed);
@@ -82,7 +83,7 @@ public sealed class ServiceProbeTests : IDisposable
         int unseen = 0;
         for (int n = 0; n < 20; n++)
         {
-            (await ServiceProbe.RunAsync(ServiceCheck.Default, Target, [], expectsHeader, CancellationToken.None))
+            (await _probe.RunAsync(new ProbeTarget(ServiceCheck.Default, Target) { ExpectsHeader = expectsHeader }, CancellationToken.None))
                 .Should().Be(CheckResult.Passed);
             if (_server.Pending())
                 (await _server.AcceptSocketAsync()).Dispose();
@@ -99,7 +100,7 @@ public sealed class ServiceProbeTests : IDisposable
         using LocalPort port = new();
         IPEndPoint closed = new(IPAddress.Loopback, port.Number);
 
-        CheckResult result = await ServiceProbe.RunAsync(ServiceCheck.Default, closed, [], expectsHeader: false, CancellationToken.None);
+        CheckResult result = await _probe.RunAsync(new ProbeTarget(ServiceCheck.Default, closed), CancellationToken.None);
 
         result.Outcome.Should().Be(CheckOutcome.Failed);
     }
@@ -110,8 +111,7 @@ public sealed class ServiceProbeTests : IDisposable
     public async Task Run_NoAnswerToTheRequest_EndsAtTheTimeoutAndHasReachedTheMachine(CheckType type)
     {
         using CancellationTokenSource timeout = new();
-        Task<CheckResult> check = ServiceProbe.RunAsync(
-            new ServiceCheck { Type = type }, Target, [], expectsHeader: false, timeout.Token);
+        Task<CheckResult> check = _probe.RunAsync(new ProbeTarget(new ServiceCheck { Type = type }, Target), timeout.Token);
         using Socket accepted = await _server.AcceptSocketAsync();
         await accepted.ReceiveAsync(new byte[1]);
 
@@ -120,8 +120,7 @@ public sealed class ServiceProbeTests : IDisposable
         (await check).Should().Be(new CheckResult(CheckOutcome.Failed, $"{Target} accepted a connection, but did not answer in time"));
     }
 
-    private Task<CheckResult> RunAsync(ServiceCheck check) =>
-        ServiceProbe.RunAsync(check, Target, [], expectsHeader: false, CancellationToken.None);
+    private Task<CheckResult> RunAsync(ServiceCheck check) => _probe.RunAsync(new ProbeTarget(check, Target), CancellationToken.None);
 
     /// <summary>Answers one request, and returns it.</summary>
     private async Task<string> ServeAsync(string answer)

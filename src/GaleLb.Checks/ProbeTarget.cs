@@ -1,0 +1,16 @@
+using System.Net;
+using GaleLb.State.Services;
+
+namespace GaleLb.Checks;
+
+/// <summary>One run of a check. Equal targets have equal results, so one run serves them all.</summary>
+public sealed record ProbeTarget(ServiceCheck Check, IPEndPoint EndPoint)
+{
+    /// <summary>Whether the server expects a PROXY protocol header. A check that only connects sends none.</summary>
+    public bool ExpectsHeader { get; init; }
+
+    /// <summary>Whether a DNS query is sent by TCP, as the clients of a TCP service do.</summary>
+    public bool AsksByTcp { get; init; }
+
+    public bool UsesUdp => Check.SpeaksUdp && !(Check.Type == CheckType.Dns && AsksByTcp);
+}

@@ -1,0 +1,190 @@
+using System.Buffers.Binary;
+using System.Text;
+using GaleLb.State.Services;
+
+namespace GaleLb.Checks.Protocols;
+
+/// <summary>
+/// Logs in at MySQL or MariaDB, runs a query if the check has one, and logs out. These servers count connections that end otherwise, and
+/// block the address after some of them.
+/// </summary>
+internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, ProbeConnection connection)
+{
+    /// <summary>CLIENT_LONG_PASSWORD, CLIENT_PROTOCOL_41, CLIENT_SECURE_CONNECTION and CLIENT_PLUGIN_AUTH.</summary>
+    private const uint Capabilities = 0x1 | 0x200 | 0x8000 | 0x80000;
+    private const byte ProtocolVersion = 10, Utf8Mb4 = 45;
+    private const byte Ok = 0x00, MoreData = 0x01, Null = 0xFB, EndOrSwitch = 0xFE, Error = 0xFF;
+    private const byte Quit = 0x01, Query = 0x03;
+
+    /// <summary>The messages of caching_sha2_password.</summary>
+    private const byte AskForKey = 2, PasswordIsCached = 3, PasswordIsNeeded = 4;
+
+    private const int NonceBytes = 20;
+
+    private byte _sequence;
+
+    public async Task<CheckResult> RunAsync()
+    {
+        try
+        {
+            await LogInAsync();
+            try
+            {
+                if (target.Check.Query.Length > 0)
+                    await QueryAsync(target.Check);
+            }
+            finally
+            {
+                if (!connection.HasTimedOut)
+                    await CommandAsync([Quit]);
+            }
+
+            return CheckResult.Passed;
+        }
+        catch (InvalidDataException error)
+        {
+            return CheckResult.Failed($"{target.EndPoint} {error.Message}");
+        }
+    }
+
+    private async Task LogInAsync()
+    {
+        byte[] greeting = await ReadAsync();
+        // The server's version ends with a zero. The nonce follows in two parts, and then the name of the login method.
+        int at = Array.IndexOf(greeting, (byte)0) + 1;
+        if (greeting[0] != ProtocolVersion || at == 0 || greeting.Length < at + 44)
+            throw Unexpected(greeting);
+        byte[] nonce = [.. greeting.AsSpan(at + 4, 8), .. greeting.AsSpan(at + 31, NonceBytes - 8)];
+        string method = TextAt(greeting, at + 44) == MySqlPassword.CachingSha2 ? MySqlPassword.CachingSha2 : MySqlPassword.Native;
+        byte[] proof = Prove(method, nonce), head = new byte[32];
+        BinaryPrimitives.WriteUInt32LittleEndian(head, Capabilities);
+        BinaryPrimitives.WriteUInt32LittleEndian(head.AsSpan(4), ProbeConnection.AnswerBytesMax);
+        head[8] = Utf8Mb4;
+        byte[] user = Encoding.UTF8.GetBytes(target.Check.User);
+        await SendAsync([.. head, .. user, 0, (byte)proof.Length, .. proof, .. Encoding.ASCII.GetBytes(method), 0]);
+        byte[] answer = await ReadAsync();
+        if (answer[0] == EndOrSwitch)
+        {
+            method = TextAt(answer, 1);
+            if (method is not (MySqlPassword.Native or MySqlPassword.CachingSha2) || answer.Length < method.Length + 2 + NonceBytes)
+            {
+                throw new InvalidDataException(
+                    $"asks for the login method {connection.Text.Quote(Encoding.Latin1.GetBytes(method))}; {MySqlPassword.Native} or "
+                    + $"{MySqlPassword.CachingSha2} was expected");
+            }
+
+            nonce = answer.AsSpan(method.Length + 2, NonceBytes).ToArray();
+            await SendAsync(Prove(method, nonce));
+            answer = await ReadAsync();
+        }
+
+        if (answer is [MoreData, PasswordIsNeeded])
+        {
+            await SendAsync([AskForKey]);
+            await SendAsync(MySqlPassword.Encrypt(credentials.Password, nonce, Encoding.ASCII.GetString((await ReadAsync()).AsSpan(1))));
+            answer = await ReadAsync();
+        }
+        else if (answer is [MoreData, PasswordIsCached])
+        {
+            answer = await ReadAsync();
+        }
+
+        if (answer[0] != Ok)
+            throw Unexpected(answer);
+    }
+
+    private byte[] Prove(string method, byte[] nonce)
+    {
+        byte[] proof = MySqlPassword.Prove(method, credentials.Password, nonce);
+        connection.Text.Hide(proof);
+        return proof;
+    }
+
+    private async Task QueryAsync(ServiceCheck check)
+    {
+        await CommandAsync([Query, .. Encoding.UTF8.GetBytes(check.Query)]);
+        byte[] expected = Encoding.UTF8.GetBytes(check.Expect);
+        List<string> first = [];
+        bool isFound = expected.Length == 0;
+        // The descriptions of the columns and the rows each end with a marker.
+        for (int ends = (await ReadAsync())[0] == Ok ? 2 : 0; ends < 2;)
+        {
+            byte[] packet = await ReadAsync();
+            if (packet is [EndOrSwitch, ..] and { Length: < 9 })
+            {
+                ends++;
+            }
+            else if (ends == 1)
+            {
+                List<byte[]?> values = ValuesOf(packet);
+                isFound |= values.Exists(value => value is not null && value.AsSpan().SequenceEqual(expected));
+                first.AddRange(values.Take(4 - first.Count).Select(value => value is null ? "NULL" : connection.Text.Quote(value)));
+            }
+        }
+
+        if (!isFound)
+        {
+            throw new InvalidDataException(
+                $"answered the query with {(first.Count == 0 ? "no row" : string.Join(", ", first))}; {AnswerText.Quote(check.Expect)} "
+                + "was expected");
+        }
+    }
+
+    /// <summary>Splits a row. Each value begins with its length, in one byte or, after 0xFC, in two. Longer ones do not fit.</summary>
+    private List<byte[]?> ValuesOf(byte[] row)
+    {
+        List<byte[]?> values = [];
+        for (ReadOnlySpan<byte> rest = row; !rest.IsEmpty;)
+        {
+            (int start, int length) = rest switch
+            {
+                [< Null and var small, ..] => (1, small),
+                [Null, ..] => (1, 0),
+                [0xFC, var low, var high, ..] => (3, low | (high << 8)),
+                _ => throw Unexpected(row),
+            };
+            if (rest.Length < start + length)
+                throw Unexpected(row);
+            values.Add(rest[0] == Null ? null : rest.Slice(start, length).ToArray());
+            rest = rest[(start + length)..];
+        }
+
+        return values;
+    }
+
+    private Task CommandAsync(byte[] payload)
+    {
+        _sequence = 0;
+        return SendAsync(payload);
+    }
+
+    private Task SendAsync(byte[] payload) =>
+        connection.SendAsync((byte[])[(byte)payload.Length, (byte)(payload.Length >> 8), 0, _sequence++, .. payload]);
+
+    /// <summary>Returns the payload of the next packet, which is not empty.</summary>
+    /// <exception cref="InvalidDataException">The server reports an error, or sends something else.</exception>
+    private async Task<byte[]> ReadAsync()
+    {
+        int length = await connection.ReceiveAsync(4) ? BinaryPrimitives.ReadInt32LittleEndian(connection.Received) & 0xFFFFFF : 0;
+        if (length is 0 or > ProbeConnection.AnswerBytesMax || !await connection.ReceiveAsync(4 + length))
+        {
+            throw connection.HasTimedOut && connection.Received.IsEmpty
+                ? new OperationCanceledException()
+                : Unexpected(connection.Received);
+        }
+
+        _sequence = (byte)(connection.Received[3] + 1);
+        byte[] payload = connection.Received.Slice(4, length).ToArray();
+        connection.Consume(4 + length);
+        if (payload is not [Error, var low, var high, .. var message])
+            return payload;
+        // '#' and an SQL state of five characters may precede the text.
+        byte[] text = message is [(byte)'#', _, _, _, _, _, .. var rest] ? rest : message;
+        throw new InvalidDataException($"answered with error {low | (high << 8)}, {connection.Text.Quote(text)}");
+    }
+
+    private InvalidDataException Unexpected(ReadOnlySpan<byte> bytes) =>
+        new($"answered {connection.Text.Quote(bytes)}; a packet of MySQL was expected");
+
+    private static string TextAt(byte[] packet, int start) => Encoding.Latin1.GetString(packet.AsSpan(start)).Split('\0')[0];
+}

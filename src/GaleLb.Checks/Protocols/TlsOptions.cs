@@ -1,0 +1,43 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using GaleLb.Executable;
+using GaleLb.State.Services;
+
+namespace GaleLb.Checks.Protocols;
+
+/// <summary>The TLS handshake of a check.</summary>
+internal static class TlsOptions
+{
+    public static SslClientAuthenticationOptions For(ProbeTarget target, Credentials credentials)
+    {
+        ServiceCheck check = target.Check;
+        string host = check.Host.Length > 0 ? check.Host : target.EndPoint.Address.ToString();
+        return new SslClientAuthenticationOptions
+        {
+            TargetHost = host,
+            ClientCertificateContext = credentials.Identity,
+            // A resumed session shows no certificate, in either direction.
+            AllowTlsResume = !check.Verify && credentials.Identity is null,
+            CertificateChainPolicy = !check.Verify ? OfflineChainPolicy.TrustingNobody()
+                : credentials.Authorities is { } own ? OfflineChainPolicy.Trusting(own) : OfflineChainPolicy.TrustingTheSystem(),
+            // Verification is off if the operator says so, or if a node checks itself.
+            RemoteCertificateValidationCallback = (_, _, chain, errors) => !check.Verify || errors == SslPolicyErrors.None
+                ? true
+                : throw new AuthenticationException(Describe(check, host, chain, errors)),
+        };
+    }
+
+    private static string Describe(ServiceCheck check, string host, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
+            return "the server sent no certificate";
+        if (!errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
+            return $"the server's certificate is not valid for {host}";
+        X509ChainStatusFlags faults = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, one) => all | one.Status);
+        return (faults & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot)) != X509ChainStatusFlags.NoError
+            ? $"the issuer {AnswerText.Quote(chain.ChainElements[^1].Certificate.Issuer)} is unknown; expected a server that sends its "
+            + $"intermediate certificates, and a root authority {(check.CaFile.Length > 0 ? "in ca_file" : "that this machine trusts")}"
+            : $"the server's certificate is not accepted: {faults}";
+    }
+}

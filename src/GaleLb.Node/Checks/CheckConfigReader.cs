@@ -1,0 +1,39 @@
+using GaleLb.Rpc.V1;
+using GaleLb.State.Services;
+
+namespace GaleLb.Node.Checks;
+
+/// <summary>Reads the check that the cluster has for a service.</summary>
+internal static class CheckConfigReader
+{
+    /// <summary>Returns null for the default. The substitute applies if the check is of a later release than this program.</summary>
+    public static ServiceCheck? Read(ServiceConfig service) =>
+        service.ExtendedCheck is { } extended && ServiceCheck.Types.Any(type => type.Name == extended.Type)
+        && extended.Steps.All(step => CheckStep.Keys.Contains(step.Kind))
+            ? Read(extended)
+            : service.Check is { } basic ? Read(basic) : null;
+
+    private static ServiceCheck Read(CheckConfig check) => new()
+    {
+        Type = ServiceCheck.Types.FirstOrDefault(type => type.Name == check.Type).Value,
+        Port = check.Port <= ushort.MaxValue ? (ushort)check.Port : (ushort)0,
+        Path = check.Path,
+        Host = check.Host,
+        Verify = check.Verify,
+        StatusFirst = (ushort)check.StatusFirst,
+        StatusLast = (ushort)check.StatusLast,
+        DrainStatus = (ushort)check.DrainStatus,
+        Send = check.Send,
+        Expect = check.Expect,
+        Steps = [.. check.Steps.Select(step => new CheckStep((CheckStepKind)CheckStep.Keys.IndexOf(step.Kind), step.Text))],
+        Method = check.Method.Length > 0 ? check.Method : ServiceCheck.Default.Method,
+        Headers = [.. check.Headers.Select(header => new CheckHeader(header.Key, header.Value))],
+        Query = check.Query,
+        QueryType = check.QueryType > 0 ? (ushort)check.QueryType : ServiceCheck.Default.QueryType,
+        User = check.User,
+        PasswordFile = check.PasswordFile,
+        CaFile = check.CaFile,
+        CertFile = check.CertFile,
+        KeyFile = check.KeyFile,
+    };
+}

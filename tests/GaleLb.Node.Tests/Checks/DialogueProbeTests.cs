@@ -1,0 +1,146 @@
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.Checks;
+using GaleLb.Node.Tests.Support;
+using GaleLb.State.Services;
+
+namespace GaleLb.Node.Tests.Checks;
+
+public sealed class DialogueProbeTests : IDisposable
+{
+    private const string Password = "k9!Xq7-Zr2w";
+
+    private static readonly ServiceCheck Redis = new()
+    {
+        PasswordFile = "redis",
+        Steps =
+        [
+            new(CheckStepKind.Send, "AUTH {password}\r\n"), new(CheckStepKind.Expect, "+OK"),
+            new(CheckStepKind.Send, "ROLE\r\n"), new(CheckStepKind.Expect, "master"),
+        ],
+    };
+
+    private readonly ProbedServer _server = new();
+
+    public DialogueProbeTests() => _server.WriteSecret("redis", Password + "\n");
+
+    public void Dispose() => _server.Dispose();
+
+    [Fact]
+    public async Task Run_AllStepsAsExpected_PassesAndEndsWithoutReset()
+    {
+        await _server.BeginAsync(Redis);
+
+        (await _server.ReadAsync("\n")).Should().Be($"AUTH {Password}\r\n");
+        await _server.WriteAsync("+OK\r\n");
+        (await _server.ReadAsync("\n")).Should().Be("ROLE\r\n");
+        await _server.WriteAsync("mas");
+        await _server.WriteAsync("ter" + new string('x', 5000));
+
+        (await _server.Result).Should().Be(CheckResult.Passed);
+        (await _server.ReadAsync()).Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Run_ExpectedTextInAnEarlierAnswer_DoesNotCount()
+    {
+        await _server.BeginAsync(Redis);
+        await _server.ReadAsync("\n");
+        await _server.WriteAsync("+OK master\r\n");
+        await _server.ReadAsync("\n");
+
+        (await _server.EndAsync("slave")).Detail.Should().EndWith("answered \"slave\"; \"master\" was expected in step 4");
+    }
+
+    [Fact]
+    public async Task Run_WrongAnswerOnAnOpenConnection_IsTheReasonAtTheTimeout()
+    {
+        CheckStep[] steps = [new(CheckStepKind.Expect, "a"), new(CheckStepKind.Expect, "+PONG")];
+        await _server.BeginAsync(new ServiceCheck { Steps = [.. steps] });
+        await _server.WriteAsync("a-NOAUTH");
+        await UntilReadAsync();
+
+        (await _server.TimeOutAsync()).Should().Be(
+            new CheckResult(CheckOutcome.Failed, $"{_server.EndPoint} answered \"-NOAUTH\"; \"+PONG\" was expected in step 2"));
+    }
+
+    [Theory]
+    [InlineData($"-ERR unknown 'AUTH {Password}'", "-ERR unknown 'AUTH ***'")]
+    [InlineData("-ERR K9!XQ7-ZR2W", "-ERR ***")]
+    [InlineData("-ERR 'k9!Xq7' 'Zr2w'", "-ERR '***' '***'")]
+    public async Task Run_ServerRepeatsThePassword_HidesIt(string answer, string shown)
+    {
+        await _server.BeginAsync(Redis);
+        await _server.ReadAsync("\n");
+
+        (await _server.EndAsync(answer)).Detail.Should().Contain($"answered \"{shown}\";");
+    }
+
+    [Theory]
+    [InlineData("\u0000\u00fe\u0080", "")]
+    [InlineData("\u00fe" + Password, "answered the bytes fe2a2a2a; \"FE 80\" (hexadecimal) was expected in step 3")]
+    public async Task Run_Bytes_AreSentAndCompared(string answer, string detail)
+    {
+        await _server.BeginAsync(Redis with
+        {
+            Steps = [new(CheckStepKind.Send, "{password}"), new(CheckStepKind.SendHex, "00ff"), new(CheckStepKind.ExpectHex, "FE 80")],
+        });
+
+        (await _server.ReadAsync("\u00ff")).Should().Be(Password + "\u0000\u00ff");
+        (await _server.EndAsync(answer)).Detail.Replace($"{_server.EndPoint} ", "", StringComparison.Ordinal).Should().Be(detail);
+    }
+
+    [Fact]
+    public async Task Run_Udp_WaitsForTheExpectedDatagram()
+    {
+        using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
+        Task<CheckResult> check = RunUdpAsync(server.Client, new() { Send = "ping", Expect = "pong" }, CancellationToken.None);
+
+        UdpReceiveResult request = await server.ReceiveAsync();
+        await server.SendAsync("other"u8.ToArray(), request.RemoteEndPoint);
+        await server.SendAsync("a pong"u8.ToArray(), request.RemoteEndPoint);
+
+        request.Buffer.Should().Equal("ping"u8.ToArray());
+        (await check).Should().Be(CheckResult.Passed);
+    }
+
+    [Theory]
+    [InlineData("", CheckOutcome.Passed)]
+    [InlineData("pong", CheckOutcome.Unreached)]
+    public async Task Run_UdpWithoutAnAnswer_PassesOnlyIfNoneIsExpected(string expect, CheckOutcome outcome)
+    {
+        using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
+        using CancellationTokenSource timeout = new();
+        Task<CheckResult> check = RunUdpAsync(server.Client, new() { Expect = expect }, timeout.Token);
+
+        (await server.ReceiveAsync()).Buffer.Should().BeEmpty();
+        await timeout.CancelAsync();
+
+        (await check).Outcome.Should().Be(outcome);
+    }
+
+    [Fact]
+    public async Task Run_UdpAtAClosedPort_Fails()
+    {
+        // A connected socket keeps the port from other tests, and takes no datagrams of others.
+        using UdpClient closed = new(new IPEndPoint(IPAddress.Loopback, 0));
+        closed.Connect((IPEndPoint)closed.Client.LocalEndPoint!);
+
+        (await RunUdpAsync(closed.Client, new(), CancellationToken.None)).Should().Be(
+            new CheckResult(CheckOutcome.Failed, $"sending to {closed.Client.LocalEndPoint}: Connection refused"));
+    }
+
+    private Task<CheckResult> RunUdpAsync(Socket server, ServiceCheck check, CancellationToken timeout) =>
+        _server.Probe.RunAsync(new ProbeTarget(check with { Type = CheckType.Udp }, (IPEndPoint)server.LocalEndPoint!), timeout);
+
+    /// <summary>Waits until nothing is queued in either direction of the connection.</summary>
+    private async Task UntilReadAsync()
+    {
+        string port = $":{((IPEndPoint)_server.Stream.Socket.RemoteEndPoint!).Port:X4} ", own = $":{_server.EndPoint.Port:X4} ";
+        while ((await File.ReadAllLinesAsync("/proc/self/net/tcp")).Count(line => line.Contains(port, StringComparison.Ordinal)
+            && line.Contains(own, StringComparison.Ordinal) && line.Contains(" 01 00000000:00000000 ", StringComparison.Ordinal)) < 2)
+        {
+            await Task.Delay(5);
+        }
+    }
+}
