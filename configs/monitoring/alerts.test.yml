@@ -26,6 +26,7 @@ tests:
       - { series: 'galelb_data_plane_attached{instance="a"}', values: 1x40 }
       - { series: 'galelb_table_in_kernel{instance="a"}', values: 1x40 }
       - { series: 'galelb_data_plane_unresolved_nodes{instance="a"}', values: 0x40 }
+      - { series: 'galelb_node_source_failing{instance="a",source="db"}', values: 0x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_no_nodes"}', values: 7x40 }
       - { series: 'galelb_packets_total{instance="a",reason="forwarded_l4"}', values: 0+100x40 }
       - { series: 'galelb_flows{instance="a"}', values: 1000x40 }
@@ -62,6 +63,7 @@ tests:
       - { series: 'galelb_service_address_conflict{instance="a",address="203.0.113.10"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
       - { series: 'galelb_raft_log_incomplete{instance="a"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
       - { series: 'galelb_data_plane_unresolved_nodes{instance="a"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
+      - { series: 'galelb_node_source_failing{instance="a",source="db"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
       - { series: 'galelb_nodes{instance="a",state="routable"}', values: "1 _ _ 1 _ _ 1 _ _ 0 _ _ 1 _ _ 1 _ _ 1 _ _ 1 _ _" }
       - { series: 'galelb_nodes{instance="a",state="down"}', values: "0 _ _ 0 _ _ 0 _ _ 1 _ _ 0 _ _ 0 _ _ 0 _ _ 0 _ _" }
     promql_expr_test:
@@ -87,6 +89,7 @@ tests:
       - { series: 'galelb_data_plane_attached{instance="a"}', values: 0x40 }
       - { series: 'galelb_table_in_kernel{instance="a"}', values: 0x40 }
       - { series: 'galelb_data_plane_unresolved_nodes{instance="a"}', values: 1x40 }
+      - { series: 'galelb_node_source_failing{instance="a",source="db"}', values: 1x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_no_nodes"}', values: 0+1x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_table_full"}', values: 0+1x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_ports"}', values: 0+1x40 }
@@ -119,6 +122,7 @@ tests:
           - { labels: '{alertname="GaleLbNoLeaderContact"}', value: 1 }
           - { labels: '{alertname="GaleLbNoNodes"}', value: 1 }
           - { labels: '{alertname="GaleLbNoPorts"}', value: 1 }
+          - { labels: '{alertname="GaleLbNodeSourceFailing"}', value: 1 }
           - { labels: '{alertname="GaleLbNotAttached"}', value: 1 }
           - { labels: '{alertname="GaleLbNotReady"}', value: 1 }
           - { labels: '{alertname="GaleLbRedirectErrors"}', value: 1 }

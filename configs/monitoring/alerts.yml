@@ -136,6 +136,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} finds no MAC address for {{ $value }} nodes"
           description: "galectl status names them. Check the private network."
+      - alert: GaleLbNodeSourceFailing
+        expr: max by (source) (galelb_node_source_failing) == 1
+        for: 90s
+        labels: { severity: warning }
+        annotations:
+          summary: "The nodes of {{ $labels.source }} may be out of date"
+          description: "Its name in DNS or its file cannot be used. galectl status on the leader says why."
       - alert: GaleLbNoNodes
         expr: rate(galelb_packets_total{reason="drop_no_nodes"}[5m]) > 0
         labels: { severity: critical }

@@ -28,15 +28,15 @@ public sealed class NodeSourceTests : BareReplicaTests
         Answer(2, 3);
         int[] others = [.. Cluster.AllReplicas.Remove(leader)];
         await ServeAsync(others, 2, 3);
-        (await NodesAsync(others[0])).Should().Contain((Name(1), "routable", 0), "it keeps its open connections");
+        (await NodesAsync(others[0])).Should().Contain((Name(1), "routable", 0), "the dead replica may forward connections to it");
 
-        web1.Kill();
+        await Replicas.RestartAsync(leader, [$"GALE_NAME_SERVER={Topology.NodeAddress(NameServer)}"]);
         await Eventually.HoldsAsync("the old node is removed", async () => (await NodesAsync(others[1])).All(node => node.Name != Name(1)));
 
         names.Kill();
         await Eventually.HoldsAsync("the leader says that the name server fails", async () =>
-            (await Task.WhenAll(others.Select(replica => Replicas.Api(replica).GetTextAsync("/api/v1/status"))))
-                .Any(status => status.Contains("nodes found: nodes.example: ")));
+            (await Task.WhenAll(Cluster.AllReplicas.Select(replica => Replicas.Api(replica).GetTextAsync("/api/v1/status"))))
+                .Any(status => status.Contains("nodes found: nodes.example (A): ")));
         await ServeAsync(others, 2, 3);
     }
 

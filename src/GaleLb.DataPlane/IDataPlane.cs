@@ -54,6 +54,9 @@ public interface IDataPlane : IDisposable
     /// </summary>
     ImmutableArray<string> ReadUnansweredNodes(TimeSpan silence) => [];
 
+    /// <summary>Finds what is still forwarded to the named nodes; unused ones may be missing. Reads the whole flow table.</summary>
+    IReadOnlyDictionary<string, NodeActivity> ReadActivity(IReadOnlySet<string> nodes) => ImmutableDictionary<string, NodeActivity>.Empty;
+
     /// <summary>Counts packets that this replica has dropped for a blocked range; zeros if the range is not blocked.</summary>
     BlockCounter ReadBlock(ClientPrefix prefix);
 

@@ -127,8 +127,10 @@ public sealed class ConfigurationRuleTests
         "services[0].check.port: a port is expected, because the service has no single TCP port")]
     [InlineData("[[nodes]]\nname = 'a'\n", "lb.toml:7:1: nodes[0].ip: is missing; expected an IP address")]
     [InlineData(
-        "[[nodes]]\nname = 'a'\ndns = 'db.example'\n",
-        "lb.toml:7:1: nodes[0].name_servers: is missing; dns needs at least one server to ask")]
+        "[[nodes]]\nname = 'a'\ndns = 'db.example'\nname_servers = ['0.0.0.0:8600']\n",
+        "nodes[0].name_servers[0]: \"0.0.0.0:8600\" is not one; expected an address such as")]
+    [InlineData("[[nodes]]\nname = 'a'\nfile = '/nodes'\nhold = '1m'\n", "lb.toml:10:8: nodes[0].hold: is only for dns")]
+    [InlineData("[[nodes]]\nname = 'a'\nip = '10.0.0.9'\nfamily = 'ipv4'\n", "lb.toml:10:10: nodes[0].family: is only for dns")]
     [InlineData("[[nodes]]\nname = 'a'\ndns = 'db.example'\nname_servers = []\n", "lb.toml:10:16: nodes[0].name_servers: ")]
     [InlineData(
         "[[nodes]]\nname = 'a'\ndns = 'db.example'\nname_servers = ['ns.example']\n",

@@ -58,6 +58,11 @@ public sealed class ConfigurationValueTests
             name_servers = ["10.0.0.53", "[::1]:8600", "fd00::53"]
             services = ["plain"]
             [[nodes]]
+            name = "web"
+            dns = "web.example.com"
+            family = "ipv6"
+            hold = "30s"
+            [[nodes]]
             name = "other"
             file = "/etc/gale-lb/nodes"
             port = 81
@@ -89,6 +94,12 @@ public sealed class ConfigurationValueTests
             new NodeSource(
                 "api", "_api._tcp.example.com",
                 [IPEndPoint.Parse("10.0.0.53:53"), IPEndPoint.Parse("[::1]:8600"), IPEndPoint.Parse("[fd00::53]:53")], 0, 100, ["plain"]),
+            new NodeSource("web", "web.example.com", [], 0, 100, [])
+            {
+                UsesMachineServers = true,
+                Family = SourceFamily.IPv6,
+                HoldMs = 30_000,
+            },
             new NodeSource("other", "/etc/gale-lb/nodes", [], 81, 100, []) { MaxConnections = 9 },
         ]);
     }

@@ -61,8 +61,7 @@ internal sealed class ImportedNode(string name, IReadOnlyList<(ImportedService S
         {
             setup.Note(
                 First.At,
-                $"{First.Host} is a name; write the server's address into its section, or dns and name_servers in place of ip, and remove "
-                + "the # signs");
+                $"{First.Host} is a name; write the server's address into its section, or dns in place of ip, and remove the # signs");
         }
 
         List<string> lines = ["[[nodes]]", $"name = {TomlLine.Text(Name)}"];

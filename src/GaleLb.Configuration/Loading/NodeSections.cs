@@ -48,6 +48,9 @@ internal static class NodeSections
                     section.Get(LoadBalancerSchema.Nodes.NameServers), port, weight, served)
                 {
                     MaxConnections = maxConnections,
+                    UsesMachineServers = !isFile && !section.IsWritten(LoadBalancerSchema.Nodes.NameServers),
+                    Family = section.Get(LoadBalancerSchema.Nodes.Family),
+                    HoldMs = (long)section.Get(LoadBalancerSchema.Nodes.Hold).TotalMilliseconds,
                 };
                 CheckLimit(section, source.Define(IPAddress.Loopback, port, weight), services);
                 if (name.Length > NodeSource.NameMax)
@@ -89,13 +92,14 @@ internal static class NodeSections
         {
             section.Error(given[1], $"cannot be used with {given[0].Name}; expected one of them");
         }
-        else if (section.IsWritten(LoadBalancerSchema.Nodes.NameServers) != (given[0] == LoadBalancerSchema.Nodes.Dns))
+        else if (given[0] != LoadBalancerSchema.Nodes.Dns)
         {
-            section.Error(
-                LoadBalancerSchema.Nodes.NameServers,
-                given[0] == LoadBalancerSchema.Nodes.Dns
-                    ? "is missing; dns needs at least one server to ask"
-                    : "is only for dns, which is missing");
+            ConfigurationKey[] keys =
+                [LoadBalancerSchema.Nodes.NameServers, LoadBalancerSchema.Nodes.Family, LoadBalancerSchema.Nodes.Hold];
+            foreach (ConfigurationKey key in keys.Where(section.IsWritten))
+            {
+                section.Error(key, "is only for dns, which is missing");
+            }
         }
         else if (servers.Length > NodeSource.NameServersMax)
         {

@@ -21,15 +21,24 @@ internal static partial class LoadBalancerSchema
             "Address of the node. It must be in allowed_nodes of [security]. Nodes with different ports can share an address.");
 
         public static readonly ConfigurationKey<string> Dns = Section.Key("dns", NetworkKinds.DnsName, "none",
-            "Name in DNS with the addresses of several nodes, instead of ip. Its A and AAAA records count, or its SRV records if it "
-            + "begins with '_'.",
+            "Complete name in DNS with the addresses of several nodes, instead of ip (docs/operations/discovery.md). Its A and AAAA "
+            + "records count, or its SRV records if it begins with '_'.",
             change: KeyChange.Restart);
 
         public static readonly ConfigurationKey<ImmutableArray<IPEndPoint>> NameServers = Section.Key("name_servers",
             ValueKinds.ListOf(
                 NetworkKinds.NameServer, "a list of name servers such as [\"10.0.0.53\", \"127.0.0.1:8600\"]", mayBeEmpty: false),
-            "none",
-            "Servers to ask for dns, which needs at least one. The next one is asked if one fails. No others are asked.",
+            "those in /etc/resolv.conf",
+            "Servers to ask for dns, in this order. The next one is asked if one fails. No others are asked.",
+            change: KeyChange.Restart);
+
+        public static readonly ConfigurationKey<SourceFamily> Family = Section.Key("family",
+            ValueKinds.Choice(("both", SourceFamily.Both), ("ipv4", SourceFamily.IPv4), ("ipv6", SourceFamily.IPv6)), "\"both\"",
+            "Addresses of dns that become nodes.", change: KeyChange.Restart);
+
+        public static readonly ConfigurationKey<TimeSpan> Hold = Section.Key("hold", ValueKinds.Duration("0s", "24h"), "\"0s\"",
+            "Time for which an address of dns still gets connections after it has left the answers. For name servers that give only some "
+            + "of the addresses in each answer.",
             change: KeyChange.Restart);
 
         public static readonly ConfigurationKey<string> File = Section.Key("file", TextKinds.FilePath, "none",

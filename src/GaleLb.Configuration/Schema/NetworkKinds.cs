@@ -57,7 +57,8 @@ internal static class NetworkKinds
     {
         const int dns = 53;
         bool isValid = IPEndPoint.TryParse(text, out server) && TryParseAddress(server.Address.ToString(), out _)
-            && (server.AddressFamily == AddressFamily.InterNetworkV6 || text.Split(':')[0] == server.Address.ToString());
+            && (server.AddressFamily == AddressFamily.InterNetworkV6 || text.Split(':')[0] == server.Address.ToString())
+            && !server.Address.Equals(IPAddress.Any) && !server.Address.Equals(IPAddress.IPv6Any);
         if (server is { Port: 0 })
         {
             server.Port = dns;

@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.V1;
@@ -23,6 +24,8 @@ internal sealed class PeerService(
     public FlowReceiver? Copies { get; init; }
 
     public LeaseHeartbeats? Leases { get; init; }
+
+    public required NodeUseSurveyor NodeUse { get; init; }
 
     public required TrafficMeter Traffic { get; init; }
 
@@ -134,6 +137,12 @@ internal sealed class PeerService(
     {
         Caller(context);
         return new ConnectResponse { Answering = { await unanswered.ConnectAsync(request.Nodes, context.CancellationToken) } };
+    }
+
+    public override Task<NodeUseList> ReadNodeUse(NodeUseRequest request, ServerCallContext context)
+    {
+        Caller(context);
+        return Task.FromResult(NodeUse.ReadHere());
     }
 
     public override async Task<AddressLeaseResponse> LeaseAddresses(AddressLeaseRequest request, ServerCallContext context)

@@ -28,7 +28,7 @@ internal sealed class RestModule : IAsyncDisposable
         Server = ApiServer.Build(
             options,
             [
-                new StatusApi(parts, states, watches, options, time).Map,
+                new StatusApi(parts, states, watches, options with { Sources = () => nodes.Sources.Problems }, time).Map,
                 new ClusterApi(parts, cluster.Members, states, orders, time).Map,
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(states, cluster.Settings, orders).Map,

@@ -47,6 +47,7 @@ internal static class Metrics
             parts.Digests.Alarm is null ? 1UL : 0);
         Nodes(text, state.Tally);
         OnBackup(text, state);
+        Sources(text, [.. options.Sources()]);
         Gauge(text, "galelb_table_applied_index", "The log index of the table derived last.", table.Index.Value);
         Gauge(
             text, "galelb_table_in_kernel", "1 while the kernel forwards by that table.",
@@ -118,6 +119,15 @@ internal static class Metrics
         Header(text, "galelb_service_on_backup", "gauge", "1 while backup nodes of a service get connections.");
         foreach (ServiceRecord service in services)
             Sample(text, "galelb_service_on_backup", $"service=\"{Escape(service.Name)}\"", service.IsOnBackup ? 1UL : 0);
+    }
+
+    private static void Sources(StringBuilder text, (string Name, string? Problem)[] sources)
+    {
+        if (sources.Length == 0)
+            return;
+        Header(text, "galelb_node_source_failing", "gauge", "1 while the leader cannot use a name in DNS or a file, or a part of it.");
+        foreach ((string name, string? problem) in sources)
+            Sample(text, "galelb_node_source_failing", $"source=\"{Escape(name)}\"", problem is null ? 0UL : 1);
     }
 
     // Write all counters, also those at zero: rate() would miss the first refusal of a new series.

@@ -23,5 +23,8 @@ internal sealed record RestOptions
     /// <summary>How well this replica and the others serve clients.</summary>
     public Func<FitnessView> Fitness { get; init; } = () => FitnessView.Empty;
 
+    /// <summary>The sources of nodes that this replica follows, with what is wrong with them.</summary>
+    public Func<IEnumerable<(string Name, string? Problem)>> Sources { get; init; } = () => [];
+
     public WatchOptions Watching { get; init; } = new();
 }

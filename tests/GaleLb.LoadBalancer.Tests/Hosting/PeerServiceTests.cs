@@ -37,6 +37,7 @@ public sealed class PeerServiceTests : IAsyncDisposable
             _network, _ => throw new InvalidOperationException(), null!, null!, null!, null!, null!, access,
             NullLogger<PeerService>.Instance)
         {
+            NodeUse = null!,
             Traffic = null!,
         };
     }

@@ -36,7 +36,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_flows_half_open gauge", "galelb_flows_expired_total counter", "galelb_blocks gauge",
         "galelb_block_packets_total counter cidr", "galelb_block_bytes_total counter cidr",
         "galelb_service_address_held gauge address", "galelb_service_address_conflict gauge address",
-        "galelb_raft_disk_failed gauge", "galelb_services_unreached gauge",
+        "galelb_node_source_failing gauge source", "galelb_raft_disk_failed gauge", "galelb_services_unreached gauge",
         "galelb_certificate_expiration_timestamp_seconds gauge", "galelb_certificate_accepted gauge",
         "galelb_build_info gauge version,revision", "process_cpu_seconds_total counter", "process_resident_memory_bytes gauge",
         "process_virtual_memory_bytes gauge", "process_open_fds gauge", "process_max_fds gauge", "process_start_time_seconds gauge",
@@ -58,6 +58,10 @@ public sealed partial class MetricsTests : IAsyncLifetime
         _api.Replica.Apply(
             new AssignAddress(IPAddress.Parse("192.0.2.1"), LogIndex.Zero, SoleReplica.Id, AssignmentReason.First, new Term(1))).IsOk
                 .Should().BeTrue();
+        _api.Replica.Apply(new StageSettings(_api.State.Baseline with { Sources = [new("db", "/nonexistent", [], 0, 100, [])] }));
+        _api.Replica.Apply(new SwitchSettings(_api.State.Staged!.Index)).IsOk.Should().BeTrue();
+        await _api.Sources.RunOnceAsync(CancellationToken.None);
+        await _api.Sources.RoundOf("db");
         _api.Tables.Release();
         _api.Tables.Reconcile();
         _api.Certificate = new CertificateHealth(DateTimeOffset.UnixEpoch, IsAccepted: true, []);

@@ -10,6 +10,7 @@ using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Rest.Watching;
@@ -72,7 +73,7 @@ internal sealed class ApiHarness : IAsyncDisposable
                 Time),
         };
         _nodes = new NodesModule(
-            _cluster, new NodeAccess([IPNetwork.Parse("10.98.0.0/16")], null, Refusals), new CheckSecrets("/nonexistent"),
+            _cluster, _plane, new NodeAccess([IPNetwork.Parse("10.98.0.0/16")], null, Refusals), new CheckSecrets("/nonexistent"),
             () => TimeSpan.Zero, Time, NullLoggerFactory.Instance);
         RestOptions rest = new()
         {
@@ -107,6 +108,9 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     /// <summary>A data plane that returns the answers that a test sets, instead of those of a kernel.</summary>
     public ScriptedDataPlane DataPlane { get; }
+
+    /// <summary>This component is not started. Tests run its rounds explicitly.</summary>
+    public SourceFollower Sources => _nodes.Sources;
 
     public Readiness Readiness => _plane.Readiness;
 

@@ -18,12 +18,23 @@ public enum DnsFault
 
     /// <summary>The same, and there is no answer over TCP.</summary>
     CutWithoutTcp,
+
+    /// <summary>Answers over UDP have at most 40 records, and do not say that they are cut.</summary>
+    CutSilently,
+    NoTcp,
+    Silent,
+
+    /// <summary>Answers have the right id, but another name.</summary>
+    OtherQuestion,
+
+    /// <summary>The server has no authority and offers no recursion.</summary>
+    Referral,
 }
 
 /// <summary>A name server on loopback, over UDP and TCP.</summary>
 internal sealed class DnsDouble : IDisposable
 {
-    private const int A = 1, Aaaa = 28, Srv = 33, ServerFailure = 2, NameError = 3;
+    private const int A = 1, Alias = 5, Aaaa = 28, Srv = 33, ServerFailure = 2, NameError = 3, Refusal = 5;
 
     private static int _count;
 
@@ -31,6 +42,7 @@ internal sealed class DnsDouble : IDisposable
     private readonly TcpListener _connections;
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<string, byte[][]> _records = new(StringComparer.OrdinalIgnoreCase);
+    private int _questions;
 
     public DnsDouble()
     {
@@ -46,6 +58,20 @@ internal sealed class DnsDouble : IDisposable
     public string Address => _datagrams.LocalEndPoint!.ToString()!;
 
     public DnsFault Fault { get; set; }
+
+    /// <summary>Questions such as "AAAA db.example".</summary>
+    public string[] Refused { get; set; } = [];
+
+    /// <summary>How many questions it has answered.</summary>
+    public int Questions => _questions;
+
+    /// <summary>Answers with an alias, and with the IPv4 addresses of any names.</summary>
+    public void SetAlias(string name, string canonical, params (string Name, string Address)[] records) =>
+        _records[$"{A} {name}"] =
+        [
+            Record(Alias, Labels(canonical)),
+            .. records.Select(r => (byte[])[.. Labels(r.Name), .. Record(A, IPAddress.Parse(r.Address).GetAddressBytes())[2..]]),
+        ];
 
     public void Set(string name, params string[] addresses)
     {
@@ -75,9 +101,8 @@ internal sealed class DnsDouble : IDisposable
         while (!_stop.IsCancellationRequested)
         {
             SocketReceiveFromResult query = await _datagrams.ReceiveFromAsync(buffer, new IPEndPoint(IPAddress.Any, 0), _stop.Token);
-            await _datagrams.SendToAsync(
-                Answer(buffer.AsSpan(0, query.ReceivedBytes), Fault is DnsFault.Cut or DnsFault.CutWithoutTcp), query.RemoteEndPoint,
-                _stop.Token);
+            if (Fault != DnsFault.Silent)
+                await _datagrams.SendToAsync(Answer(buffer.AsSpan(0, query.ReceivedBytes), isUdp: true), query.RemoteEndPoint, _stop.Token);
         }
     }
 
@@ -91,33 +116,42 @@ internal sealed class DnsDouble : IDisposable
     {
         using NetworkStream connection = new(accepted, ownsSocket: true);
         byte[] length = new byte[2];
-        while (Fault != DnsFault.CutWithoutTcp && await connection.ReadAtLeastAsync(length, 2, throwOnEndOfStream: false, _stop.Token) == 2)
+        while (Fault is not (DnsFault.CutWithoutTcp or DnsFault.NoTcp)
+            && await connection.ReadAtLeastAsync(length, 2, throwOnEndOfStream: false, _stop.Token) == 2)
         {
             byte[] query = new byte[BinaryPrimitives.ReadUInt16BigEndian(length)];
             await connection.ReadExactlyAsync(query, _stop.Token);
-            byte[] answer = Answer(query, cut: false);
+            byte[] answer = Answer(query, isUdp: false);
             await connection.WriteAsync((byte[])[.. Number(answer.Length), .. answer], _stop.Token);
         }
     }
 
     /// <summary>Repeats the question. Each record names it by a pointer.</summary>
-    private byte[] Answer(ReadOnlySpan<byte> query, bool cut)
+    private byte[] Answer(ReadOnlySpan<byte> query, bool isUdp)
     {
+        Interlocked.Increment(ref _questions);
         if (Fault == DnsFault.Garbage)
             return [.. query[..2], .. Enumerable.Repeat((byte)0x81, 600)];
         List<string> labels = [];
         int at = 12;
         for (; query[at] != 0; at += query[at] + 1)
             labels.Add(Encoding.ASCII.GetString(query.Slice(at + 1, query[at])));
-        bool isKnown = _records.TryGetValue(
-            $"{BinaryPrimitives.ReadUInt16BigEndian(query[(at + 1)..])} {string.Join('.', labels)}", out byte[][]? records);
-        records = isKnown && Fault != DnsFault.Error && !cut ? records! : [];
-        int code = Fault == DnsFault.Error ? ServerFailure : isKnown ? 0 : NameError;
-        const int response = 0x8180, truncated = 0x0200;
+        int type = BinaryPrimitives.ReadUInt16BigEndian(query[(at + 1)..]);
+        string name = string.Join('.', labels);
+        bool isKnown = _records.TryGetValue($"{type} {name}", out byte[][]? records);
+        bool cut = isUdp && Fault is DnsFault.Cut or DnsFault.CutWithoutTcp;
+        int code = Fault == DnsFault.Error ? ServerFailure
+            : Refused.Contains($"{type switch { A => "A", Aaaa => "AAAA", _ => "SRV" }} {name}") ? Refusal
+            : isKnown ? 0 : NameError;
+        records = code != 0 || cut || Fault == DnsFault.Referral ? [] : records!;
+        records = isUdp && Fault == DnsFault.CutSilently ? [.. records.Take(40)] : records;
+        const int response = 0x8100, recursive = 0x80, truncated = 0x0200;
+        int flags = response | (Fault == DnsFault.Referral ? 0 : recursive) | (cut ? truncated : 0) | code;
         return
         [
-            .. query[..2], .. Number(response | (cut ? truncated : 0) | code), .. Number(1), .. Number(records.Length), 0, 0, 0, 0,
-            .. query[12..(at + 5)], .. records.SelectMany(record => record),
+            .. query[..2], .. Number(flags), .. Number(1), .. Number(records.Length), 0, 0, 0, 0,
+            .. Labels(Fault == DnsFault.OtherQuestion ? "other.example" : name), .. query[(at + 1)..(at + 5)],
+            .. records.SelectMany(record => record),
         ];
     }
 

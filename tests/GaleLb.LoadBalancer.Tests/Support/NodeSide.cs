@@ -3,9 +3,11 @@ using GaleLb.Checks;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.V1;
@@ -62,7 +64,7 @@ internal sealed class NodeSide : IAsyncDisposable
                 (_, _) => Task.CompletedTask, Time),
         };
         _nodes = new NodesModule(
-            _cluster, new NodeAccess(null, null, new Refusals(NullLogger<Refusals>.Instance)), new CheckSecrets("/nonexistent"),
+            _cluster, _plane, new NodeAccess(null, null, new Refusals(NullLogger<Refusals>.Instance)), new CheckSecrets("/nonexistent"),
             () => Lag, Time, new LoggerFactoryOf<LeaderLoop>(Told));
         Contact.Set(true, TimeSpan.Zero);
         _cluster.Connect();
@@ -97,6 +99,8 @@ internal sealed class NodeSide : IAsyncDisposable
     public NodeChecker Checker => _nodes.Checker;
     public LeaderLoop Duties => _nodes.Duties;
     public SourceFollower Sources => _nodes.Sources;
+    public NodeUseSurveyor NodeUse => _nodes.NodeUse;
+    public TableReconciler Tables => _plane.Tables;
     public NodeAccess Access => _nodes.Access;
     public ObservationForwarder Forwarder => _nodes.Forwarder;
     public TrafficMeter Traffic => _plane.Traffic;

@@ -32,6 +32,9 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     /// <summary>The traffic of the replica. Null: it runs a release that does not measure any.</summary>
     public ReplicaTraffic? Traffic { get; set; }
 
+    /// <summary>What the replica forwards to drained nodes. Null: it runs a release that cannot tell.</summary>
+    public NodeUseList? Use { get; set; }
+
     /// <summary>Handles an open stream of observations.</summary>
     public Func<IAsyncEnumerable<ObservationBatch>, IServerStreamWriter<ObservationAnswers>, Task> Observed { get; set; } =
         (_, _) => throw new RpcException(new Status(StatusCode.FailedPrecondition, "does not lead"));
@@ -107,6 +110,9 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
 
     public override Task<ReplicaTraffic> ReadTraffic(TrafficRequest request, ServerCallContext context) =>
         Traffic is { } traffic ? Task.FromResult(traffic) : base.ReadTraffic(request, context);
+
+    public override Task<NodeUseList> ReadNodeUse(NodeUseRequest request, ServerCallContext context) =>
+        Use is { } use ? Task.FromResult(use) : base.ReadNodeUse(request, context);
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 }

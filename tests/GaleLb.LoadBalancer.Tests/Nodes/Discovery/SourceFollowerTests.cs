@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
+using System.IO.Pipes;
 using System.Net;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using static GaleLb.LoadBalancer.Tests.Support.SourceRounds;
 
-namespace GaleLb.LoadBalancer.Tests.Nodes;
+namespace GaleLb.LoadBalancer.Tests.Nodes.Discovery;
 
 /// <summary>Follows names of a name server on loopback, and files.</summary>
 public sealed class SourceFollowerTests : IDisposable
@@ -56,33 +58,37 @@ public sealed class SourceFollowerTests : IDisposable
         ImmutableSortedDictionary<string, NodeRecord> before = side.State.Nodes;
 
         _dns.Fault = fault;
-        await RoundAsync(side);
-        side.Sources.Warnings.Should().ContainSingle().Which.Should().StartWith("nodes db: db.example: ");
+        await side.ReadSourceAsync();
+        side.Sources.Warnings.Should().ContainSingle().Which.Should().StartWith($"nodes db: db.example (A): {_dns.Address} ");
         _dns.Fault = DnsFault.None;
         _dns.Set(Name);
-        await RoundAsync(side);
+        await side.ReadSourceAsync();
 
         side.Sources.Warnings.Should().Equal("nodes db: db.example has no address");
         side.State.Nodes.Should().BeSameAs(before);
     }
 
-    /// <summary>Open connections stay with the old node. It is there until the new one works, and goes when its server has ended.</summary>
+    /// <summary>Open connections stay with the old node. It is there until the new one works, and goes when they are over.</summary>
     [Fact]
     public async Task Round_NameMovesToAnotherAddress_MovesNewConnectionsThenRemovesTheOldNode()
     {
         _dns.Set(Name, "10.98.2.11");
         await using NodeSide side = await FollowAsync(Dns(Name));
-        Route(side, "db-10.98.2.11");
+        side.Route("db-10.98.2.11");
 
         _dns.Set(Name, "10.98.2.12");
-        await RoundAsync(side);
+        await side.ReadSourceAsync();
         side.Node("db-10.98.2.11").InRing.Should().BeTrue("nobody has checked the other one");
-        Route(side, "db-10.98.2.12");
-        await RoundAsync(side);
+        side.Route("db-10.98.2.12");
+        await side.ReadSourceAsync();
         side.Node("db-10.98.2.11").EffectiveWeight.Should().Be(0);
-        side.Replica.Apply(new NodeDown("db-10.98.2.11", side.Node("db-10.98.2.11").LastChange, DownReason.NotServing)).IsOk
-            .Should().BeTrue();
-        await RoundAsync(side);
+        await side.ReadSourceAsync();
+        await side.ReadSourceAsync();
+        side.State.Nodes.Should().HaveCount(2, "the kernel still sends new connections to the old node");
+        side.Tables.Release();
+        side.Tables.Reconcile();
+        await side.ReadSourceAsync();
+        await side.ReadSourceAsync();
 
         side.State.Nodes.Keys.Should().Equal("db-10.98.2.12");
     }
@@ -117,7 +123,7 @@ public sealed class SourceFollowerTests : IDisposable
             side.Replica.Apply(new DefineNode(Node("mine", 0) with { Address = IPAddress.Parse("10.98.2.11") })).IsOk.Should().BeTrue());
         LogIndex index = side.Machine.AppliedIndex;
 
-        await RoundAsync(side);
+        await side.ReadSourceAsync();
 
         side.Sources.Warnings.Should().ContainSingle().Which
             .Should().StartWith("nodes db: nodes 'mine' and 'db-10.98.2.11' would both serve 'default'");
@@ -131,41 +137,53 @@ public sealed class SourceFollowerTests : IDisposable
             _file, "# written by a test\n10.98.2.11:5432\n[fd00::11]:5432 7\n\n10.98.2.12 # the port of the service\n");
         await using NodeSide side = await FollowAsync($"file = '{_file}'");
         side.State.Nodes.Should().BeEmpty();
-        await RoundAsync(side);
+        await side.ReadSourceAsync();
         NodeDefinition?[] expected =
             [Node("db-10.98.2.11_5432", 5432), Node("db-10.98.2.12", 0), Node("db-fd00--11_5432", 5432) with { Weight = 7 }];
         side.State.Nodes.Values.Select(n => n.Definition).Should().Equal(expected);
 
         await File.WriteAllTextAsync(_file, "10.98.2.11:5432\nten\n");
-        await RoundAsync(side);
-        await RoundAsync(side);
+        await side.ReadSourceAsync();
+        await side.ReadSourceAsync();
 
         side.Sources.Warnings.Should().ContainSingle().Which.Should().StartWith($"nodes db: {_file}:2: expected an address such as ");
         side.State.Nodes.Values.Select(n => n.Definition).Should().Equal(expected);
     }
 
+    [Fact]
+    public async Task Round_BesideASourceThatWaits_IsNotDelayed()
+    {
+        using DnsDouble silent = new() { Fault = DnsFault.Silent };
+        using CancellationTokenSource stop = new();
+        _dns.Set(Name, "10.98.2.11");
+        await using NodeSide side = await FollowAsync(
+            $"{Dns(Name)}\n[[nodes]]\nname = 'slow'\ndns = 'slow.example'\nname_servers = ['{silent.Address}']",
+            side => side.Sources.RunOnceAsync(stop.Token).AsTask().IsCompleted.Should().BeTrue());
+        await side.ReadSourceAsync();
+
+        _dns.Set(Name, "10.98.2.11", "10.98.2.12");
+        await side.ReadSourceAsync();
+
+        side.State.Nodes.Should().HaveCount(2);
+        side.Sources.RoundOf("slow").IsCompleted.Should().BeFalse();
+        await stop.CancelAsync();
+    }
+
+    [Theory]
+    [InlineData(true, "is not a regular file")]
+    [InlineData(false, "has more than 65536 bytes")]
+    public async Task Round_LinkToSomethingElseThanASmallFile_SaysSo(bool isPipe, string problem)
+    {
+        await File.WriteAllTextAsync(_file, new string('#', 65537));
+        using AnonymousPipeServerStream pipe = new(PipeDirection.Out);
+        FileSystemInfo link = File.CreateSymbolicLink(_file + ".link", isPipe ? $"/proc/self/fd/{pipe.GetClientHandleAsString()}" : _file);
+        await using NodeSide side = await FollowAsync($"file = '{link.FullName}'");
+        link.Delete();
+
+        side.Sources.Warnings.Should().Equal($"nodes db: {link.FullName} {problem}");
+    }
+
     private string Dns(string name) => $"dns = '{name}'\nname_servers = ['{_dns.Address}']";
-
-    /// <summary>Starts a cluster whose file has this source, and reads it once.</summary>
-    private static async Task<NodeSide> FollowAsync(string source, Action<NodeSide>? prepare = null)
-    {
-        NodeSide side = new(founded: false, services: $"[[nodes]]\nname = 'db'\n{source}\n");
-        side.Sources.DnsTimeout = TimeSpan.FromMinutes(2);
-        await side.RunAsync(0.3);
-        side.State.Baseline.Sources.Should().ContainSingle();
-        prepare?.Invoke(side);
-        await RoundAsync(side);
-        return side;
-    }
-
-    private static async Task RoundAsync(NodeSide side)
-    {
-        side.Time.Advance(TimeSpan.FromSeconds(30));
-        await side.Sources.RunOnceAsync(CancellationToken.None);
-    }
-
-    private static void Route(NodeSide side, string node) =>
-        side.Replica.Apply(new NodeRoutable(node, side.Node(node).LastChange)).IsOk.Should().BeTrue();
 
     /// <summary>The address is in the name.</summary>
     private static NodeDefinition Node(string name, ushort port) =>

@@ -4,32 +4,20 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.State.Nodes;
 
-namespace GaleLb.LoadBalancer.Nodes;
+namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>
 /// Reads the nodes in a file that another program writes. Each line has an address, which a port and a weight can follow:
 /// <c>10.0.0.21:5432 50</c>. A <c>#</c> begins a comment.
 /// </summary>
-internal sealed class FileReader(NodeSource source) : ISourceReader
+internal sealed class FileReader(NodeSource source, TimeProvider time) : ISourceReader
 {
-    private const int BytesMax = 64 << 10;
-
+    private readonly RegularFile _file = new(source.Location, time);
     private string? _last;
 
-    public async Task<SourceAnswer?> ReadAsync(CancellationToken stop)
+    public async Task<SourceAnswer?> ReadAsync(ImmutableArray<NodeDefinition> present, CancellationToken stop)
     {
-        string text;
-        try
-        {
-            if (new FileInfo(source.Location).Length > BytesMax)
-                throw new SourceException($"{source.Location} has more than {BytesMax} bytes");
-            text = await File.ReadAllTextAsync(source.Location, stop);
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            throw new SourceException(error.Message, error);
-        }
-
+        string text = await _file.ReadAsync(stop);
         // A program may just be writing it.
         bool isComplete = text == _last;
         _last = text;

@@ -1,0 +1,47 @@
+using GaleLb.DataPlane.Flows;
+using GaleLb.DataPlane.Layout;
+using GaleLb.State.Forwarding;
+
+namespace GaleLb.DataPlane.Kernel;
+
+/// <content>Finds out whether nodes are still in use.</content>
+public sealed partial class KernelDataPlane
+{
+    public IReadOnlyDictionary<string, NodeActivity> ReadActivity(IReadOnlySet<string> nodes)
+    {
+        NodeRow[] rows;
+        NodeActivity[] activity;
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_disposed, this);
+            rows = [.. (_table?.Nodes ?? []).Where(row => nodes.Contains(row.Name)).Present()];
+            activity = [.. rows.Select(row => new NodeActivity
+            {
+                Packets = CounterReader.ReadTraffic(_programs.Maps.NodeStats, row.Index.Value).PacketsToNode,
+            })];
+        }
+
+        if (rows.Length > 0) FindFlows(rows, activity);
+        return rows.Zip(activity).ToDictionary(node => node.First.Name, node => node.Second);
+    }
+
+    private void FindFlows(NodeRow[] rows, NodeActivity[] activity)
+    {
+        Dictionary<uint, int> places = rows.Index().ToDictionary(row => row.Item.Generation.Value, row => row.Index);
+        uint nowMs = MonotonicClock.Milliseconds(_time);
+        using FlowTable flows = OpenFlows();
+        for (int set = 0; set < flows.Sets; set++)
+        {
+            for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
+            {
+                if (!flows.TryRead(set, slot, out _, out GaleFlow flow) || !places.TryGetValue(flow.NodeGeneration, out int place))
+                    continue;
+                // As for max_connections, a half-closed connection that has long been silent is over.
+                bool isOpen = flow.State is GaleFlowState.SynReceived or GaleFlowState.Established
+                    || (flow.State == GaleFlowState.Fin && (int)(nowMs - flow.LastSeenMs) < _options.Timeouts.Fin.TotalMilliseconds);
+                if (isOpen) activity[place] = activity[place] with { HasConnections = true };
+                if (flow.State == GaleFlowState.Udp) activity[place] = activity[place] with { HasDatagramFlows = true };
+            }
+        }
+    }
+}

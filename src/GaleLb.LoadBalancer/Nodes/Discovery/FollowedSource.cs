@@ -1,0 +1,128 @@
+using System.Collections.Immutable;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.LoadBalancer.Nodes.Discovery;
+
+/// <summary>
+/// A source of nodes with its last good answer, which stays while there is no other. Only <see cref="Problem"/> is thread-safe.
+/// </summary>
+internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
+{
+    /// <summary>How long to wait after a failure.</summary>
+    private static readonly TimeSpan Retry = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan RefusedRetry = TimeSpan.FromMinutes(1);
+
+    private readonly TimeSpan _hold = TimeSpan.FromMilliseconds(source.HoldMs);
+    private readonly Dictionary<NodeOrder, (string Reason, TimeSpan RetryAt)> _refused = [];
+
+    /// <summary>Empty until there was a good answer.</summary>
+    private Dictionary<string, NodeDefinition> _nodes = [];
+
+    /// <summary>The nodes that still have a weight, with the time of the first answer without them.</summary>
+    private Dictionary<string, TimeSpan> _missingSince = [];
+    private TimeSpan _answeredAt;
+    private volatile string? _problem;
+    private volatile string? _refusal;
+
+    public NodeSource Source => source;
+
+    public ISourceReader Reader => reader;
+
+    public LeavingNodes Leaving { get; } = new();
+
+    /// <summary>The last round of this source.</summary>
+    public Task Work { get; set; } = Task.CompletedTask;
+
+    /// <summary>When to read the source again.</summary>
+    public TimeSpan NextAt { get; private set; }
+
+    /// <summary>Why the source or some of its nodes cannot be used; null if all is well.</summary>
+    public string? Problem => _problem ?? _refusal;
+
+    /// <summary>Returns the nodes of this source that have a weight.</summary>
+    public ImmutableArray<NodeDefinition> Present(ClusterState state) =>
+        [.. Owned(state).Where(node => node.Weight > 0).Select(node => node.Definition!)];
+
+    /// <param name="findObstacle">Returns why a node cannot be used; null if it can.</param>
+    /// <exception cref="SourceException">No node can be used, or there are too many.</exception>
+    public void Take(SourceAnswer answer, Func<NodeDefinition, string?> findObstacle, ClusterState state, TimeSpan now)
+    {
+        (NodeDefinition Node, string? Obstacle)[] all =
+            [.. answer.Nodes.DistinctBy(node => node.Name).OrderBy(node => node.Name, StringComparer.Ordinal)
+                .Select(node => (node, findObstacle(node)))];
+        SourceException.ThrowIfTooMany(source, all.Length);
+        NodeDefinition[] usable = [.. all.Where(found => found.Obstacle is null).Select(found => found.Node)];
+        string? problem = answer.Problem ?? all.Select(found => found.Obstacle).FirstOrDefault(obstacle => obstacle is not null);
+        if (usable.Length == 0)
+            throw new SourceException(problem ?? $"{source.Location} has no address");
+        if (!usable.SequenceEqual(_nodes.Values))
+        {
+            _refused.Clear();
+            _refusal = null;
+        }
+        (_nodes, _problem, _answeredAt) = (usable.ToDictionary(node => node.Name), problem, now);
+        _missingSince = Gone(state).Where(node => node.Weight > 0)
+            .ToDictionary(node => node.Name, node => _missingSince.GetValueOrDefault(node.Name, now));
+
+        NextAt = now + (answer.Problem is not null && Retry < answer.ValidFor ? Retry : answer.ValidFor);
+        // Several answers must confirm that a held address is gone, however long each one is valid.
+        if (_missingSince.Values.Any(since => now - since < _hold) && now + (_hold / 4) < NextAt)
+            NextAt = now + (_hold / 4);
+    }
+
+    /// <summary>The last good answer stays.</summary>
+    public void Fail(string problem, TimeSpan now) => (_problem, NextAt) = (problem, now + Retry);
+
+    /// <summary>Records the cluster's answer to an order. A refused one is repeated later, or when the source has changed.</summary>
+    public void Record(NodeOrder order, CommandAnswer answer, TimeSpan now)
+    {
+        if (answer.IsOk)
+            _refused.Remove(order);
+        else if (order is DefineNode) // The others fail only if the node is gone.
+            _refused[order] = (answer.Message, now + RefusedRetry);
+        _refusal = _refused.Values.Select(refused => refused.Reason).FirstOrDefault();
+    }
+
+    /// <summary>Returns the orders that make the cluster agree with the answer, except for removals.</summary>
+    public NodeOrder[] Decide(ClusterState state, TimeSpan now) =>
+    [
+        .. Differences(state).Where(
+            order => !_refused.TryGetValue(order, out (string Reason, TimeSpan RetryAt) refused) || now >= refused.RetryAt),
+    ];
+
+    /// <summary>Returns the nodes that have left the source and get no new connections.</summary>
+    public NodeRecord[] Drained(ClusterState state) => [.. Gone(state).Where(node => node is { Weight: 0, EffectiveWeight: 0 })];
+
+    /// <summary>A node that has left the source gets the weight 0 as soon as another one can take its connections.</summary>
+    private IEnumerable<NodeOrder> Differences(ClusterState state)
+    {
+        foreach (NodeDefinition node in _nodes.Values)
+        {
+            if (!node.Equals(state.FindNode(node.Name)?.Definition))
+                yield return new DefineNode(node);
+        }
+
+        bool isReplaced = _nodes.Keys.Any(name => state.FindNode(name) is { InRing: true });
+        foreach (NodeRecord node in Gone(state).Where(node => isReplaced || node.Phase == NodePhase.Down))
+        {
+            if (node.Weight == 0)
+            {
+                if (node.OrderedWeight is > 0)
+                    yield return new SetNodeWeight(node.Name, null, Force: true);
+            }
+            else if (_answeredAt - _missingSince.GetValueOrDefault(node.Name, _answeredAt) >= _hold)
+            {
+                yield return new DefineNode(node.Definition! with { Weight = 0 });
+            }
+        }
+    }
+
+    private IEnumerable<NodeRecord> Gone(ClusterState state) =>
+        _nodes.Count == 0 ? [] : Owned(state).Where(node => !_nodes.ContainsKey(node.Name));
+
+    private IEnumerable<NodeRecord> Owned(ClusterState state) => state.Nodes.Values.Where(
+        node => node.Name.StartsWith(source.Name, StringComparison.Ordinal) && node.Definition is { } defined && source.Owns(defined));
+}

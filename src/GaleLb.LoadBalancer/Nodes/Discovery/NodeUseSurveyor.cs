@@ -1,0 +1,91 @@
+using GaleLb.Consensus;
+using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.Rpc.Client;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
+using Grpc.Core;
+
+namespace GaleLb.LoadBalancer.Nodes.Discovery;
+
+/// <summary>What the replicas still forward to nodes with the weight 0.</summary>
+/// <param name="Replicas">The nodes of each replica that has answered, by name.</param>
+/// <param name="IsIncomplete">A replica has not answered.</param>
+/// <param name="HasEarlierRelease">A replica cannot tell.</param>
+internal sealed record UseSurvey(IReadOnlyList<Dictionary<string, NodeUse>> Replicas, bool IsIncomplete, bool HasEarlierRelease);
+
+/// <summary>Asks all replicas what they still forward to nodes with the weight 0, and answers for this one.</summary>
+internal sealed class NodeUseSurveyor(
+    IReplica replica, PeerNetwork network, ClusterMachine machine, IDataPlane dataPlane, Func<TableView> table, TimeProvider time)
+{
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Sources that ask within this time get the same survey.</summary>
+    private static readonly TimeSpan SharedFor = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private (Task<UseSurvey> Survey, long At)? _last;
+
+    public NodeUseList ReadHere()
+    {
+        LogIndex inKernel = table().KernelIndex;
+        HashSet<string> drained = [.. machine.State.Nodes.Values
+            .Where(node => node is { IsDefined: true, EffectiveWeight: 0 } && node.LastChange.Value <= inKernel.Value)
+            .Select(node => node.Name)];
+        HashSet<string> unreachable = [.. dataPlane.Status.NextHops.Where(hop => !hop.Resolved).Select(hop => hop.Name)];
+        IReadOnlyDictionary<string, NodeActivity> activity = dataPlane.ReadActivity(drained);
+        NodeUseList list = new();
+        foreach (string node in drained)
+        {
+            NodeActivity found = activity.GetValueOrDefault(node);
+            list.Nodes.Add(new NodeUse
+            {
+                Node = node,
+                Connections = found.HasConnections,
+                DatagramFlows = found.HasDatagramFlows,
+                Packets = found.Packets,
+                Unreachable = unreachable.Contains(node),
+            });
+        }
+        return list;
+    }
+
+    public Task<UseSurvey> SurveyAsync(CancellationToken stop)
+    {
+        lock (_gate)
+        {
+            if (_last is not { } last || time.GetElapsedTime(last.At) >= SharedFor)
+                _last = last = (Task.Run(() => AskAllAsync(stop), stop), time.GetTimestamp());
+            return last.Survey;
+        }
+    }
+
+    private async Task<UseSurvey> AskAllAsync(CancellationToken stop)
+    {
+        (NodeUseList? List, bool IsEarlier)[] others = await Task.WhenAll(replica.Status.Membership.Members
+            .Where(member => !member.Vacant && member.Id != replica.Self && !network.Directory.IsWitness(member.Id))
+            .Select(member => AskAsync(member.Id, stop)));
+        return new UseSurvey(
+            [.. others.Select(other => other.List).OfType<NodeUseList>().Append(ReadHere())
+                .Select(list => list.Nodes.DistinctBy(use => use.Node).ToDictionary(use => use.Node))],
+            IsIncomplete: others.Any(other => other is (null, false)), HasEarlierRelease: others.Any(other => other.IsEarlier));
+    }
+
+    private async Task<(NodeUseList? List, bool IsEarlier)> AskAsync(MemberId member, CancellationToken stop)
+    {
+        if (network.LinkIfReachable(member) is not { } link)
+            return (null, false);
+        try
+        {
+            return (await time.CallAsync(
+                ReadTimeout, ended => link.Client.ReadNodeUseAsync(new NodeUseRequest(), network.CallerHeader, cancellationToken: ended),
+                stop), false);
+        }
+        catch (RpcException error)
+        {
+            return (null, error.StatusCode == StatusCode.Unimplemented);
+        }
+    }
+}

@@ -1,0 +1,122 @@
+using GaleLb.Consensus;
+using GaleLb.Executable;
+using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State.Commands;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.LoadBalancer.Nodes.Discovery;
+
+/// <summary>
+/// Reads names in DNS and files with the addresses of nodes, and defines, drains and removes these nodes. Only the leader does this. Each
+/// source has rounds of its own, so that none delays another.
+/// </summary>
+/// <param name="findObstacle">Returns why a node cannot be used; null if it can.</param>
+internal sealed class SourceFollower(
+    IReplica replica, ClusterMachine machine, CommandProposer orders, NodeUseSurveyor surveyor, Func<NodeDefinition, string?> findObstacle,
+    TimeProvider time, ILogger<SourceFollower> log)
+    : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
+{
+    private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly long _startedAt = time.GetTimestamp();
+    private volatile FollowedSource[] _followed = [];
+
+    /// <summary>The rounds that may still run, also of sources that are no longer followed.</summary>
+    private volatile Task[] _running = [];
+
+    /// <summary>What is wrong with the sources, if this replica leads.</summary>
+    public IEnumerable<string> Warnings => Problems.Where(source => source.Problem is not null).Select(Describe);
+
+    /// <summary>Each source with what is wrong with it, if this replica leads.</summary>
+    public IEnumerable<(string Name, string? Problem)> Problems => _followed.Select(followed => (followed.Source.Name, followed.Problem));
+
+    /// <summary>The time for one attempt at one name server. The DNS library measures it with the real clock.</summary>
+    public TimeSpan DnsTimeout { get; set; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>The file with the name servers of this machine.</summary>
+    public string ResolverFile { get; set; } = "/etc/resolv.conf";
+
+    private TimeSpan Now => Time.GetElapsedTime(_startedAt);
+
+    /// <summary>Completes when the round that a source has begun last is over.</summary>
+    public Task RoundOf(string source) => _followed.Single(followed => followed.Source.Name == source).Work;
+
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        await Task.WhenAll(_running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    protected override ValueTask RoundAsync(CancellationToken stop)
+    {
+        FollowedSource[] before = _followed;
+        _followed = !replica.IsLeading ? [] : [.. machine.State.Baseline.Sources.Select(
+            source => before.FirstOrDefault(f => f.Source.Equals(source)) ?? new FollowedSource(source, ReaderOf(source)))];
+        foreach (FollowedSource followed in _followed.Where(f => f.Work.IsCompleted))
+            followed.Work = Task.Run(() => FollowAsync(followed, stop), stop);
+        _running = [.. _running.Where(work => !work.IsCompleted).Union(_followed.Select(followed => followed.Work))];
+        return ValueTask.CompletedTask;
+    }
+
+    private ISourceReader ReaderOf(NodeSource source) => source.IsFile
+        ? new FileReader(source, Time)
+        : new DnsReader(source, new MachineNameServers(ResolverFile, Time), DnsTimeout);
+
+    private async Task FollowAsync(FollowedSource followed, CancellationToken stop)
+    {
+        string? before = followed.Problem;
+        try
+        {
+            if (Now >= followed.NextAt)
+                await ReadAsync(followed, stop);
+            await SubmitAsync(followed, followed.Decide(machine.State, Now), stop);
+            if (followed.Leaving.Watch(followed.Drained(machine.State), Now))
+            {
+                string[] over = followed.Leaving.Take(await surveyor.SurveyAsync(stop), machine.State, Now);
+                await SubmitAsync(followed, over.Select(node => new RemoveNode(node, Force: true)), stop);
+            }
+        }
+        catch (Exception error) when (!stop.IsCancellationRequested)
+        {
+            Log.LogError(error, "Following the source {Source} failed; retrying", followed.Source.Name);
+            followed.Fail("an unexpected error occurred; the leader's log has it", Now);
+        }
+        if (followed.Problem is { } problem && problem != before)
+            Log.LogWarning("{Problem}", Describe((followed.Source.Name, problem)));
+        else if (followed.Problem is null && before is not null)
+            Log.LogInformation("nodes {Source}: the source works again", followed.Source.Name);
+    }
+
+    private async Task ReadAsync(FollowedSource followed, CancellationToken stop)
+    {
+        try
+        {
+            if (await followed.Reader.ReadAsync(followed.Present(machine.State), stop) is { } answer)
+                followed.Take(answer, findObstacle, machine.State, Now);
+        }
+        catch (SourceException error)
+        {
+            followed.Fail(error.Message, Now);
+        }
+    }
+
+    private async Task SubmitAsync(FollowedSource followed, IEnumerable<NodeOrder> due, CancellationToken stop)
+    {
+        foreach (NodeOrder order in due)
+        {
+            // Another leader has its own answers, and new settings remove the nodes of a source that they do not have.
+            if (!replica.IsLeading || !_followed.Contains(followed) || !machine.State.Baseline.Sources.Contains(followed.Source))
+                return;
+            using TimeLimit timeout = new(ProposalTimeout, Time, stop);
+            CommandResult result = await orders.SubmitAsync(
+                new CommandEnvelope(order) { Origin = $"source {followed.Source.Name}" }, timeout.Token);
+            if (result.Answer is not { } answer)
+                return; // The next round tries again.
+            followed.Record(order, answer, Now);
+        }
+    }
+
+    private static string Describe((string Name, string? Problem) source) => $"nodes {source.Name}: {source.Problem}";
+}
