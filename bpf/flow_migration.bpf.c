@@ -102,7 +102,7 @@ static __always_inline void move_flow(struct gale_move *counts, struct flow_orde
 			move_changes(order);
 	} else if (flow_restore(order)) {
 		/* These flows may have lost their port to another one in the former table already. */
-		counts->lost += !state_gives_way(order->flow.state);
+		counts->lost += !state_gives_way(order->flow.state) && order->flow.state != GALE_FLOW_CLOSED;
 	} else {
 		counts->moved++;
 	}

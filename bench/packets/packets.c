@@ -27,7 +27,7 @@ enum {
 	CHECKED = 20000,
 	FRESH = 32768
 };
-enum { VERDICT_PASS = 2, VERDICT_TX = 3, VERDICT_REDIRECT = 4 };
+enum { VERDICT_DROP = 1, VERDICT_PASS = 2, VERDICT_TX = 3, VERDICT_REDIRECT = 4 };
 
 struct spec {
 	const char *name;
@@ -39,6 +39,7 @@ struct spec {
 	uint32_t verdict;
 	enum gale_reason reason;
 	int is_mixed; /* packets come in another order than the flows were opened in */
+	int is_flood; /* SYNs may also be dropped, because young handshakes have all ports */
 	int is_fresh; /* half_open is emptied before each round, and FRESH repeats are taken: none finds a flow, none pushes one out */
 };
 
@@ -82,8 +83,8 @@ static const struct spec specs[] = {
 	CELL("l4 udp4 one way", TO_L4, UDP4, 1024, GALE_FORWARDED_L4, .clients = CLIENTS_ONE_WAY),
 	CELL("l4 tcp4 new", TO_L4, SYN4, FLOWS_FULL, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_fresh = 1),
 	CELL("l4 tcp6 new", TO_L4, SYN6, FLOWS_FULL, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_fresh = 1),
-	CELL("l4 tcp4 flood", TO_L4, SYN4, 1 << 22, GALE_FORWARDED_L4, .clients = CLIENTS_NEW),
-	CELL("l4 tcp6 flood", TO_L4, SYN6, 1 << 22, GALE_FORWARDED_L4, .clients = CLIENTS_NEW),
+	CELL("l4 tcp4 flood", TO_L4, SYN4, 1 << 22, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_flood = 1),
+	CELL("l4 tcp6 flood", TO_L4, SYN6, 1 << 22, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_flood = 1),
 	STATELESS("l3", TO_L3, GALE_FORWARDED_L3),
 	STATELESS("l2", TO_L2, GALE_FORWARDED_L2),
 };
@@ -194,6 +195,16 @@ static uint32_t expected(const struct measurement *cell)
 	return cell->katran ? VERDICT_TX : cell->spec->verdict;
 }
 
+static int is_expected(const struct measurement *cell, uint32_t verdict)
+{
+	return verdict == expected(cell) || (cell->world && cell->spec->is_flood && verdict == VERDICT_DROP);
+}
+
+static uint64_t count_expected(const struct measurement *cell)
+{
+	return read_reason(cell->world, cell->spec->reason) + (cell->spec->is_flood ? read_reason(cell->world, GALE_DROP_HANDSHAKES) : 0);
+}
+
 /* Warms up a cell, and checks that it measures what its name says. */
 static void check(const struct measurement *cell)
 {
@@ -202,13 +213,13 @@ static void check(const struct measurement *cell)
 	uint32_t verdict;
 
 	run(cell->program, spec->flows < FLOWS_FULL ? CHECKED : 2 * FLOWS_FULL, &verdict);
-	if (verdict != expected(cell))
+	if (!is_expected(cell, verdict))
 		errno = 0, fail("%s (%s): verdict %u, not %u", spec->name, cell->label, verdict, expected(cell));
 	if (!cell->world)
 		return;
-	before = read_reason(cell->world, spec->reason);
+	before = count_expected(cell);
 	run(cell->program, CHECKED, NULL);
-	counted = read_reason(cell->world, spec->reason) - before;
+	counted = count_expected(cell) - before;
 	if (counted < CHECKED * 999 / 1000)
 		errno = 0, fail("%s (%s): %lu of %d packets went that way", spec->name, cell->label, (unsigned long)counted, CHECKED);
 }
@@ -287,7 +298,7 @@ static void measure(struct measurement *cells, int count)
 			}
 			cell->ns[round] = run(cell->program, cell->spec->is_fresh ? FRESH : repeats, &verdict);
 			/* A refused packet shortens the frame, so the following repeats would measure nothing. */
-			if (verdict != expected(cell))
+			if (!is_expected(cell, verdict))
 				errno = 0, fail("%s (%s): verdict %u in round %d", cell->spec->name, cell->label, verdict, round + 1);
 		}
 		for (int n = 0; n < count; n++) {

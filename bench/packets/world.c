@@ -210,10 +210,10 @@ uint64_t read_reason(const struct world *world, enum gale_reason reason)
 {
 	int cpus = libbpf_num_possible_cpus();
 	struct gale_counter counters[cpus];
-	uint32_t key = reason;
+	uint32_t key = reason % GALE_STATS_MAX;
 	uint64_t packets = 0;
 
-	if (bpf_map_lookup_elem(world->stats, &key, counters))
+	if (bpf_map_lookup_elem(key == reason ? world->stats : map_of(world->object, "more_stats"), &key, counters))
 		fail("read stats");
 	for (int cpu = 0; cpu < cpus; cpu++)
 		packets += counters[cpu].packets;
@@ -250,5 +250,10 @@ void establish(const struct world *world)
 
 void forget_half_open(const struct world *world)
 {
+	int map = bpf_object__find_map_fd_by_name(world->object, "node_ports"); /* an object to compare with may have none */
+	struct gale_node_ports none = {};
+
+	for (uint32_t node = 0; map >= 0 && node < IPV6_NODES_FIRST + NODES; node++)
+		put(map, &node, &none, "node_ports");
 	end_half_open(world, 0);
 }

@@ -379,7 +379,8 @@ def source_port_cases(f):
         talk = Conversation(f, port=CLIENT_PORT + n, source_port=20000 + n)
         case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED)
     late = Conversation(f, port=CLIENT_PORT + 2, source_port=20000)
-    case.step(PUBLIC, late.from_client(**SYN), "redirect", late.to_node(**SYN), FORWARDED)
+    case.step(PUBLIC, late.from_client(**SYN), "drop", None, {"DROP_HANDSHAKES": 1, "RESET_SENT": 0}, note="both are young")
+    case.step(PUBLIC, late.from_client(**SYN), "redirect", late.to_node(**SYN), FORWARDED, later=600)
     robbed = Conversation(f, port=CLIENT_PORT, source_port=20000)
     case.step(PUBLIC, padded(robbed.from_client(**ACK)), "redirect",
               robbed.reset_to_client(flags="R", seq=ISN_NODE + 1, ack=0), {"DROP_NO_FLOW": 1},
@@ -395,6 +396,26 @@ def source_port_cases(f):
     yield case
 
     source = "10.2.0.2" if f is V4 else "fd02::2"
+    two = dict(sources_v4=(V4.source, "10.2.0.2"), sources_v6=(V6.source, "fd02::2"))
+    case = Case("an exclusive source address has all ports, the next one the range without listeners",
+                world(f, extra=[source_ports(exclusive=1, skipped=[20000]), cursor(0, 64510)], **two))
+    for n, (at, port) in enumerate(((f.source, 65535), (source, 20001))):
+        talk = Conversation(f, port=CLIENT_PORT + n, source_port=port, source=at)
+        case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED)
+        case.step(PRIVATE, talk.from_node(**SYN_ACK), "redirect", talk.to_client(**SYN_ACK), RETURNED)
+    talk = Conversation(f, port=CLIENT_PORT + 2, source_port=5555)
+    case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED,
+              given=[cursor(0, 5554 - 1024), control_ports(tcp=[5555])])
+    case.step(PRIVATE, talk.from_node(**SYN_ACK), "redirect", talk.to_client(**SYN_ACK), RETURNED)
+    case.step(PRIVATE, Conversation(f, source_port=5555, source=source).from_node(**SYN), "ok", None, {"PASS_CONTROL": 1})
+    yield case
+
+    talk = Conversation(f)
+    case = opened(Case("a connection goes on when its source port has left the range", world(f)), talk)
+    case.step(PRIVATE, talk.from_node(RESPONSE, **ANSWER), "redirect", talk.to_client(RESPONSE, **ANSWER), RETURNED,
+              given=[config(ports=(30000, 30003))])
+    yield case
+
     case = Case("a hop's own source address goes before the list",
                 world(f, sources_v4=(V4.source, "10.2.0.2"), sources_v6=(V6.source, "fd02::2"),
                       extra=[next_hop(0, source=source)]))
@@ -503,6 +524,12 @@ def udp_cases(f):
               given=[{"map": "flow_ports", "key": reverse_key.hex(), "delete": True}], half_open=both("UDP_ONE_WAY"))
     yield case
 
+    case = Case("udp flow ends after the idle_timeout of its service", world(f, UDP_NUMBER, extra=[idle_timeout(1, 5000)]))
+    case.step(PUBLIC, talk.from_client(query), "redirect", talk.to_node(query), FORWARDED)
+    case.step(PUBLIC, talk.from_client(query), "redirect", talk.to_node(query), FORWARDED, later=4900)
+    case.step(PUBLIC, fresh.from_client(query), "redirect", fresh.to_node(query), FORWARDED, later=6100)
+    yield case
+
     case = Case("udp answer without a flow is the kernel's", world(f, UDP_NUMBER))
     case.step(PRIVATE, talk.from_node(reply), "ok", None, {"PASS_NOT_OURS": 1})
     yield case
@@ -575,6 +602,9 @@ def passing_cases(f):
     case.step(PUBLIC, talk.from_client(**SYN), "pass", None, {"PASS_CONTROL": 1})
     case.step(PRIVATE, Conversation(f, source_port=80).from_node(**SYN_ACK), "ok", None, {"PASS_CONTROL": 1})
     yield case
+
+    yield opened(Case("a service at an address that is not the host's gets a control port",
+                      world(f, extra=[control_ports(tcp=[80]), service(f.vip, 80, TCP_NUMBER, flags=SERVICE_CONTROL_PORTS)])), talk)
 
     case = Case("a udp control port says nothing about tcp", world(f, extra=[control_ports(udp=[80])]))
     case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED)

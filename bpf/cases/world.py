@@ -21,7 +21,7 @@ MAC_NODE = ["02:00:00:00:00:a%d" % n for n in range(8)]
 
 TCP_NUMBER, UDP_NUMBER, ICMP_NUMBER, ICMPV6_NUMBER = 6, 17, 1, 58
 RING_NONE = 0x7FFFFFFF
-SERVICE_TARGET_PORT, SERVICE_RANGE = 1, 2
+SERVICE_TARGET_PORT, SERVICE_RANGE, SERVICE_CONTROL_PORTS = 1, 2, 128
 CONFIG_RANGES = 64
 
 STATES = ["NONE", "SYN_SENT", "SYN_RECEIVED", "ESTABLISHED", "FIN", "TIME_WAIT", "CLOSED", "UDP_ONE_WAY", "UDP"]
@@ -143,6 +143,16 @@ def cursor(index, value):
 
 def control_ports(tcp=(), udp=()):
     return {"control_ports": {"tcp": list(tcp), "udp": list(udp)}}
+
+
+def source_ports(exclusive=0, skipped=()):
+    """exclusive: how many of the first source addresses of each family have all ports."""
+    return entry("source_ports", struct.pack("<I", 0),
+                 struct.pack("<II", exclusive, exclusive) + sum(1 << port for port in skipped).to_bytes(8192, "little"))
+
+
+def idle_timeout(service_id, milliseconds):
+    return entry("idle_timeouts", struct.pack("<I", service_id), struct.pack("<I", milliseconds))
 
 
 def block(prefix, place=1):

@@ -39,7 +39,7 @@ static __always_inline int port_is_over(const struct gale_config *settings, __u6
 	slot = slot_at(set, slot_number);
 	if (!slot->protocol || slot->port_place != place)
 		return 1; /* another flow has that slot */
-	if (slot_is_half_closed(slot, now_ms, settings->timeout_ms[GALE_FLOW_FIN]))
+	if (slot_is_deserted(slot, now_ms, settings->timeout_ms[GALE_FLOW_FIN]))
 		return 1;
 	if (claim == CLAIM_OWN)
 		return slot->state == GALE_FLOW_TIME_WAIT || slot->state == GALE_FLOW_CLOSED;
@@ -76,9 +76,30 @@ static __always_inline __u32 port_harm(const struct flow_order *order, __u64 wor
 	return age < QUESTION_MS ? claim << HARM_CLAIM_SHIFT | (QUESTION_MS - age) : 0;
 }
 
+enum { RESERVED_PORTS = 3 }; /* a mask: every fourth port */
+
+/*
+ * Whether a handshake keeps the port with GALE_PORT_HALF_OPEN from the SYN in order: if it is young, and at some ports from all first SYNs.
+ * So a flood leaves old handshakes there, whose ports repeated SYNs can take.
+ */
+static __always_inline int port_is_spared(const struct flow_order *order, __u64 word, __u32 place)
+{
+	__u32 slot_number = word, number = slot_number >> SLOT_BITS;
+	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+	struct gale_flow_slot *slot;
+
+	if (!set)
+		return 0;
+	slot = slot_at(set, slot_number);
+	if (!slot->protocol || slot->port_place != place || !slot_is_handshake(slot) || slot_number == order->slot)
+		return 0;
+	return slot_is_young(slot, order->flow.last_seen_ms) ||
+	       (order->syn == SYN_FIRST && (bpf_ntohs(slot->source_port) & RESERVED_PORTS) == RESERVED_PORTS);
+}
+
 /*
  * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's place in the order,
- * or -EEXIST. If it was that of a flow in TIME_WAIT, fin_node of the new flow says so. If it is or was that of a recent UDP flow, port_harm
+ * or -EEXIST. If it was that of another connection, fin_node of the new flow says so. If it is or was that of a recent UDP flow, port_harm
  * of the order does.
  */
 __attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
@@ -105,12 +126,8 @@ __attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
 		if (port_has_tag(found, places.tag)) {
 			if (claim == CLAIM_FREE)
 				return -EEXIST;
-			if (mark != GALE_PORT_HALF_OPEN) {
-				if (!port_is_over(settings, found, place, order->flow.last_seen_ms, claim))
-					return -EEXIST;
-				if (mark == GALE_PORT_ENDED && order->flow.state == GALE_FLOW_SYN_SENT)
-					order->flow.fin_node |= PORT_INHERITED;
-			}
+			if (mark != GALE_PORT_HALF_OPEN && !port_is_over(settings, found, place, order->flow.last_seen_ms, claim))
+				return -EEXIST;
 			has_free = 1;
 			free = place;
 			expected = found;
@@ -133,6 +150,13 @@ __attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
 		free = spare_place;
 		expected = spare;
 	}
+	if (order->syn && claim == CLAIM_TAKEN && expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN &&
+	    port_is_spared(order, expected, free)) {
+		order->has_spared = 1;
+		return -EEXIST;
+	}
+	if (order->syn && has_free && expected && claim != CLAIM_OWN)
+		order->flow.fin_node |= PORT_INHERITED;
 	/* A SYN that takes the very port of a half-open flow takes that of a SYN. */
 	if (expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN && (!has_free || order->key.protocol == IPPROTO_UDP)) {
 		order->port_harm = port_harm(order, expected, free);
@@ -188,6 +212,7 @@ enum flow_change {
 	FLOW_REPLACE = 6,  /* keeps it for packets of the node, and its port from others, but the client opens another one */
 	FLOW_PROXY = 7,	   /* value: bits of enum gale_flow_proxy to set, and shifted by 8 those to clear */
 	FLOW_DATAGRAM = 8, /* counts a datagram of a half-open flow, and sets its time. value: enum gale_flow_direction */
+	FLOW_ABANDON = 9,  /* like FLOW_WITHDRAW, but the port is not free: the node knows it, so the next flow inherits it */
 };
 
 enum flow_close {
@@ -238,7 +263,7 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 	node_index = slot->node_index;
 	if (slot->version != order->version) {
 		error = -ENOENT;
-	} else if (change == FLOW_WITHDRAW && slot->state != GALE_FLOW_SYN_SENT) {
+	} else if ((change == FLOW_WITHDRAW || change == FLOW_ABANDON) && slot->state != GALE_FLOW_SYN_SENT) {
 		error = -EEXIST;
 	} else if (change == FLOW_ADVANCE) {
 		if (state_is_half_open(slot->state)) {
@@ -262,6 +287,8 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 		slot->fin_client = 0;
 		slot->fin_node = 0;
 		slot->last_seen_ms = now_ms;
+		mark = GALE_PORT_HELD;
+		marks = 1;
 	} else if (change == FLOW_REPLACE) {
 		slot->traits |= GALE_FLOW_REPLACED;
 		*mark_at(set->tag, slot_number) = TAG_REPLACED;
@@ -272,7 +299,8 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 		*mark_at(set->rank, slot_number) = flow_rank(slot->state, slot->last_seen_ms);
 		mark = port_mark(slot->state);
 		marks = 1;
-	} else if (change == FLOW_DELETE || change == FLOW_WITHDRAW || ms_since(slot->last_seen_ms, now_ms) > value) {
+	} else if (change == FLOW_DELETE || change == FLOW_WITHDRAW || change == FLOW_ABANDON ||
+		   ms_since(slot->last_seen_ms, now_ms) > value) {
 		*mark_at(set->tag, slot_number) = 0;
 		slot->protocol = 0;
 		barrier();
@@ -292,7 +320,7 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 	/* The port of a deleted UDP flow waits for late answers too. */
 	if (after == GALE_FLOW_NONE && before >= GALE_FLOW_UDP_ONE_WAY && ms_since(slot->last_seen_ms, clock_ms()) < QUESTION_MS)
 		mark = GALE_PORT_HALF_OPEN;
-	if (marks)
+	if (marks && change != FLOW_ABANDON)
 		port_set(order, mark);
 	return error;
 }

@@ -4,6 +4,7 @@
 #define GALELB_FLOW_OPEN_H
 
 #include "flows/conntrack.h"
+#include "flows/inherited_port.h"
 #include "services/node.h"
 #include "services/ring.h"
 #include "services/service.h"
@@ -208,6 +209,8 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		flow_change(FLOW_DELETE, 0, 0);
 		return is_opening(packet) ? -1 : GALE_DROP_NODE_REFUSED;
 	}
+	if (flow_leaves_port(flow))
+		return -1;
 	if (packet->tcp_flags & TCP_RST) {
 		/*
 		 * Before any SYN/ACK, this reset answers a node that still has the port in TIME_WAIT from a flow that this replica has

@@ -109,16 +109,22 @@ static __always_inline __u16 *mark_at(__u16 *marks, __u64 index)
 
 /*
  * An answered UDP flow is kept as long as a confirmed one, and a half-closed connection as long as an open one, unless others need their
- * slots.
+ * slots. The idle_timeout of a service replaces the timeouts of these and of unanswered UDP flows.
  */
 static __always_inline __u32 flow_timeout_ms(const struct gale_config *settings, const struct gale_flow *flow)
 {
+	__u32 service_id = flow->service_id, *idle_ms;
 	__u64 state = flow->state;
 
 	if (state == GALE_FLOW_UDP_ONE_WAY && flow->fin_node)
 		state = GALE_FLOW_UDP;
 	else if (state == GALE_FLOW_FIN)
 		state = GALE_FLOW_ESTABLISHED;
+	if (state == GALE_FLOW_ESTABLISHED || state >= GALE_FLOW_UDP_ONE_WAY) {
+		idle_ms = bpf_map_lookup_elem(&idle_timeouts, &service_id);
+		if (idle_ms && *idle_ms)
+			return *idle_ms + LAST_SEEN_GRAIN_MS; /* the last packet may be that much later than its time stamp */
+	}
 
 	asm volatile("" : "+r"(state)); /* otherwise older verifiers do not recognize that the checked number is the one that is used */
 	return state < GALE_FLOW_STATES ? settings->timeout_ms[state] : 0;
@@ -138,7 +144,7 @@ static __always_inline int state_gives_way(__u8 state)
 /* Whether others may take the port of a flow in this state if none are free. The flow then exists on, so its packets must check the port. */
 static __always_inline int state_may_lose_port(__u8 state)
 {
-	return state == GALE_FLOW_FIN || state == GALE_FLOW_TIME_WAIT;
+	return state >= GALE_FLOW_FIN && state <= GALE_FLOW_CLOSED;
 }
 
 static __always_inline struct flow_order *flow_order(__u32 order_place)

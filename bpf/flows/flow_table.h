@@ -71,10 +71,22 @@ static __always_inline int set_oldest(const struct gale_flow_set *set, __u32 now
 	return oldest ? (int)((oldest ^ mix) & SLOT_MASK) : -1;
 }
 
-/* Whether one side has closed the flow, and both have been silent for the timeout of GALE_FLOW_FIN. 0 or 1, without branches. */
-static __always_inline __u64 slot_is_half_closed(const struct gale_flow_slot *slot, __u32 now_ms, __u32 silence_ms)
+enum {
+	/* After its FIN, a node may retransmit lost segments for this long: three times the minimum timeout of Linux. */
+	LAST_WORDS_MS = 2000 + LAST_SEEN_GRAIN_MS,
+	/* A node may answer a datagram for this long: resolvers wait 5 s. */
+	QUESTION_MS = 5000 + LAST_SEEN_GRAIN_MS,
+	/* A UDP flow is a brief exchange, such as the questions for all kinds of addresses of a name, until it exceeds one of these. */
+	BRIEF_MS = 2000,
+	BRIEF_DATAGRAMS = 6,
+	/* Most clients in the world finish a handshake in this time. */
+	HANDSHAKE_MS = 500,
+};
+
+/* Whether the flow has this state, and both sides have been silent for so long. 0 or 1, without branches. */
+static __always_inline __u64 slot_is_silent(const struct gale_flow_slot *slot, __u8 state, __u32 now_ms, __u32 silence_ms)
 {
-	__u64 is_other = slot->state ^ GALE_FLOW_FIN;
+	__u64 is_other = slot->state ^ state;
 	__s64 excess = (__s64)(__s32)(now_ms - slot->last_seen_ms) - silence_ms;
 	__u64 both = ((is_other - 1) & ~(__u64)excess) >> 63;
 
@@ -82,16 +94,35 @@ static __always_inline __u64 slot_is_half_closed(const struct gale_flow_slot *sl
 	return both;
 }
 
-/* Selects a half-closed flow to evict from a bucket without evictable ones, or -1. Without branches, like set_oldest. */
-static __always_inline int set_half_closed(struct gale_flow_set *set, __u32 now_ms, __u32 silence_ms)
+/* Whether the flow is half-closed and has been silent for closing_ms, or was reset and has been silent for LAST_WORDS_MS. */
+static __always_inline __u64 slot_is_deserted(const struct gale_flow_slot *slot, __u32 now_ms, __u32 closing_ms)
+{
+	return slot_is_silent(slot, GALE_FLOW_FIN, now_ms, closing_ms) | slot_is_silent(slot, GALE_FLOW_CLOSED, now_ms, LAST_WORDS_MS);
+}
+
+/* Selects a deserted flow to evict from a bucket without evictable ones, or -1. Without branches, like set_oldest. */
+static __always_inline int set_deserted(struct gale_flow_set *set, __u32 now_ms, __u32 closing_ms)
 {
 	__u64 found = 0;
 
 #pragma clang loop unroll(disable)
 	for (__u32 index = 0; index < GALE_FLOW_SLOTS; index++)
-		found += (index + 1 - found) * slot_is_half_closed(slot_at(set, index), now_ms, silence_ms);
+		found += (index + 1 - found) * slot_is_deserted(slot_at(set, index), now_ms, closing_ms);
 	return (int)found - 1;
 }
+
+static __always_inline int slot_is_handshake(const struct gale_flow_slot *slot)
+{
+	return slot->state <= GALE_FLOW_SYN_RECEIVED;
+}
+
+static __always_inline int slot_is_young(const struct gale_flow_slot *slot, __u32 now_ms)
+{
+	return ms_since(slot->created_ms, now_ms) < HANDSHAKE_MS;
+}
+
+/* The packet that opens a flow. */
+enum syn_kind { SYN_NONE = 0, SYN_FIRST = 1, SYN_REPEATED = 2 };
 
 static __always_inline __u16 flow_rank(__u8 state, __u32 last_seen_ms)
 {
@@ -102,7 +133,9 @@ static __always_inline __u16 flow_rank(__u8 state, __u32 last_seen_ms)
 enum flow_port {
 	PORT_FREE = 0,
 	PORT_DISPUTED = 1,  /* the node has another connection there */
-	PORT_INHERITED = 2, /* of a flow that both sides had ended: the node may have it in TIME_WAIT still */
+	PORT_INHERITED = 2, /* of a flow that had ended or was half-open: the node may still know it */
+	PORT_RESET = 3,	    /* inherited, and the client has reset what the node knew */
+	PORT_MASK = 3,
 };
 
 /* The other bits of fin_node in SYN_SENT: what became of the SYN. */
@@ -116,20 +149,10 @@ enum flow_syn {
 /* When a new flow may take a source port that another flow has. */
 enum flow_claim {
 	CLAIM_FREE = 0,	    /* never */
-	CLAIM_TAKEN = 1,    /* if that flow is half-open, has been in TIME_WAIT for LAST_WORDS_MS, or half-closed and silent for long */
+	CLAIM_TAKEN = 1,    /* if that flow is half-open, has been in TIME_WAIT for LAST_WORDS_MS, or is deserted */
 	CLAIM_ANSWERED = 2, /* also within QUESTION_MS of the last datagram of a UDP flow, if it has all its answers */
 	CLAIM_WAITING = 3,  /* also if it has not */
 	CLAIM_OWN = 4,	    /* if that flow is half-open or closed: it belonged to the same client, or is older */
-};
-
-enum {
-	/* After its FIN, a node may retransmit lost segments for this long: three times the minimum timeout of Linux. */
-	LAST_WORDS_MS = 2000 + LAST_SEEN_GRAIN_MS,
-	/* A node may answer a datagram for this long: resolvers wait 5 s. */
-	QUESTION_MS = 5000 + LAST_SEEN_GRAIN_MS,
-	/* A UDP flow is a brief exchange, such as the questions for all kinds of addresses of a name, until it exceeds one of these. */
-	BRIEF_MS = 2000,
-	BRIEF_DATAGRAMS = 6,
 };
 
 static __always_inline struct flow_lock *flow_lock(__u32 number)
@@ -140,10 +163,10 @@ static __always_inline struct flow_lock *flow_lock(__u32 number)
 
 /*
  * Takes a slot for the requested key: that of a flow with the same key, a free one, that of the oldest half-open flow, or that of a
- * half-closed one. Until flow_write or flow_discard, the slot belongs to the caller. Returns 0 with the slot in the order, -EEXIST if
- * another processor just opens this flow, or -ENOSPC if no flow of the bucket gives way. These are global functions, so that the verifier
- * checks them once instead of on each path that leads here. Their arguments are in flow_orders, because kernels before 5.13 allow no
- * pointers to them.
+ * deserted one. Until flow_write or flow_discard, the slot belongs to the caller. Returns 0 with the slot in the order, -EEXIST if another
+ * processor just opens this flow, -EBUSY if a first SYN would evict a young handshake, or -ENOSPC if no flow of the bucket gives way. These
+ * are global functions, so that the verifier checks them once instead of on each path that leads here. Their arguments are in flow_orders,
+ * because kernels before 5.13 allow no pointers to them.
  */
 __attribute__((noinline)) int flow_reserve_order(__u32 order_place)
 {
@@ -172,16 +195,23 @@ __attribute__((noinline)) int flow_reserve_order(__u32 order_place)
 	index = set_find(set, addresses, key, place.pattern);
 	if (index < 0)
 		index = set_free(set, place.preferred);
-	if (index < 0)
+	if (index < 0) {
 		index = set_oldest(set, order->flow.last_seen_ms >> RANK_SHIFT, place.pattern);
+		slot = slot_at(set, index);
+		if (index >= 0 && order->syn == SYN_FIRST && slot_is_handshake(slot) && slot_is_young(slot, order->flow.last_seen_ms)) {
+			index = -1;
+			result = -EBUSY;
+		}
+	}
 	if (index < 0)
-		index = set_half_closed(set, order->flow.last_seen_ms, settings->timeout_ms[GALE_FLOW_FIN]);
+		index = set_deserted(set, order->flow.last_seen_ms, settings->timeout_ms[GALE_FLOW_FIN]);
 	slot = slot_at(set, index);
 	if (index < 0) {
-		result = -ENOSPC;
+		result = result ? result : -ENOSPC;
 	} else if (slot->version & 1) {
 		result = -EEXIST;
 	} else {
+		result = 0;
 		order->slot = place.set << SLOT_BITS | (index & SLOT_MASK);
 		if (slot->protocol) {
 			evicted = slot->state;

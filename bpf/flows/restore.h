@@ -12,12 +12,12 @@
 static __always_inline int flow_restore(struct flow_order *order)
 {
 	__u8 state = order->flow.state;
-	__u32 *start;
+	__u32 claim = state_gives_way(state) || state == GALE_FLOW_CLOSED ? CLAIM_TAKEN : CLAIM_OWN, *start;
 
 	flow_turn(&order->flow, order->key.protocol, &order->other_key);
 	if (flow_reserve_order(FLOW_ORDER_SWEEP))
 		return -EEXIST;
-	if (port_claim_order(FLOW_ORDER_SWEEP, state_is_half_open(state) ? CLAIM_FREE : state_gives_way(state) ? CLAIM_TAKEN : CLAIM_OWN)) {
+	if (port_claim_order(FLOW_ORDER_SWEEP, state_is_half_open(state) ? CLAIM_FREE : claim)) {
 		flow_discard(order);
 		return -EEXIST;
 	}

@@ -8,6 +8,8 @@
 #define GALELB_SOURCE_H
 
 #include "flows/conntrack.h"
+#include "flows/handshakes.h"
+#include "flows/source_ports.h"
 #include "packets/stats.h"
 #include "services/lease.h"
 #include "services/node.h"
@@ -47,51 +49,6 @@ static __always_inline struct flow_opening *flow_opening(void)
 	__u32 zero = 0;
 
 	return bpf_map_lookup_elem(&flow_openings, &zero);
-}
-
-/* Returns the source address at an index of the list for an IP version, or the address of the hop, if it has one. */
-static __always_inline void source_address(const struct gale_config *settings, const struct gale_next_hop *hop, int ipv4, __u32 index,
-					   struct gale_address *address)
-{
-	if (!address_is_zero(&hop->source_address)) {
-		*address = hop->source_address;
-		return;
-	}
-	index &= GALE_SOURCES_MAX - 1;
-	*address = ipv4 ? settings->source_v4[index] : settings->source_v6[index];
-}
-
-static __always_inline __u32 source_count(const struct gale_config *settings, const struct gale_next_hop *hop, int ipv4)
-{
-	if (!address_is_zero(&hop->source_address))
-		return 1;
-	return ipv4 ? settings->source_v4_count : settings->source_v6_count;
-}
-
-/*
- * Whether the destination is one of our NAT addresses and ports, so that the packet may belong to a flow. Other replicas, whose connections
- * this one continues, may use other ports.
- */
-static __always_inline int is_nat_destination(const struct gale_config *settings, const struct gale_flow_key *key, int ipv6)
-{
-	__u32 port = bpf_ntohs(key->destination_port);
-	const struct gale_address *sources = settings->source_v4;
-	__u32 count = settings->source_v4_count;
-
-	if (ipv6) {
-		sources = settings->source_v6;
-		count = settings->source_v6_count;
-	}
-	if (port < settings->port_first || port > settings->port_last)
-		count = 0;
-#pragma clang loop unroll(disable)
-	for (__u32 index = 0; index < GALE_SOURCES_MAX; index++) {
-		if (index >= count)
-			break;
-		if (address_equal(&sources[index], &key->destination))
-			return 1;
-	}
-	return unlikely(settings->flags & GALE_CONFIG_LEASES) && lease_is_source(&key->destination);
 }
 
 /* Claims the source port of the new flow in order. 0, or -EEXIST if it is taken. */
@@ -145,7 +102,16 @@ static __always_inline int source_begin(struct flow_order *order, const struct f
 
 	order->key = opening->packet.key;
 	order->flow = opening->flow;
+	order->syn = order->key.protocol != IPPROTO_TCP ? SYN_NONE : opening->half_open ? SYN_REPEATED : SYN_FIRST;
+	if (order->syn && syn_meets_crowd(order))
+		return syn_drop();
 	error = is_explaining() ? 0 : flow_reserve_order(FLOW_ORDER_PACKET);
+	if (unlikely(error == -EBUSY)) {
+		if (!syn_was_dropped(0))
+			return syn_drop();
+		order->syn = SYN_REPEATED;
+		error = flow_reserve_order(FLOW_ORDER_PACKET);
+	}
 	if (!error && !is_explaining() && order->evicted == GALE_FLOW_UDP_ONE_WAY)
 		source_free_evicted();
 	if (likely(!error))
@@ -163,7 +129,6 @@ __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 	struct gale_config *settings = config_lookup();
 	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
 	struct gale_next_hop *hop;
-	__u32 ports;
 	int reason;
 
 	if (!settings || !order)
@@ -171,9 +136,8 @@ __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 	hop = next_hop_lookup(order->flow.node_index);
 	if (!hop)
 		return GALE_DROP_UNRESOLVED;
-	ports = (__u32)settings->port_last - settings->port_first + 1;
-	source_address(settings, hop, address_is_ipv4(&order->flow.destination), cursor / ports, &order->flow.source);
-	order->flow.source_port = bpf_htons(settings->port_first + cursor % ports);
+	if (!source_select(settings, hop, cursor, &order->flow))
+		return -EEXIST;
 	reason = unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&order->flow.source) : 0;
 	if (reason)
 		return reason;
@@ -210,9 +174,8 @@ __attribute__((noinline)) int source_choose(void)
 	if (!hop)
 		return GALE_DROP_UNRESOLVED;
 	stored = bpf_map_lookup_elem(&source_cursors, &node_index);
-	candidates = ((__u32)settings->port_last - settings->port_first + 1) *
-		     source_count(settings, hop, address_is_ipv4(&opening->flow.destination));
-	if (!stored || settings->port_last < settings->port_first || !candidates)
+	candidates = source_candidates(settings, hop, address_is_ipv4(&opening->flow.destination));
+	if (!stored || !candidates)
 		return GALE_DROP_NO_SOURCE;
 	reason = source_begin(order, opening);
 	if (reason)
@@ -220,6 +183,7 @@ __attribute__((noinline)) int source_choose(void)
 	/* After a first start, the node may still have ports of an earlier process in TIME_WAIT. */
 	start = *stored ? *stored : bpf_get_prandom_u32();
 	order->resort_harm = 0;
+	order->has_spared = 0;
 
 #pragma clang loop unroll(disable)
 	for (int try = 1; try <= SOURCE_TRIES_MAX; try++) {
@@ -246,8 +210,11 @@ __attribute__((noinline)) int source_choose(void)
 	}
 	if (is_explaining())
 		return refusal;
-	*stored = (start + SOURCE_TRIES_MAX) % candidates + candidates;
 	flow_discard(order);
+	/* The cursor stays at the oldest handshakes. */
+	if (order->has_spared)
+		return syn_note_crowd(order);
+	*stored = (start + SOURCE_TRIES_MAX) % candidates + candidates;
 	return refusal;
 }
 

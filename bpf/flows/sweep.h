@@ -75,6 +75,7 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	order->port_place = slot->port_place;
 	order->found.state = slot->state;
 	order->found.fin_node = slot->fin_node;
+	order->found.service_id = slot->service_id;
 	is_half_open = flow_is_half_open(&order->found);
 	now_ms = clock_ms();
 	timeout_ms = flow_timeout_ms(settings, &order->found);

@@ -23,8 +23,9 @@ enum gale_limit {
 	GALE_NODES_MAX = 16384,
 	GALE_SERVICES_MAX = 4096,
 	GALE_SOURCES_MAX = 8,
-	GALE_PORT_WORDS = 1024, /* 65,536 ports as bits of 64-bit words */
-	GALE_FLOW_SLOTS = 30,	/* flows per bucket of flow_table */
+	GALE_PORT_WORDS = 1024,	 /* 65,536 ports as bits of 64-bit words */
+	GALE_PORT_LOWEST = 1024, /* of source ports */
+	GALE_FLOW_SLOTS = 30,	 /* flows per bucket of flow_table */
 	GALE_BLOCKS_MAX = 65536,
 	GALE_RANGES_MAX = 262144,
 	GALE_ALLOWED_MAX = 524288,	    /* twice as many as a table has, so that all can be replaced at once */
@@ -51,6 +52,7 @@ enum gale_service_flag {
 	GALE_SERVICE_HOST_PORTS = 4,  /* on an address of this host, with ports that the kernel may choose for the host's own connections */
 	GALE_SERVICE_PROXY = 8,	      /* new TCP connections begin with a PROXY protocol header for the node */
 	GALE_SERVICE_ALLOW = 16,      /* only for clients in allowed_clients */
+	GALE_SERVICE_CONTROL_PORTS = 128, /* on an address that is not this host's own, so it gets control ports too */
 };
 
 /* The response to packets that no node can get. */
@@ -102,8 +104,8 @@ enum gale_flow_proxy {
 };
 
 /*
- * SYN_SENT, SYN_RECEIVED and UDP_ONE_WAY are half-open: new flows may evict such a flow, one in TIME_WAIT, and a silent one in FIN, but no
- * other.
+ * SYN_SENT, SYN_RECEIVED and UDP_ONE_WAY are half-open: new flows may evict such a flow, one in TIME_WAIT, and a silent one in FIN or
+ * CLOSED, but no other.
  */
 enum gale_flow_state {
 	GALE_FLOW_NONE = 0,
@@ -167,7 +169,8 @@ enum gale_reason {
 	/* counted besides: as a last resort, a new flow took the source port of a UDP flow within 5 s of its last question */
 	GALE_PORT_REUSED_ANSWERED = 35, /* that flow had an answer for each question */
 	GALE_PORT_REUSED_WAITING = 36,	/* it had not: a late answer may reach another client */
-	GALE_REASONS = 37,
+	GALE_DROP_HANDSHAKES = 37,	/* a SYN in a flood: young handshakes have the ports or slots. The client repeats it */
+	GALE_REASONS = 38,
 };
 
 struct gale_address {
@@ -433,11 +436,35 @@ struct gale_sweep {
 };
 
 /*
- * Value of control_ports (ARRAY of one): the ports that no service can take over. Port p, in host order, is bit (p & 63) of word (p >> 6).
+ * Value of control_ports (ARRAY of one): the ports of the host that no service can take over. Port p, in host order, is bit (p & 63) of
+ * word (p >> 6).
  */
 struct gale_control_ports {
 	__u64 tcp[GALE_PORT_WORDS];
 	__u64 udp[GALE_PORT_WORDS];
+};
+
+/* Value of source_ports (ARRAY of one). The first source addresses in config may be exclusive: the host does not use them. */
+struct gale_source_ports {
+	__u32 exclusive_v4; /* how many */
+	__u32 exclusive_v6;
+	__u64 skipped[GALE_PORT_WORDS]; /* ports of the other addresses that flows do not get; bits as in control_ports */
+};
+
+/* Value of service_ports (ARRAY of one): a hint which ports belong to services, at any address. */
+struct gale_service_ports {
+	__u64 tcp[GALE_PORT_WORDS]; /* bits as in control_ports */
+};
+
+/* idle_timeouts: ARRAY of __u32 by service id: the idle_timeout of the service in ms. 0: the timeouts in config apply. */
+
+/* Value of node_ports (ARRAY by node index): what the programs have learned about the source ports towards a node. */
+struct gale_node_ports {
+	__u32 ignored_reset_ms; /* when the node last kept a connection in TIME_WAIT in spite of a reset; 0: never */
+	__u32 crowded_ms;	/* when a SYN last found no port because of handshakes */
+	__u32 overrun_ms;	/* the same for a repeated SYN */
+	__be16 crowded_port;	/* the node's port of that SYN */
+	__u16 zero;
 };
 
 /*
@@ -472,7 +499,7 @@ struct gale_config {
 	__u32 hash_seed;
 	__u32 public_ifindex;
 	__u32 private_ifindex;
-	__u16 port_first; /* NAT source ports, inclusive, host order */
+	__u16 port_first; /* NAT source ports of addresses that are not exclusive; inclusive, host order */
 	__u16 port_last;
 	__u8 on_node_failure; /* enum gale_refusal */
 	__u8 on_no_nodes;     /* enum gale_refusal */
@@ -586,6 +613,9 @@ GALE_ASSERT_SIZE(gale_proxy_checks, 256);
 GALE_ASSERT_SIZE(gale_end_request, 12);
 GALE_ASSERT_SIZE(gale_sweep, 48);
 GALE_ASSERT_SIZE(gale_control_ports, 16384);
+GALE_ASSERT_SIZE(gale_source_ports, 8200);
+GALE_ASSERT_SIZE(gale_service_ports, 8192);
+GALE_ASSERT_SIZE(gale_node_ports, 16);
 GALE_ASSERT_SIZE(gale_block_key, 20);
 GALE_ASSERT_SIZE(gale_allowed_key, 24);
 GALE_ASSERT_SIZE(gale_config, 364);

@@ -171,6 +171,8 @@ struct flow_order {
 	__u32 port_harm;     /* of the port that was claimed or tried last; see port_harm */
 	__u32 resort_harm;   /* the least one of the ports that were tried for flow; 0: there is none */
 	__u32 resort_cursor; /* the port with that harm */
+	__u32 syn;	     /* enum syn_kind: of the packet that opens flow */
+	__u32 has_spared;    /* a handshake has kept one of the ports that were tried for flow */
 	__u32 copied;	     /* of flow; see gale_flow_slot */
 	__u32 proxy_start;   /* of flow; see gale_proxy_starts */
 	/* Offsets in proxy_erase_multipath. In registers, the verifier of Linux 5.10 would follow each of their combinations. */
@@ -274,6 +276,36 @@ struct {
 	__type(key, __u32);
 	__type(value, struct gale_control_ports);
 } control_ports SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, struct gale_source_ports);
+} source_ports SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, struct gale_service_ports);
+} service_ports SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, GALE_SERVICES_MAX);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, __u32);
+} idle_timeouts SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, GALE_NODES_MAX);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct gale_node_ports);
+} node_ports SEC(".maps");
 
 struct {
 	__uint(type, BPF_MAP_TYPE_LPM_TRIE);

@@ -8,6 +8,12 @@
 #include "packets/packet.h"
 #include "packets/trace.h"
 
+static __always_inline int port_set_has(const __u64 *words, __u64 port)
+{
+	asm volatile("" : "+r"(port)); /* older verifiers need to see the mask */
+	return words[port >> 6 & (GALE_PORT_WORDS - 1)] >> (port & 63) & 1;
+}
+
 static __always_inline int is_control_port(__u8 protocol, __be16 port)
 {
 	struct gale_control_ports *ports;
@@ -19,6 +25,18 @@ static __always_inline int is_control_port(__u8 protocol, __be16 port)
 		return 0;
 	word = protocol == IPPROTO_TCP ? ports->tcp[number >> 6] : ports->udp[number >> 6];
 	return (word >> (number & 63)) & 1;
+}
+
+/* Whether a TCP segment for this port is more likely a client's than a node's. */
+static __always_inline int is_likely_for_service(__be16 port)
+{
+	struct gale_service_ports *ports;
+	__u32 zero = 0;
+
+	if (bpf_ntohs(port) < GALE_PORT_LOWEST)
+		return 1;
+	ports = bpf_map_lookup_elem(&service_ports, &zero);
+	return ports && port_set_has(ports->tcp, bpf_ntohs(port));
 }
 
 /* Of a map that holds one time on the kernel's monotonic clock. */
@@ -84,6 +102,18 @@ static __always_inline struct gale_service *service_lookup(const struct gale_flo
 	if (likely(service))
 		trace_service(service->service_id);
 	return service;
+}
+
+/* Whether a packet to a control port is for a service all the same, or may belong to a connection of a removed one. */
+static __noinline int service_has_control_port(const struct gale_flow_key *key)
+{
+	struct gale_config *settings = config_lookup();
+	struct gale_service *service;
+
+	if (!key || !settings)
+		return 0;
+	service = service_find(&key->destination, key->destination_port, key->protocol);
+	return service ? service->flags & GALE_SERVICE_CONTROL_PORTS : settings->flags & GALE_CONFIG_REMOVED;
 }
 
 /* Returns the port of the node for a client's destination port. */

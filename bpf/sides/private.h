@@ -5,6 +5,7 @@
 
 #include <linux/pkt_cls.h>
 #include "flows/conntrack.h"
+#include "flows/inherited_port.h"
 #include "packets/csum.h"
 #include "packets/fragment.h"
 #include "services/lease.h"
@@ -25,7 +26,7 @@
  * The node answers a SYN unexpectedly, because it has another connection at this source port. Either this replica has forgotten that
  * connection, or it belongs to the host and netfilter translates it. The kernel knows which. It resets the former, and the client's next
  * SYN opens a flow at the same port. It passes on the latter, and after the next such answer the client's SYN gets another port. If the
- * node has the port in TIME_WAIT, the client's reset frees it. Returns whether the packet is for the kernel.
+ * port is inherited, the client gets the packet, unless it has another client's data. Returns whether the packet is for the kernel.
  *
  * While flows are being moved here, it may be another client's connection, which nobody must reset. Then this flow gives up its port. A
  * Linux client that gets the node's acknowledgement repeats its SYN at once, and a random port follows. Data is dropped: it is for the
@@ -39,8 +40,12 @@ static __always_inline int is_disputed(const struct packet *packet, struct gale_
 
 	if (flow->state != GALE_FLOW_SYN_SENT || !settings)
 		return 0;
-	if (flow->fin_node & PORT_INHERITED || settings->flags & GALE_CONFIG_NO_SOURCE_NAT) {
+	if (settings->flags & GALE_CONFIG_NO_SOURCE_NAT) {
 		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_SPOKE) << 8, now_ms);
+		return 0;
+	}
+	if (flow->fin_node & PORT_INHERITED && packet->ip_length <= length_before_data(packet)) {
+		inherited_port_is_known(packet, flow, now_ms);
 		return 0;
 	}
 	if (settings->flags & GALE_CONFIG_MOVING) {
@@ -50,10 +55,10 @@ static __always_inline int is_disputed(const struct packet *packet, struct gale_
 			*cursor = 0;
 		return packet->ip_length > length_before_data(packet);
 	}
-	if (flow->fin_node & PORT_DISPUTED)
+	if ((flow->fin_node & PORT_MASK) == PORT_DISPUTED)
 		flow_change(FLOW_DELETE, 0, 0);
 	else
-		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | PORT_DISPUTED) << 8, now_ms);
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | ((flow->fin_node & ~PORT_MASK) | PORT_DISPUTED) << 8, now_ms);
 	return 1;
 }
 
@@ -136,9 +141,12 @@ static __noinline int flow_update_state_reverse(struct packet *packet, struct ga
  * Whether a packet without a flow can belong to one that is not in the new table yet. Without source NAT, that is every segment to a client: the
  * kernel would send it there from the node's address.
  */
-static __always_inline int may_have_flow(struct packet *packet, int ours)
+static __always_inline int may_have_flow(struct packet *packet, const struct gale_config *settings, struct flow_order *order)
 {
-	return ours || (packet->key.protocol == IPPROTO_TCP && !is_control_port(IPPROTO_TCP, packet->key.destination_port));
+	if (is_control_port(packet->key.protocol, packet->key.destination_port))
+		return 0;
+	return (settings->flags & GALE_CONFIG_NO_SOURCE_NAT && packet->key.protocol == IPPROTO_TCP) ||
+	       is_nat_destination(order, &packet->key);
 }
 
 static __always_inline int private_l4(struct __sk_buff *skb, struct packet *packet)
@@ -147,19 +155,22 @@ static __always_inline int private_l4(struct __sk_buff *skb, struct packet *pack
 	struct gale_config *settings = config_lookup();
 	struct gale_flow own, *flow;
 	struct gale_node *node;
-	int reason = 0, refused, ours, slot;
+	int reason = 0, refused, slot;
 	__u32 bytes;
 
 	if (!settings || !order || has_stopped(settings))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
-	/* Without source NAT, this is the client's port, which can be any. */
-	if (unlikely(is_control_port(packet->key.protocol, packet->key.destination_port)) && !(settings->flags & GALE_CONFIG_NO_SOURCE_NAT))
-		return private_exit(packet, GALE_PASS_CONTROL, TC_ACT_OK);
-	ours = is_nat_destination(settings, &packet->key, packet->traits & PACKET_IPV6);
-	if (!ours && !(settings->flags & GALE_CONFIG_NO_SOURCE_NAT))
-		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	/* Without source NAT, this is the client's address and port, which can be any. */
+	if (likely(!(settings->flags & GALE_CONFIG_NO_SOURCE_NAT))) {
+		if (unlikely(is_control_port(packet->key.protocol, packet->key.destination_port)) &&
+		    !is_nat_destination(order, &packet->key))
+			return private_exit(packet, GALE_PASS_CONTROL, TC_ACT_OK);
+		if (!is_source_address(settings, &packet->key.destination, packet->traits & PACKET_IPV6))
+			return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+	}
 	if (unlikely(is_malformed(packet, skb->len - packet->l3_offset)))
-		return ours ? private_exit(packet, GALE_DROP_MALFORMED, TC_ACT_SHOT) : private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+		return is_nat_destination(order, &packet->key) ? private_exit(packet, GALE_DROP_MALFORMED, TC_ACT_SHOT)
+							       : private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 
 	slot = flow_find_reverse(order, &packet->key);
 	flow = &order->found;
@@ -184,7 +195,7 @@ static __always_inline int private_l4(struct __sk_buff *skb, struct packet *pack
 		return private_refuse(skb, packet, reason);
 	/* Pass it to the kernel: the host may have a socket there, or netfilter a translation. Otherwise the kernel refuses it. */
 	if (unlikely(reason < 0))
-		return settings->flags & GALE_CONFIG_MOVING && may_have_flow(packet, ours)
+		return settings->flags & GALE_CONFIG_MOVING && may_have_flow(packet, settings, order)
 			   ? private_exit(packet, GALE_DROP_NAT_UNKNOWN, TC_ACT_SHOT)
 			   : private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	if (unlikely(packet->traits & PACKET_FRAGMENT_FIRST) && fragment_remember(packet))

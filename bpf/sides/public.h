@@ -29,10 +29,11 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
 		return GALE_DROP_NO_FLOW;
 	/*
 	 * If only the client has reset the flow, its node must answer the SYN: only the node knows whether the connection is over. Not if
-	 * the ring has another node by now.
+	 * the ring has another node by now, or another flow the port.
 	 */
-	if (is_opening(packet) && (refused || flow_is_over(flow) ||
-				   (flow->state == GALE_FLOW_CLOSED && choose_node(packet, service, settings) != flow->node_index))) {
+	if (is_opening(packet) &&
+	    (refused || flow_is_over(flow) ||
+	     (flow->state == GALE_FLOW_CLOSED && (!flow_has_port(order) || choose_node(packet, service, settings) != flow->node_index)))) {
 		/*
 		 * The node may still send packets, and keep the port in TIME_WAIT. Without source NAT, the new flow needs the same port.
 		 */
@@ -74,11 +75,7 @@ static __noinline int flow_goes_one_way(struct packet *packet, struct gale_flow 
 /* Whether a packet with the requested key belongs to a flow as a node's. A global function, for the reason given at flow_reserve_order. */
 __attribute__((noinline)) int is_response_order(void)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
-	struct gale_config *settings = config_lookup();
-
-	return order && settings && is_nat_destination(settings, &order->key, !address_is_ipv4(&order->key.destination)) &&
-	       flow_find_reverse_order(FLOW_ORDER_PACKET) >= 0;
+	return is_nat_destination_order() && flow_find_reverse_order(FLOW_ORDER_PACKET) >= 0;
 }
 
 /*
@@ -89,7 +86,7 @@ static __always_inline int is_response(const struct packet *packet)
 {
 	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
 
-	if (!order)
+	if (!order || is_syn(packet))
 		return 0;
 	order->key = packet->key;
 	return is_response_order();
@@ -198,13 +195,12 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 static __always_inline int has_open_flow(struct public_md *ctx, struct packet *packet, const struct gale_config *settings,
 					 struct flow_order *order, void *l3, void *l4, void *end)
 {
-	__u32 port = bpf_ntohs(packet->key.destination_port);
 	struct gale_flow *flow;
 	struct gale_node *node;
 	int slot;
 
 	if ((settings->flags & (GALE_CONFIG_FLOWS_FIRST | GALE_CONFIG_REMOVED)) != GALE_CONFIG_FLOWS_FIRST ||
-	    packet->key.protocol != IPPROTO_TCP || (port >= settings->port_first && port <= settings->port_last) ||
+	    packet->key.protocol != IPPROTO_TCP || !is_likely_for_service(packet->key.destination_port) ||
 	    packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST) || packet->ttl <= 1 ||
 	    packet->traits & (PACKET_BLOCKED | PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER | PACKET_OPTIONS) ||
 	    public_is_for_tc(packet, l4, end, settings->public_mtu) || is_malformed(packet, public_length(ctx, packet, l3, end)))
@@ -313,7 +309,7 @@ static __always_inline int public_packet(struct public_md *ctx)
 	if (unlikely(reason))
 		return public_exit(&packet, reason, PUBLIC_PASS);
 
-	if (unlikely(is_control_port(protocol, packet.key.destination_port)))
+	if (unlikely(is_control_port(protocol, packet.key.destination_port)) && !service_has_control_port(&packet.key))
 		return public_exit(&packet, GALE_PASS_CONTROL, PUBLIC_PASS);
 	order = flow_order(FLOW_ORDER_PACKET);
 	if (unlikely(!order))

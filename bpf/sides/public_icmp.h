@@ -127,11 +127,11 @@ static __noinline int public_icmp_error(struct public_md *ctx, struct packet *pa
 	if (!packet)
 		return PUBLIC_DROP;
 	quoted.traits = packet->traits & PACKET_IPV6;
-	if (parse_quote(data, end, packet, &quoted) || !address_equal(&quoted.key.destination, &packet->key.destination) ||
-	    is_control_port(quoted.key.protocol, quoted.key.destination_port))
+	if (parse_quote(data, end, packet, &quoted) || !address_equal(&quoted.key.destination, &packet->key.destination))
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	service = service_lookup(&quoted.key);
-	if (!service || is_for_host(ctx, &quoted, service))
+	if (!service || is_for_host(ctx, &quoted, service) ||
+	    (!(service->flags & GALE_SERVICE_CONTROL_PORTS) && is_control_port(quoted.key.protocol, quoted.key.destination_port)))
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	if (packet->traits & PACKET_BLOCKED)
 		return public_icmp_blocked(packet);

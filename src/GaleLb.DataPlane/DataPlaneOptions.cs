@@ -57,7 +57,7 @@ public sealed record DataPlaneOptions : ForwardingOptions
 
     public PublicHook PublicHook => XdpMode == XdpMode.Tc ? PublicHook.Tc : PublicHook.Xdp;
 
-    /// <summary>Source ports of connections to nodes. Null: the largest range that nothing else on this machine uses.</summary>
+    /// <summary>Source ports of connections to nodes. Null: see <see cref="Kernel.SourcePortSupply"/>.</summary>
     public PortRange? SourcePorts { get; init; }
 
     /// <summary>For TCP segments without a flow, except SYN.</summary>

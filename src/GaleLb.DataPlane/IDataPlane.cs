@@ -22,6 +22,15 @@ public interface IDataPlane : IDisposable
     /// <summary>The current addresses that <em>self</em> stands for in a service.</summary>
     ImmutableArray<System.Net.IPAddress> SelfAddresses { get; }
 
+    /// <summary>Whether an address is this machine's own, so that no service gets its control ports and protected ports.</summary>
+    bool IsOwnAddress(System.Net.IPAddress address) => SelfAddresses.Contains(address);
+
+    /// <summary>The NAT source addresses with their ports. Empty without source NAT.</summary>
+    ImmutableArray<SourceAddressPorts> SourcePorts => [];
+
+    /// <summary>Counts the source ports towards one port of a node; 0 for an unknown node, and without source NAT.</summary>
+    int CountSourcePorts(NodeIndex node) => 0;
+
     /// <summary>Has an action called when an address or interface of this machine may have changed.</summary>
     void WhenNetworkChanged(Action changed)
     {

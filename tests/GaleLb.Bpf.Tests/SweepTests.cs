@@ -61,6 +61,27 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
         Sweep().Should().Be(new GaleSweep { Expired = 1, Flows = 1 });
     }
 
+    [RootTheory]
+    [InlineData(GaleFlowState.Established, true)]
+    [InlineData(GaleFlowState.Fin, true)]
+    [InlineData(GaleFlowState.Udp, true)]
+    [InlineData(GaleFlowState.UdpOneWay, true)]
+    [InlineData(GaleFlowState.SynReceived, false)]
+    [InlineData(GaleFlowState.TimeWait, false)]
+    public void Sweep_ServicesWithAnIdleTimeout_ItAppliesToTheirOpenFlows(GaleFlowState state, bool applies)
+    {
+        const ushort Brief = 7, Patient = 8;
+        Begin();
+        rig.Map("idle_timeouts").Update((uint)Brief, Lately / 2);
+        rig.Map("idle_timeouts").Update((uint)Patient, 2 * LongAgo);
+
+        Add(1, Lately, state);
+        Add(2, Lately, state, service: Brief);
+        Sweep().Expired.Should().Be(applies ? 1ul : 0);
+        Add(3, LongAgo, state, service: Patient);
+        Sweep().Expired.Should().Be(applies ? 0 : 1ul);
+    }
+
     [RootFact]
     public void Sweep_ServiceWasRemoved_CountsItsFlowsAndEndsSilentOnesSooner()
     {
@@ -159,7 +180,9 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
     }
 
     /// <param name="clientPort">The port itself, if not given.</param>
-    private void Add(ushort port, uint age, GaleFlowState state = GaleFlowState.Established, ushort? clientPort = null) => rig.Table.Put(
+    private void Add(
+        ushort port, uint age, GaleFlowState state = GaleFlowState.Established, ushort? clientPort = null, ushort service = 0)
+        => rig.Table.Put(
         new GaleFlowKey
         {
             Source = Client,
@@ -176,5 +199,6 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
             DestinationPort = new Be16(8000),
             LastSeenMs = Stamp(age),
             State = state,
+            ServiceId = service,
         });
 }

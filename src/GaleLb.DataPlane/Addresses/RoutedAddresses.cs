@@ -63,6 +63,8 @@ public sealed class RoutedAddresses : IDisposable
         lock (_gate) _present.Dispose();
     }
 
+    internal static bool MayHaveAdded(Netlink.InterfaceAddress address) => address is { Ifindex: Loopback, HasLifetime: true };
+
     internal void Apply(IReadOnlyCollection<ServiceAddressLease> leases)
     {
         lock (_gate)

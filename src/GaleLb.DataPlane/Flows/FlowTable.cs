@@ -84,16 +84,6 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
         if (_proxyStarts.IsValueCreated) _proxyStarts.Value.Dispose();
     }
 
-    public bool IsEmpty()
-    {
-        for (int set = 0; set < Sets; set++)
-        {
-            if (((ReadOnlySpan<ushort>)At(set).Tag).ContainsAnyExcept((ushort)0)) return false;
-        }
-
-        return true;
-    }
-
     /// <summary>
     /// Reads a slot, as the client's packets see it. If only the node's packets find the flow, its direction is reverse. False when the
     /// slot is free or just being replaced.

@@ -80,7 +80,7 @@ internal sealed class FlowMigration
     }
 
     /// <summary>Whether an earlier release left its flow table.</summary>
-    public static bool HasEntries(PinDirectory pins) => PinDirectory.Has(pins.Path(Entries));
+    private static bool HasEntries(PinDirectory pins) => PinDirectory.Has(pins.Path(Entries));
 
     /// <summary>Where a map is pinned until the migration has ended.</summary>
     public static string Pin(PinDirectory pins, string map) => pins.Path(IsMoved(map) ? map + New : map);

@@ -24,6 +24,8 @@ public sealed partial class KernelDataPlane
         lock (_gate) _networkChanged += changed;
     }
 
+    public bool IsOwnAddress(IPAddress address) => _binding.IsOwn(address);
+
     public TimeSpan LeaseClock => BootClock.Now;
 
     public bool CanHoldAddresses => _moving?.HasCarrier ?? _routed is not null;
@@ -68,7 +70,8 @@ public sealed partial class KernelDataPlane
             if (_stopping) return;
             FollowSources(network);
             LocalBinding next = Bind(network);
-            if (next.SelfAddresses.ToHashSet().SetEquals(_binding.SelfAddresses)) return;
+            if (next.SelfAddresses.ToHashSet().SetEquals(_binding.SelfAddresses) && next.HostAddresses.SetEquals(_binding.HostAddresses))
+                return;
             if (_table is not null) Apply(_table, next);
             _binding = next;
         }
@@ -97,5 +100,14 @@ public sealed partial class KernelDataPlane
             ? _own.Follow(
                 network.AddressesOf(_publicLink.Ifindex).Select(a => a.Address)
                     .Where(a => !a.IsIPv6LinkLocal && _moving?.Known.Contains(a) != true), NowMs())
-            : _options.SelfAddresses);
+            : _options.SelfAddresses)
+    {
+        HostAddresses =
+        [
+            .. network.Addresses.Where(a => !(_options.RoutesAddresses && RoutedAddresses.MayHaveAdded(a))).Select(a => a.Address)
+                .Where(a => !a.IsIPv6LinkLocal && _moving?.Known.Contains(a) != true),
+        ],
+        ControlPorts = _options.ControlPorts,
+        ProtectedPorts = _options.ProtectedPorts,
+    };
 }

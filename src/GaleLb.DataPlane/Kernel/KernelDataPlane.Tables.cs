@@ -54,6 +54,7 @@ public sealed partial class KernelDataPlane
             _mayHaveUnserved |= UnservedFlows.MayFollow(plan, _image);
             _counterPlaces.Prepare(_table, next, _image);
             int limits = WriteLimits(next);
+            int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
             Execute(plan, next);
             if (_mayHaveUnserved) _ender.Follow(next, bound);
             _mayHaveUnserved = false;
@@ -61,7 +62,7 @@ public sealed partial class KernelDataPlane
             _counterPlaces.Settle(_table, next);
             _unserved = [.. Planner.Overlaps(next, bound), .. ServicesWithoutL2(next)];
             _table = next;
-            return new ApplyResult(next.Index, next.Digest, plan.Length + limits, _time.GetElapsedTime(started));
+            return new ApplyResult(next.Index, next.Digest, plan.Length + limits + timeouts, _time.GetElapsedTime(started));
         }
         catch (Exception e) when (e is PlanException or BpfException)
         {

@@ -125,8 +125,9 @@ public sealed partial class KernelDataPlane : IDataPlane
         }
 
         RestoreSettingsOnFailure(maps, rollback);
+        _sourcePorts = FindSourcePorts(sources, ports.GetAwaiter().GetResult(), network);
         GaleConfig config = ConfigValue.Build(
-            options, _publicLink, _privateLink, sources, ChooseSourcePorts(ports.GetAwaiter().GetResult(), warnings),
+            options, _publicLink, _privateLink, _sourcePorts.Addresses, _sourcePorts.Shared,
             tunnelSources: options.CopyFlows ? _privateSources : sources);
 
         // Keep the flags that earlier tables have set, and the seed: existing flows can be found only with it.
@@ -145,6 +146,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         config.FlowPortBits = FlowTable.PortBitsFor(config.FlowSets);
         config.FlowSeed = _programs.Former is null ? (uint)RandomNumberGenerator.GetInt32(int.MaxValue) : former.FlowSeed;
         maps.ControlPorts.Update(0u, ConfigValue.ControlPorts(options));
+        maps.SourcePorts.Update(0u, _sourcePorts.ToMapValue());
         // Do not extend the existing deadline of dead_man: a process that restarts again and again must not count as working.
         if (!former.Flags.HasFlag(GaleConfigFlag.DeadMan)) ConfirmControl();
         maps.Config.Update(0u, config);
@@ -392,27 +394,15 @@ public sealed partial class KernelDataPlane : IDataPlane
     {
         if (_programs.Former is not { } config) return;
         maps.ControlPorts.TryLookUp(0u, out GaleControlPorts ports);
+        maps.SourcePorts.TryLookUp(0u, out GaleSourcePorts sourcePorts);
         maps.DeadMan.TryLookUp(0u, out ulong deadline);
         rollback.OnFailure(() =>
         {
             maps.Config.Update(0u, config);
             maps.ControlPorts.Update(0u, ports);
+            maps.SourcePorts.Update(0u, sourcePorts);
             maps.DeadMan.Update(0u, deadline);
         });
-    }
-
-    private PortRange ChooseSourcePorts(SourcePortRange.LocalPorts local, List<string> warnings)
-    {
-        PortRange? former = _programs.Former is { } config ? new PortRange(config.PortFirst, config.PortLast) : null;
-        return SourcePortRange.Choose(
-            _options.SourcePorts, former, local, [.. _options.ProtectedPorts, .. _options.ControlPorts], HasFlows, warnings);
-
-        bool HasFlows()
-        {
-            if (FlowMigration.HasEntries(_pins)) return true;
-            using FlowTable left = FlowTable.OpenPinned(_pins.Root, seed: 0);
-            return !left.IsEmpty();
-        }
     }
 
     private long NowMs() => (long)(MonotonicClock.Nanoseconds(_time) / 1_000_000);

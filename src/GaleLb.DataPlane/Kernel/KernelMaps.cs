@@ -52,6 +52,10 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
     public BpfMap ControlPorts { get; } = obj.OpenMap("control_ports");
 
+    public BpfMap SourcePorts { get; } = obj.OpenMap("source_ports");
+
+    public ServiceArrays ServiceArrays { get; } = new(obj);
+
     public BpfMap DeadMan { get; } = obj.OpenMap("dead_man");
 
     public BpfMap ForwardUntil { get; } = obj.OpenMap("forward_until");
@@ -174,6 +178,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
             map.Dispose();
         }
 
+        SourcePorts.Dispose();
+        ServiceArrays.Dispose();
         Limits.Dispose();
     }
 

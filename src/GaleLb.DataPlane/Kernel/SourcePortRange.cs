@@ -1,33 +1,22 @@
 using System.Globalization;
+using System.Net;
+using GaleLb.DataPlane.Layout;
 
 namespace GaleLb.DataPlane.Kernel;
 
 /// <summary>
-/// Chooses the source ports of translated connections. They must not overlap with the ports of this machine's own sockets. Pure
-/// except for <see cref="ReadLocal"/>.
+/// Chooses the source ports of translated connections at addresses that this machine uses too. They must not overlap with the ports of its
+/// own connections. Pure except for <see cref="ReadLocal"/>.
 /// </summary>
 public static class SourcePortRange
 {
-    public const ushort Lowest = 1024;
+    public const ushort Lowest = GaleLimit.PortLowest;
     private const int CountMin = 1024;
 
     /// <summary>The ports that are in use in this network namespace.</summary>
     /// <param name="Ephemeral">ip_local_port_range.</param>
-    /// <param name="Listening">Bound ports, TCP and UDP, ascending.</param>
-    public sealed record LocalPorts(PortRange Ephemeral, IReadOnlyList<ushort> Listening)
-    {
-        /// <summary>Why a range cannot be used, as a clause for messages; null if it can.</summary>
-        public string? Conflict(PortRange range)
-        {
-            if (IsEphemeral(range))
-                return $"overlaps this machine's own ephemeral ports {Ephemeral} (/proc/sys/net/ipv4/ip_local_port_range)";
-            ushort[] taken = [.. Listening.Where(p => range.Contains(p))];
-            return taken.Length == 0 ? null : $"contains {string.Join(", ", taken)}, on which other programs listen";
-        }
-
-        /// <summary>Whether the kernel may assign ports of the range to this machine's own connections.</summary>
-        public bool IsEphemeral(PortRange range) => range.First <= Ephemeral.Last && Ephemeral.First <= range.Last;
-    }
+    /// <param name="Listening">Bound ports that other machines can reach, TCP and UDP.</param>
+    public sealed record LocalPorts(PortRange Ephemeral, IReadOnlyList<ushort> Listening);
 
     public static LocalPorts ReadLocal()
     {
@@ -41,48 +30,29 @@ public static class SourcePortRange
         return new LocalPorts(ParseEphemeral(File.ReadAllText("/proc/sys/net/ipv4/ip_local_port_range")), [.. listening]);
     }
 
-    /// <summary>
-    /// Checks the configured range. Without one, keeps the former range while it is free or connections need it, and otherwise takes the
-    /// widest free range.
-    /// </summary>
-    /// <param name="reserved">The replica's own ports.</param>
-    /// <param name="hasFlows">Whether connections use the former range. Called only if the range is no longer free.</param>
-    /// <param name="warnings">Receives a warning about the consequences of the choice.</param>
-    /// <exception cref="DataPlaneException">The configured range is in use, or no range is free.</exception>
-    public static PortRange Choose(
-        PortRange? asked, PortRange? former, LocalPorts local, IEnumerable<ushort> reserved, Func<bool> hasFlows, List<string> warnings)
+    /// <summary>Checks the configured range. Without one, takes the ports below or above the ephemeral ones, whichever are more.</summary>
+    /// <exception cref="DataPlaneException">The configured range is in use, or too few ports are left.</exception>
+    public static PortRange Choose(PortRange? asked, PortRange ephemeral)
     {
-        LocalPorts all = local with { Listening = [.. local.Listening.Concat(reserved).Distinct().Order()] };
         if (asked is { } range)
         {
             if (range.First > range.Last || range.First < Lowest)
                 throw new DataPlaneException($"source ports {range}: expected FIRST-LAST from {Lowest} to 65535");
-            string? conflict = all.Conflict(range);
-            return conflict is null ? range : throw new DataPlaneException($"source ports {range}: the range {conflict}");
+            return range.First > ephemeral.Last || ephemeral.First > range.Last ? range : throw new DataPlaneException(
+                $"source ports {range}: the range overlaps this machine's own ephemeral ports {ephemeral} "
+                + "(/proc/sys/net/ipv4/ip_local_port_range)");
         }
 
-        if (former is { } kept && kept.First >= Lowest && kept.Count >= CountMin)
+        int firstAbove = Math.Max(ephemeral.Last + 1, Lowest);
+        int below = ephemeral.First - Lowest, above = ushort.MaxValue + 1 - firstAbove;
+        if (Math.Max(below, above) < CountMin)
         {
-            string? conflict = all.Conflict(kept);
-            if (conflict is null) return kept;
-            if (hasFlows())
-            {
-                // Listeners in the range still receive their packets. But if the range is ephemeral, a connection of this machine to
-                // another replica could get the same port as a client's connection.
-                bool keeps = !local.IsEphemeral(kept);
-                warnings.Add($"source ports {kept}: the range {conflict}; " + (keeps
-                    ? "it stays in use until gale-lb starts without connections"
-                    : "another range is used, and the connections on this one end"));
-                if (keeps) return kept;
-            }
+            throw new DataPlaneException(
+                $"no {CountMin} adjacent ports are free as source ports towards nodes: narrow /proc/sys/net/ipv4/ip_local_port_range (now "
+                + $"{ephemeral}), or add a second address to the private interface and list only that one in source_addresses");
         }
 
-        PortRange widest = Widest(all);
-        return widest.Count >= CountMin
-            ? widest
-            : throw new DataPlaneException(
-                $"no {CountMin} adjacent ports are free as source ports towards nodes: narrow /proc/sys/net/ipv4/ip_local_port_range (now "
-                + $"{local.Ephemeral})");
+        return below >= above ? new PortRange(Lowest, (ushort)(ephemeral.First - 1)) : new PortRange((ushort)firstAbove, ushort.MaxValue);
     }
 
     /// <param name="text">Two numbers.</param>
@@ -92,7 +62,7 @@ public static class SourcePortRange
         return new PortRange(ushort.Parse(parts[0]), ushort.Parse(parts[1]));
     }
 
-    /// <summary>Parses the local ports of sockets in a given state from /proc/net/tcp or a similar file.</summary>
+    /// <summary>Parses the local ports of sockets in a given state from /proc/net/tcp or a similar file, except on loopback.</summary>
     /// <param name="state">Two hexadecimal digits: 0A listens, 07 is an unconnected UDP socket.</param>
     public static IEnumerable<ushort> ParseSockets(string text, string state)
     {
@@ -100,36 +70,15 @@ public static class SourcePortRange
         {
             string[] fields = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
             if (fields.Length < 4 || fields[3] != state) continue;
-            yield return ushort.Parse(fields[1].AsSpan(fields[1].LastIndexOf(':') + 1), NumberStyles.HexNumber);
+            string[] local = fields[1].Split(':');
+            if (!IPAddress.IsLoopback(ParseAddress(local[0]))) yield return ushort.Parse(local[1], NumberStyles.HexNumber);
         }
     }
 
-    private static PortRange Widest(LocalPorts local)
+    /// <param name="words">Words of 32 bits as the processor reads them, with eight hexadecimal digits each.</param>
+    private static IPAddress ParseAddress(string words)
     {
-        PortRange best = new(1, 0);
-        int first = Lowest;
-        for (int port = Lowest; port <= ushort.MaxValue + 1; port++)
-        {
-            bool free = port <= ushort.MaxValue && !local.Ephemeral.Contains(port);
-            if (free && !Listens(local, port)) continue;
-            if (port - first > best.Count) best = new PortRange((ushort)first, (ushort)(port - 1));
-            first = port + 1;
-        }
-
-        return best;
-    }
-
-    private static bool Listens(LocalPorts local, int port)
-    {
-        int low = 0, high = local.Listening.Count - 1;
-        while (low <= high)
-        {
-            int middle = (low + high) / 2;
-            if (local.Listening[middle] == port) return true;
-            if (local.Listening[middle] < port) low = middle + 1;
-            else high = middle - 1;
-        }
-
-        return false;
+        IPAddress address = new([.. words.Chunk(8).SelectMany(word => BitConverter.GetBytes(uint.Parse(word, NumberStyles.HexNumber)))]);
+        return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
     }
 }

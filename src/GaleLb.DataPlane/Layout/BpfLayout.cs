@@ -36,7 +36,7 @@ public partial struct GaleConfig
     [FieldOffset(4)] public uint HashSeed;
     [FieldOffset(8)] public uint PublicIfindex;
     [FieldOffset(12)] public uint PrivateIfindex;
-    /// <summary>NAT source ports, inclusive, host order</summary>
+    /// <summary>NAT source ports of addresses that are not exclusive; inclusive, host order</summary>
     [FieldOffset(16)] public ushort PortFirst;
     [FieldOffset(18)] public ushort PortLast;
     [FieldOffset(20)] public RefusalPolicy OnNodeFailure;
@@ -65,7 +65,7 @@ public partial struct GaleConfig
     [FieldOffset(348)] public GaleAddress TunnelSourceV6;
 }
 
-/// <summary>Value of control_ports (ARRAY of one): the ports that no service can take over. Port p, in host order, is bit (p &amp; 63) of word (p &gt;&gt; 6).</summary>
+/// <summary>Value of control_ports (ARRAY of one): the ports of the host that no service can take over. Port p, in host order, is bit (p &amp; 63) of word (p &gt;&gt; 6).</summary>
 [StructLayout(LayoutKind.Explicit, Size = 16384)]
 public partial struct GaleControlPorts
 {
@@ -284,6 +284,20 @@ public partial record struct GaleNodeLimit
     [FieldOffset(20)] public uint CrowdedMs;
 }
 
+/// <summary>Value of node_ports (ARRAY by node index): what the programs have learned about the source ports towards a node.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 16)]
+public partial record struct GaleNodePorts
+{
+    /// <summary>when the node last kept a connection in TIME_WAIT in spite of a reset; 0: never</summary>
+    [FieldOffset(0)] public uint IgnoredResetMs;
+    /// <summary>when a SYN last found no port because of handshakes</summary>
+    [FieldOffset(4)] public uint CrowdedMs;
+    /// <summary>the same for a repeated SYN</summary>
+    [FieldOffset(8)] public uint OverrunMs;
+    /// <summary>the node's port of that SYN</summary>
+    [FieldOffset(12)] public Be16 CrowdedPort;
+}
+
 /// <summary>Section .rodata.options: set once, after opening and before loading.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 20)]
 public partial record struct GaleOptions
@@ -368,6 +382,14 @@ public partial record struct GaleServiceKey
     [FieldOffset(19)] public byte Range;
 }
 
+/// <summary>Value of service_ports (ARRAY of one): a hint which ports belong to services, at any address.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 8192)]
+public partial struct GaleServicePorts
+{
+    /// <summary>bits as in control_ports</summary>
+    [FieldOffset(0)] public InlineArray1024<ulong> Tcp;
+}
+
 /// <summary>Value of node_silence (ARRAY by node index): SYNs that the node has not answered, as this replica sees it.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 32)]
 public partial record struct GaleSilence
@@ -386,6 +408,17 @@ public partial record struct GaleSilence
     [FieldOffset(20)] public uint RefusedMs;
     /// <summary>the service id of that connection, plus 1; 0: the node has accepted a connection to it since</summary>
     [FieldOffset(24)] public ushort RefusedService;
+}
+
+/// <summary>Value of source_ports (ARRAY of one). The first source addresses in config may be exclusive: the host does not use them.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 8200)]
+public partial struct GaleSourcePorts
+{
+    /// <summary>how many</summary>
+    [FieldOffset(0)] public uint ExclusiveV4;
+    [FieldOffset(4)] public uint ExclusiveV6;
+    /// <summary>ports of the other addresses that flows do not get; bits as in control_ports</summary>
+    [FieldOffset(8)] public InlineArray1024<ulong> Skipped;
 }
 
 /// <summary>Value of sweep (ARRAY of two): the progress and results of a pass over the flow table. User space sets the first element to zero, and runs gale_sweep until next is past the last slot. The packet programs use the second one, in which next counts buckets.</summary>
@@ -555,7 +588,7 @@ public enum GaleFlowProxy : byte
     NoLateData = 128,
 }
 
-/// <summary>SYN_SENT, SYN_RECEIVED and UDP_ONE_WAY are half-open: new flows may evict such a flow, one in TIME_WAIT, and a silent one in FIN, but no other.</summary>
+/// <summary>SYN_SENT, SYN_RECEIVED and UDP_ONE_WAY are half-open: new flows may evict such a flow, one in TIME_WAIT, and a silent one in FIN or CLOSED, but no other.</summary>
 public enum GaleFlowState : byte
 {
     None = 0,
@@ -607,6 +640,8 @@ public static class GaleLimit
     public const int SourcesMax = 8;
     /// <summary>65,536 ports as bits of 64-bit words</summary>
     public const int PortWords = 1024;
+    /// <summary>of source ports</summary>
+    public const int PortLowest = 1024;
     /// <summary>flows per bucket of flow_table</summary>
     public const int FlowSlots = 30;
     public const int BlocksMax = 65536;
@@ -723,6 +758,8 @@ public enum GaleReason : byte
     PortReusedAnswered = 35,
     /// <summary>it had not: a late answer may reach another client</summary>
     PortReusedWaiting = 36,
+    /// <summary>a SYN in a flood: young handshakes have the ports or slots. The client repeats it</summary>
+    DropHandshakes = 37,
 }
 
 [Flags]
@@ -739,6 +776,8 @@ public enum GaleServiceFlag : byte
     Proxy = 8,
     /// <summary>only for clients in allowed_clients</summary>
     Allow = 16,
+    /// <summary>on an address that is not this host's own, so it gets control ports too</summary>
+    ControlPorts = 128,
 }
 
 /// <summary>The interface on which a packet arrived.</summary>

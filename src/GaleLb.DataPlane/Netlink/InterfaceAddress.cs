@@ -8,11 +8,15 @@ namespace GaleLb.DataPlane.Netlink;
 public sealed record InterfaceAddress(int Ifindex, IPAddress Address, int PrefixLength, bool IsGlobal)
 {
     private const int HeadSize = 8;
+    private const byte Deprecated = 0x20; // IFA_F_DEPRECATED
     private const byte Permanent = 0x80; // IFA_F_PERMANENT
     private const byte ScopeSite = 200;
 
     /// <summary>The kernel removes the address when its lifetime is over.</summary>
     public bool HasLifetime { get; init; }
+
+    /// <summary>With IPv6, the kernel prefers other addresses as the source of its connections.</summary>
+    public bool IsDeprecated { get; init; }
 
     /// <summary>
     /// It has at most <see cref="MovingAddresses.Lifetime"/> left, like the addresses that a replica holds, or held until it was killed.
@@ -48,6 +52,7 @@ public sealed record InterfaceAddress(int Ifindex, IPAddress Address, int Prefix
         return address is null ? null : new InterfaceAddress(ifindex, address, payload[1], payload[3] <= ScopeSite)
         {
             HasLifetime = (payload[2] & Permanent) == 0,
+            IsDeprecated = (payload[2] & Deprecated) != 0,
             IsMoving = valid <= MovingAddresses.Lifetime.TotalSeconds,
         };
     }

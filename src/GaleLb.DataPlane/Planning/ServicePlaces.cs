@@ -42,11 +42,22 @@ internal sealed class ServicePlaces
         foreach (ServiceRow row in table.Services.OrderBy(row => row.Address is null))
         {
             GaleService value = valueOf(row);
+            ImmutableArray<ushort> reserved = binding.ReservedPortsOf(row);
             foreach (IPAddress address in row.Address is null ? binding.SelfAddresses : [row.Address])
             {
-                places.Add(
-                    row, address,
-                    binding.SharesPorts(row, address) ? value with { Flags = value.Flags | GaleServiceFlag.HostPorts } : value);
+                GaleServiceFlag flags = binding.SharesPorts(row, address) ? GaleServiceFlag.HostPorts : GaleServiceFlag.None;
+                if (!reserved.IsEmpty && !binding.IsOwn(address))
+                {
+                    flags |= GaleServiceFlag.ControlPorts;
+                }
+                else if (!reserved.IsEmpty)
+                {
+                    places._warnings.Add(
+                        $"service {row.Name} gets nothing at {address} port {string.Join(", ", reserved)} {row.Protocol}: the address is "
+                        + "this machine's own, where the ports of gale-lb and protected_ports stay with the machine");
+                }
+
+                places.Add(row, address, value with { Flags = value.Flags | flags });
             }
         }
 

@@ -105,6 +105,8 @@ public sealed partial record ServiceDefinition
             return ("flow_grace", $"from 0 to 10 years, or \"forever\", expected; not {FlowGraceMs} ms");
         if (IdleTimeoutMs is not 0 and (< IdleTimeoutMsMin or > IdleTimeoutMsMax))
             return ("idle_timeout", $"from 1 s to 7 days expected, not {IdleTimeoutMs} ms");
+        if (IdleTimeoutMs != 0 && Forwarding != ForwardingMode.L4)
+            return ("idle_timeout", "replicas time the flows of a service only with forwarding \"l4\"; expected that, or nothing");
         if (ClientLimits is not null && (Protocol != Protocol.Tcp || Forwarding != ForwardingMode.L4))
             return ("client_limits", "replicas see whole connections only of TCP with forwarding \"l4\"; expected that, or nothing");
         return ClientLimits?.Check() is { } limits ? ($"client_limits.{limits.Field}", limits.Message) : null;

@@ -27,6 +27,7 @@ internal sealed class FuzzWorld
     private const ushort PortWithoutNodes = 83;
     private const ushort PortOfOtherFamily = 84;
     private const ushort PortCollides = 85;
+    private const int ListenerEvery = 7;
 
     // The port range of one service. The nodes use other ports for it.
     private const ushort RangeFirst = 86;
@@ -47,6 +48,8 @@ internal sealed class FuzzWorld
     private readonly Dictionary<(UInt128 Address, ushort Port, byte Protocol), FuzzService> _services = [];
     private readonly Dictionary<UInt128, int> _nodeIndexes = [];
     private readonly HashSet<int> _givenUp = [];
+    private readonly bool _areSourcesExclusive;
+    private readonly bool _areVipsTheHosts;
     private readonly Dictionary<int, GaleNode> _nodes = [];
 
     public FuzzWorld(PacketRig rig, int seed)
@@ -60,6 +63,10 @@ internal sealed class FuzzWorld
         foreach (ushort port in (ushort[])[ControlPort, PortCollides]) control.Tcp.Add(port);
         control.Udp.Add(PortCollides);
         rig.Map("control_ports").Update(0u, control);
+        (_areSourcesExclusive, _areVipsTheHosts) = (seed % 3 == 0, seed % 5 > 1);
+        GaleSourcePorts sourcePorts = _areSourcesExclusive ? new() { ExclusiveV4 = 1, ExclusiveV6 = 1 } : default;
+        for (int port = 0; port <= ushort.MaxValue; port += ListenerEvery) sourcePorts.Skipped.Add((ushort)port);
+        rig.PutSourcePorts(sourcePorts);
         for (int index = 0; index < Nodes; index++)
         {
             AddNode(rig, random, index, IPAddress.Parse($"10.2.0.{11 + index}"));
@@ -85,7 +92,12 @@ internal sealed class FuzzWorld
     public static bool IsControlPort(byte protocol, ushort port) =>
         port == PortCollides || (port == ControlPort && protocol == PacketBuilder.Tcp);
 
-    public static bool IsNatSource(UInt128 address, ushort port) => Sources.Contains(address) && port is >= PortFirst and <= PortLast;
+    /// <summary>Whether a port stays with the host although a service has it.</summary>
+    public bool IsProtected(byte protocol, ushort port) => _areVipsTheHosts && IsControlPort(protocol, port);
+
+    public bool IsNatSource(UInt128 address, ushort port) =>
+        Sources.Contains(address)
+        && (_areSourcesExclusive ? port >= GaleLimit.PortLowest : port is >= PortFirst and <= PortLast && port % ListenerEvery != 0);
 
     public FuzzService? Service(UInt128 address, ushort port, byte protocol) => _services.GetValueOrDefault((address, port, protocol));
 
@@ -252,7 +264,7 @@ internal sealed class FuzzWorld
                         Forwarding = service.Forwarding,
                         Hash = service.Hash,
                         Flags = (service.Proxy ? GaleServiceFlag.Proxy : GaleServiceFlag.None) | (isRestricted ? GaleServiceFlag.Allow
-                            : GaleServiceFlag.None),
+                            : GaleServiceFlag.None) | (_areVipsTheHosts ? GaleServiceFlag.None : GaleServiceFlag.ControlPorts),
                     });
                 foreach (ClientPrefix network in Allowed)
                     rig.Map("allowed_clients").Update(GaleAllowedKey.From(new ServiceId((ushort)(port - 79)), network), 0u);

@@ -26,7 +26,7 @@ internal sealed partial class PacketChecker
             return outcome;
         }
 
-        bool ours = FuzzWorld.IsNatSource(view.Tuple.Destination, view.Tuple.DestinationPort);
+        bool ours = world.IsNatSource(view.Tuple.Destination, view.Tuple.DestinationPort);
         // Without source NAT, only the flow table shows that a packet is an answer. The first fragment of every datagram is therefore
         // remembered.
         if (view.Fragment == FragmentKind.First && (ours || !world.SourceNat) && !IsMalformed(view, before.Length)) Remember(view, null);

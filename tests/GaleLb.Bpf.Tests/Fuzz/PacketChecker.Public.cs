@@ -21,7 +21,7 @@ internal sealed partial class PacketChecker
         bool known = view.IsTransport && (view.Fragment == FragmentKind.Later ? TryRecall(ref view) : view.TryReadPorts(before, out view));
         if (known && view.Fragment == FragmentKind.First) _fragments.Remove(DatagramOf(view)); // of an older datagram
         FuzzService? service = known ? world.Service(view.Tuple.Destination, view.Tuple.DestinationPort, view.Protocol) : null;
-        if (service is null || FuzzWorld.IsControlPort(view.Protocol, view.Tuple.DestinationPort))
+        if (service is null || world.IsProtected(view.Protocol, view.Tuple.DestinationPort))
         {
             CheckNotOurs(outcome, "it is for no service");
             return outcome;
@@ -165,7 +165,7 @@ internal sealed partial class PacketChecker
         if (world.SourceNat)
         {
             Check(
-                FuzzWorld.IsNatSource(translation.Source, translation.SourcePort), "the source is of the range",
+                world.IsNatSource(translation.Source, translation.SourcePort), "the source is of the range",
                 $"{FiveTuple.Address(translation.Source)}:{translation.SourcePort}");
             Check(
                 !_clientOf.TryGetValue(turned, out FiveTuple owner) || owner == client, "a source is one flow's alone", $"it is {owner}'s");
@@ -248,7 +248,7 @@ internal sealed partial class PacketChecker
         FiveTuple quoted = default;
         int quoteL4 = 0;
         FuzzService? service = error && view.TryReadQuote(before, out quoted, out quoteL4) && quoted.Destination == view.Tuple.Destination
-            && !FuzzWorld.IsControlPort(quoted.Protocol, quoted.DestinationPort)
+            && !world.IsProtected(quoted.Protocol, quoted.DestinationPort)
             ? world.Service(quoted.Destination, quoted.DestinationPort, quoted.Protocol)
             : null;
         if (service is null)

@@ -55,7 +55,9 @@ internal sealed class ProxiedConnection(uint length)
         if ((flags & PacketBuilder.Ack) == 0) return;
         if ((flags & PacketBuilder.Syn) != 0)
         {
-            if (_isDoubted || acknowledged != Start) (_isSent, _isTaken, _isDoubted, _resetMs) = (false, false, false, long.MinValue / 2);
+            // The first SYN/ACK may have been too big to pass. The programs then have 0 as the start.
+            if (_isDoubted || acknowledged != (Start ?? 0))
+                (_isSent, _isTaken, _isDoubted, _resetMs) = (false, false, false, long.MinValue / 2);
             (Start, _nodeStart, IsAcknowledged, _hasNodeClosed) = (acknowledged, sequence + 1, false, false);
             return;
         }

@@ -33,6 +33,8 @@ public class PacketRig : IDisposable
     private readonly BpfMappedArray? _flowNodeMemory;
     private readonly BpfMappedArray? _datagramMemory;
     private readonly BpfMappedArray? _silenceMemory;
+    private readonly BpfMappedArray? _nodePorts;
+    private readonly BpfMappedArray? _droppedSyns;
     private readonly FlowTable? _table;
     private long _ranAt = long.MaxValue - ClockGrainMs;
     private bool _ignoresWaits;
@@ -64,6 +66,8 @@ public class PacketRig : IDisposable
         _flowNodeMemory = _maps["flow_nodes"].MapMemory();
         _datagramMemory = _maps["datagram_nodes"].MapMemory();
         _silenceMemory = _maps["node_silence"].MapMemory();
+        _nodePorts = _maps["node_ports"].MapMemory();
+        _droppedSyns = _maps["dropped_syns"].MapMemory();
         _table = new FlowTable(name => _maps[name].MapMemory(), FlowSeed);
     }
 
@@ -109,6 +113,8 @@ public class PacketRig : IDisposable
         _flowNodeMemory!.Bytes.Clear();
         _datagramMemory!.Bytes.Clear();
         _silenceMemory!.Bytes.Clear();
+        _nodePorts!.Bytes.Clear();
+        _droppedSyns!.Bytes.Clear();
         _maps["error_limits"].UpdateBytes(new byte[sizeof(uint)], new byte[_maps["error_limits"].UserValueSize]);
         foreach ((string name, string key) in _touched)
             _maps[name].UpdateBytes(Convert.FromHexString(key), new byte[_maps[name].UserValueSize]);
@@ -159,6 +165,13 @@ public class PacketRig : IDisposable
         }
 
         if (state is not null) return;
+        foreach (ref GaleNodePorts ports in MemoryMarshal.Cast<byte, GaleNodePorts>(_nodePorts!.Bytes))
+        {
+            if (ports.IgnoredResetMs != 0) ports.IgnoredResetMs -= milliseconds; // 0: never
+            ports.CrowdedMs -= milliseconds;
+            ports.OverrunMs -= milliseconds;
+        }
+
         for (int node = 0; node < _silenceMemory!.Count; node++)
         {
             ref GaleSilence silence = ref Silence(node);
@@ -186,6 +199,12 @@ public class PacketRig : IDisposable
         config.FlowPortBits = FlowTable.PortBitsFor(config.FlowSets);
         _maps["config"].Update(0u, config);
         _touched.Add(("config", "00000000"));
+    }
+
+    public void PutSourcePorts(in GaleSourcePorts ports)
+    {
+        _maps["source_ports"].Update(0u, ports);
+        _touched.Add(("source_ports", "00000000"));
     }
 
     /// <summary>Tells the programs whether they may look for open flows before services, as the planner does.</summary>
@@ -359,6 +378,8 @@ public class PacketRig : IDisposable
         _flowNodeMemory?.Dispose();
         _datagramMemory?.Dispose();
         _silenceMemory?.Dispose();
+        _nodePorts?.Dispose();
+        _droppedSyns?.Dispose();
         foreach (BpfProgram program in _programs.Values) program.Dispose();
         foreach (BpfMap map in _maps.Values) map.Dispose();
         GC.SuppressFinalize(this);

@@ -141,26 +141,24 @@ public sealed class RestartTests
     }
 
     [RootFact]
-    public void Restart_WhileAProcessListensAmongTheSourcePorts_KeepsConnectionsAndSaysSo()
+    public void Restart_WhileAProcessListensAmongTheSourcePorts_KeepsConnectionsAndLosesOnePort()
     {
         using Lab lab = new();
         lab.StartServers();
         KernelDataPlane plane = lab.StartAndApply(lab.Options());
         using TcpClient connection = lab.Open();
-        // The largest part of the range without the listener's port does not contain the port of the connection.
         int port = lab.Balancer.Do(() => plane.ListFlows(FlowFilter.Everything, 10)).Single().Source.Port;
-        int taken = port < 16_896 ? port + 1 : port - 1;
+        int before = plane.SourcePorts[0].Count;
         lab.Balancer.Start(
             "/usr/bin/python3", "-c",
-            "import socket, sys; s = socket.create_server(('', int(sys.argv[1]))); print('listening', flush=True); s.accept()", $"{taken}");
+            "import socket, sys; s = socket.create_server(('', int(sys.argv[1]))); print('listening', flush=True); s.accept()", $"{port}");
 
         plane.Dispose();
         plane = lab.StartDataPlane();
 
         Lab.Exchange(connection);
-        lab.Balancer.Do(() => plane.Status).Warnings.Should().ContainSingle()
-            .Which.Should().StartWith(
-                $"source ports 1024-32767: the range contains {taken}, on which other programs listen; it stays in use");
+        lab.Balancer.Do(() => plane.Status).Warnings.Should().BeEmpty();
+        plane.SourcePorts[0].Should().Be(new SourceAddressPorts(Lab.PrivateOne, new PortRange(1024, 32767), before - 1));
         lab.Balancer.Do(plane.Stop);
     }
 

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * Floods of SYNs. A handshake keeps its port for HANDSHAKE_MS, so that distant clients can finish theirs. A SYN that finds no other port is
+ * dropped and remembered. Its client repeats it, which floods rarely do, and then may also take ports that first SYNs may not.
+ */
+#ifndef GALELB_HANDSHAKES_H
+#define GALELB_HANDSHAKES_H
+
+#include "flows/flow_change.h"
+
+enum {
+	CROWDED_MS = 8,		 /* after a search for a port has failed, SYNs are dropped without one for so long */
+	CROWD_MEMORY_MS = 16000, /* and for so long, repeated SYNs are told from first ones */
+	DROPPED_SYN_SETS = 1 << 15,
+	DROPPED_SYN_MARKS = 32,
+};
+
+/* 16 bits of the hash of each SYN that was dropped, until another one takes their place. Only the programs use this map. */
+struct dropped_syn_set {
+	__u16 mark[DROPPED_SYN_MARKS];
+};
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, DROPPED_SYN_SETS);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct dropped_syn_set);
+} dropped_syns SEC(".maps");
+
+static __always_inline struct gale_node_ports *node_ports_lookup(__u32 node_index)
+{
+	return bpf_map_lookup_elem(&node_ports, &node_index);
+}
+
+/*
+ * Whether the SYN with the requested key was dropped before. With is_dropped, notes that it is dropped now. A global function, for the
+ * reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int syn_was_dropped(__u32 is_dropped)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_config *settings = config_lookup();
+	struct dropped_syn_set *set;
+	__u16 *place, mark;
+	__u32 number;
+	__u64 hash;
+
+	if (!order || !settings)
+		return 0;
+	hash = flow_hash(&order->key, ~settings->flow_seed, ((const __u64 *)&order->key)[4]);
+	number = (hash >> 32) % DROPPED_SYN_SETS;
+	set = bpf_map_lookup_elem(&dropped_syns, &number);
+	if (!set)
+		return 0;
+	place = mark_at(set->mark, hash >> 16);
+	mark = hash | 1;
+	if (is_dropped)
+		*place = mark;
+	return *place == mark;
+}
+
+static __always_inline int syn_drop(void)
+{
+	syn_was_dropped(1);
+	return GALE_DROP_HANDSHAKES;
+}
+
+/* Finds out whether the SYN in order is a repeated one, if that matters. Returns whether a search for a port has just failed. */
+static __always_inline int syn_meets_crowd(struct flow_order *order)
+{
+	struct gale_node_ports *ports = node_ports_lookup(order->flow.node_index);
+
+	if (likely(!ports || ports->crowded_port != order->flow.destination_port ||
+		   ms_since(ports->crowded_ms, order->flow.last_seen_ms) >= CROWD_MEMORY_MS))
+		return 0;
+	if (syn_was_dropped(0))
+		order->syn = SYN_REPEATED;
+	return ms_since(order->syn == SYN_REPEATED ? ports->overrun_ms : ports->crowded_ms, order->flow.last_seen_ms) < CROWDED_MS;
+}
+
+/* Drops the SYN in order, which has found no port because of handshakes. */
+static __always_inline int syn_note_crowd(const struct flow_order *order)
+{
+	struct gale_node_ports *ports = node_ports_lookup(order->flow.node_index);
+
+	if (ports) {
+		ports->crowded_port = order->flow.destination_port;
+		ports->crowded_ms = order->flow.last_seen_ms;
+		ports->overrun_ms = order->flow.last_seen_ms - (order->syn == SYN_REPEATED ? 0 : CROWDED_MS);
+	}
+	return syn_drop();
+}
+
+#endif

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * A source port that was taken from another flow, which the node may still know. It then answers about every other SYN with an ACK. That
+ * goes to the client, whose reset makes the node forget. Linux clients then repeat their SYN at once. Some nodes ignore such resets
+ * (tcp_rfc1337 = 1), so that only another port helps.
+ */
+#ifndef GALELB_INHERITED_PORT_H
+#define GALELB_INHERITED_PORT_H
+
+#include "flows/silence.h"
+
+enum { IGNORES_RESETS_MS = 600000 }; /* then the node gets another chance */
+
+/* Handles the node's answer without data to the SYN of the flow that was found last. */
+static __always_inline void inherited_port_is_known(const struct packet *packet, const struct gale_flow *flow, __u32 now_ms)
+{
+	struct gale_node_ports *ports;
+
+	if (!(flow->fin_node & SYN_SPOKE) || ms_since(flow->created_ms, now_ms) < SYN_REPEAT_MS) {
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_SPOKE) << 8, now_ms);
+		return;
+	}
+	ports = node_ports_lookup(flow->node_index);
+	if (ports && (flow->fin_node & PORT_MASK) == PORT_RESET && packet->tcp_flags == TCP_ACK)
+		ports->ignored_reset_ms = now_ms | 1;
+	flow_change(FLOW_ABANDON, 0, 0);
+}
+
+/*
+ * Handles the client's packet in flow_openings, after such an answer. Returns whether it needs a new flow with another port. A global
+ * function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int inherited_port_is_left(void)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_node_ports *ports;
+	__u32 now_ms = clock_ms();
+
+	if (!opening)
+		return 0;
+	if (opening->packet.tcp_flags & TCP_RST) {
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (opening->flow.fin_node | PORT_RESET) << 8, now_ms);
+		return 0;
+	}
+	ports = node_ports_lookup(opening->flow.node_index);
+	return opening->packet.tcp_flags & TCP_SYN && ports && ports->ignored_reset_ms &&
+	       ms_since(ports->ignored_reset_ms, now_ms) < IGNORES_RESETS_MS && !flow_change(FLOW_ABANDON, 0, 0);
+}
+
+static __always_inline int flow_leaves_port(const struct gale_flow *flow)
+{
+	return unlikely(flow->state == GALE_FLOW_SYN_SENT && flow->fin_node & PORT_INHERITED && flow->fin_node & SYN_SPOKE) &&
+	       inherited_port_is_left();
+}
+
+#endif

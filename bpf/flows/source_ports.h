@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * The source addresses and their ports. An address that the host uses too has the range in config, without the ports on which the host
+ * listens. An exclusive address has all ports from GALE_PORT_LOWEST on.
+ */
+#ifndef GALELB_SOURCE_PORTS_H
+#define GALELB_SOURCE_PORTS_H
+
+#include "flows/flow_slot.h"
+#include "services/lease.h"
+#include "services/service.h"
+
+enum { EXCLUSIVE_PORTS = 65536 - GALE_PORT_LOWEST };
+
+static __always_inline struct gale_source_ports *source_ports_lookup(void)
+{
+	__u32 zero = 0;
+
+	return bpf_map_lookup_elem(&source_ports, &zero);
+}
+
+static __always_inline __u32 shared_ports(const struct gale_config *settings)
+{
+	return settings->port_last < settings->port_first ? 0 : (__u32)settings->port_last - settings->port_first + 1;
+}
+
+/* How many pairs of source address and port there are towards a node. If its hop has an address, that is the only one. */
+static __always_inline __u32 source_candidates(const struct gale_config *settings, const struct gale_next_hop *hop, int ipv4)
+{
+	struct gale_source_ports *ports = source_ports_lookup();
+	__u32 exclusive;
+
+	if (!ports || !address_is_zero(&hop->source_address))
+		return shared_ports(settings);
+	exclusive = ipv4 ? ports->exclusive_v4 : ports->exclusive_v6;
+	return ((ipv4 ? settings->source_v4_count : settings->source_v6_count) - exclusive) * shared_ports(settings) +
+	       exclusive * EXCLUSIVE_PORTS;
+}
+
+/* Gives the flow the pair with this number. Those of exclusive addresses come first. Returns whether it may be used. */
+static __always_inline int source_select(const struct gale_config *settings, const struct gale_next_hop *hop, __u32 number,
+					 struct gale_flow *flow)
+{
+	struct gale_source_ports *ports = source_ports_lookup();
+	int ipv4 = address_is_ipv4(&flow->destination);
+	__u32 index = 0, port;
+
+	if (!ports)
+		return 0;
+	if (!address_is_zero(&hop->source_address)) {
+		flow->source = hop->source_address;
+		port = settings->port_first + number;
+	} else {
+		index = ipv4 ? ports->exclusive_v4 : ports->exclusive_v6;
+		if (number < index * EXCLUSIVE_PORTS) {
+			index = number / EXCLUSIVE_PORTS % GALE_SOURCES_MAX;
+			flow->source = ipv4 ? settings->source_v4[index] : settings->source_v6[index];
+			flow->source_port = bpf_htons(GALE_PORT_LOWEST + number % EXCLUSIVE_PORTS);
+			/* The address may move to a replica of an earlier release, which passes control ports to its kernel. */
+			return !(settings->flags & GALE_CONFIG_LEASES) || !is_control_port(IPPROTO_TCP, flow->source_port);
+		}
+		number -= index * EXCLUSIVE_PORTS;
+		index = (index + number / shared_ports(settings)) % GALE_SOURCES_MAX;
+		flow->source = ipv4 ? settings->source_v4[index] : settings->source_v6[index];
+		port = settings->port_first + number % shared_ports(settings);
+	}
+	flow->source_port = bpf_htons(port);
+	return !port_set_has(ports->skipped, port);
+}
+
+/* Returns the place of an address in the list of its IP version, or -1. */
+static __always_inline int source_index(const struct gale_config *settings, const struct gale_address *address, int ipv6)
+{
+	const struct gale_address *sources = ipv6 ? settings->source_v6 : settings->source_v4;
+	__u32 count = ipv6 ? settings->source_v6_count : settings->source_v4_count;
+
+#pragma clang loop unroll(disable)
+	for (__u32 index = 0; index < GALE_SOURCES_MAX; index++) {
+		if (index >= count)
+			break;
+		if (address_equal(&sources[index], address))
+			return index;
+	}
+	return -1;
+}
+
+/*
+ * Whether a packet to this address may belong to a flow as a node's. Any port will do: an earlier process, or another replica whose
+ * connections this one continues, may have had other ports.
+ */
+static __always_inline int is_source_address(const struct gale_config *settings, const struct gale_address *address, int ipv6)
+{
+	return source_index(settings, address, ipv6) >= 0 || (unlikely(settings->flags & GALE_CONFIG_LEASES) && lease_is_source(address));
+}
+
+/*
+ * Whether new flows may get the destination of the requested key in flow_orders, so that the host does not use it. A global function, for
+ * the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int is_nat_destination_order(void)
+{
+	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct gale_source_ports *ports = source_ports_lookup();
+	struct gale_config *settings = config_lookup();
+	int index, ipv6;
+	__u32 port;
+
+	if (!order || !ports || !settings)
+		return 0;
+	port = bpf_ntohs(order->key.destination_port);
+	if (port < GALE_PORT_LOWEST)
+		return 0;
+	ipv6 = !address_is_ipv4(&order->key.destination);
+	index = source_index(settings, &order->key.destination, ipv6);
+	if (index >= 0 && ((__u32)index < (ipv6 ? ports->exclusive_v6 : ports->exclusive_v4) ||
+			   (port >= settings->port_first && port <= settings->port_last && !port_set_has(ports->skipped, port))))
+		return 1;
+	return settings->flags & GALE_CONFIG_LEASES && lease_is_source(&order->key.destination);
+}
+
+static __always_inline int is_nat_destination(struct flow_order *order, const struct gale_flow_key *key)
+{
+	order->key = *key;
+	return is_nat_destination_order();
+}
+
+#endif

@@ -1,0 +1,94 @@
+using GaleLb.Bpf.Tests.Support;
+using GaleLb.DataPlane.Layout;
+using static GaleLb.Bpf.Tests.Support.PacketBuilder;
+
+namespace GaleLb.Bpf.Tests;
+
+/// <summary>Distant clients during a flood of SYNs.</summary>
+public sealed class HandshakeTests(PacketRig rig) : IClassFixture<PacketRig>
+{
+    /// <summary>As many as a new flow tries in order, so that no result depends on the random ones.</summary>
+    private const int Ports = 4;
+    private const uint RoundTripMs = 300;
+
+    private readonly Dialogue _talk = new(rig);
+    private int _flooder = 1_000;
+
+    [RootFact]
+    public void Flood_DuringAHandshake_IsDroppedAndCounted()
+    {
+        SetUp(rig, Ports);
+        ulong before = rig.Counters()[GaleReason.DropHandshakes].Packets;
+        ParsedFrame atNode = _talk.Begin(0);
+
+        Flood(_talk, 50).Should().Be(Ports - 1);
+        rig.Age(RoundTripMs);
+        Flood(_talk, 50).Should().Be(0);
+
+        _talk.Finish(0, atNode);
+        (rig.Counters()[GaleReason.DropHandshakes].Packets - before).Should().Be(100 - (Ports - 1));
+    }
+
+    [RootFact]
+    public void RepeatedSyn_TheFloodTakesEveryPortThatItMay_GetsOne()
+    {
+        SetUp(rig, Ports);
+        Flood(_talk, 50);
+        _talk.FromClient(0, Syn).Should().BeNull();
+        rig.Age(1_000);
+        Flood(_talk, 50).Should().Be(Ports - 1);
+
+        ParsedFrame atNode = _talk.Begin(0);
+
+        rig.Age(RoundTripMs);
+        Flood(_talk, 50);
+        _talk.Finish(0, atNode);
+    }
+
+    [RootFact]
+    public void RepeatedSyn_AllHandshakesAreYoung_EvictsNone()
+    {
+        SetUp(rig, Ports);
+        ParsedFrame[] young = [.. Enumerable.Range(0, Ports).Select(_talk.Begin)];
+
+        for (int times = 0; times < 3; times++) _talk.FromClient(Ports, Syn).Should().BeNull();
+
+        for (int client = 0; client < Ports; client++) _talk.Finish(client, young[client]);
+    }
+
+    [RootFact]
+    public void Flood_AtOnePortOfANode_LeavesItsOtherPortsAlone()
+    {
+        SetUp(rig, Ports);
+        Flood(_talk, 50);
+
+        rig.Map("nodes").Update(
+            0u, new GaleNode { Address = GaleAddress.From(World.NodeFour(0)), Generation = 1, Flags = GaleNodeFlag.Valid, Port = new(81) });
+
+        _talk.Establish(0).Destination.Port.Should().Be(81);
+    }
+
+    [RootFact]
+    public void Flood_FillsTheTable_OnlyRepeatedSynsEvictYoungHandshakes()
+    {
+        using PacketRig small = PacketRig.Load(flowSets: 1);
+        SetUp(small, 1_000);
+        Dialogue talk = new(small);
+        ParsedFrame atNode = talk.Begin(0);
+
+        Flood(talk, 100).Should().Be(GaleLimit.FlowSlots - 1);
+
+        talk.Finish(0, atNode);
+        talk.FromClient(1, Syn).Should().BeNull();
+        talk.Establish(1);
+    }
+
+    private static void SetUp(PacketRig rig, int ports)
+    {
+        World.SetUp(rig, 1, _ => 0, ports: ports);
+        rig.IgnoreWaits();
+    }
+
+    /// <summary>Returns how many SYNs were not dropped.</summary>
+    private int Flood(Dialogue talk, int syns) => Enumerable.Range(0, syns).Count(_ => talk.FromClient(_flooder++, Syn) is not null);
+}
