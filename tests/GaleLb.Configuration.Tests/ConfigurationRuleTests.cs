@@ -22,6 +22,16 @@ public sealed class ConfigurationRuleTests
             .Errors.Should().ContainSingle().Which.ToString().Should().Contain(expected);
 
     [Theory]
+    [InlineData(22)]
+    [InlineData(5555)]
+    [InlineData(7070)]
+    [InlineData(9090)]
+    public void ReadLoadBalancer_PortOfTheReplicaAtAServiceAddress_IsAccepted(int port) =>
+        ConfigurationErrorTests
+            .ReadLoadBalancer($"{Interfaces}{Quorum}[[services]]\nname = 'git'\nport = {port}\naddresses = ['10.0.0.9']\n")
+            .Errors.Should().BeEmpty();
+
+    [Theory]
     [InlineData("[private_interfaces]\n", "lb.toml:7:2: private_interfaces: unknown section; did you mean private_interface?")]
     [InlineData("[node-health]\n", "lb.toml:7:2: node-health: unknown section; did you mean node_health?")]
     [InlineData(
@@ -84,6 +94,7 @@ public sealed class ConfigurationRuleTests
     [InlineData("[[services]]\nname = 'web'\nport = 5555\n", "gale-lb itself listens there (private_interface.api_port)")]
     [InlineData("[[services]]\nname = 'web'\nport = 9090\n", "gale-lb itself listens there (private_interface.load_balancer_port)")]
     [InlineData("[[services]]\nname = 'web'\nport = 22\n", "it is protected (data_plane.protected_ports)")]
+    [InlineData("[[services]]\nname = 'git'\nport = 22\naddresses = ['10.0.0.9', '10.0.0.1']\n", "addresses that are no replica's own")]
     [InlineData(
         "[[services]]\nname = 'rtp'\nport = '10999-10000'\n",
         "lb.toml:9:8: services[0].port: \"10999-10000\" is no range of ports; expected a port from 1 to 65535, or a range of ports as "

@@ -75,7 +75,8 @@ internal static class ServiceValidation
     }
 
     /// <summary>
-    /// Reports services on ports that gale-lb needs itself. These ports take precedence, so that clients could never reach the service.
+    /// Reports services on ports that gale-lb needs itself. At a replica's own addresses these ports take precedence, so that
+    /// clients could never reach the service.
     /// </summary>
     private static void CheckPorts(
         ImmutableArray<PlacedService> services, InterfaceSections interfaces, SectionValues quorum, SectionValues dataPlane)
@@ -96,13 +97,16 @@ internal static class ServiceValidation
             taken.TryAdd(port, $"it is protected ({dataPlane.PathOf(LoadBalancerSchema.DataPlane.ProtectedPorts)})");
         }
 
-        foreach (PlacedService service in services.DistinctBy(s => (s.Section, s.Options.Port)))
+        IPAddress[] replicas = [.. quorum.Get(LoadBalancerSchema.Quorum.Addresses).Select(replica => replica.Ip)];
+        foreach (PlacedService service in services.Where(s => s.Options.Addresses.IsEmpty || s.Options.Addresses.Intersect(replicas).Any())
+            .DistinctBy(s => (s.Section, s.Options.Port)))
         {
             foreach (ushort port in taken.Keys.Where(p => p >= service.Options.Port && p <= service.Options.LastPort).Order().Take(1))
             {
                 service.Section.Error(service.PortKey,
                     $"{port} cannot be a service's port, because {taken[port]}; expected "
-                    + $"{(service.Options.Port == service.Options.LastPort ? "another port" : "a range without it")}");
+                    + $"{(service.Options.Port == service.Options.LastPort ? "another port" : "a range without it")}, or service addresses "
+                    + "that are no replica's own");
             }
         }
     }

@@ -62,7 +62,7 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<ImmutableArray<ushort>> ProtectedPorts = Section.Key("protected_ports",
             ValueKinds.ListOf(ValueKinds.Port, "a list of ports such as [22, 443]"), "[22]", (o, v) => o with { ProtectedPorts = v },
-            "Ports of this machine that no service can use.");
+            "Ports that no service gets at this machine's own addresses.");
 
         public static readonly ConfigurationKey<string> PinPath = Section.Key("pin_path", TextKinds.DirectoryPath,
             "\"/sys/fs/bpf/gale-lb\"", (o, v) => o with { PinPath = v },

@@ -18,8 +18,8 @@ internal sealed class RestModule : IAsyncDisposable
             cluster.Replica, cluster.Machine, new ForwardingTableCache(() => plane.Tables.View), cluster.Contact, time);
         CommandRunner orders = new(cluster.Orders, cluster.Replica, states, cluster.Applied, time);
         ServiceRequestParser services = new(
-            plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership,
-            () => cluster.Machine.State);
+            new ReservedPorts(plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.IsOwnAddress),
+            plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership, () => cluster.Machine.State);
         NodeRequestParser definitions = new(nodes.Access, nodes.Observations, () => cluster.Machine.State);
         SlowReads slow = new();
         ReplicaParts parts = new(

@@ -109,8 +109,9 @@ internal sealed class PacketApi(
         ForwardingTable table, FlowRow? flow, ImmutableArray<NextHopStatus> nextHops, IPEndPoint source, IPEndPoint destination,
         Protocol protocol) =>
         PacketExplanation.Of(
-            table, dataPlane.SelfAddresses, [.. options.ControlPorts, .. options.ProtectedPorts], flow, nextHops, source, destination,
-            protocol);
+            table, dataPlane.SelfAddresses,
+            dataPlane.IsOwnAddress(destination.Address) ? [.. options.ControlPorts, .. options.ProtectedPorts] : [], flow, nextHops,
+            source, destination, protocol);
 
     private IResult Answer(ForwardingTable table, bool inKernel, string basedOn, PacketExplanation trace, PacketDecision? decision) =>
         Results.Json(

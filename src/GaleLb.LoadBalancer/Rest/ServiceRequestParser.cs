@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Api;
 using GaleLb.Configuration;
@@ -11,12 +10,9 @@ using GaleLb.State.Services;
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Converts requests to service definitions, and refuses services that clients could not reach.</summary>
-/// <param name="controlPorts">The ports of gale-lb itself.</param>
-/// <param name="protectedPorts">The ports in protected_ports.</param>
 /// <param name="l2Obstacle">Why L2 does not work on this replica; null if it does.</param>
 internal sealed class ServiceRequestParser(
-    ImmutableArray<ushort> controlPorts, ImmutableArray<ushort> protectedPorts, string? l2Obstacle, Func<Membership> membership,
-    Func<ClusterState> state)
+    ReservedPorts reservedPorts, string? l2Obstacle, Func<Membership> membership, Func<ClusterState> state)
 {
     /// <param name="ifMatch">The version of the service that the client has read; null if unknown.</param>
     public ServiceDefinition Define(string name, ServiceRequest body, LogIndex? ifMatch = null)
@@ -100,10 +96,8 @@ internal sealed class ServiceRequestParser(
     /// <summary>Refuses services at ports or addresses that replicas use themselves, since clients could not reach them.</summary>
     private void RefuseCollision(ServiceDefinition service)
     {
-        foreach (ushort port in controlPorts.Where(p => p >= service.Port && p <= service.LastPort))
-            throw Conflict("port", $"gale-lb itself listens on port {port}");
-        foreach (ushort port in protectedPorts.Where(p => p >= service.Port && p <= service.LastPort))
-            throw Conflict("port", $"port {port} is protected (data_plane.protected_ports)");
+        if (reservedPorts.Refusal(service, membership(), state().StateVersion) is { } refusal)
+            throw Conflict("port", refusal);
         if (service.Forwarding == ForwardingMode.L4)
             return;
         if (service.Forwarding == ForwardingMode.L2 && l2Obstacle is not null)

@@ -30,6 +30,16 @@ public sealed class ServiceOrderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Post_AProtectedPortAtAServiceAddress_IsServedOnceAllReplicasCan()
+    {
+        const string Git = """{"name":"git","port":22,"addresses":["203.0.113.10"]}""";
+        (await _api.SendAsync("POST", "services", Git)).Being(409)["detail"].Should().EndWith("once all replicas run this release");
+        _api.Replica.Apply(new RaiseStateVersion(ReservedPorts.ServiceAddressesVersionMin));
+
+        (await _api.SendAsync("POST", "services", Git)).Being(200)["outcome"].Should().Be("committed");
+    }
+
+    [Fact]
     public async Task Post_AService_IsCommittedAndServed()
     {
         ApiAnswer answer = await _api.SendAsync(
@@ -334,7 +344,8 @@ public sealed class ServiceOrderTests : IAsyncLifetime
     [Fact]
     public void Define_ByL2WhereThatIsImpossible_IsRefusedWithTheCause()
     {
-        ServiceRequestParser orders = new([], [], "no MACs here", () => _api.Replica.Membership, () => _api.Machine.State);
+        ServiceRequestParser orders = new(
+            new ReservedPorts([], [], _ => false), "no MACs here", () => _api.Replica.Membership, () => _api.Machine.State);
         ServiceRequest Request(string forwarding) =>
             new(null, ["203.0.113.10"], new PortRequest(80, null), null, null, forwarding, null, null, null, null, null);
 
@@ -364,6 +375,7 @@ public sealed class ServiceOrderTests : IAsyncLifetime
     [InlineData("""{"name":"web","port":"10-30"}""", 409, "port", "port 22 is protected")]
     [InlineData("""{"name":"web","port":5555}""", 409, "port", "gale-lb itself listens on port 5555")]
     [InlineData("""{"name":"web","port":22}""", 409, "port", "protected")]
+    [InlineData("""{"name":"web","port":22,"addresses":["10.98.1.80","10.98.2.2"]}""", 409, "port", "10.98.2.2 is a replica's own")]
     [InlineData("""{"name":"web","port":8080}""", 409, "port", "'default' is already at")]
     [InlineData("""{"name":"web","port":80,"forwarding":"l3","addresses":["10.98.2.2"]}""", 409, "addresses", "a replica's own address")]
     [InlineData("""{"name":"web","prot":80}""", 400, null, "prot")]

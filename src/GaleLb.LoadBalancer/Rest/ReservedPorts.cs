@@ -1,0 +1,34 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.State.Log;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Rest;
+
+/// <summary>The ports that no service gets at the replicas' own addresses.</summary>
+/// <param name="controlPorts">The ports of gale-lb itself.</param>
+/// <param name="protectedPorts">The ports in protected_ports.</param>
+/// <param name="isOwnAddress">Whether an address is this replica's own.</param>
+internal sealed class ReservedPorts(
+    ImmutableArray<ushort> controlPorts, ImmutableArray<ushort> protectedPorts, Func<IPAddress, bool> isOwnAddress)
+{
+    /// <summary>Replicas of earlier releases keep these ports at all addresses, so that clients would reach the replica itself.</summary>
+    public const uint ServiceAddressesVersionMin = 7;
+
+    /// <summary>Why clients could not reach a service; null if they can.</summary>
+    public string? Refusal(ServiceDefinition service, Membership membership, uint stateVersion)
+    {
+        string? taken = controlPorts.Where(Has).Select(port => $"gale-lb itself listens on port {port}")
+            .Concat(protectedPorts.Where(Has).Select(port => $"port {port} is protected (data_plane.protected_ports)")).FirstOrDefault();
+        if (taken is null) return null;
+        if (service.Addresses.IsEmpty) return $"{taken}; expected another port, or addresses that are no replica's own";
+        if (service.Addresses.FirstOrDefault(address => isOwnAddress(address) || IsOfMember(address)) is { } own)
+            return $"{taken}, and {own} is a replica's own address; expected another port or address";
+        return stateVersion >= ServiceAddressesVersionMin ? null : $"{taken}; a service can have it once all replicas run this release";
+
+        bool Has(ushort port) => port >= service.Port && port <= service.LastPort;
+
+        bool IsOfMember(IPAddress address) =>
+            membership.Members.Any(member => IPEndPoint.TryParse(member.Address, out IPEndPoint? at) && at.Address.Equals(address));
+    }
+}
