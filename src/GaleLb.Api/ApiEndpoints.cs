@@ -214,6 +214,27 @@ public static class ApiEndpoints
         "Move a service address to another replica. Its holder hands it over as soon as that replica can take it.",
         typeof(HolderRequest));
 
+    public static ApiEndpoint ExportConfig { get; } = new(
+        "GET", "/api/v1/config/export", "What is in effect, as an lb.toml with the own sections of this replica. Groups are left out.")
+    {
+        MediaType = "application/toml",
+        Parameters = [Consistency],
+    };
+
+    public static ApiEndpoint ApplyConfig { get; } = Order(
+        "PUT",
+        "/api/v1/config",
+        "Make the services, nodes and health settings those of a file, with one log entry.",
+        typeof(string)) with
+    {
+        BodyMediaType = "application/toml",
+        Parameters =
+        [
+            IfMatch, IfNoneMatch, IdempotencyKey, .. OrderTerms,
+            new("prune", "true: also remove the services and nodes that commands have added.", ParameterType.Flag) { Default = "false" },
+        ],
+    };
+
     public static ApiEndpoint StageConfig { get; } = Order(
         "PUT",
         "/api/v1/config/staged",

@@ -12,6 +12,10 @@ public sealed record DryRunDocument : AnswerDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Detail { get; set; }
     public IReadOnlyList<ImpactDocument> Services { get; set; } = [];
+
+    /// <summary>Present if the request applies a file or a group.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ChangesDocument? Report { get; set; }
 }
 
 /// <summary>Slots of one service's ring that move to another node.</summary>

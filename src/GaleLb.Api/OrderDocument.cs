@@ -23,4 +23,8 @@ public sealed record OrderDocument
     /// <summary>Addresses of those missing replicas that could not be reached.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? Unreachable { get; set; }
+
+    /// <summary>Present if the request applies a file or a group.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ChangesDocument? Report { get; set; }
 }

@@ -2,6 +2,7 @@ using GaleLb.Configuration.Loading;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
 using GaleLb.Configuration.Toml;
+using GaleLb.Configuration.Writing;
 
 namespace GaleLb.Configuration;
 
@@ -27,6 +28,23 @@ public static class ConfigurationFile
     /// <summary>Checks the content of gale-lb's file. Messages refer to the file as <paramref name="name"/>.</summary>
     public static ConfigurationResult<LoadBalancerOptions> ReadLoadBalancer(string name, ReadOnlySpan<byte> utf8) =>
         Read(name, utf8, LoadBalancerReader.Read);
+
+    /// <summary>
+    /// Checks a file that is to be applied to a running cluster. It is a whole lb.toml, or has only the sections that replicas share.
+    /// </summary>
+    /// <param name="replica">Provides the other sections.</param>
+    /// <param name="isOfGroup">Whether the file may have services and nodes only.</param>
+    public static ConfigurationResult<LoadBalancerOptions> ReadSettings(
+        string name, ReadOnlySpan<byte> utf8, LoadBalancerOptions replica, bool isOfGroup = false)
+    {
+        ConfigurationResult<LoadBalancerOptions> result =
+            Read(name, utf8, (root, report) => SettingsReader.Read(root, report, replica, isOfGroup));
+        // Only the shared sections are applied.
+        return result with
+        {
+            Warnings = result.Warnings.RemoveAll(w => OwnSections.All.Any(s => w.Key.StartsWith(s.Name, StringComparison.Ordinal))),
+        };
+    }
 
     /// <summary>Checks the content of gale-node's file. Messages refer to the file as <paramref name="name"/>.</summary>
     public static ConfigurationResult<NodeOptions> ReadNode(string name, ReadOnlySpan<byte> utf8) => Read(name, utf8, NodeReader.Read);

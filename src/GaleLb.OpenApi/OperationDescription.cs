@@ -47,7 +47,7 @@ internal static partial class OperationDescription
             {
                 Schema = answers.Length switch
                 {
-                    0 => type == "text/plain" ? new OpenApiSchema { Type = JsonSchemaType.String } : null,
+                    0 => type is "text/plain" or "application/toml" ? new OpenApiSchema { Type = JsonSchemaType.String } : null,
                     1 => answers[0],
                     _ => new OpenApiSchema { OneOf = answers },
                 },

@@ -45,6 +45,12 @@ public sealed record ClusterState
     /// <summary>The ETag of the settings.</summary>
     public LogIndex SettingsLastChange { get; init; }
 
+    /// <summary>The files of the members. Empty as long as the baseline has changed only together with all files.</summary>
+    public ImmutableSortedDictionary<MemberId, MemberFile> MemberFiles { get; init; } =
+        ImmutableSortedDictionary<MemberId, MemberFile>.Empty;
+
+    public LogIndex MemberFilesLastChange { get; init; }
+
     public ImmutableSortedDictionary<string, ServiceRecord> Services { get; init; } =
         ImmutableSortedDictionary.Create<string, ServiceRecord>(StringComparer.Ordinal);
 

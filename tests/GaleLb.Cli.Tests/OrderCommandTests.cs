@@ -84,7 +84,7 @@ public sealed class OrderCommandTests
         GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "config", "stage", file);
 
         run.Error.Should().BeEmpty();
-        run.Output.Should().Be("committed at index 43\n");
+        run.Output.Should().Be("staged the file; committed at index 43\n");
         replica.Received.Single().Body.Should().Be(await File.ReadAllTextAsync(file));
     }
 
@@ -145,7 +145,7 @@ public sealed class OrderCommandTests
 
         GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "node", "drain", "node-1");
 
-        run.Output.Should().Be("committed at index 43\n");
+        run.Output.Should().Be("node node-1 gets no new connections; committed at index 43\n");
     }
 
     [Fact]
@@ -169,7 +169,7 @@ public sealed class OrderCommandTests
         GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "node", "drain", "node-1", "--wait");
 
         run.ExitCode.Should().Be(0);
-        run.Lines.Should().Equal("committed at index 43", "applied on 10.0.0.1:9090, 10.0.0.2:9090");
+        run.Lines.Should().Equal("node node-1 gets no new connections; committed at index 43", "applied on 10.0.0.1:9090, 10.0.0.2:9090");
     }
 
     [Fact]

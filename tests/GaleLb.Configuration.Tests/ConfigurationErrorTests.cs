@@ -41,7 +41,7 @@ public sealed class ConfigurationErrorTests
         + "without_quorum" },
         { "public_interface", "without_quorum", "true", "true is a boolean; expected \"stop\" or \"keep\"" },
         { "public_interface", "failover", "'arp'", "\"arp\" is for service addresses, but no service has any; expected a service with "
-        + "addresses" },
+        + "addresses, or services = []" },
         { "load_balancer_quorum", "role", "'arbiter'", "\"arbiter\" is not known; expected \"balancer\" or \"witness\"" },
         { "load_balancer_quorum", "role", "'witness'", "\"witness\" is for a replica beside balancers, but load_balancer_quorum.addresses "
         + "names no other replica" },

@@ -29,8 +29,8 @@ internal static class ConfigurationReference
 
             - **Expected**: a duration has whole numbers with the units `d`, `h`, `m`, `s` and `ms`, the largest unit first:
               `"500ms"`, `"1m30s"`, `"24h"`.
-            - **Changed by**: for *restart*, change the file and restart this process. For *API*, the file only sets the first
-              value of a new cluster. After that, REST or `galectl` changes the value for all replicas at once.
+            - **Changed by**: for *restart*, change the file and restart this process. For *API*, the value is the same for
+              the whole cluster: [`galectl apply`, a reload](operations/changes.md) or a command changes it at once.
             - **Compared**: whether replicas compare the value and report differences (see `enforce_single_configuration`).
 
             """);

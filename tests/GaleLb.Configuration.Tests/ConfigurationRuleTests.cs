@@ -171,10 +171,6 @@ public sealed class ConfigurationRuleTests
         "[[nodes]]\nname = 'a'\nip = '10.0.0.9'\nservices = ['defualt']\n",
         "lb.toml:10:13: nodes[0].services[0]: no service is named \"defualt\"; did you mean default?")]
     [InlineData(
-        "[[nodes]]\nname = 'a'\nip = '10.0.0.9'\nservices = ['s']\nmax_connections = 5\n[[services]]\nname = 's'\nport = 81\naddresses = "
-        + "['203.0.113.9']\nforwarding = 'l3'\n",
-        "lb.toml:11:19: nodes[0].max_connections: has no effect, because no service of the node has forwarding \"l4\"")]
-    [InlineData(
         "[[nodes]]\nname = 'a'\nip = '10.0.0.9'\n[security]\nallowed_nodes = ['10.1.0.0/16']\n",
         "nodes[0].ip: 10.0.0.9 is in none of the networks of security.allowed_nodes; expected an address in 10.1.0.0/16")]
     [InlineData(

@@ -80,8 +80,6 @@ public sealed class ServicePolicyTests
     [InlineData("nodes = [{ name = \"a\", wieght = 5 }]", "services[1].nodes[0].wieght: unknown key*weight*")]
     [InlineData("nodes = [{ name = \"a\", weight = 1001 }]", "services[1].nodes[0].weight: *from 0 to 1000*")]
     [InlineData("nodes = [\"a\", { name = \"a\", weight = 1 }]", "services[1].nodes: 'a' is listed twice*")]
-    [InlineData("nodes = [\"db-1\"]", "services[1].nodes[0]: node \"db-1\" has a list of services without \"db\"*")]
-    [InlineData("nodes = [\"pool\"]", "services[1].nodes[0]: *expected \"pool-*\"*")]
     [InlineData("failback = false", "services[1].failback: it is for the scheduler \"first\"*")]
     [InlineData("flow_grace = \"never\"", "services[1].flow_grace: *\"forever\"*")]
     [InlineData("scheduler = \"least_connections\"\nhash = \"source\"", "services[1].hash: *")]
@@ -93,6 +91,12 @@ public sealed class ServicePolicyTests
     [InlineData("protocol = \"udp\"\nclient_limits = { connections = 1 }", "services[1].client_limits: *only of TCP*")]
     public void Read_WrongValue_HasOneErrorWithItsKey(string keys, string message) =>
         Read(keys).Errors.Should().ContainSingle().Which.ToString().Should().Match($"*{message}");
+
+    [Theory]
+    [InlineData("nodes = [\"db-1\"]", "services[1].nodes[0]: node \"db-1\" has a list of services without \"db\"*")]
+    [InlineData("nodes = [\"pool\"]", "services[1].nodes[0]: *expected \"pool-*\"*")]
+    public void Read_ListedNodeThatCannotServe_Warns(string keys, string message) =>
+        Read(keys).Warnings.Should().ContainSingle().Which.ToString().Should().Match($"*{message}");
 
     [Fact]
     public void Read_LeastLoadWithDefinedNodes_Warns()

@@ -16,6 +16,9 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
 {
     public ReadOnlyMemory<byte>? Body { get; init; }
     public string ContentType { get; init; } = "application/json";
+
+    /// <summary>The name of the file that is the body; null if it is none.</summary>
+    public string? BodyName { get; init; }
     public string? IfMatch { get; init; }
 
     /// <summary>Set for write requests. It makes retrying on another replica safe if the first one does not respond.</summary>
@@ -86,7 +89,10 @@ internal sealed class ApiClient : IDisposable
                 if (response.StatusCode is not (HttpStatusCode.ServiceUnavailable or HttpStatusCode.BadGateway
                     or HttpStatusCode.GatewayTimeout))
                 {
-                    throw new ApiException(Refusal(response, body));
+                    throw new ApiException(Refusal(response, body))
+                    {
+                        Problem = HasProblem(response) ? Parse(body, CliJson.Default.ProblemDocument) : null,
+                    };
                 }
 
                 failure = Refusal(response, body);
@@ -223,11 +229,14 @@ internal sealed class ApiClient : IDisposable
         return message;
     }
 
+    private static bool HasProblem(HttpResponseMessage response) =>
+        response.Content.Headers.ContentType?.MediaType == "application/problem+json";
+
     /// <summary>Converts a response with an error status to a message.</summary>
     private static string Refusal(HttpResponseMessage response, byte[] body)
     {
         string status = $"{(int)response.StatusCode} {response.ReasonPhrase}".TrimEnd();
-        if (response.Content.Headers.ContentType?.MediaType != "application/problem+json")
+        if (!HasProblem(response))
         {
             // gale-lb explains each rejection. A 404 or 405 without an explanation means that this version does not support the request.
             string unknown = response.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.MethodNotAllowed

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
@@ -6,7 +7,7 @@ using GaleLb.Configuration;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary><c>galectl config</c>: shows the cluster's settings, and stages a new configuration file.</summary>
+/// <summary><c>galectl config</c>: shows and exports the cluster's settings, and stages a new configuration file.</summary>
 internal static class ConfigCommand
 {
     public static Command Create(GlobalOptions globals)
@@ -14,9 +15,30 @@ internal static class ConfigCommand
         Command command = globals.Show(
             "config", "Show or change the cluster's settings, and show which replicas' files match them", CliJson.Default.ConfigDocument,
             Write);
+        command.Subcommands.Add(Export(globals));
         command.Subcommands.Add(Stage(globals));
         command.Subcommands.Add(Unstage(globals));
         return command;
+    }
+
+    private static Command Export(GlobalOptions globals)
+    {
+        Option<bool> local = LocalRead.Option();
+        return globals.Handle(
+            new Command("export", "Print what is in effect as a configuration file, with what commands have added") { local },
+            async (call, parsed, cancellation) =>
+            {
+                if (call.IsJson)
+                {
+                    throw new UsageException("-o json: config export prints TOML; galectl state has JSON");
+                }
+
+                byte[] file = await call.Api.GetAsync($"config/export{LocalRead.Query(parsed.GetValue(local))}", cancellation);
+                foreach (string line in Encoding.UTF8.GetString(file).TrimEnd('\n').Split('\n'))
+                {
+                    call.Output.WriteLine(line);
+                }
+            });
     }
 
     private static Command Stage(GlobalOptions globals)

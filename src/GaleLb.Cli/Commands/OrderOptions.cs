@@ -84,10 +84,11 @@ internal sealed class OrderOptions
             .. IsForced(parsed) ? ["force=true"] : Array.Empty<string>(),
             .. wait is { } time ? [$"wait=applied&timeout={DurationText.Format(time)}"] : Array.Empty<string>(),
         ];
+        char separator = request.Path.Contains('?', StringComparison.Ordinal) ? '&' : '?';
         byte[] body = await call.Api.SendAsync(
             request with
             {
-                Path = query.Length == 0 ? request.Path : $"{request.Path}?{string.Join('&', query)}",
+                Path = query.Length == 0 ? request.Path : $"{request.Path}{separator}{string.Join('&', query)}",
                 IfMatch = (_isAboutMembers ? null : parsed.GetValue(_ifMatch)?.ToString(CultureInfo.InvariantCulture)) ?? request.IfMatch,
                 IdempotencyKey = request.IdempotencyKey ?? parsed.GetValue(_idempotencyKey) ?? _environment.NewKey(),
                 ExtraTime = wait ?? TimeSpan.Zero,
@@ -96,7 +97,7 @@ internal sealed class OrderOptions
         OrderDocument answer = ApiClient.Parse(body, CliJson.Default.OrderDocument);
         if (isDryRun)
         {
-            return ShowDryRun(call, body, answer);
+            return ShowDryRun(call, request, body, answer);
         }
 
         if (call.IsJson)
@@ -105,7 +106,8 @@ internal sealed class OrderOptions
         }
         else
         {
-            Write(answer, call.Output);
+            Write(answer.Report, request, call);
+            Write(answer, OrderSummary.Of(request), call.Output);
         }
 
         if (wait is not null && answer.Missing is null)
@@ -114,10 +116,30 @@ internal sealed class OrderOptions
                 $"the change is committed at index {answer.Index}, but this gale-lb does not report which replicas applied it");
         }
 
-        return wait is not null && answer.Missing is { Count: > 0 } ? ExitCode.Failed : ExitCode.Fine;
+        return wait is not null && answer.Missing is { Count: > 0 } ? ExitCode.Failed : ExitCodeOf(answer.Report);
     }
 
-    private static int ShowDryRun(ApiCall call, byte[] body, OrderDocument answer)
+    private static int ExitCodeOf(ChangesDocument? report) => report is { Rejected.Count: > 0 } ? ExitCode.Failed : ExitCode.Fine;
+
+    private static void Write(ChangesDocument? report, ApiRequest request, ApiCall call)
+    {
+        foreach (string warning in report?.Warnings ?? [])
+        {
+            call.Error.WriteLine($"warning: {ApplyCommand.Name(warning, request.BodyName)}");
+        }
+
+        foreach (ChangeDocument change in report?.Changes ?? [])
+        {
+            call.Output.WriteLine(change.Summary, change.Action == "removed" ? Tone.Attention : Tone.Plain);
+        }
+
+        foreach (RejectionDocument rejection in report?.Rejected ?? [])
+        {
+            call.Error.WriteLine($"not taken: {rejection.Field}: {rejection.Detail}");
+        }
+    }
+
+    private static int ShowDryRun(ApiCall call, ApiRequest request, byte[] body, OrderDocument answer)
     {
         DryRunDocument preview = ApiClient.Parse(body, CliJson.Default.DryRunDocument);
         if (!preview.DryRun)
@@ -128,9 +150,10 @@ internal sealed class OrderOptions
         if (call.IsJson)
         {
             call.WriteJson(body);
-            return ExitCode.Fine;
+            return ExitCodeOf(preview.Report);
         }
 
+        Write(preview.Report, request, call);
         string detail = preview.Detail is { Length: > 0 } text ? $": {text}" : "";
         call.Output.WriteLine($"the request would succeed{detail}");
         foreach (ImpactDocument impact in preview.Services)
@@ -138,17 +161,26 @@ internal sealed class OrderOptions
             call.Output.WriteLine(impact.Summary);
         }
 
-        return ExitCode.Fine;
+        foreach (EndingDocument ending in preview.Report?.Ending ?? [])
+        {
+            call.Output.WriteLine(
+                $"connections of service {ending.Service} to node {ending.Node} would end: {ending.Connections} on this replica",
+                Tone.Attention);
+        }
+
+        return ExitCodeOf(preview.Report);
     }
 
     private TimeSpan? Wait(ParseResult parsed) => parsed.GetResult(_wait) is null
         ? null
         : DurationArgument.Parse("--wait", parsed.GetValue(_wait) ?? "5s", TimeSpan.FromHours(1));
 
-    private static void Write(OrderDocument answer, TextOutput output)
+    private static void Write(OrderDocument answer, string? summary, TextOutput output)
     {
         string detail = answer.Detail is { Length: > 0 } text ? $": {text}" : "";
-        output.WriteLine($"{Quantity.OrDash(answer.Outcome)} at index {answer.Index}{detail}");
+        bool hadNoEffect = answer.Detail is "nothing to change" or "it is already draining" or "it is not draining";
+        string done = summary is null || hadNoEffect ? "" : $"{summary}; ";
+        output.WriteLine($"{done}{Quantity.OrDash(answer.Outcome)} at index {answer.Index}{detail}");
         if (answer.AppliedOn is { Count: > 0 } applied)
         {
             output.WriteLine($"applied on {string.Join(", ", applied)}", Tone.Good);

@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Configuration.Writing;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.Cli.Import;

@@ -1,4 +1,5 @@
 using GaleLb.Configuration;
+using GaleLb.Configuration.Writing;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 

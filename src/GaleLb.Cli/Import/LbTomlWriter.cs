@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
+using GaleLb.Configuration.Writing;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.Cli.Import;

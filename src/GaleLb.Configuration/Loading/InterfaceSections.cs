@@ -113,8 +113,9 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
 
         if (!services.IsEmpty && services.All(s => s.Options.Addresses.IsEmpty && !s.Section.IsWrong(s.AddressesKey)))
         {
-            publicSide.Error(key,
-                $"{name} is for service addresses, but no service has any; expected a service with addresses");
+            // Commands and groups can add such services later. But the service of this section is hardly meant to be the only one.
+            Action<ConfigurationKey, string> report = services[0].Section == publicSide ? publicSide.Error : publicSide.Warn;
+            report(key, $"{name} is for service addresses, but no service has any; expected a service with addresses, or services = []");
         }
 
         ConfigurationKey<ImmutableArray<IPAddress>> sources = LoadBalancerSchema.DataPlane.SourceAddresses;

@@ -29,7 +29,8 @@ internal static class NodeSections
             CheckName(section, name, names);
             ushort port = section.Get(LoadBalancerSchema.Nodes.Port), weight = (ushort)section.Get(LoadBalancerSchema.Nodes.Weight);
             uint maxConnections = (uint)section.Get(LoadBalancerSchema.Nodes.MaxConnections);
-            ImmutableArray<string> served = NodeDescription.Canonical(section.Get(LoadBalancerSchema.Nodes.Services));
+            ImmutableArray<string> served = NodeDescription.Canonical(
+                [.. section.Get(LoadBalancerSchema.Nodes.Services), .. section.Get(LoadBalancerSchema.Nodes.OtherServices)]);
             if (section.IsGiven(LoadBalancerSchema.Nodes.Ip))
             {
                 NodeDefinition node = new(name, section.Get(LoadBalancerSchema.Nodes.Ip), port, weight, served)
@@ -152,7 +153,8 @@ internal static class NodeSections
     {
         if (node.FindLimitObstacle(services.Select(s => s.Options)) is { } obstacle)
         {
-            section.Error(LoadBalancerSchema.Nodes.MaxConnections, obstacle);
+            // No error, because an export has such a node after its service was changed.
+            section.Warn(LoadBalancerSchema.Nodes.MaxConnections, obstacle);
         }
     }
 

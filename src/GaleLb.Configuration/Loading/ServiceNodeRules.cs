@@ -6,7 +6,10 @@ using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Loading;
 
-/// <summary>Checks that services and the nodes of the same file fit together.</summary>
+/// <summary>
+/// Warns of services and nodes of the same file that do not fit together. These are no errors, because commands can lead to them, and the
+/// export of any cluster must be valid.
+/// </summary>
 internal static class ServiceNodeRules
 {
     public static void Check(
@@ -21,12 +24,12 @@ internal static class ServiceNodeRules
                 string name = definition.Nodes.Items[i].Name;
                 if (named[name].Any(node => !node.IsFor(definition.Name)))
                 {
-                    service.Section.Error(LoadBalancerSchema.Services.Nodes, i,
+                    service.Section.Warn(LoadBalancerSchema.Services.Nodes, i,
                         $"node \"{name}\" has a list of services without \"{definition.Name}\"; expected the service there, or no list");
                 }
                 else if (!named.Contains(name) && sources.Any(source => source.Name == name))
                 {
-                    service.Section.Error(LoadBalancerSchema.Services.Nodes, i,
+                    service.Section.Warn(LoadBalancerSchema.Services.Nodes, i,
                         $"the names of the nodes of \"{name}\" continue with their addresses; expected \"{name}-*\"");
                 }
             }

@@ -28,7 +28,7 @@ internal static class ServiceSections
             isTargetSet ? section.Get(LoadBalancerSchema.Services.TargetPort) : ports.First)
         {
             LastPort = ports.Last,
-            TargetPortSet = isTargetSet,
+            TargetPortSet = isTargetSet && section.Get(LoadBalancerSchema.Services.TargetPortSet),
             HealthCheck = CheckSection.Read(section),
         };
         SectionValues? limits = section.ReadNested(LoadBalancerSchema.Limits.Section, LoadBalancerSchema.Sections, "connections = 1000");

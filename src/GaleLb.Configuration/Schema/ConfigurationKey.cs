@@ -9,9 +9,7 @@ internal enum KeyChange
     /// <summary>By a restart of this process.</summary>
     Restart,
 
-    /// <summary>
-    /// Through REST or galectl, for the whole cluster. The file is used only to create the cluster, and later compared with its settings.
-    /// </summary>
+    /// <summary>For the whole cluster: by galectl apply, a reload or a command.</summary>
     Api,
 }
 

@@ -7,8 +7,8 @@ internal static partial class LoadBalancerSchema
     public static class NodeHealth
     {
         public static readonly ConfigurationSection<NodeHealthSettings> Section = new("node_health",
-            "Health checks of nodes. The first start of a cluster copies these values into its log. After that, gale-lb only compares "
-            + "the file with the log, and `galectl config stage` changes the values.")
+            "Health checks of nodes. The first start of a cluster copies these values into its log. After that, `galectl apply` "
+            + "or a reload changes them.")
         { Change = KeyChange.Api, InDigest = true };
 
         public static readonly ConfigurationKey<int> ChecksBeforeRouting = Section.Key("checks_before_routing", ValueKinds.Integer(1, 1000),

@@ -11,7 +11,7 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationSection Section = new("nodes",
             "Nodes that do not run gale-node (docs/operations/nodes.md). The replicas check their services. The first start of a cluster "
             + "copies "
-            + "them into its log. After that, REST and `galectl node` change them.")
+            + "them into its log. After that, `galectl apply`, a reload and `galectl node` change them.")
         { Repeated = true, Change = KeyChange.Api, InDigest = true };
 
         public static readonly ConfigurationKey<string> Name = Section.Key("name", TextKinds.NodeName, null,
@@ -22,27 +22,24 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<string> Dns = Section.Key("dns", NetworkKinds.DnsName, "none",
             "Complete name in DNS with the addresses of several nodes, instead of ip (docs/operations/discovery.md). Its A and AAAA "
-            + "records count, or its SRV records if it begins with '_'.",
-            change: KeyChange.Restart);
+            + "records count, or its SRV records if it begins with '_'.");
 
         public static readonly ConfigurationKey<ImmutableArray<IPEndPoint>> NameServers = Section.Key("name_servers",
             ValueKinds.ListOf(
                 NetworkKinds.NameServer, "a list of name servers such as [\"10.0.0.53\", \"127.0.0.1:8600\"]", mayBeEmpty: false),
             "those in /etc/resolv.conf",
-            "Servers to ask for dns, in this order. The next one is asked if one fails. No others are asked.",
-            change: KeyChange.Restart);
+            "Servers to ask for dns, in this order. The next one is asked if one fails. No others are asked.");
 
         public static readonly ConfigurationKey<SourceFamily> Family = Section.Key("family",
             ValueKinds.Choice(("both", SourceFamily.Both), ("ipv4", SourceFamily.IPv4), ("ipv6", SourceFamily.IPv6)), "\"both\"",
-            "Addresses of dns that become nodes.", change: KeyChange.Restart);
+            "Addresses of dns that become nodes.");
 
         public static readonly ConfigurationKey<TimeSpan> Hold = Section.Key("hold", ValueKinds.Duration("0s", "24h"), "\"0s\"",
             "Time for which an address of dns still gets connections after it has left the answers. For name servers that give only some "
-            + "of the addresses in each answer.",
-            change: KeyChange.Restart);
+            + "of the addresses in each answer.");
 
         public static readonly ConfigurationKey<string> File = Section.Key("file", TextKinds.FilePath, "none",
-            "File with the addresses of several nodes, instead of ip. Each replica needs it.", change: KeyChange.Restart);
+            "File with the addresses of several nodes, instead of ip. Each replica needs it.");
 
         public static readonly ConfigurationKey<ushort> Port = Section.Key("port", ValueKinds.Port, "the service's target port",
             "Port on which the node serves. It applies to services without target_port.");
@@ -57,5 +54,9 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<ImmutableArray<string>> Services = Section.Key("services",
             ValueKinds.ListOf(TextKinds.ServiceName, "a list of service names such as [\"web\"]"), "[]",
             "Names of the services that the node serves. Empty: all services.");
+
+        public static readonly ConfigurationKey<ImmutableArray<string>> OtherServices = Section.Key("other_services",
+            ValueKinds.ListOf(TextKinds.ServiceName, "a list of service names such as [\"web\"]"), "[]",
+            "Further entries of services that this file need not define: services of commands or groups, or removed ones.");
     }
 }

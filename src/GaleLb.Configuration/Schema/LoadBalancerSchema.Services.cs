@@ -13,7 +13,7 @@ internal static partial class LoadBalancerSchema
     {
         public static readonly ConfigurationSection<ServiceDefinition> Section = new("services",
             "The services. They replace the service of [public_interface]. The first start of a cluster copies them into its log. After "
-            + "that, REST and `galectl services` change them.")
+            + "that, `galectl apply`, a reload and `galectl services` change them.")
         { Repeated = true, Change = KeyChange.Api, InDigest = true };
 
         public static readonly ConfigurationKey<string> Name = Section.Key("name", TextKinds.ServiceName, null,
@@ -60,6 +60,9 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<ushort> TargetPort = Section.Key("target_port", ValueKinds.Port, "port",
             "Port on which nodes serve. It takes precedence over the nodes' service_port. For a range of ports, this is the first port "
             + "on the nodes. Without it, a range has the same ports on the nodes.");
+
+        public static readonly ConfigurationKey<bool> TargetPortSet = Section.Key("target_port_set", ValueKinds.Boolean, "true",
+            "With false, target_port is only for nodes without a port of their own.", inDigest: false);
 
         public static readonly ConfigurationKey<bool> ProxyProtocol = Section.Key("proxy_protocol", ValueKinds.Boolean, "false",
             (o, v) => o with { ProxyProtocol = v },

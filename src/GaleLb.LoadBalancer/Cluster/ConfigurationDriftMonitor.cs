@@ -56,11 +56,12 @@ internal sealed class ConfigurationDriftMonitor(
         LogGroups(enforced);
         ClusterSettingsStatus? agreed = heard.Select(ClusterSettingsStatus.Of).Aggregate(introductions.Agreed, ClusterSettingsStatus.Later);
         bool isAlone = identity.Peers.Length <= 1;
-        string? refusal = !enforced || isAlone || agreed is null || agreed.Takes(file.Digest) || (!file.Enforce && hearsLeader())
+        string? refusal = !enforced || isAlone || agreed is null || introductions.IsOwnFileIn(agreed) || (!file.Enforce && hearsLeader())
             ? null
             : $"this replica's configuration file differs from the cluster's in {Differences(agreed, heard)}; it accepts no new "
             + "connections. "
-                + "Use the cluster's file, or stage this one first: galectl config stage FILE";
+                + "Use the cluster's file (galectl config export), or give this one to another replica: galectl apply FILE, or "
+                + "galectl config stage FILE";
         if (refusal == Refusal)
             return;
         Refusal = refusal;
@@ -77,8 +78,8 @@ internal sealed class ConfigurationDriftMonitor(
     private string Differences(ClusterSettingsStatus agreed, Introduction[] heard)
     {
         IEnumerable<SettingDifference> differences = agreed.Since == introductions.Agreed?.Since
-            ? SettingsDigest.Compare(SettingsDigest.List(machine.State.Baseline), file.List)
-            : Array.Find(heard, theirs => agreed.Takes(theirs.ConfigDigest)) is { } taken
+            ? SettingsDigest.Compare(ListedSettings.Of(machine.State.Baseline).List, file.List)
+            : Array.Find(heard, agreed.Takes) is { } taken
                 ? SettingsDigest.Compare(FileSettings.ListOf(taken.Settings), file.List)
                 : [];
         string text = string.Join("; ", differences.Select(d => $"{d.Key}: {d.Ours ?? "(not set)"} there, {d.Theirs ?? "(not set)"} here"));

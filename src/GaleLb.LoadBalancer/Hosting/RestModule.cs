@@ -21,6 +21,7 @@ internal sealed class RestModule : IAsyncDisposable
             new ReservedPorts(plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.IsOwnAddress),
             plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership, () => cluster.Machine.State);
         NodeRequestParser definitions = new(nodes.Access, nodes.Observations, () => cluster.Machine.State);
+        Obstacles = new DefinitionObstacles(services, definitions, () => cluster.Machine.State);
         SlowReads slow = new();
         ReplicaParts parts = new(
             cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
@@ -31,7 +32,7 @@ internal sealed class RestModule : IAsyncDisposable
                 new StatusApi(parts, states, watches, options with { Sources = () => nodes.Sources.Problems }, time).Map,
                 new ClusterApi(parts, cluster.Members, states, orders, time).Map,
                 new TrafficApi(cluster.Traffic).Map,
-                new ConfigApi(states, cluster.Settings, orders).Map,
+                new ConfigApi(parts, states, cluster.Files, Obstacles, orders).Map,
                 new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, orders, cluster.Traffic).Map,
                 new ServiceApi(services, plane.DataPlane, states, orders).Map,
                 new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, orders, options.Fitness).Map,
@@ -45,6 +46,8 @@ internal sealed class RestModule : IAsyncDisposable
             time,
             logging);
     }
+
+    public DefinitionObstacles Obstacles { get; }
 
     public WatchHub Watchers { get; }
 

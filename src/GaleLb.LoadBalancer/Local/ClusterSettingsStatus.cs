@@ -1,31 +1,61 @@
+using System.Collections.Immutable;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
+using GaleLb.State.Commands;
 using GaleLb.State.Log;
-using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Local;
 
 /// <summary>
-/// The digests of the configurations that the cluster accepts: the baseline and, during a rolling change, the staged one.
+/// The digests of the configurations that the cluster accepts: the baseline, the staged one during a rolling change, and for each member
+/// the file that it had when the baseline changed without it.
 /// </summary>
-/// <param name="Since">The log index of the last change. The newer of two values is valid.</param>
+/// <param name="Since">The log index of the last change of the first two. The newer of two values is valid.</param>
 /// <param name="Staged">Empty if nothing is staged.</param>
 internal sealed record ClusterSettingsStatus(LogIndex Since, string Baseline, string Staged)
 {
-    public bool Takes(string digest) => digest == Baseline || (Staged.Length > 0 && digest == Staged);
+    public ImmutableArray<MemberDigest> MemberFiles { get; init; } = [];
+
+    /// <summary>The log index of the last change of <see cref="MemberFiles"/>.</summary>
+    public LogIndex MemberFilesSince { get; init; }
+
+    public bool Takes(MemberId member, string digest) =>
+        digest == Baseline || (Staged.Length > 0 && digest == Staged) || MemberFiles.Contains(new MemberDigest(member, digest));
+
+    public bool Takes(Introduction theirs) => Takes(new MemberId(theirs.MemberId), theirs.ConfigDigest);
 
     /// <summary>Null before the cluster is bootstrapped, and while it has only a part of the first file's settings.</summary>
     public static ClusterSettingsStatus? Of(ClusterState state) => state.IsBootstrapped && !state.IsBootstrapIncomplete
         ? new ClusterSettingsStatus(
-            state.SettingsLastChange, SettingsDigest.Of(state.Baseline),
-            state.Staged is { } staged ? SettingsDigest.Of(staged.Settings) : "")
+            state.SettingsLastChange, ListedSettings.Of(state.Baseline).Digest,
+            state.Staged is { } staged ? ListedSettings.Of(staged.Settings).Digest : "")
+        {
+            MemberFiles =
+            [
+                .. state.MemberFiles.Values.SelectMany(file => new[] { file.Running, ListedSettings.Of(file.Taken).Digest }
+                    .Where(digest => digest.Length > 0).Distinct().Select(digest => new MemberDigest(file.Member, digest))),
+            ],
+            MemberFilesSince = state.MemberFilesLastChange,
+        }
         : null;
 
     /// <summary>The digests that another replica reports; null if it has no cluster yet.</summary>
     public static ClusterSettingsStatus? Of(Introduction theirs) => theirs.BaselineDigest.Length > 0
         ? new ClusterSettingsStatus(new LogIndex(theirs.SettingsIndex), theirs.BaselineDigest, theirs.StagedDigest)
+        {
+            MemberFiles = [.. theirs.MemberFiles.Select(file => new MemberDigest(new MemberId(file.MemberId), file.Digest))],
+            MemberFilesSince = new LogIndex(theirs.MemberFilesIndex),
+        }
         : null;
 
     public static ClusterSettingsStatus? Later(ClusterSettingsStatus? one, ClusterSettingsStatus? other) =>
-        one is null || (other is not null && other.Since > one.Since) ? other : one;
+        one is null || other?.Since > one.Since || (other?.Since == one.Since && other.MemberFilesSince > one.MemberFilesSince)
+            ? other : one;
+
+    public void WriteTo(Introduction own)
+    {
+        (own.BaselineDigest, own.StagedDigest, own.SettingsIndex) = (Baseline, Staged, Since.Value);
+        own.MemberFiles.AddRange(MemberFiles.Select(file => new MemberFileDigest { MemberId = file.Member.Value, Digest = file.Digest }));
+        own.MemberFilesIndex = MemberFilesSince.Value;
+    }
 }

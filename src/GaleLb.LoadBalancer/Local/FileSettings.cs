@@ -5,28 +5,28 @@ using GaleLb.State.Settings;
 namespace GaleLb.LoadBalancer.Local;
 
 /// <summary>The settings of this replica's configuration file that all replicas share.</summary>
-internal sealed class FileSettings
+internal sealed class FileSettings(LoadBalancerOptions options)
 {
-    public FileSettings(LoadBalancerOptions options)
-    {
-        Cluster = new ClusterSettings(options.NodeHealth, options.Services) { Nodes = options.Nodes, Sources = options.NodeSources };
-        List = SettingsDigest.List(Cluster);
-        Digest = SettingsDigest.Of(List);
-        Enforce = options.Quorum.EnforceSingleConfiguration;
-    }
+    private volatile ListedSettings _shared = new(options.ToClusterSettings());
 
-    public ClusterSettings Cluster { get; }
+    /// <summary>The whole file as this process has read it at its start.</summary>
+    public LoadBalancerOptions Started => options;
+
+    public ClusterSettings Cluster => _shared.Settings;
 
     /// <summary>All settings, in ordinal order of their keys.</summary>
-    public ImmutableArray<Setting> List { get; }
+    public ImmutableArray<Setting> List => _shared.List;
 
-    public string Digest { get; }
+    public string Digest => _shared.Digest;
 
-    public bool Enforce { get; }
+    public bool Enforce => options.Quorum.EnforceSingleConfiguration;
 
-    /// <summary>The differences between another replica's settings and these.</summary>
-    public ImmutableArray<SettingDifference> DifferencesTo(IEnumerable<Rpc.V1.Setting> theirs) =>
-        SettingsDigest.Compare(List, ListOf(theirs));
+    /// <summary>Continues with a later version of the file, which the cluster has taken.</summary>
+    public void Adopt(ClusterSettings settings)
+    {
+        if (!ReferenceEquals(settings, Cluster))
+            _shared = new ListedSettings(settings);
+    }
 
     /// <summary>The settings that another replica sent, in the order in which they are compared.</summary>
     public static ImmutableArray<Setting> ListOf(IEnumerable<Rpc.V1.Setting> settings) =>

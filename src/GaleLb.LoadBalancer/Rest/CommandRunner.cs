@@ -6,6 +6,7 @@ using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
+using GaleLb.State.Nodes;
 using GaleLb.State.Preview;
 using GaleLb.State.Rules;
 using GaleLb.State.Services;
@@ -29,9 +30,13 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
     }
 
     /// <summary>Runs a request whose body has already been read.</summary>
-    public async Task<IResult> CarryOutAsync(HttpRequest request, Func<RequestOptions, Command> order)
+    public Task<IResult> CarryOutAsync(HttpRequest request, Func<RequestOptions, Command> order) =>
+        CarryOutAsync(request, RequestOptions.Read(request), order, report: null);
+
+    /// <param name="report">Adds the list of changes to the response; null for none.</param>
+    public async Task<IResult> CarryOutAsync(
+        HttpRequest request, RequestOptions terms, Func<RequestOptions, Command> order, ChangeReport? report)
     {
-        RequestOptions terms = RequestOptions.Read(request);
         CancellationToken aborted = request.HttpContext.RequestAborted;
         // Fields that the request omits keep their values from the version in If-Match, which this replica may not have applied yet.
         if (terms.Conditions.Index > states.State.AppliedIndex && !await ReadBarrier.PassAsync(replica, time, aborted))
@@ -45,7 +50,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
         };
         if (CommandTexts.Check(envelope) is { } wrong)
             return Problem.Invalid(wrong.Field, wrong.Message);
-        return terms.DryRun ? await PreviewAsync(envelope, aborted) : await SubmitAsync(envelope, terms, aborted);
+        return terms.DryRun ? await PreviewAsync(envelope, report, aborted) : await SubmitAsync(envelope, terms, report, aborted);
     }
 
     public async Task<IResult> RunAsync<T>(HttpRequest request, JsonTypeInfo<T> type, Func<T, RequestOptions, Command> order)
@@ -55,17 +60,34 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
         return await CarryOutAsync(request, terms => order(body, terms));
     }
 
+    /// <summary>Refuses a request that the cluster's state version cannot store. This replica may only be behind.</summary>
+    public async Task RequireVersionAsync(uint version, HttpRequest request)
+    {
+        if (states.State.StateVersion < version)
+            await CatchUpAsync(request);
+        if (states.State.StateVersion < version)
+            throw Problem.TooNew("body");
+    }
+
+    /// <summary>Waits until this replica has applied all that is committed.</summary>
+    public async Task CatchUpAsync(HttpRequest request)
+    {
+        if (!await ReadBarrier.PassAsync(replica, time, request.HttpContext.RequestAborted))
+            throw Problem.NoLeader("No leader could confirm that this replica is up to date.");
+    }
+
     /// <summary>
     /// Answers a completed request. With <c>?wait=applied</c>, it first waits until the kernels of all replicas have the change. That of a
-    /// service includes the first results of its check.
+    /// service includes the first results of its check, and of the new nodes that it depends on.
     /// </summary>
-    public async Task<IResult> RespondAsync(CommandAnswer answer, string outcome, RequestOptions terms, CancellationToken aborted)
+    public async Task<IResult> RespondAsync(
+        CommandAnswer answer, string outcome, RequestOptions terms, CancellationToken aborted, ChangesDocument? changes = null)
     {
         AppliedReport? report = terms.Wait is { } limit
             ? await applied.WaitAsync(answer.Index, () => FindCompletion(answer.Index), limit, aborted)
             : null;
-        string detail = report is not null && ServiceChangedAt(states.State, answer.Index) is { Pending: not null }
-            ? "the service still waits for the checks of its nodes"
+        string detail = report is not null && FindWaiting(states.State, answer.Index) is { } waiting
+            ? $"{(changes is null ? "the service" : $"service {waiting.Name}")} still waits for the checks of its nodes"
             : answer.Message;
         return Results.Json(
             new OrderDocument
@@ -76,6 +98,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
                 AppliedOn = report?.AppliedOn,
                 Missing = report?.Missing,
                 Unreachable = report?.Unreachable,
+                Report = changes,
             },
             RestJson.Answers.OrderDocument);
     }
@@ -84,16 +107,22 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
     private LogIndex? FindCompletion(LogIndex index)
     {
         State.ClusterState state = states.State;
-        return state.AppliedIndex < index ? null : ServiceChangedAt(state, index) switch
-        {
-            null => index,
-            { Pending: null } => state.AppliedIndex,
-            _ => null,
-        };
+        return state.AppliedIndex < index || FindWaiting(state, index) is not null ? null
+            : ServicesChangedAt(state, index).Any() || NodesDefinedAt(state, index).Any() ? state.AppliedIndex : index;
     }
 
-    private static ServiceRecord? ServiceChangedAt(State.ClusterState state, LogIndex index) =>
-        state.Services.Values.FirstOrDefault(service => service.CheckChange == index && index != LogIndex.Zero);
+    /// <summary>Returns a service that does not answer as an entry wants it to, until checks have their first results.</summary>
+    private static ServiceRecord? FindWaiting(State.ClusterState state, LogIndex index) =>
+        ServicesChangedAt(state, index).FirstOrDefault(service => service.Pending is not null)
+        ?? NodesDefinedAt(state, index).Where(node => node is { State: NodeState.Probing, EffectiveWeight: > 0 })
+            .SelectMany(state.ServicesOf).FirstOrDefault(service => service.Input.Nodes == 0);
+
+    private static IEnumerable<ServiceRecord> ServicesChangedAt(State.ClusterState state, LogIndex index) =>
+        state.Services.Values.Where(service => service.CheckChange == index && index != LogIndex.Zero);
+
+    /// <summary>The instance of a defined node is the index at which its checks began.</summary>
+    private static IEnumerable<NodeRecord> NodesDefinedAt(State.ClusterState state, LogIndex index) =>
+        state.Nodes.Values.Where(node => node.IsDefined && node.Instance == index.Value);
 
     /// <summary>
     /// Checks the conditions of a request. The state machine can compare only one index; if there is a result, it must still do so.
@@ -121,17 +150,22 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
         return terms.Conditions.IfMatch is null || terms.Conditions.IsAnyMatch ? null : lastChange;
     }
 
-    private async Task<IResult> SubmitAsync(CommandEnvelope envelope, RequestOptions terms, CancellationToken aborted)
+    private async Task<IResult> SubmitAsync(CommandEnvelope envelope, RequestOptions terms, ChangeReport? report, CancellationToken aborted)
     {
         using TimeLimit timeout = new(OrderTimeout, time, aborted);
         CommandResult result = await orders.SubmitAsync(envelope, timeout.Token);
         if (result.Answer is not { } answer)
             return Problem.NoLeader(result.Failure + (result.Unknown ? ". To be sure, repeat it with the same Idempotency-Key." : "."));
-        return answer.IsOk ? await RespondAsync(answer, "committed", terms, aborted) : Refused(answer, envelope.Command);
+        if (!answer.IsOk)
+            return Refused(answer, envelope.Command);
+        // The report compares the states before and after the entry. It says so if they are missing.
+        if (report is not null && states.State.AppliedIndex < answer.Index)
+            await ReadBarrier.PassAsync(replica, time, aborted);
+        return await RespondAsync(answer, "committed", terms, aborted, report?.Of(answer));
     }
 
     /// <summary>Evaluates the request against the current state without changing it.</summary>
-    private async Task<IResult> PreviewAsync(CommandEnvelope envelope, CancellationToken aborted)
+    private async Task<IResult> PreviewAsync(CommandEnvelope envelope, ChangeReport? report, CancellationToken aborted)
     {
         if (!await ReadBarrier.PassAsync(replica, time, aborted))
         {
@@ -149,6 +183,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
                     Outcome = "would_commit",
                     Detail = Text(preview.Answer),
                     Services = [.. preview.Impacts.Select(Describe)],
+                    Report = report?.OfDryRun(preview.Answer, state, preview.After),
                 }),
                 RestJson.Answers.DryRunDocument)
             : Refused(preview.Answer, envelope.Command);

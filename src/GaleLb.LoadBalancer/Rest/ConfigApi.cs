@@ -1,6 +1,7 @@
 using GaleLb.Api;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
+using GaleLb.Configuration.Writing;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
@@ -10,19 +11,62 @@ using GaleLb.State.Settings;
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>
-/// The settings that all replicas share. To change them, stage a file, then install it on one replica after the other. When all voters have
-/// it, the leader activates it.
+/// The settings that all replicas share. A file that is applied changes them at once. A staged one is activated by the leader when all
+/// voters run with it.
 /// </summary>
-internal sealed class ConfigApi(StateReader states, ConfigurationDriftMonitor settings, CommandRunner orders)
+internal sealed class ConfigApi(
+    ReplicaParts parts, StateReader states, MemberDigests members, DefinitionObstacles obstacles, CommandRunner orders)
 {
-    /// <summary>The name of the staged file in error messages.</summary>
-    private const string StagedName = "body";
+    public const string MediaType = "application/toml; charset=utf-8";
+
+    /// <summary>The name of the file in error messages.</summary>
+    private const string BodyName = "body";
 
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Config, request => states.ReadAsync(request, () => Show(request.HttpContext)));
+        routes.Map(ApiEndpoints.ExportConfig, request => states.ReadAsync(request, Export));
+        routes.Map(ApiEndpoints.ApplyConfig, request => ApplyAsync(request));
         routes.Map(ApiEndpoints.StageConfig, request => StageAsync(request));
         routes.Map(ApiEndpoints.UnstageConfig, request => orders.RunAsync(request, _ => new UnstageSettings()));
+    }
+
+    /// <summary>Returns the settings of a valid file.</summary>
+    /// <exception cref="Problem">The file has errors.</exception>
+    public static ClusterSettings Require(ConfigurationResult<LoadBalancerOptions> file)
+    {
+        if (file.Options?.ToClusterSettings() is not { } settings)
+            throw Invalid(string.Join("\n", file.Errors.Select(e => e.ToString())), file.Errors[0].Key);
+        return settings.Check(mayNameOthers: true) is { } wrong
+            ? throw Invalid($"{BodyName}: {wrong.Field}: {wrong.Message}", wrong.Field)
+            : settings;
+    }
+
+    /// <summary>Reads a body that is a whole lb.toml or its shared sections.</summary>
+    public static async Task<ConfigurationResult<LoadBalancerOptions>> ReadAsync(HttpRequest request, FileSettings own, bool isOfGroup) =>
+        ConfigurationFile.ReadSettings(
+            BodyName, await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax), own.Started, isOfGroup);
+
+    private IResult Export()
+    {
+        ClusterState state = states.State;
+        return state.IsBootstrapped
+            ? Results.Text(
+                $"# The configuration in effect. For --if-match: {state.SettingsLastChange}\n\n"
+                + SettingsWriter.Write(SettingsInEffect.Of(state), parts.File.Started), MediaType)
+            : Problem.NoLeader("This replica does not have the settings of a cluster yet.");
+    }
+
+    private async Task<IResult> ApplyAsync(HttpRequest request)
+    {
+        const string prune = "prune";
+        ConfigurationResult<LoadBalancerOptions> file = await ReadAsync(request, parts.File, isOfGroup: false);
+        RequestOptions terms = RequestOptions.Read(request, prune);
+        ClusterSettings settings = Require(file);
+        await orders.RequireVersionAsync(MemberFile.VersionMin, request);
+        return obstacles.Find(settings) ?? await orders.CarryOutAsync(
+            request, terms, _ => new ApplySettings(settings, members.List(), TableQuery.Flag(request, prune), terms.Force),
+            new ChangeReport(parts.Machine, parts.DataPlane, SettingsInEffect.Of) { Warnings = [.. file.Warnings.Select(w => $"{w}")] });
     }
 
     private IResult Show(HttpContext context)
@@ -42,14 +86,14 @@ internal sealed class ConfigApi(StateReader states, ConfigurationDriftMonitor se
                 Baseline = baseline,
                 Settings = SettingsDigest.List(state.Baseline).ToDictionary(s => s.Key, s => s.Value, StringComparer.Ordinal),
                 Staged = state.Staged is null ? null : Describe(state.Staged, staged, state.Baseline),
-                Replicas = [.. settings.Groups.Select(
+                Replicas = [.. parts.Settings.Groups.Select(
                     g => new ConfigurationGroupDocument
                     {
                         Digest = g.Digest,
                         Is = Kind(g.Digest, baseline, staged),
                         Replicas = g.Replicas,
                     })],
-                Refusal = settings.Refusal,
+                Refusal = parts.Settings.Refusal,
             }),
             RestJson.Answers.ConfigDocument);
     }
@@ -83,12 +127,7 @@ internal sealed class ConfigApi(StateReader states, ConfigurationDriftMonitor se
     private async Task<IResult> StageAsync(HttpRequest request)
     {
         byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
-        ConfigurationResult<LoadBalancerOptions> file = ConfigurationFile.ReadLoadBalancer(StagedName, body);
-        if (file.Options is not { } options)
-            return Invalid(string.Join("\n", file.Errors.Select(e => e.ToString())), file.Errors[0].Key);
-        ClusterSettings staged = new FileSettings(options).Cluster;
-        return staged.Check() is { } wrong
-            ? Invalid($"{StagedName}: {wrong.Field}: {wrong.Message}", wrong.Field)
-            : await orders.CarryOutAsync(request, _ => Stage(staged));
+        ClusterSettings staged = Require(ConfigurationFile.ReadLoadBalancer(BodyName, body));
+        return await orders.CarryOutAsync(request, _ => Stage(staged));
     }
 }

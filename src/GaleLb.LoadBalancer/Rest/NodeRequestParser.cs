@@ -9,6 +9,9 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <summary>Converts requests to definitions of nodes. The replicas connect only to addresses that may be a node's.</summary>
 internal sealed class NodeRequestParser(NodeAccess access, HeartbeatRegistry heartbeats, Func<ClusterState> state)
 {
+    /// <summary>Returns why no node can be at an address; null if one can.</summary>
+    public string? FindObstacle(IPAddress address) => access.FindObstacle(address, heartbeats.IsBalancerAddress);
+
     public NodeDefinition Read(string id, NodeRequest body)
     {
         if (body.Name is { } given && given != id)
@@ -33,7 +36,7 @@ internal sealed class NodeRequestParser(NodeAccess access, HeartbeatRegistry hea
         };
         if (node.Check() is { } wrong)
             throw Problem.Invalid(wrong.Field, wrong.Message);
-        if (access.FindObstacle(address, heartbeats.IsBalancerAddress) is { } obstacle)
+        if (FindObstacle(address) is { } obstacle)
             throw Problem.Invalid("address", obstacle);
         return state().StateVersion >= NodeDefinition.VersionMin ? node : throw Problem.TooNew("address");
     }

@@ -36,6 +36,9 @@ internal sealed class Problem(
     /// <summary>The header that RFC 9110 requires with this status, such as WWW-Authenticate with 401; null if none.</summary>
     public (string Name, string Value)? Header { get; init; }
 
+    /// <summary>Returns the same problem for a part of a larger request, such as "services.web".</summary>
+    public Problem At(string part) => new(Status, Document.Title, Message, Document.Field is { } own ? $"{part}.{own}" : part);
+
     /// <param name="known">Existing names. One that differs only in case is suggested.</param>
     public static Problem NotFound(string what, string name, IEnumerable<string>? known = null) =>
         new(StatusCodes.Status404NotFound, "Not found", $"There is no {what} \"{name}\"{Suggestion(name, known)}.");

@@ -18,13 +18,15 @@ internal sealed record RequestOptions(
     private static readonly TimeSpan WaitDefault = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WaitMax = TimeSpan.FromHours(1);
 
-    public static RequestOptions Read(HttpRequest request)
+    /// <param name="further">Parameters of this request alone.</param>
+    public static RequestOptions Read(HttpRequest request, params string[] further)
     {
+        string[] known = [.. Known, .. further];
         // A misspelled dry_run must not run the request for real.
         foreach (string name in request.Query.Keys)
         {
-            if (!Known.Contains(name, StringComparer.OrdinalIgnoreCase))
-                throw Problem.Invalid(name, $"the query of a write request supports {string.Join(", ", Known)}; not {name}");
+            if (!known.Contains(name, StringComparer.OrdinalIgnoreCase))
+                throw Problem.Invalid(name, $"the query of a write request supports {string.Join(", ", known)}; not {name}");
         }
 
         bool force = TableQuery.Flag(request, "force"), dryRun = TableQuery.Flag(request, "dry_run");

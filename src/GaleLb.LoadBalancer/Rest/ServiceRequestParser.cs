@@ -94,7 +94,7 @@ internal sealed class ServiceRequestParser(
     }
 
     /// <summary>Refuses services at ports or addresses that replicas use themselves, since clients could not reach them.</summary>
-    private void RefuseCollision(ServiceDefinition service)
+    public void RefuseCollision(ServiceDefinition service)
     {
         if (reservedPorts.Refusal(service, membership(), state().StateVersion) is { } refusal)
             throw Conflict("port", refusal);

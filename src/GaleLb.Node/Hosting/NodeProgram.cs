@@ -14,7 +14,7 @@ internal static class NodeProgram
     private const string Description =
         """
         Sends heartbeats of this node to one of the gale-lb replicas in the file, and to the next one if it fails.
-        SIGTERM and SIGINT tell the replica that the node is leaving.
+        SIGTERM and SIGINT tell the replica that the node is leaving. SIGUSR2 ends gale-node without that, for a restart.
         Exit codes: 0 success, 1 failure, 2 wrong usage or configuration.
         """;
 
@@ -51,6 +51,11 @@ internal static class NodeProgram
         using CancellationTokenSource stop = new();
         using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+        using PosixSignalRegistration hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
+        {
+            context.Cancel = true;
+            log.Write("SIGHUP has no effect: gale-node reads its file when it starts, and systemctl restart keeps the node in service");
+        });
         NodeIdentity identity = new(name, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))), options.Node);
         log.Write($"node {name} starting; replicas: {string.Join(", ", options.LoadBalancers)}");
         LinuxHostNetwork network = new(time);

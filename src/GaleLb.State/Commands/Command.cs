@@ -11,6 +11,9 @@ namespace GaleLb.State.Commands;
 public abstract record Command(CommandKind Kind)
 {
     public virtual CommandKind Kind { get; } = Kind;
+
+    /// <summary>Returns the command without what a replica has added to the request. A repeated request has the same result.</summary>
+    internal virtual Command WithoutCircumstances() => this;
 }
 
 /// <summary>Creates a cluster. <paramref name="HashSeed"/> permanently determines the permutations of the rings.</summary>

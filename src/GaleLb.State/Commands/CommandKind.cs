@@ -68,4 +68,10 @@ public enum CommandKind : byte
 
     /// <summary>From state version 5 on.</summary>
     SetSourceAddresses = 62,
+
+    /// <summary>Requires state version 7.</summary>
+    ApplySettings = 70,
+
+    /// <summary>Requires state version 7.</summary>
+    ReloadSettings = 71,
 }

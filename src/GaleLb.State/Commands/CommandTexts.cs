@@ -52,6 +52,8 @@ public static class CommandTexts
         RecordMemberOrder record => [("member", record.Member, NameRules.TextMax), ("order", record.Order, NameRules.TextMax)],
         Bootstrap bootstrap => Services("services", bootstrap.Settings.Services),
         StageSettings stage => Services("services", stage.Settings.Services),
+        ReloadSettings reload => new[] { reload.Settings, reload.File, reload.Edited }.SelectMany(s => s.Services).SelectMany(Definition),
+        ApplySettings apply => apply.Settings.Services.SelectMany(Definition),
         _ => [],
     };
 

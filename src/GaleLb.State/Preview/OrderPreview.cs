@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
 using GaleLb.State.Rules;
 using GaleLb.State.Services;
 
@@ -32,10 +33,25 @@ public sealed record ServiceImpact(string Service, int Moved, int Slots, Immutab
 /// </summary>
 public sealed record OrderPreview(CommandAnswer Answer, ImmutableArray<ServiceImpact> Impacts)
 {
+    /// <summary>The state that the request would lead to.</summary>
+    public required ClusterState After { get; init; }
+
     public static OrderPreview Of(ClusterState state, CommandEnvelope order)
     {
         (ClusterState after, CommandAnswer answer) = CommandRules.Apply(state, state.AppliedIndex.Next(), order);
-        return new OrderPreview(answer, Moves(AssumeChecked(state), AssumeChecked(after)));
+        ClusterState settled = order.Command is BaselineChange ? AssumeRoutable(after) : after;
+        return new OrderPreview(answer, Moves(AssumeChecked(state), AssumeChecked(settled))) { After = after };
+    }
+
+    /// <summary>Returns the state in which the nodes that the last entry has defined have passed their checks.</summary>
+    private static ClusterState AssumeRoutable(ClusterState state)
+    {
+        Batch passed = new(
+        [
+            .. state.Nodes.Values.Where(node => node.Phase == NodePhase.Probing && node.LastChange == state.AppliedIndex)
+                .Select(node => new NodeRoutable(node.Name, node.LastChange)),
+        ]);
+        return CommandRules.Apply(state, state.AppliedIndex.Next(), new CommandEnvelope(passed)).State;
     }
 
     /// <summary>Returns the state in which new services have their nodes. A preview cannot know which of them would fail.</summary>

@@ -126,6 +126,8 @@ internal static class ClusterRules
             Staged = null,
             NodeHealth = settings.NodeHealth,
             SettingsLastChange = t.Index,
+            // All voters have the new file.
+            MemberFiles = t.State.MemberFiles.Clear(),
         };
 
         // Changes of a service at run time stay, unless the new files have a new definition of this service.
@@ -174,7 +176,8 @@ internal static class ClusterRules
     private static bool IsNewOrChanged(ClusterSettings old, ServiceDefinition service) => !service.Equals(Find(old, service.Name));
 
     private static CommandAnswer? CheckSettings(Transition t, ClusterSettings settings) =>
-        settings.Check(t.State.StateVersion) is { } wrong ? t.Invalid(wrong.Field, wrong.Message) : null;
+        settings.Check(t.State.StateVersion, mayNameOthers: t.State.StateVersion >= MemberFile.VersionMin) is { } wrong
+            ? t.Invalid(wrong.Field, wrong.Message) : null;
 
     /// <summary>
     /// Rejects settings that conflict with NAT source addresses, or with services which were added or changed at run time, and which the
@@ -244,7 +247,7 @@ internal static class ClusterRules
         return collision is null ? null : t.Conflict(collision.Message, $"nodes.{collision.Node.Name}.port");
     }
 
-    private static StateText DescribeDifference(ClusterSettings from, ClusterSettings to)
+    public static StateText DescribeDifference(ClusterSettings from, ClusterSettings to)
     {
         StateText[] differences = [.. SettingsDigest.Differences(from, to).Take(DifferencesMax).Select(d =>
             new StateText(TextCode.KeyDiffers, d.Key, d.Ours ?? (StateText)TextCode.Absent, d.Theirs ?? (StateText)TextCode.Absent))];

@@ -19,7 +19,7 @@ public static class CommandRules
         ulong bodyHash = 0;
         if (envelope.IdempotencyKey is { } key)
         {
-            bodyHash = XxHash64.HashToUInt64(CommandCodec.EncodeBody(envelope.Command));
+            bodyHash = XxHash64.HashToUInt64(CommandCodec.EncodeBody(envelope.Command.WithoutCircumstances()));
             if (state.Answers.TryGetValue(key, out RememberedAnswer? remembered))
                 return (transition.State, Repeat(transition, remembered, bodyHash));
         }
@@ -45,7 +45,7 @@ public static class CommandRules
         ServiceOrder order => state.FindService(order.Service)?.LastChange,
         BlockOrder order => state.Blocks.GetValueOrDefault(order.Prefix)?.LastChange,
         MoveAddress move => state.Addresses.GetValueOrDefault(IpKey.Of(move.Address))?.LastChange,
-        StageSettings or UnstageSettings => state.SettingsLastChange,
+        StageSettings or UnstageSettings or BaselineChange => state.SettingsLastChange,
         _ => null,
     };
 
@@ -58,6 +58,7 @@ public static class CommandRules
         return command switch
         {
             Batch batch => ApplyBatch(transition, batch),
+            BaselineChange change => BaselineRules.Apply(transition, change),
             NodeRegister register => RegistrationRules.Register(transition, register),
             NodeDecision decision => HealthRules.Apply(transition, decision),
             NodeOrder order => NodeOrderRules.Apply(transition, order),

@@ -28,4 +28,32 @@ internal static class OrderGuard
 
         return null;
     }
+
+    /// <summary>Returns the refusal of all changes since <paramref name="before"/>; null if enough nodes remain.</summary>
+    public static CommandAnswer? RefuseLoss(Transition t, ClusterState before)
+    {
+        ClusterState state = t.State;
+        if (state.Tally.InRing < before.Tally.InRing && state.Tally.InRing < state.NodeHealth.MinRoutable)
+        {
+            return t.Conflict(
+                $"min_routable is {state.NodeHealth.MinRoutable}, and {state.Tally.InRing} nodes would remain; set force to do it anyway",
+                "force");
+        }
+
+        foreach (ServiceRecord service in state.Services.Values)
+        {
+            if (before.FindService(service.Name) is { } former && service.Pending is not { IsNew: true }
+                && ((Count(former) > 0 && Count(service) == 0) || (former.Regular.Nodes > 0 && service.Regular.Nodes == 0)))
+            {
+                return t.Conflict(
+                    $"service '{service.Name}' would lose its last routable node; add new nodes first, or set force to do it anyway",
+                    "force");
+            }
+        }
+
+        return null;
+
+        // Not the input of the ring: a service that uses one node chooses it after all rules of an entry.
+        static int Count(ServiceRecord service) => service.Regular.Nodes + service.Backups.Nodes + service.Draining.Nodes;
+    }
 }

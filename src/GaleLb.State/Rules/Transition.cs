@@ -45,6 +45,16 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     public CommandAnswer Stale(string message) => Refuse(CommandOutcome.PreconditionFailed, message);
     public CommandAnswer UnknownNode(string name) => NotFound($"no node is named '{name}'");
 
+    /// <summary>Runs a rule that may refuse after it has changed the state. In that case, nothing changes.</summary>
+    public CommandAnswer Attempt(Func<CommandAnswer> rule)
+    {
+        (ClusterState, ImmutableSortedSet<string>, bool) before = (State, _servicesWithChangedInput, HasChangedServices);
+        CommandAnswer answer = rule();
+        if (!answer.IsOk)
+            (State, _servicesWithChangedInput, HasChangedServices) = before;
+        return answer;
+    }
+
     public void Record(EventKind kind, string subject, StateText cause, MemberRequestKind memberRequest = MemberRequestKind.None)
     {
         ImmutableList<StateEvent> events = State.Events.Count < ClusterState.EventsMax ? State.Events : State.Events.RemoveAt(0);

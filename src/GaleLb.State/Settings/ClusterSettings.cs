@@ -44,7 +44,8 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
     }
 
     /// <summary>Returns the invalid key and the reason; null if the settings are valid.</summary>
-    public (string Field, string Message)? Check(uint stateVersion = ClusterState.StateVersionMax)
+    /// <param name="mayNameOthers">Whether nodes may name services that these settings do not have.</param>
+    public (string Field, string Message)? Check(uint stateVersion = ClusterState.StateVersionMax, bool mayNameOthers = false)
     {
         if (NodeHealth.Check() is { } health)
             return health;
@@ -66,10 +67,10 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
                     return ($"services.{Services[i].Name}.port", $"service {Services[j].Name} is already at {where}");
             }
         }
-        return CheckNodes();
+        return CheckNodes(mayNameOthers);
     }
 
-    private (string Field, string Message)? CheckNodes()
+    private (string Field, string Message)? CheckNodes(bool mayNameOthers)
     {
         HashSet<string> services = [.. Services.Select(s => s.Name)], names = new(StringComparer.Ordinal);
         foreach (NodeDefinition node in Nodes)
@@ -78,7 +79,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
                 return ($"nodes.{node.Name}.{wrong.Field}", wrong.Message);
             if (!names.Add(node.Name))
                 return ($"nodes.{node.Name}.name", "another node has this name");
-            if (node.Services.FirstOrDefault(s => !services.Contains(s)) is { } unknown)
+            if (!mayNameOthers && node.Services.FirstOrDefault(s => !services.Contains(s)) is { } unknown)
                 return ($"nodes.{node.Name}.services", $"no service is named '{unknown}'");
         }
         if (Sources.Length > NodeSource.SourcesMax)
@@ -89,7 +90,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
                 return ($"nodes.{source.Name}.{wrong.Field}", wrong.Message);
             if (!names.Add(source.Name))
                 return ($"nodes.{source.Name}.name", "another node has this name");
-            if (source.Services.FirstOrDefault(s => !services.Contains(s)) is { } unknown)
+            if (!mayNameOthers && source.Services.FirstOrDefault(s => !services.Contains(s)) is { } unknown)
                 return ($"nodes.{source.Name}.services", $"no service is named '{unknown}'");
         }
         return NodeCollision.Find(Services, Nodes) is { } collision ? ($"nodes.{collision.Node.Name}.port", collision.Message) : null;

@@ -16,6 +16,9 @@ public static partial class StateSnapshotCodec
 {
     private const byte FormatVersion = 1;
 
+    /// <summary>The same, followed by <see cref="OwnershipFormat"/>. From state version 7 on.</summary>
+    private const byte OwnershipFormatVersion = 2;
+
     /// <summary>Far more NAT source addresses than a cluster's replicas have.</summary>
     private const int SourcesMax = 1024;
 
@@ -23,9 +26,12 @@ public static partial class StateSnapshotCodec
     {
         CanonicalWriter writer = new(4096 + (state.Nodes.Count * 160) + (state.Events.Count * 128));
         FieldCodec codec = new(writer, state.StateVersion);
-        codec.U8(FormatVersion);
+        bool hasOwnership = OwnershipFormat.IsNeeded(state);
+        codec.U8(hasOwnership ? OwnershipFormatVersion : FormatVersion);
         codec.U32(state.StateVersion);
         Fields(ref codec, state);
+        if (hasOwnership)
+            codec.Ownership(state);
         return writer.ToArray();
     }
 
@@ -35,12 +41,14 @@ public static partial class StateSnapshotCodec
     {
         FieldCodec codec = new(new CanonicalReader("state snapshot", bytes), ClusterState.StateVersionMax);
         byte version = codec.U8(null);
-        if (version != FormatVersion)
-            throw codec.Bad($"format version {FormatVersion} expected, {version} found");
+        if (version is not (FormatVersion or OwnershipFormatVersion))
+            throw codec.Bad($"format version {FormatVersion} or {OwnershipFormatVersion} expected, {version} found");
         codec.StateVersion = codec.U32(null);
         if (codec.StateVersion > ClusterState.StateVersionMax)
             throw new UnsupportedStateVersionException(codec.StateVersion, ClusterState.StateVersionMax);
         ClusterState state = Fields(ref codec, null);
+        if (version == OwnershipFormatVersion)
+            state = codec.Ownership(state);
         codec.End();
         return Derive(ref codec, state);
     }

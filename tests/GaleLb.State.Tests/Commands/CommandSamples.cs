@@ -33,6 +33,8 @@ internal static class CommandSamples
                 "other", "/nodes", [], 81, 50, ["web"]) { MaxConnections = 9 }],
         }),
         new UnstageSettings(),
+        new ApplySettings(Settings, [new MemberDigest(new MemberId(0x11), "ab"), new MemberDigest(new MemberId(0x12), "")], true, false),
+        new ReloadSettings(Settings, [], new MemberId(0x11), Settings with { Services = [] }, Settings with { Services = [Cluster.Web] }),
         new SwitchSettings(Seen),
         new RecordMemberOrder("0000000000000011", "leadership to it"),
         new RecordMemberOrder("0000000000000011", "leadership to it", MemberRequestKind.TransferLeadership),

@@ -1,18 +1,23 @@
 using System.Net;
 using System.Text;
 
-namespace GaleLb.Cli.Import;
+namespace GaleLb.Configuration.Writing;
 
 /// <summary>Formats values for a TOML file.</summary>
-internal static class TomlLine
+public static class TomlLine
 {
     public static string Text(string value)
     {
         StringBuilder text = new("\"");
-        foreach (char c in value)
+        foreach (Rune rune in value.EnumerateRunes())
         {
-            text.Append(
-                c is '"' or '\\' ? $"\\{c}" : c == '\r' ? "\\r" : c == '\n' ? "\\n" : char.IsControl(c) ? $"\\u{(int)c:X4}" : $"{c}");
+            text.Append(rune.Value switch
+            {
+                '"' or '\\' => $"\\{rune}",
+                '\r' => "\\r",
+                '\n' => "\\n",
+                _ => PrintableText.IsPlain(rune) ? $"{rune}" : rune.IsBmp ? $"\\u{rune.Value:X4}" : $"\\U{rune.Value:X8}",
+            });
         }
 
         return text.Append('"').ToString();

@@ -1,0 +1,57 @@
+namespace GaleLb.Api;
+
+/// <summary>A service, node or source that a request adds, changes or removes, or a change of [node_health].</summary>
+public sealed record ChangeDocument
+{
+    [OneOf("added", "changed", "removed")]
+    public string Action { get; set; } = "";
+
+    [OneOf("service", "node", "source", "node_health")]
+    public string Kind { get; set; } = "";
+
+    /// <summary>Empty for node_health.</summary>
+    public string Name { get; set; } = "";
+    public IReadOnlyList<KeyChangeDocument> Keys { get; set; } = [];
+
+    /// <summary>The change as a line of text.</summary>
+    public string Summary { get; set; } = "";
+}
+
+/// <summary>A key with its values as a file has them. Null stands for the default.</summary>
+public sealed record KeyChangeDocument
+{
+    public string Key { get; set; } = "";
+    public string? From { get; set; }
+    public string? To { get; set; }
+}
+
+/// <summary>What a request that applies many definitions changes.</summary>
+public sealed record ChangesDocument
+{
+    /// <summary>Null if the replica no longer has the state before the change, as for a request that is repeated late.</summary>
+    public IReadOnlyList<ChangeDocument>? Changes { get; set; }
+
+    /// <summary>Of a group: the services and nodes that were not taken. Their former definitions stay.</summary>
+    public IReadOnlyList<RejectionDocument> Rejected { get; set; } = [];
+
+    /// <summary>Valid settings that are probably mistakes.</summary>
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+
+    /// <summary>Of a dry run: the open connections through the answering replica that would end. L2 and L3 are not counted.</summary>
+    public IReadOnlyList<EndingDocument> Ending { get; set; } = [];
+}
+
+public sealed record RejectionDocument
+{
+    /// <summary>The key, such as "services.web.port".</summary>
+    public string Field { get; set; } = "";
+    public string Detail { get; set; } = "";
+}
+
+/// <summary>The connections of a service to a node.</summary>
+public sealed record EndingDocument
+{
+    public string Service { get; set; } = "";
+    public string Node { get; set; } = "";
+    public int Connections { get; set; }
+}

@@ -1,0 +1,49 @@
+using System.CommandLine;
+using GaleLb.Cli.Api;
+using GaleLb.Configuration;
+
+namespace GaleLb.Cli.Commands;
+
+/// <summary><c>galectl apply</c>: makes the cluster's services, nodes and health settings those of a file.</summary>
+internal static class ApplyCommand
+{
+    /// <summary>How a replica calls the file in its messages.</summary>
+    internal const string BodyName = "body:";
+
+    public static Command Create(GlobalOptions globals)
+    {
+        Argument<FileInfo> file = new("FILE") { Description = "An lb.toml, or only its [node_health], [[services]] and [[nodes]]" };
+        Option<bool> prune = new("--prune") { Description = "Also remove the services and nodes that commands have added" };
+        Command command = new("apply", "Make the cluster's services, nodes and health settings those of a file") { file, prune };
+        OrderOptions order = new(globals.Environment);
+        order.AddTo(command);
+        return globals.Handle(command, async (call, parsed, cancellation) =>
+        {
+            string path = parsed.GetRequiredValue(file).ToString();
+            ApiRequest request = new(HttpMethod.Put, parsed.GetValue(prune) ? "config?prune=true" : "config")
+            {
+                Body = Read(path),
+                ContentType = "application/toml",
+                BodyName = path,
+            };
+            try
+            {
+                return await order.SendAsync(call, parsed, request, cancellation);
+            }
+            catch (ApiException e) when (e.Problem?.Detail is { } errors && errors.StartsWith(BodyName, StringComparison.Ordinal))
+            {
+                throw new UsageException(string.Join('\n', errors.Split('\n').Select(error => Name(error, path))));
+            }
+        });
+    }
+
+    /// <summary>Puts the name of the file into a replica's message about it.</summary>
+    internal static string Name(string message, string? path) =>
+        path is not null && message.StartsWith(BodyName, StringComparison.Ordinal) ? $"{path}:{message[BodyName.Length..]}" : message;
+
+    /// <summary>The replica checks the content: it knows the keys that the file leaves out.</summary>
+    private static byte[] Read(string path) =>
+        ConfigurationFile.LoadLoadBalancer(path, out byte[] content) is { Errors: [{ Position: null, Key: "" } unreadable] }
+            ? throw new UsageException(unreadable.ToString())
+            : content;
+}

@@ -1,0 +1,45 @@
+using System.Text;
+using GaleLb.Configuration.Options;
+using GaleLb.Configuration.Schema;
+using GaleLb.Configuration.Toml;
+using GaleLb.Configuration.Writing;
+
+namespace GaleLb.Configuration.Loading;
+
+/// <summary>Reads a file for a running cluster. If it lacks the sections of a replica, it is checked with those of a given one.</summary>
+internal static class SettingsReader
+{
+    /// <summary>Returns null if there are errors.</summary>
+    /// <param name="isOfGroup">Whether the file may have services and nodes only.</param>
+    public static LoadBalancerOptions? Read(TomlTable root, ConfigurationReport report, LoadBalancerOptions replica, bool isOfGroup)
+    {
+        TomlEntry[] own = [.. root.Entries.Where(entry => OwnSections.All.Any(section => section.Name == entry.Key))];
+        if (isOfGroup)
+        {
+            foreach (TomlEntry entry in root.Entries.Where(entry => own.Contains(entry) || entry.Key == FileEntry.Health))
+            {
+                report.Error(entry.Position, entry.Key, "is not for a group; expected [[services]] and [[nodes]] only");
+            }
+        }
+        else if (own.Length > 0)
+        {
+            return LoadBalancerReader.Read(root, report);
+        }
+
+        // An empty file is more likely a mistake than the wish to remove everything.
+        if (!root.TryGet(FileEntry.Services, out _))
+        {
+            report.Error(null, FileEntry.Services, "is missing; expected [[services]], or services = [] for none");
+        }
+
+        foreach (TomlEntry entry in TomlReader.Read(Encoding.UTF8.GetBytes(SettingsWriter.Write(replica.OwnEntries))).Entries)
+        {
+            if (!root.TryGet(entry.Key, out _))
+            {
+                root.Add(new KeyPart(entry.Key, entry.Position), entry.Value);
+            }
+        }
+
+        return LoadBalancerReader.Read(root, report);
+    }
+}

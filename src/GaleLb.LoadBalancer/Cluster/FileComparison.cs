@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.Configuration.Options;
+using GaleLb.Configuration.Writing;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+using GaleLb.State.Services;
+using GaleLb.State.Settings;
+
+namespace GaleLb.LoadBalancer.Cluster;
+
+/// <summary>Compares the shared settings of this replica's file with a state, and with the file that the cluster last took.</summary>
+internal sealed class FileComparison
+{
+    private readonly ClusterState _state;
+    private readonly MemberId _self;
+    private readonly LoadBalancerOptions _replica;
+
+    /// <param name="replica">The file that this process has started with.</param>
+    /// <param name="ownAddresses">The addresses at which clients reach this replica and no other.</param>
+    public FileComparison(
+        ClusterSettings file, ClusterState state, MemberId self, LoadBalancerOptions replica, IReadOnlyCollection<IPAddress> ownAddresses)
+    {
+        (_state, _self, _replica) = (state, self, replica);
+        File = file with { Services = [.. file.Services.Select(WithoutOwnAddresses)] };
+        bool hasJoinedSince = !state.MemberFiles.IsEmpty && !state.MemberFiles.ContainsKey(self);
+        // A replica that has joined with an outdated file must not undo what was applied before it came.
+        ClusterSettings taken = hasJoinedSince
+            ? replica.ToClusterSettings() with { Services = [.. replica.Services.Select(WithoutOwnAddresses)] }
+            : state.MemberFiles.GetValueOrDefault(self)?.Taken ?? state.Baseline;
+        Edits = SettingsChange.Between(taken, File);
+        IsTaken = Edits.IsEmpty && !hasJoinedSince;
+
+        // Each file can name its replica's address for a service. In the log, that would take the service from the other replicas.
+        ServiceDefinition WithoutOwnAddresses(ServiceDefinition service) =>
+            service.Addresses.Any(ownAddresses.Contains)
+            && state.Baseline.Services.FirstOrDefault(s => s.Name == service.Name) is { } shared
+            && service.Addresses.Except(shared.Addresses).Any(ownAddresses.Contains)
+                ? service with { Addresses = shared.Addresses }
+                : service;
+    }
+
+    /// <summary>The settings of the file that are meant for the cluster.</summary>
+    public ClusterSettings File { get; }
+
+    /// <summary>What has changed in the file since the cluster last took it.</summary>
+    public ImmutableArray<SettingsChange> Edits { get; }
+
+    /// <summary>Whether the log knows the file as this replica's.</summary>
+    public bool IsTaken { get; }
+
+    /// <summary>Returns the keys in which the file differs from what is in effect. What commands have added is no difference.</summary>
+    public string[] FindDifferences()
+    {
+        HashSet<string> ofFiles = [.. SettingsEntries.Of(_state.Baseline).Select(entry => entry.Path)];
+        return
+        [
+            .. SettingsChange.Between(SettingsInEffect.Of(_state), File)
+                .Where(change => change.After is not null || ofFiles.Contains(change.Entry.Path)).SelectMany(change => change.Paths),
+        ];
+    }
+
+    /// <summary>Returns the command that applies the edits.</summary>
+    /// <exception cref="InvalidDataException">An edited section is not valid together with later changes.</exception>
+    public ReloadSettings Reload(ImmutableArray<MemberDigest> members) => new(
+        SettingsMerge.Of(Edits, _state.Baseline, _replica).Whole, members, _self, File,
+        SettingsMerge.Of(Edits, SettingsInEffect.Of(_state), _replica).Edited);
+
+    /// <summary>Returns the command that records the file as taken, if the baseline already has all of its edits; otherwise null.</summary>
+    public ReloadSettings? Acknowledge(ImmutableArray<MemberDigest> members)
+    {
+        try
+        {
+            return SettingsMerge.Of(Edits, _state.Baseline, _replica).Whole.IsSameAs(_state.Baseline)
+                ? new ReloadSettings(_state.Baseline, members, _self, File, new ClusterSettings(_state.NodeHealth, []))
+                : null;
+        }
+        catch (InvalidDataException)
+        {
+            // The baseline is valid, so it does not have these edits. A reload reports the error.
+            return null;
+        }
+    }
+}

@@ -1,0 +1,243 @@
+using System.Net;
+using GaleLb.Configuration;
+using GaleLb.Configuration.Writing;
+using GaleLb.Consensus;
+using GaleLb.Executable;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Events;
+using GaleLb.State.Log;
+using GaleLb.State.Settings;
+
+namespace GaleLb.LoadBalancer.Cluster;
+
+/// <summary>The result of a reload, with the lines that the log has about it.</summary>
+internal sealed record ReloadResult(bool IsOk, IReadOnlyList<string> Lines);
+
+/// <summary>
+/// Watches this replica's configuration file. It warns of differences from the cluster, and applies the file's changes on request. By
+/// itself it only records that the cluster already has them, so that a later reload does not apply them again.
+/// </summary>
+/// <param name="findObstacle">Returns why this replica refuses services or nodes; null if it does not.</param>
+/// <param name="ownAddresses">Returns the addresses of the public interface that do not move.</param>
+internal sealed class FileReloader(
+    string path, FileSettings running, ClusterMachine machine, IReplica replica, CommandProposer orders, MemberDigests members,
+    Func<ClusterSettings, string?> findObstacle, Func<IEnumerable<IPAddress>> ownAddresses, TimeProvider time, ILogger<FileReloader> log)
+    : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
+{
+    /// <summary>The other replicas often reload at the same time, and one change wins in each attempt.</summary>
+    private const int AttemptsMax = 10;
+    private const int KeysShownMax = 12;
+
+    private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(4);
+
+    private readonly FileOnDisk _file = new(path, running.Started);
+    private readonly SemaphoreSlim _turn = new(1);
+    private volatile string[] _warnings = [];
+    private string? _failure;
+
+    /// <summary>The state of the last comparison; null to compare again.</summary>
+    private ClusterState? _compared;
+
+    public IReadOnlyList<string> Warnings => _warnings;
+
+    /// <summary>Applies what has changed in the file since the cluster last took it.</summary>
+    public async Task<ReloadResult> ReloadAsync(CancellationToken stop)
+    {
+        await _turn.WaitAsync(stop);
+        try
+        {
+            _file.Read();
+            foreach (ConfigurationMessage warning in _file.Warnings)
+                Log.LogWarning("{Warning}", warning);
+            List<string> lines = [];
+            _failure = _file.Errors.Count > 0 ? string.Join("; ", _file.Errors) : await ApplyAsync(lines, stop);
+            foreach (string line in lines)
+                Log.LogInformation("Reload of {File}: {Line}", path, line);
+            if (_failure is not null)
+                Log.LogError("Reload of {File} failed: {Reason}", path, _failure);
+            await CompareAsync(stop);
+            return _failure is null ? new(true, [.. lines, .. _warnings]) : new(false, [$"the reload of {path} failed: {_failure}"]);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        _turn.Dispose();
+    }
+
+    protected override async ValueTask RoundAsync(CancellationToken stop)
+    {
+        bool hasChanged = _file.HasChanged;
+        if ((!hasChanged && HasSameDefinitions(_compared, machine.State)) || !await _turn.WaitAsync(0, stop))
+            return;
+        try
+        {
+            // A large file takes longer than the thread of the rounds may wait.
+            await Task.Run(
+                () =>
+                {
+                    if (hasChanged)
+                    {
+                        _file.Read();
+                        _failure = null;
+                    }
+
+                    return CompareAsync(stop);
+                },
+                stop);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>Every change of a definition has an event, and few other entries have one of these kinds.</summary>
+    private static bool HasSameDefinitions(ClusterState? before, ClusterState now) =>
+        before is not null && before.MemberFilesLastChange == now.MemberFilesLastChange && before.StateVersion == now.StateVersion
+        && now.HasAllEventsAfter(before.AppliedIndex) && !now.EventsAfter(before.AppliedIndex).Any(e => e.Kind
+            is EventKind.ClusterFounded or EventKind.SettingsChanged or EventKind.ServiceAdded
+            or EventKind.ServiceChanged or EventKind.ServiceRemoved or EventKind.NodeRegistered
+            or EventKind.NodeChanged or EventKind.NodeRemoved);
+
+    /// <summary>Returns why the changes were not applied; null if they were.</summary>
+    private async Task<string?> ApplyAsync(List<string> lines, CancellationToken stop)
+    {
+        if (running.Started.Quorum.IsWitness)
+        {
+            lines.Add("a witness applies no services, nodes or health settings, because its file need not have them");
+            return null;
+        }
+
+        for (int attempt = 1; ; attempt++)
+        {
+            if (!await ReadBarrier.PassAsync(replica, Time, stop) || machine.State is not { IsBootstrapped: true } state)
+                return $"this replica has no leader, or the others refuse it. On a replica that has one: galectl apply {path}";
+            FileComparison file = Compare(state);
+            if (file.Edits.IsEmpty)
+            {
+                lines.Add("its services, nodes and health settings have not changed since the cluster took them");
+                return null;
+            }
+
+            if (state.StateVersion < MemberFile.VersionMin || state.IsBootstrapIncomplete)
+                return $"a reload needs this release on all replicas. Until then: galectl config stage {path}";
+            (CommandResult result, string? obstacle) = await ProposeAsync(file, state, stop);
+            if (result.Answer is { IsOk: true } answer)
+            {
+                await ReadBarrier.PassAsync(replica, Time, stop);
+                lines.AddRange(Describe(answer.Index));
+                return null;
+            }
+
+            bool mayRepeat = result.Unknown || result.Answer?.Outcome == CommandOutcome.PreconditionFailed;
+            if (!mayRepeat || attempt == AttemptsMax)
+                return obstacle ?? result.Failure ?? Describe(result.Answer!);
+        }
+    }
+
+    private async Task<(CommandResult Result, string? Obstacle)> ProposeAsync(
+        FileComparison file, ClusterState state, CancellationToken stop)
+    {
+        try
+        {
+            ReloadSettings command = file.Reload(members.List());
+            return findObstacle(command.Edited) is { } obstacle ? (default, obstacle) : (await SubmitAsync(command, state, stop), null);
+        }
+        catch (InvalidDataException error)
+        {
+            return (default, $"{error.Message} (with the keys that the cluster and this process have now)");
+        }
+    }
+
+    private async Task<CommandResult> SubmitAsync(ReloadSettings command, ClusterState state, CancellationToken stop)
+    {
+        using TimeLimit timeout = new(ProposalTimeout, Time, stop);
+        return await orders.SubmitAsync(
+            new CommandEnvelope(command) { Origin = $"reload {replica.Self}", IfMatch = state.SettingsLastChange }, timeout.Token);
+    }
+
+    private string Describe(CommandAnswer refusal) =>
+        refusal.Field == "force" ? $"{refusal.Message} (galectl apply --force {path})" : $"{refusal.Field}: {refusal.Message}";
+
+    private IEnumerable<string> Describe(LogIndex index) =>
+        (machine.History.Find(index.Previous()), machine.History.Find(index)) is ({ } before, { } after)
+            ? SettingsChange.Between(SettingsInEffect.Of(before), SettingsInEffect.Of(after)).Select(change => change.ToString())
+                .DefaultIfEmpty("the cluster already has its changes")
+            : [$"committed at index {index}"];
+
+    private FileComparison Compare(ClusterState state) => new(
+        _file.Settings, state, replica.Self, running.Started, replica.Status.Membership.Members.Length > 1 ? [.. ownAddresses()] : []);
+
+    private async Task CompareAsync(CancellationToken stop)
+    {
+        ClusterState state = _compared = machine.State;
+        List<string> warnings = [];
+        if (_file.Errors.Count > 0)
+            warnings.Add($"the configuration file has errors, so a reload or a restart fails: {_file.Errors[0]}");
+        else if (_failure is not null)
+            warnings.Add($"the last reload of {path} failed: {_failure}");
+        if (OwnSections.Differences(running.Started, _file.Options) is { IsEmpty: false } own)
+            warnings.Add($"{path} has changes that need a restart (systemctl restart gale-lb): {List(own)}");
+        // The log may still be on its way to this replica.
+        if (!replica.Status.LeaderContact)
+            _compared = null;
+        if (state.IsBootstrapped && !state.IsBootstrapIncomplete && !running.Started.Quorum.IsWitness)
+        {
+            FileComparison file = Compare(state);
+            if (file.IsTaken)
+                running.Adopt(_file.Settings);
+            if (file.IsTaken || !await AcknowledgeAsync(file, state, stop))
+                warnings.AddRange(FindDifferences(file, state));
+        }
+
+        foreach (string warning in warnings.Except(_warnings, StringComparer.Ordinal))
+            Log.LogWarning("{Warning}", warning);
+        _warnings = [.. warnings];
+    }
+
+    /// <summary>Returns whether the log now has the file as this replica's.</summary>
+    private async Task<bool> AcknowledgeAsync(FileComparison file, ClusterState state, CancellationToken stop)
+    {
+        if (state.StateVersion < MemberFile.VersionMin || !replica.Status.LeaderContact
+            || file.Acknowledge(members.List()) is not { } command)
+        {
+            return false;
+        }
+
+        _compared = null;
+        return command.Members.Any(member => member.Member == replica.Self)
+            && (await SubmitAsync(command, state, stop)).Answer is { IsOk: true };
+    }
+
+    private IEnumerable<string> FindDifferences(FileComparison file, ClusterState state)
+    {
+        if (state.Staged is { } staged && ListedSettings.Of(staged.Settings).Digest == ListedSettings.Of(_file.Settings).Digest)
+            yield break;
+        HashSet<string> edited = [.. file.Edits.SelectMany(change => change.Paths)];
+        ILookup<bool, string> keys = file.FindDifferences().ToLookup(edited.Contains);
+        bool canApply = state.StateVersion >= MemberFile.VersionMin;
+        if (keys[true].Any())
+        {
+            yield return $"{path} has changes that are not in effect: {List(keys[true])}. To apply them: "
+                + (canApply ? "systemctl reload gale-lb" : $"galectl config stage {path}");
+        }
+
+        if (keys[false].Any())
+        {
+            yield return $"the cluster has changed since it took {path}, and differs from it in {List(keys[false])}. To update the file: "
+                + $"galectl config export{(canApply ? $". To go back to it: galectl apply {path}" : "")}";
+        }
+    }
+
+    private static string List(IEnumerable<string> keys) =>
+        string.Join(", ", keys.Take(KeysShownMax)) + (keys.Count() - KeysShownMax is > 0 and var more ? $" and {more} more" : "");
+}

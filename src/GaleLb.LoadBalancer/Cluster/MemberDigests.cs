@@ -1,0 +1,21 @@
+using System.Collections.Immutable;
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.State.Commands;
+
+namespace GaleLb.LoadBalancer.Cluster;
+
+/// <summary>Lists the members with the files that they run with, so that a new baseline locks none of them out.</summary>
+internal sealed class MemberDigests(IReplica replica, FileSettings file, PeerDirectory directory, PeerHandshake introductions)
+{
+    /// <summary>A file that the cluster does not accept now does not become acceptable.</summary>
+    public ImmutableArray<MemberDigest> List() =>
+    [
+        .. replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member =>
+            (member.Id == replica.Self ? file.Digest : directory.Find(member.Id)?.Introduction?.ConfigDigest) is { } digest
+            && introductions.Agreed?.Takes(member.Id, digest) == true
+                ? new MemberDigest(member.Id, digest)
+                : new MemberDigest(member.Id, "")),
+    ];
+}

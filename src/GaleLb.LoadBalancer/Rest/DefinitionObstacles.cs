@@ -1,0 +1,35 @@
+using GaleLb.State;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+using GaleLb.State.Settings;
+
+namespace GaleLb.LoadBalancer.Rest;
+
+/// <summary>Checks the services and nodes of a file against this machine, as those of single requests are checked.</summary>
+internal sealed class DefinitionObstacles(ServiceRequestParser services, NodeRequestParser nodes, Func<ClusterState> state)
+{
+    /// <summary>Returns the first obstacle; null if there is none.</summary>
+    public Problem? Find(ClusterSettings settings) =>
+        settings.Services.Select(Find).Concat(settings.Nodes.Select(Find)).FirstOrDefault(problem => problem is not null);
+
+    /// <summary>What is already in effect has no obstacle.</summary>
+    public Problem? Find(ServiceDefinition service)
+    {
+        try
+        {
+            if (state().FindService(service.Name) is not { } present || !service.Describes(present.Definition))
+                services.RefuseCollision(service);
+            return null;
+        }
+        catch (Problem problem)
+        {
+            return problem.At($"services.{service.Name}");
+        }
+    }
+
+    /// <inheritdoc cref="Find(ServiceDefinition)"/>
+    public Problem? Find(NodeDefinition node) =>
+        !node.Address.Equals(state().FindNode(node.Name)?.Definition?.Address) && nodes.FindObstacle(node.Address) is { } obstacle
+            ? Problem.Invalid($"nodes.{node.Name}.ip", obstacle)
+            : null;
+}

@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+
+namespace GaleLb.State.Rules;
+
+/// <summary>
+/// Adds, replaces and removes many services and nodes with one entry. Only the result has to be valid, so two services can swap their
+/// ports.
+/// </summary>
+/// <param name="Services">The new and changed services.</param>
+/// <param name="Nodes">The new and changed nodes.</param>
+internal sealed record DefinitionChange(
+    ImmutableArray<ServiceDefinition> Services, ImmutableArray<NodeDefinition> Nodes, ImmutableArray<string> RemovedServices,
+    ImmutableArray<string> RemovedNodes)
+{
+    public bool IsEmpty => Services.IsEmpty && Nodes.IsEmpty && RemovedServices.IsEmpty && RemovedNodes.IsEmpty;
+
+    /// <summary>Returns a refusal for each service and node that does not fit, with its key in a file as the field.</summary>
+    public IEnumerable<(object Definition, CommandAnswer Refusal)> FindMisfits(Transition t)
+    {
+        HashSet<string> replaced = [.. RemovedServices, .. Services.Select(service => service.Name)];
+        List<ServiceDefinition> fitting = [.. t.State.Services.Values.Select(s => s.Definition).Where(s => !replaced.Contains(s.Name))];
+        foreach (ServiceDefinition service in Services)
+        {
+            if (Check(t, service, fitting) is { } refusal)
+                yield return (service, refusal);
+            else
+                fitting.Add(service);
+        }
+
+        foreach (NodeDefinition node in Nodes)
+        {
+            if (DefinitionRules.Check(t, node, $"nodes.{node.Name}.") is { } refusal)
+                yield return (node, refusal);
+        }
+    }
+
+    /// <summary>Carries out a change without misfits. After a refusal, the caller has to discard the state.</summary>
+    /// <returns>The refusal; null if there is none.</returns>
+    public CommandAnswer? CarryOut(Transition t, bool force)
+    {
+        ClusterState before = t.State;
+        // Removals come first: they free ids and indexes, and nobody waits for the checks of nodes that leave.
+        foreach (string service in RemovedServices)
+            ServiceRules.Remove(t, t.State.Services[service]);
+        foreach (string node in RemovedNodes)
+            NodeOrderRules.Apply(t, new RemoveNode(node, Force: true));
+        foreach (ServiceDefinition service in Services)
+            ServiceRules.Put(t, service);
+        foreach (NodeDefinition node in Nodes)
+        {
+            if (DefinitionRules.Put(t, node) is { IsOk: false } refusal)
+                return refusal with { Field = $"nodes.{node.Name}" };
+        }
+
+        NodeCollision? collision = NodeCollision.Find(
+            t.State.Services.Values.Select(s => s.Definition), t.State.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>());
+        return collision is not null ? t.Conflict(collision.Message, $"nodes.{collision.Node.Name}.port")
+            : force ? null : OrderGuard.RefuseLoss(t, before);
+    }
+
+    private static CommandAnswer? Check(Transition t, ServiceDefinition service, List<ServiceDefinition> others)
+    {
+        string prefix = $"services.{service.Name}.";
+        if (service.Check() is { } wrong)
+            return t.Invalid(prefix + wrong.Field, wrong.Message);
+        if (AddressRules.CheckService(t, service, prefix + "addresses") is { } taken)
+            return taken;
+        int rows = service.Rows;
+        foreach (ServiceDefinition other in others)
+        {
+            rows += other.Rows;
+            if (ServiceCollision.Find(service, other) is { } where)
+                return t.Conflict($"service '{other.Name}' is already at {where}", prefix + "port");
+        }
+
+        int rowsMax = ForwardingTable.AddressesMaxIn(t.State.StateVersion);
+        return rows > rowsMax ? t.Conflict($"services can have at most {rowsMax} addresses in total", prefix + "addresses")
+            : others.Count >= ForwardingTable.ServicesMax
+            ? t.Conflict($"at most {ForwardingTable.ServicesMax} services are possible", prefix + "name") : null;
+    }
+}

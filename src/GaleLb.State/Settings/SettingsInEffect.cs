@@ -1,0 +1,28 @@
+using System.Collections.Immutable;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.State.Settings;
+
+/// <summary>Collects the definitions that a cluster uses now, as a file would have them.</summary>
+public static class SettingsInEffect
+{
+    /// <summary>Returns what files and commands have defined. Nodes that register themselves or come from a source are left out.</summary>
+    public static ClusterSettings Of(ClusterState state)
+    {
+        ImmutableArray<NodeSource> sources = state.Baseline.Sources;
+        HashSet<string> listed = [.. state.Baseline.Nodes.Select(node => node.Name)];
+        return new ClusterSettings(state.NodeHealth, [.. state.Services.Values.Select(service => service.Definition)])
+        {
+            Nodes =
+            [
+                .. state.Nodes.Values.Select(node => node.Definition).OfType<NodeDefinition>()
+                    .Where(node => listed.Contains(node.Name) || !sources.AnyOwns(node)),
+            ],
+            Sources = [.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
+        };
+    }
+
+    /// <summary>Whether a node comes from one of the sources.</summary>
+    internal static bool AnyOwns(this ImmutableArray<NodeSource> sources, NodeDefinition node) =>
+        sources.Any(source => node.Name.StartsWith(source.Name, StringComparison.Ordinal) && source.Owns(node));
+}

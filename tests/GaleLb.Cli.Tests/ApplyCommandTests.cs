@@ -1,0 +1,70 @@
+namespace GaleLb.Cli.Tests;
+
+public sealed class ApplyCommandTests : IDisposable
+{
+    private const string Text = "[[services]]\nname = 'db'\nport = 5432\n";
+    private const string Report = """
+        "report":{"changes":[{"summary":"added service db, port 5432"}],"warnings":["body:3:8: services[0].port: odd"],
+        "ending":[{"service":"web","node":"web-2","connections":7}]}
+        """;
+
+    private readonly string _file = Path.GetTempFileName();
+
+    public ApplyCommandTests() => File.WriteAllText(_file, Text);
+
+    public void Dispose() => File.Delete(_file);
+
+    [Fact]
+    public async Task Apply_AFile_IsSentAndItsChangesArePrinted()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("PUT /api/v1/config?prune=true&force=true", $$"""{"index":43,"outcome":"committed",{{Report}}}""");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "apply", _file, "--prune", "--force");
+
+        run.Lines.Should().Equal("added service db, port 5432", "committed at index 43");
+        run.Error.Should().Be($"warning: {_file}:3:8: services[0].port: odd\n");
+        replica.Received.Single().Body.Should().Be(Text);
+    }
+
+    [Fact]
+    public async Task Apply_DryRun_NamesTheConnectionsThatWouldEnd()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("PUT /api/v1/config?dry_run=true", $$"""{"dry_run":true,{{Report}}}""");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "apply", _file, "--dry-run");
+
+        run.Lines.Should().Equal(
+            "added service db, port 5432", "the request would succeed",
+            "connections of service web to node web-2 would end: 7 on this replica");
+    }
+
+    [Fact]
+    public async Task Apply_AWrongOrMissingFile_IsNamedInTheError()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("PUT /api/v1/config", """{"title":"Invalid configuration","detail":"body:3:8: one\nbody: two"}""", 422);
+
+        GalectlRun wrong = await GalectlRun.OfAsync("--api", replica.Url, "apply", _file);
+        GalectlRun missing = await GalectlRun.OfAsync("--api", replica.Url, "apply", _file + ".gone");
+
+        (wrong.ExitCode, wrong.Error).Should().Be((2, $"galectl: {_file}:3:8: one\n{_file}: two\n"));
+        missing.ExitCode.Should().Be(2);
+        missing.Error.Should().Contain($"{_file}.gone: no such file");
+        replica.Received.Should().ContainSingle();
+    }
+
+    [Theory]
+    [InlineData("services add db --port 5432", "POST services", "", "added service db, port 5432; committed at index 43")]
+    [InlineData("node add db-1 10.0.0.21", "PUT nodes/db-1", "", "defined node db-1, address 10.0.0.21; committed at index 43")]
+    [InlineData("unblock 203.0.113.0/24", "DELETE blocks/203.0.113.0%2F24", "", "unblocked 203.0.113.0/24; committed at index 43")]
+    [InlineData("node weight a 5", "PUT nodes/a/weight", "nothing to change", "committed at index 43: nothing to change")]
+    public async Task Command_SaysWhatItDid(string line, string request, string detail, string said)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer(request.Replace(" ", " /api/v1/"), $$"""{"index":43,"outcome":"committed","detail":"{{detail}}"}""");
+
+        (await GalectlRun.OfAsync([.. line.Split(' '), "--api", replica.Url])).Lines.Should().Equal(said);
+    }
+}

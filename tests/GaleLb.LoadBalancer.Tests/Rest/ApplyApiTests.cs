@@ -1,0 +1,106 @@
+using System.Text.Json;
+using GaleLb.Configuration;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
+using GaleLb.State.Commands;
+
+namespace GaleLb.LoadBalancer.Tests.Rest;
+
+public sealed class ApplyApiTests : IAsyncLifetime
+{
+    private const string Web = "[[services]]\nname = 'web'\nport = 80\n";
+    private const string Node = "[[nodes]]\nname = 'web-1'\nip = '10.98.2.21'\n";
+
+    private ApiHarness _api = null!;
+
+    public async Task InitializeAsync()
+    {
+        _api = await ApiHarness.StartAsync();
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+    }
+
+    public async Task DisposeAsync() => await _api.DisposeAsync();
+
+    [Fact]
+    public async Task Put_AFile_SaysWhatItChangesAlsoInADryRun()
+    {
+        string file = SampleOptions.Text(checksTimeout: "5m", services: Web + Node);
+        string[] changes =
+        [
+            "removed service default, port 8080", "changed node_health: checks_timeout from \"5s\" to \"5m\"", "added service web, port 80",
+            "added node web-1, ip 10.98.2.21",
+        ];
+
+        ApiAnswer preview = (await _api.SendAsync("PUT", "config?dry_run=true", file)).Being(200);
+        Changes(preview).Should().Equal(changes);
+        preview["services"].Should().Contain("65537 from no node to web-1");
+        _api.State.Services.Keys.Should().Equal("default");
+
+        Changes((await _api.SendAsync("PUT", "config", file)).Being(200)).Should().Equal(changes);
+        _api.State.Services.Keys.Should().Equal("web");
+        (await _api.SendAsync("PUT", "config", file)).Being(200)["detail"].Should().Be("nothing to change");
+    }
+
+    [Theory]
+    [InlineData("[[services]]\nname = 'web'\nprot = 80\n", 422, "services[0].port")]
+    [InlineData(Web + "[[nodes]]\nname = 'far'\nip = '10.7.0.1'\n", 422, "nodes.far.ip")]
+    [InlineData("[[services]]\nname = 'web'\nport = 5555\n", 422, "services[0].port")]
+    [InlineData("", 422, "services")]
+    public async Task Put_AWrongFile_ChangesNothing(string file, int status, string field)
+    {
+        ClusterState before = _api.State;
+
+        (await _api.SendAsync("PUT", "config", file)).Being(status)["field"].Should().Be(field);
+
+        _api.State.Should().BeSameAs(before);
+    }
+
+    [Fact]
+    public async Task Put_BeforeAllReplicasAreUpgraded_IsRefused()
+    {
+        await using ApiHarness old = await ApiHarness.StartAsync();
+        old.Replica.Apply(new RaiseStateVersion(6));
+
+        (await old.SendAsync("PUT", "config", Web)).Being(409)["title"].Should().Be("Not yet");
+    }
+
+    [Fact]
+    public async Task Put_TwiceWithTheSameTag_LetsOneWin()
+    {
+        string tag = (await _api.GetAsync("config")).ETag!;
+
+        (await _api.SendAsync("PUT", "config", Web, ifMatch: tag)).Being(200);
+        (await _api.SendAsync("PUT", "config", Web + Node, ifMatch: tag)).Being(412);
+    }
+
+    [Fact]
+    public async Task Put_WithWait_WaitsForTheFirstNodeOfAServiceButNotForAFurtherOne()
+    {
+        (await _api.SendAsync("PUT", "config?wait=applied", Web + Node)).Being(200)["detail"]
+            .Should().Be("service web still waits for the checks of its nodes");
+        _api.Replica.Apply(new NodeRoutable("web-1", _api.State.Nodes["web-1"].LastChange));
+
+        (await _api.SendAsync("PUT", "config?wait=applied", Web + Node + "[[nodes]]\nname = 'web-2'\nip = '10.98.2.22'\n"))
+            .Being(200)["detail"].Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Export_HasWhatCommandsAddedAndIsPrunedByNothing()
+    {
+        (await _api.SendAsync("POST", "services", """{"name":"db","port":5432,"check":{"interval":"5m"}}""")).Being(200);
+        using HttpResponseMessage response = await _api.SendRawAsync("GET", "/api/v1/config/export");
+        byte[] file = await response.Content.ReadAsByteArrayAsync();
+        string text = System.Text.Encoding.UTF8.GetString(file);
+
+        text.Should().Contain("name = \"db\"\nport = 5432\ncheck = { interval = \"5m\" }\n").And.Contain("black_list_expiry = \"5m\"");
+        ConfigurationFile.ReadLoadBalancer("lb.toml", file).Errors.Should().BeEmpty();
+        Changes((await _api.SendAsync("PUT", "config?prune=true&dry_run=true", text)).Being(200)).Should().BeEmpty();
+        Changes((await _api.SendAsync("PUT", "config", SampleOptions.Text())).Being(200)).Should().BeEmpty();
+        Changes((await _api.SendAsync("PUT", "config?prune=true", SampleOptions.Text())).Being(200))
+            .Should().Equal("removed service db, port 5432");
+    }
+
+    internal static IEnumerable<string?> Changes(ApiAnswer answer) =>
+        answer.Json.GetProperty("report").GetProperty("changes").EnumerateArray()
+            .Select((JsonElement change) => change.GetProperty("summary").GetString());
+}
