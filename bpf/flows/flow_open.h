@@ -3,8 +3,10 @@
 #ifndef GALELB_FLOW_OPEN_H
 #define GALELB_FLOW_OPEN_H
 
+#include "flows/client_limit.h"
 #include "flows/conntrack.h"
 #include "flows/inherited_port.h"
+#include "flows/least.h"
 #include "services/node.h"
 #include "services/ring.h"
 #include "services/service.h"
@@ -57,6 +59,15 @@ static __always_inline int choose_node(const struct packet *packet, const struct
 	return ring_choose(service->ring, hash_flow(&packet->key, service->hash, settings->hash_seed), packet->traits & PACKET_IPV6);
 }
 
+/* Whether the ring no longer gives a client's packet to a node. With least_connections, each node of the ring may have it. */
+static __always_inline int ring_has_moved(const struct packet *packet, const struct gale_service *service,
+					  const struct gale_config *settings, __u32 node_index)
+{
+	if (unlikely(service->flags & GALE_SERVICE_LEAST))
+		return service->ring == GALE_RING_NONE || ring_lacks(service->ring, node_index);
+	return choose_node(packet, service, settings) != node_index;
+}
+
 /*
  * Whether a datagram has a service as its source. Its response would come back here as a new request, in an endless loop. The kernel would
  * drop such packets, but it does not see these.
@@ -100,7 +111,7 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 	flow->created_ms = flow->last_seen_ms;
 	flow->state = packet->key.protocol == IPPROTO_TCP ? GALE_FLOW_SYN_SENT : GALE_FLOW_UDP_ONE_WAY;
 	flow->direction = service->flags & GALE_SERVICE_PROXY ? GALE_PROXY_HEADER : 0;
-	if (unlikely(settings->flags & GALE_CONFIG_LIMITS)) {
+	if (unlikely(limits_are_counted(settings))) {
 		/* Until the flow itself is counted. Otherwise several processors could take the last place. */
 		limit_hold(node_index, 1);
 		if (node_is_full(node_index, !is_explaining())) {
@@ -111,7 +122,7 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 	if (unlikely(opening->moves) && packet->key.protocol == IPPROTO_TCP)
 		flow->fin_node = opening->moves << SYN_MOVES;
 	reason = settings->flags & GALE_CONFIG_NO_SOURCE_NAT ? source_keep() : source_choose();
-	if (unlikely(settings->flags & GALE_CONFIG_LIMITS))
+	if (unlikely(limits_are_counted(settings)))
 		limit_hold(node_index, -1);
 	if (!reason)
 		count_connection(service->service_id, node_index);
@@ -165,7 +176,7 @@ __attribute__((noinline)) int syn_has_successor(void)
 	flow = &opening->flow;
 	moves = flow->fin_node >> SYN_MOVES;
 	if (port_has_changed(&opening->packet, &opening->service, flow) ||
-	    (!moves && choose_node(&opening->packet, &opening->service, settings) != flow->node_index))
+	    (!moves && ring_has_moved(&opening->packet, &opening->service, settings, flow->node_index)))
 		return 1;
 	successor = syn_successor(&opening->packet, &opening->service, settings, flow, clock_ms());
 	if (successor < 0)
@@ -198,6 +209,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 	struct gale_config *settings = config_lookup();
 	struct gale_node *node;
 	__u32 now_ms;
+	int reason;
 
 	if (!settings || !order)
 		return GALE_DROP_NO_NODES;
@@ -238,13 +250,67 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 	/* A node ignores a reset without an acknowledgement. A forged packet could block a port for hours. */
 	if (flow->state != GALE_FLOW_SYN_RECEIVED || !(packet->tcp_flags & TCP_ACK))
 		return GALE_DROP_NO_FLOW;
+	/* Parallel handshakes have all passed the check of their SYN. */
+	reason = client_refusal(service);
+	if (reason == GALE_DROP_CLIENT_CONNECTIONS) {
+		flow_change(FLOW_DELETE, 0, 0);
+		count_refused(service->service_id);
+	}
+	if (reason)
+		return reason;
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && node_lets_wait(flow->node_index))
 		return GALE_DROP_NODE_FULL;
 	if (flow_settle(GALE_FLOW_ESTABLISHED, now_ms))
 		return GALE_DROP_TABLE_FULL;
 	if (packet->tcp_flags & TCP_FIN)
-		flow_track_close(flow, packet->tcp_flags);
+		flow_change(FLOW_CLOSE, CLOSE_CLIENT_FIN, 0);
 	return 0;
+}
+
+/*
+ * Applies the policy of its service to the packet in flow_openings, which is to open a flow. 0, or the reason to refuse it. A global
+ * function, for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int flow_apply_policy(void)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+	struct gale_service *service;
+	int reason, least;
+
+	if (!opening || !settings)
+		return 0;
+	service = &opening->service;
+	reason = client_refusal(service);
+	if (reason) {
+		count_refused(service->service_id);
+		return reason;
+	}
+	if (!(service->flags & GALE_SERVICE_LEAST) || service->ring == GALE_RING_NONE || opening->moves)
+		return 0;
+	least = least_choose(service->service_id, hash_flow(&opening->packet.key, service->hash, settings->hash_seed));
+	if (least >= 0)
+		open_at(opening, least, opening->packet.key.protocol == IPPROTO_UDP);
+	return 0;
+}
+
+/*
+ * Returns another node for the flow in flow_openings, whose own is full, has no free port or does not answer ARP, or -1. A global function,
+ * for the reason given at flow_reserve_order.
+ */
+__attribute__((noinline)) int flow_choose_again(__u32 reason)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+
+	if (!opening || !settings)
+		return -1;
+	if (reason == GALE_DROP_NODE_FULL)
+		return ring_choose_free(opening->service.ring, hash_flow(&opening->packet.key, opening->service.hash, settings->hash_seed),
+					opening->packet.traits & PACKET_IPV6);
+	if (reason == GALE_DROP_PORTS)
+		silence_note_exhausted(opening->flow.node_index);
+	return choose_other(&opening->packet.key, &opening->service, settings, opening->flow.node_index);
 }
 
 /*
@@ -254,10 +320,9 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 __attribute__((noinline)) int flow_open_order(void)
 {
 	struct flow_opening *opening = flow_opening();
-	struct gale_config *settings = config_lookup();
 	int result, other;
 
-	if (!opening || !settings)
+	if (!opening)
 		return GALE_DROP_NO_FLOW;
 	if (opening->half_open) {
 		result = flow_continue(&opening->packet, &opening->service, &opening->flow);
@@ -266,17 +331,17 @@ __attribute__((noinline)) int flow_open_order(void)
 	}
 	if (!is_opening(&opening->packet))
 		return GALE_DROP_NO_FLOW;
+	if (unlikely(opening->service.flags & (GALE_SERVICE_LEAST | GALE_SERVICE_CLIENT_LIMITS))) {
+		result = flow_apply_policy();
+		if (result)
+			return result;
+	}
 #pragma clang loop unroll(disable)
 	for (int try = 0; try < 3; try++) {
 		result = flow_create(opening, &opening->packet, &opening->service, &opening->flow);
-		if (likely(result != GALE_DROP_UNRESOLVED && result != GALE_DROP_NODE_FULL))
+		if (likely(result != GALE_DROP_UNRESOLVED && result != GALE_DROP_NODE_FULL && result != GALE_DROP_PORTS))
 			break;
-		if (result == GALE_DROP_NODE_FULL)
-			other = ring_choose_free(opening->service.ring,
-						 hash_flow(&opening->packet.key, opening->service.hash, settings->hash_seed),
-						 opening->packet.traits & PACKET_IPV6);
-		else /* The node's machine does not answer ARP. */
-			other = choose_other(&opening->packet.key, &opening->service, settings, opening->flow.node_index);
+		other = flow_choose_again(result);
 		if (other < 0)
 			break;
 		open_at(opening, other & (OTHER_DOUBTFUL - 1), 1);

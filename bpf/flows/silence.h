@@ -25,6 +25,7 @@ enum {
 	SYN_NODES_MAX = 3,	 /* the client is told of the third refusal */
 	DEAD_MS = 900,		 /* L2 and L3: a node has not answered for so long, and */
 	DEAD_FLOWS = 4,		 /* at least about so many clients */
+	EXHAUSTED_MS = 1000,	 /* for so long, a node without a free port is not the first choice for the flows of others */
 	OTHER_TRIES_MAX = 32,
 	OTHER_DOUBTFUL = 1 << 16, /* the node does not answer either */
 	FREE_TRIES_MAX = 128,	  /* with one node of 20 that is not full, one SYN in 700 does not find it */
@@ -107,9 +108,24 @@ static __always_inline int is_refusing(const struct gale_silence *silence, __u32
 	return silence->refused_service == service_id + 1 && (__u32)(now_ms - silence->refused_ms) < SILENCE_PAUSE_MS;
 }
 
+static __always_inline int is_exhausted(const struct gale_silence *silence, __u32 now_ms)
+{
+	return silence->exhausted_ms && (__u32)(now_ms - silence->exhausted_ms) < EXHAUSTED_MS;
+}
+
+/* Notes that a new flow has found no source port towards a node. A global function, for the reason given at flow_reserve_order. */
+__attribute__((noinline)) int silence_note_exhausted(__u32 node_index)
+{
+	struct gale_silence *silence = silence_lookup(node_index);
+
+	if (silence && !is_explaining())
+		silence->exhausted_ms = clock_ms();
+	return 0;
+}
+
 /*
- * Returns a node of a ring other than the avoided one, or -1. Adds OTHER_DOUBTFUL if all that were found have not answered lately. A global
- * function, for the reason given at flow_reserve_order.
+ * Returns a node of a ring other than the avoided one, or -1. Adds OTHER_DOUBTFUL if all that were found have not answered lately or had no
+ * free port. A global function, for the reason given at flow_reserve_order.
  */
 __attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, __u32 avoided, __u32 service_id, __u32 family)
 {
@@ -133,7 +149,8 @@ __attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, _
 			continue;
 		if (family != FAMILY_ANY && address_is_ipv4(&node->address) != (family == FAMILY_IPV4))
 			continue;
-		if (!is_silent(silence, now_ms, SYN_REPEAT_MS) && !is_refusing(silence, now_ms, service_id))
+		if (!is_silent(silence, now_ms, SYN_REPEAT_MS) && !is_refusing(silence, now_ms, service_id) &&
+		    !is_exhausted(silence, now_ms))
 			return node_index;
 		doubtful = node_index | OTHER_DOUBTFUL;
 	}
@@ -155,10 +172,13 @@ __attribute__((noinline)) int node_room(__u32 node_index, __u32 ipv6)
 {
 	struct gale_silence *silence = silence_lookup(node_index);
 	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
+	__u32 now_ms;
 
-	if (!node || !silence || address_is_ipv4(&node->address) == !!ipv6 || !next_hop_lookup(node_index) || node_is_full(node_index, 0))
+	if (!node || !silence || !node_accepts(node, node->generation) || address_is_ipv4(&node->address) == !!ipv6 ||
+	    !next_hop_lookup(node_index) || node_is_full(node_index, 0))
 		return ROOM_NO;
-	return is_silent(silence, clock_ms(), SYN_REPEAT_MS) ? ROOM_BUT_SILENT : ROOM_YES;
+	now_ms = clock_ms();
+	return is_silent(silence, now_ms, SYN_REPEAT_MS) || is_exhausted(silence, now_ms) ? ROOM_BUT_SILENT : ROOM_YES;
 }
 
 /* Returns a node for a new flow whose own node is full, or -1 if no other was found. */

@@ -41,15 +41,18 @@ static __always_inline int slot_is_removed(const struct gale_flow_slot *slot, __
 	return !service_find(&key->destination, key->destination_port, key->protocol);
 }
 
-/* Counts the flow in a slot for its node, unless that node is gone and another one has its index. */
-static __always_inline void sweep_count(const struct gale_flow_slot *slot)
+/* Counts the flow in a slot for its node and its client, unless that node is gone and another one has its index. */
+static __always_inline void sweep_count(const struct gale_flow_slot *slot, __u32 slot_number)
 {
-	__u32 node_index = slot->node_index;
+	__u32 node_index = slot->node_index, state;
 	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
 	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
 
-	if (limit && node && node->generation == slot->node_generation)
-		__sync_fetch_and_add(&limit->swept, connections_of(limit_state(node_index, slot->state, slot_seen_ms(slot))));
+	if (!limit || !node || node->generation != slot->node_generation)
+		return;
+	state = limit_state(node_index, slot->state, slot_seen_ms(slot));
+	__sync_fetch_and_add(&limit->swept, connections_of(state));
+	tally_flow(node_index, slot_number, GALE_FLOW_NONE, state, TALLY_SWEPT);
 }
 
 /* Checks the flow in a slot. A global function, for the reason given at flow_reserve_order. */
@@ -92,7 +95,7 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 		}
 	}
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && walk == SWEEP_OF_USER)
-		sweep_count(slot);
+		sweep_count(slot, slot_number);
 	counts->removed += is_removed;
 	if (is_half_open)
 		counts->half_open++;
@@ -107,9 +110,10 @@ static __always_inline void sweep_next(void)
 	__u32 walk = SWEEP_OF_USER, packets = SWEEP_OF_PACKETS, number, index;
 	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
 	struct gale_sweep *unattended = bpf_map_lookup_elem(&sweep, &packets);
+	struct gale_config *settings = config_lookup();
 	struct gale_flow_set *set;
 
-	if (!counts || !unattended)
+	if (!counts || !unattended || !settings)
 		return;
 	unattended->attended_ms = clock_ms();
 	number = counts->next >> SLOT_BITS;
@@ -117,12 +121,16 @@ static __always_inline void sweep_next(void)
 	set = bpf_map_lookup_elem(&flow_table, &number);
 	if (!set)
 		return;
+	if (!counts->next)
+		tally_begin_pass();
 	if (!index && set_is_empty(set)) {
 		counts->next += 1 << SLOT_BITS;
-		return;
+	} else {
+		counts->next++;
+		sweep_slot(number << SLOT_BITS | index, SWEEP_OF_USER);
 	}
-	counts->next++;
-	sweep_slot(number << SLOT_BITS | index, SWEEP_OF_USER);
+	if (counts->next >> SLOT_BITS >= settings->flow_sets)
+		tally_end_pass();
 }
 
 /* Whether the last sweep was long ago. Called for each new flow, with the current time. */

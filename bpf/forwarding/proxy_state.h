@@ -66,11 +66,8 @@ static __always_inline int proxy_fits_cookie(__u32 excess, __u32 payload, __u32 
 	return excess <= 2 * COOKIE_SLACK;
 }
 
-/*
- * Decides about a client's segment, whose flow was found last. Returns enum proxy_action. A global function, for the reason given at
- * flow_reserve_order.
- */
-__attribute__((noinline)) int proxy_admit(__u32 flags, __u32 sequence, __u32 acknowledged, __u32 payload, __u32 segment_size)
+/* Decides about a client's segment, whose flow was found last. Returns enum proxy_action. Inlined, because its caller is low on stack. */
+static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknowledged, __u32 payload, __u32 segment_size)
 {
 	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
 	struct gale_proxy_check *check;

@@ -22,6 +22,7 @@ static __always_inline __u8 refusal_policy(__u32 reason)
 	case GALE_DROP_NO_NODES: return settings->on_no_nodes;
 	case GALE_DROP_NODE_REFUSED: return settings->on_node_failure;
 	case GALE_DROP_NO_FLOW: return settings->flags & GALE_CONFIG_MOVING ? GALE_REFUSE_DROP : settings->on_no_flow;
+	case GALE_DROP_CLIENT_CONNECTIONS:
 	case GALE_DROP_TABLE_FULL:
 	case GALE_DROP_PORTS:
 	case GALE_DROP_DEAD_MAN: return GALE_REFUSE_RESET; /* a client that gets an answer tries another replica at once */

@@ -28,7 +28,9 @@ enum gale_limit {
 	GALE_FLOW_SLOTS = 30,	 /* flows per bucket of flow_table */
 	GALE_BLOCKS_MAX = 65536,
 	GALE_RANGES_MAX = 262144,
-	GALE_ALLOWED_MAX = 524288,	    /* twice as many as a table has, so that all can be replaced at once */
+	GALE_ALLOWED_MAX = 524288,    /* twice as many as a table has, so that all can be replaced at once */
+	GALE_ALLOWED_EXCEPT = 0x8000, /* added to the service id in allowed_clients: networks without client_limits */
+	GALE_MEMBERS_MAX = 65536,
 	GALE_STATS_MAX = 32,		    /* reasons in the map stats; more_stats has the others */
 	GALE_RING_NONE = 0x7fffffff,	    /* the ring number of a service without nodes */
 	GALE_TRACE_ANY = 0x7ffffffe,	    /* matches any service or node */
@@ -52,6 +54,8 @@ enum gale_service_flag {
 	GALE_SERVICE_HOST_PORTS = 4,  /* on an address of this host, with ports that the kernel may choose for the host's own connections */
 	GALE_SERVICE_PROXY = 8,	      /* new TCP connections begin with a PROXY protocol header for the node */
 	GALE_SERVICE_ALLOW = 16,      /* only for clients in allowed_clients */
+	GALE_SERVICE_LEAST = 32,      /* least_connections, with an entry in service_policies */
+	GALE_SERVICE_CLIENT_LIMITS = 64,  /* client_limits, likewise */
 	GALE_SERVICE_CONTROL_PORTS = 128, /* on an address that is not this host's own, so it gets control ports too */
 };
 
@@ -84,7 +88,8 @@ enum gale_config_flag {
 	GALE_CONFIG_LEASES = 128,      /* address_leases is not empty: some service addresses move between replicas */
 	GALE_CONFIG_REMOVED = 256,     /* flows of removed services may exist */
 	GALE_CONFIG_FLOWS_FIRST = 512, /* all services use L4 and take all clients: packets of open flows need no look at services */
-	GALE_CONFIG_LIMITS = 1024,     /* some nodes have a limit in node_limits: count the flows of all nodes */
+	GALE_CONFIG_LIMITS = 1024,     /* count flows: some nodes have a limit in node_limits, or some services a policy */
+	GALE_CONFIG_POLICIES_ONLY = 2048, /* with GALE_CONFIG_LIMITS: no node has a limit, so node_limits needs no counts */
 };
 
 enum gale_flow_direction {
@@ -170,7 +175,10 @@ enum gale_reason {
 	GALE_PORT_REUSED_ANSWERED = 35, /* that flow had an answer for each question */
 	GALE_PORT_REUSED_WAITING = 36,	/* it had not: a late answer may reach another client */
 	GALE_DROP_HANDSHAKES = 37,	/* a SYN in a flood: young handshakes have the ports or slots. The client repeats it */
-	GALE_REASONS = 38,
+	/* refused by client_limits */
+	GALE_DROP_CLIENT_CONNECTIONS = 38, /* the client has as many connections as it may have */
+	GALE_DROP_CLIENT_RATE = 39,	   /* it opens them too fast, and repeats this packet */
+	GALE_REASONS = 40,
 };
 
 struct gale_address {
@@ -252,7 +260,7 @@ struct gale_silence {
 	__u32 refused_ms;      /* when the node last refused a connection */
 	__u16 refused_service; /* the service id of that connection, plus 1; 0: the node has accepted a connection to it since */
 	__u16 zero;
-	__u32 zero_end;
+	__u32 exhausted_ms; /* when a new flow last found no source port towards the node; 0: never */
 };
 
 /*
@@ -264,6 +272,45 @@ struct gale_node_limit {
 	__u64 swept;	  /* what gale_sweep has found in its present pass. User space then corrects connections by the difference */
 	__u32 limit;	  /* 0: none */
 	__u32 crowded_ms; /* since when handshakes take the last places; 0: they do not */
+};
+
+/* Value of service_policies (ARRAY by service id). All zeros for a service without least_connections and client_limits. */
+struct gale_service_policy {
+	__u32 client_connections; /* 0: no limit */
+	__u32 client_interval_ns; /* a second by per_second; 0: no limit */
+	__u16 first_id;		  /* of the service's addresses, which share their counts */
+	__u16 members;		  /* how many nodes service_members has */
+	__u8 flags;		  /* enum gale_service_flag: only those that need this entry */
+	__u8 zero[3];
+};
+
+/* Value of service_members (HASH by 65,536 times first_id, plus a position from 0): a node of a service with least_connections. */
+struct gale_member {
+	__u32 node_index;
+	__u32 weight;
+};
+
+/* Key of node_tallies and client_tallies (LRU_HASH). Only the programs write these maps (services/tally.h). */
+struct gale_tally_key {
+	__u32 subject[2]; /* 0 and the index of a node, 0 and an IPv4 address, or the first half of an IPv6 address */
+	__u32 first_id;
+	__u32 version; /* of IP; 0 for a node */
+};
+
+/* Value of node_tallies and client_tallies. */
+struct gale_tally {
+	__s32 open;
+	__s32 swept; /* what gale_sweep has found in this pass */
+	__u32 pass;  /* during which the entry was last changed */
+	__u32 zero;
+	__u64 due_ns; /* of a client: when it has its whole allowance of a second again */
+};
+
+/* Value of tally_passes (ARRAY of one). The present or next pass of gale_sweep has the number complete + aborted + 1. */
+struct gale_tally_passes {
+	__u32 complete; /* the number of the last complete pass */
+	__u32 aborted;	/* passes since then */
+	__u32 is_running;
 };
 
 /* node_given_up: ARRAY of __u32 by node index: when user space last wrote a table in which the node was given up. 0: never. */
@@ -601,6 +648,11 @@ GALE_ASSERT_SIZE(gale_ring_absent, 2048);
 GALE_ASSERT_SIZE(gale_node, 24);
 GALE_ASSERT_SIZE(gale_departures, 512);
 GALE_ASSERT_SIZE(gale_node_limit, 24);
+GALE_ASSERT_SIZE(gale_service_policy, 16);
+GALE_ASSERT_SIZE(gale_member, 8);
+GALE_ASSERT_SIZE(gale_tally_key, 16);
+GALE_ASSERT_SIZE(gale_tally, 24);
+GALE_ASSERT_SIZE(gale_tally_passes, 12);
 GALE_ASSERT_SIZE(gale_next_hop, 44);
 GALE_ASSERT_SIZE(gale_flow_key, 40);
 GALE_ASSERT_SIZE(gale_flow, 64);

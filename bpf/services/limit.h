@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
  * max_connections of nodes. Packets count flows when they open, confirm or end one. gale_sweep counts all of them in each pass, so errors do
- * not last. Only while some node has a limit.
+ * not last. Only while some node has a limit. The same calls count for services/tally.h.
  */
 #ifndef GALELB_LIMIT_H
 #define GALELB_LIMIT_H
@@ -10,12 +10,18 @@
 #include "maps/maps.h"
 #include "packets/trace.h"
 #include "services/node.h"
+#include "services/tally.h"
 
 enum {
 	HANDSHAKES_MS = 900, /* less than clients wait before they repeat a SYN */
 	STATES_CONFIRMED = 1 << GALE_FLOW_ESTABLISHED | 1 << GALE_FLOW_FIN | 1 << GALE_FLOW_UDP,
 	STATES_HANDSHAKE = 1 << GALE_FLOW_SYN_SENT | 1 << GALE_FLOW_SYN_RECEIVED,
 };
+
+static __always_inline int limits_are_counted(const struct gale_config *settings)
+{
+	return (settings->flags & (GALE_CONFIG_LIMITS | GALE_CONFIG_POLICIES_ONLY)) == GALE_CONFIG_LIMITS;
+}
 
 /* What a flow in a state adds to the counts of its node. */
 static __always_inline __u64 connections_of(__u32 state)
@@ -55,21 +61,32 @@ __attribute__((noinline)) int limit_state(__u32 node_index, __u32 state, __u32 s
 }
 
 /*
- * Counts a flow that has changed its state. If gale_sweep has already passed its slot, also for the present pass. A global function, for the
- * reason given at flow_reserve_order.
+ * Counts a flow that has changed its state in node_limits. If gale_sweep has already passed its slot, also for the present pass. Returns
+ * enum tally_count for that. Global functions, for the reason given at flow_reserve_order.
  */
+__attribute__((noinline)) int limit_count_node(__u32 node_index, __u32 slot, __u64 change)
+{
+	struct gale_config *settings = config_lookup();
+	__u32 walk = 0, is_swept;
+	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
+	struct gale_node_limit *limit;
+
+	if (!settings || !counts)
+		return 0;
+	is_swept = (__u64)slot + 1 < counts->next;
+	limit = change && limits_are_counted(settings) ? bpf_map_lookup_elem(&node_limits, &node_index) : NULL;
+	if (limit) {
+		__sync_fetch_and_add(&limit->connections, change);
+		if (is_swept)
+			__sync_fetch_and_add(&limit->swept, change);
+	}
+	return is_swept ? TALLY_OPEN | TALLY_SWEPT : TALLY_OPEN;
+}
+
+/* Counts a flow that has changed its state. */
 __attribute__((noinline)) int limit_count(__u32 node_index, __u32 slot, __u32 before, __u32 after)
 {
-	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
-	__u64 change = connections_of(after) - connections_of(before);
-	__u32 walk = 0;
-	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
-
-	if (!limit || !counts || !change)
-		return 0;
-	__sync_fetch_and_add(&limit->connections, change);
-	if ((__u64)slot + 1 < counts->next)
-		__sync_fetch_and_add(&limit->swept, change);
+	tally_flow(node_index, slot, before, after, limit_count_node(node_index, slot, connections_of(after) - connections_of(before)));
 	return 0;
 }
 

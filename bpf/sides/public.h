@@ -33,7 +33,7 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
 	 */
 	if (is_opening(packet) &&
 	    (refused || flow_is_over(flow) ||
-	     (flow->state == GALE_FLOW_CLOSED && (!flow_has_port(order) || choose_node(packet, service, settings) != flow->node_index)))) {
+	     (flow->state == GALE_FLOW_CLOSED && (!flow_has_port(order) || ring_has_moved(packet, service, settings, flow->node_index))))) {
 		/*
 		 * The node may still send packets, and keep the port in TIME_WAIT. Without source NAT, the new flow needs the same port.
 		 */
@@ -50,7 +50,8 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
 	}
 	if (packet->tcp_flags & (TCP_FIN | TCP_RST))
 		flow_track_close(flow, packet->tcp_flags);
-	return 0;
+	/* The node's answer to such a SYN reopens the flow. */
+	return flow->state == GALE_FLOW_CLOSED && is_syn(packet) ? client_refusal(service) : 0;
 }
 
 /*

@@ -216,4 +216,8 @@ public readonly record struct SweeperCounters(long Flows, long HalfOpen, long Ex
 public sealed record FlowRow(
     Protocol Protocol, System.Net.IPEndPoint Client, System.Net.IPEndPoint Service, System.Net.IPEndPoint Source,
     System.Net.IPEndPoint Node,
-    NodeIndex NodeIndex, ServiceId ServiceId, string State, TimeSpan Age, TimeSpan Idle);
+    NodeIndex NodeIndex, ServiceId ServiceId, string State, TimeSpan Age, TimeSpan Idle)
+{
+    /// <summary>GaleLB has ended it: packets of both sides are answered as on_node_failure says.</summary>
+    public bool WasEnded { get; init; }
+}

@@ -49,7 +49,8 @@ internal static class FlowListing
         new ServiceId(flow.ServiceId),
         SnakeCase.Of(flow.ShownState),
         TimeSpan.FromMilliseconds(Age(nowMs, flow.CreatedMs)),
-        TimeSpan.FromMilliseconds(Age(nowMs, flow.LastSeenMs)));
+        TimeSpan.FromMilliseconds(Age(nowMs, flow.LastSeenMs)))
+    { WasEnded = flow.NodeGeneration == GaleLimit.GenerationEnded };
 
     /// <summary>Treats a timestamp slightly in the future as now.</summary>
     private static uint Age(uint nowMs, uint thenMs) => nowMs - thenMs < int.MaxValue ? nowMs - thenMs : 0;

@@ -13,6 +13,9 @@ public sealed partial class KernelDataPlane
     /// <summary>How long a retired ring is kept. Much longer than a program needs for a packet.</summary>
     private static readonly TimeSpan RingGrace = TimeSpan.FromSeconds(1);
 
+    private const GaleConfigFlag Counting = GaleConfigFlag.Limits | GaleConfigFlag.PoliciesOnly;
+
+    private GaleConfigFlag _counting;
     private bool _looksForRemoved;
     private long _removedUntilPass;
 
@@ -70,16 +73,21 @@ public sealed partial class KernelDataPlane
         }
     }
 
-    /// <summary>Without limits, packets count no connections. With the first one, the sweeper finds those that are open.</summary>
+    /// <summary>
+    /// Without limits and policies, packets count no connections. With a new one, the sweeper finds those that are open.
+    /// </summary>
     private int WriteLimits(ForwardingTable next)
     {
         NodeLimits limits = _programs.Maps.Limits;
         int changed = limits.Write(next.Nodes);
-        bool isNeeded = next.Nodes.Any(node => node.MaxConnections > 0);
-        if (isNeeded == limits.AreCounted) return changed;
-        _programs.Maps.SetFlag(GaleConfigFlag.Limits, isNeeded);
-        limits.AreCounted = isNeeded;
-        if (isNeeded) _sweeper.Hurry();
+        limits.AreCounted = next.Nodes.Any(node => node.MaxConnections > 0);
+        GaleConfigFlag wanted = limits.AreCounted ? GaleConfigFlag.Limits
+            : next.Services.Any(row => ServicePolicies.FlagsOf(row) != GaleServiceFlag.None) ? Counting
+            : GaleConfigFlag.None;
+        bool isNew = next.Services.Any(row => (ServicePolicies.FlagsOf(row) & ~_image.Policies.GetValueOrDefault(row.Id).Flags) != 0);
+        if (wanted != _counting) _programs.Maps.ChangeConfig(config => config with { Flags = (config.Flags & ~Counting) | wanted });
+        if (isNew || (wanted != _counting && limits.AreCounted)) _sweeper.Hurry();
+        _counting = wanted;
         return changed;
     }
 

@@ -133,14 +133,15 @@ public sealed partial class KernelDataPlane : IDataPlane
         // Keep the flags that earlier tables have set, and the seed: existing flows can be found only with it.
         GaleConfig former = _programs.Former.GetValueOrDefault();
         GaleConfigFlag kept =
-            GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst | GaleConfigFlag.Limits;
+            GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst | Counting;
         if (_moving is not null) kept |= GaleConfigFlag.Leases;
         config.Flags |= former.Flags & kept;
         // After a boot, neighbours still send the packets of open connections here, and the copies of these have yet to arrive.
         if (options.CopyFlows) config.Flags |= GaleConfigFlag.Moving;
         _looksForRemoved = config.Flags.HasFlag(GaleConfigFlag.Removed);
         _removedUntilPass = 1;
-        maps.Limits.AreCounted = config.Flags.HasFlag(GaleConfigFlag.Limits);
+        _counting = config.Flags & Counting;
+        maps.Limits.AreCounted = _counting == GaleConfigFlag.Limits;
         config.HashSeed = former.HashSeed;
         config.FlowSets = maps.Flows.Info.MaxEntries;
         config.FlowPortBits = FlowTable.PortBitsFor(config.FlowSets);

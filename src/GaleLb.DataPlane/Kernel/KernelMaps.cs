@@ -29,6 +29,10 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
     public BpfMap NodeDepartures { get; } = obj.OpenMap("node_departures");
 
+    public BpfMap ServicePolicies { get; } = obj.OpenMap("service_policies");
+
+    public BpfMap ServiceMembers { get; } = obj.OpenMap("service_members");
+
     public BpfMap NextHops { get; } = obj.OpenMap("next_hops");
 
     public BpfMap NodeSilence { get; } = obj.OpenMap("node_silence");
@@ -132,6 +136,9 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                 image.Departures[new Generation(generation)] = departures.ToIds();
         }
 
+        foreach ((uint id, GaleServicePolicy policy) in ReadAll<uint, GaleServicePolicy>(ServicePolicies).Where(p => p.Value != default))
+            image.Policies[new ServiceId((ushort)id)] = policy;
+        foreach ((MemberPlace place, GaleMember member) in ReadAll<MemberPlace, GaleMember>(ServiceMembers)) image.Members[place] = member;
         ReadBlocks(image);
         foreach (GaleRangeKey key in ServiceRanges.Keys<GaleRangeKey>())
         {
@@ -172,7 +179,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                  {
                      Services, ServiceRanges, Rings, RingAbsent, Nodes, NextHops, NodeSilence, Flows, DatagramNodes, Sweep, Blocks,
                          AllowedClients, BlockStats, PublicMac, ControlPorts, DeadMan, ForwardUntil, AddressLeases, Config, Stats,
-                         MoreStats, NodeStats, ServiceStats, NodeDepartures,
+                         MoreStats, NodeStats, ServiceStats, NodeDepartures, ServicePolicies, ServiceMembers,
                  })
         {
             map.Dispose();
@@ -233,6 +240,12 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
             case WriteDepartures:
                 foreach (MapOperation operation in run)
                     Write((WriteDepartures)operation);
+                break;
+            case WritePolicy:
+                WriteElements<uint, GaleServicePolicy>(ServicePolicies, run, o => (((WritePolicy)o).Service.Value, ((WritePolicy)o).Value));
+                break;
+            case WriteMember:
+                foreach (MapOperation operation in run) Write((WriteMember)operation);
                 break;
             case ClearNextHop:
                 WriteElements<uint, GaleNextHop>(NextHops, run, o => (((ClearNextHop)o).Index.Value, default));
@@ -309,6 +322,12 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
             NodeDepartures.Delete(departures.Node.Value);
         else
             NodeDepartures.Update(departures.Node.Value, GaleDepartures.Of(departures.Services));
+    }
+
+    private void Write(WriteMember member)
+    {
+        if (member.Value == default) ServiceMembers.Delete(member.Place);
+        else ServiceMembers.Update(member.Place, member.Value);
     }
 
     private void Write(WriteBlock block)

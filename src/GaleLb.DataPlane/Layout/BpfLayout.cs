@@ -230,6 +230,14 @@ public partial record struct GaleLease
     [FieldOffset(16)] public GaleLeaseFlag Flags;
 }
 
+/// <summary>Value of service_members (HASH by 65,536 times first_id, plus a position from 0): a node of a service with least_connections.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 8)]
+public partial record struct GaleMember
+{
+    [FieldOffset(0)] public uint NodeIndex;
+    [FieldOffset(4)] public uint Weight;
+}
+
 /// <summary>Value of move: the progress of moving flows to this table. User space sets it to zero, and runs a program until next is past the last slot.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 24)]
 public partial record struct GaleMove
@@ -382,6 +390,22 @@ public partial record struct GaleServiceKey
     [FieldOffset(19)] public byte Range;
 }
 
+/// <summary>Value of service_policies (ARRAY by service id). All zeros for a service without least_connections and client_limits.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 16)]
+public partial record struct GaleServicePolicy
+{
+    /// <summary>0: no limit</summary>
+    [FieldOffset(0)] public uint ClientConnections;
+    /// <summary>a second by per_second; 0: no limit</summary>
+    [FieldOffset(4)] public uint ClientIntervalNs;
+    /// <summary>of the service's addresses, which share their counts</summary>
+    [FieldOffset(8)] public ushort FirstId;
+    /// <summary>how many nodes service_members has</summary>
+    [FieldOffset(10)] public ushort Members;
+    /// <summary>only those that need this entry</summary>
+    [FieldOffset(12)] public GaleServiceFlag Flags;
+}
+
 /// <summary>Value of service_ports (ARRAY of one): a hint which ports belong to services, at any address.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 8192)]
 public partial struct GaleServicePorts
@@ -408,6 +432,8 @@ public partial record struct GaleSilence
     [FieldOffset(20)] public uint RefusedMs;
     /// <summary>the service id of that connection, plus 1; 0: the node has accepted a connection to it since</summary>
     [FieldOffset(24)] public ushort RefusedService;
+    /// <summary>when a new flow last found no source port towards the node; 0: never</summary>
+    [FieldOffset(28)] public uint ExhaustedMs;
 }
 
 /// <summary>Value of source_ports (ARRAY of one). The first source addresses in config may be exclusive: the host does not use them.</summary>
@@ -438,6 +464,41 @@ public partial record struct GaleSweep
     [FieldOffset(40)] public uint AttendedMs;
     /// <summary>with GALE_CONFIG_REMOVED: remaining flows whose service was removed</summary>
     [FieldOffset(44)] public uint Removed;
+}
+
+/// <summary>Value of node_tallies and client_tallies.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 24)]
+public partial record struct GaleTally
+{
+    [FieldOffset(0)] public int Open;
+    /// <summary>what gale_sweep has found in this pass</summary>
+    [FieldOffset(4)] public int Swept;
+    /// <summary>during which the entry was last changed</summary>
+    [FieldOffset(8)] public uint Pass;
+    /// <summary>of a client: when it has its whole allowance of a second again</summary>
+    [FieldOffset(16)] public ulong DueNs;
+}
+
+/// <summary>Key of node_tallies and client_tallies (LRU_HASH). Only the programs write these maps (services/tally.h).</summary>
+[StructLayout(LayoutKind.Explicit, Size = 16)]
+public partial struct GaleTallyKey
+{
+    /// <summary>0 and the index of a node, 0 and an IPv4 address, or the first half of an IPv6 address</summary>
+    [FieldOffset(0)] public InlineArray2<uint> Subject;
+    [FieldOffset(8)] public uint FirstId;
+    /// <summary>of IP; 0 for a node</summary>
+    [FieldOffset(12)] public uint Version;
+}
+
+/// <summary>Value of tally_passes (ARRAY of one). The present or next pass of gale_sweep has the number complete + aborted + 1.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 12)]
+public partial record struct GaleTallyPasses
+{
+    /// <summary>the number of the last complete pass</summary>
+    [FieldOffset(0)] public uint Complete;
+    /// <summary>passes since then</summary>
+    [FieldOffset(4)] public uint Aborted;
+    [FieldOffset(8)] public uint IsRunning;
 }
 
 /// <summary>A record of traces (RINGBUF): one packet, as it arrived and as it left.</summary>
@@ -535,8 +596,10 @@ public enum GaleConfigFlag : uint
     Removed = 256,
     /// <summary>all services use L4 and take all clients: packets of open flows need no look at services</summary>
     FlowsFirst = 512,
-    /// <summary>some nodes have a limit in node_limits: count the flows of all nodes</summary>
+    /// <summary>count flows: some nodes have a limit in node_limits, or some services a policy</summary>
     Limits = 1024,
+    /// <summary>with GALE_CONFIG_LIMITS: no node has a limit, so node_limits needs no counts</summary>
+    PoliciesOnly = 2048,
 }
 
 /// <summary>Further bits of fin_client and fin_node in a flow with GALE_GENERATION_ENDED.</summary>
@@ -648,6 +711,9 @@ public static class GaleLimit
     public const int RangesMax = 262144;
     /// <summary>twice as many as a table has, so that all can be replaced at once</summary>
     public const int AllowedMax = 524288;
+    /// <summary>added to the service id in allowed_clients: networks without client_limits</summary>
+    public const int AllowedExcept = 32768;
+    public const int MembersMax = 65536;
     /// <summary>reasons in the map stats; more_stats has the others</summary>
     public const int StatsMax = 32;
     /// <summary>the ring number of a service without nodes</summary>
@@ -760,6 +826,10 @@ public enum GaleReason : byte
     PortReusedWaiting = 36,
     /// <summary>a SYN in a flood: young handshakes have the ports or slots. The client repeats it</summary>
     DropHandshakes = 37,
+    /// <summary>the client has as many connections as it may have</summary>
+    DropClientConnections = 38,
+    /// <summary>it opens them too fast, and repeats this packet</summary>
+    DropClientRate = 39,
 }
 
 [Flags]
@@ -776,6 +846,10 @@ public enum GaleServiceFlag : byte
     Proxy = 8,
     /// <summary>only for clients in allowed_clients</summary>
     Allow = 16,
+    /// <summary>least_connections, with an entry in service_policies</summary>
+    Least = 32,
+    /// <summary>client_limits, likewise</summary>
+    ClientLimits = 64,
     /// <summary>on an address that is not this host's own, so it gets control ports too</summary>
     ControlPorts = 128,
 }

@@ -43,6 +43,12 @@ public sealed class MapImage
     /// <summary>The networks of clients, by service.</summary>
     public HashSet<GaleAllowedKey> Allowed { get; } = [];
 
+    /// <summary>The addresses of services with least_connections or client_limits.</summary>
+    public Dictionary<ServiceId, GaleServicePolicy> Policies { get; } = [];
+
+    /// <summary>The nodes of services with least_connections.</summary>
+    public Dictionary<MemberPlace, GaleMember> Members { get; } = [];
+
     public uint HashSeed { get; set; }
 
     /// <summary>Applies an operation to this copy after the kernel has executed it.</summary>
@@ -62,6 +68,14 @@ public sealed class MapImage
                 break;
             case WriteDepartures departures:
                 Departures[departures.Node] = departures.Services;
+                break;
+            case WritePolicy policy:
+                if (policy.Value == default) Policies.Remove(policy.Service);
+                else Policies[policy.Service] = policy.Value;
+                break;
+            case WriteMember member:
+                if (member.Value == default) Members.Remove(member.Place);
+                else Members[member.Place] = member.Value;
                 break;
             case WriteService service:
                 Services[service.Key] = service.Value;

@@ -35,6 +35,12 @@ public sealed record WriteNode(NodeIndex Index, GaleNode Value) : MapOperation;
 /// <summary>Sets the services whose flows leave a node with <see cref="GaleNodeFlag.Departed"/>. None removes the entry.</summary>
 public sealed record WriteDepartures(Generation Node, ImmutableArray<ServiceId> Services) : MapOperation;
 
+/// <summary>Writes the policy of a service's address. A value of zeros removes it.</summary>
+public sealed record WritePolicy(ServiceId Service, GaleServicePolicy Value) : MapOperation;
+
+/// <summary>Writes a node of a service with least_connections. A value of zeros removes it.</summary>
+public sealed record WriteMember(MemberPlace Place, GaleMember Value) : MapOperation;
+
 /// <summary>Clears the next hop of an index before another node gets it.</summary>
 public sealed record ClearNextHop(NodeIndex Index) : MapOperation;
 

@@ -16,6 +16,7 @@ namespace GaleLb.DataPlane.Planning;
 /// <item>If an index changes its node while both old and new rings contain it, clear it. Its packets are dropped for a moment, but never
 /// sent to the wrong node.</item>
 /// <item>Write the networks of clients. Remove old ones after the services, so that no allowed client is dropped.</item>
+/// <item>Write the policies of services.</item>
 /// <item>Write services, each with a single write that switches from the old ring to the new one. Then write port ranges.</item>
 /// <item>Write nodes that are about to stop or have left a service, and the new nodes of cleared indexes. Remove old nodes and
 /// services, and retire unused rings.</item>
@@ -68,7 +69,10 @@ public static class Planner
 
         HashSet<GaleAllowedKey> allowed = [.. table.Services.SelectMany(
             row => row.Allow.Select(network => GaleAllowedKey.From(row.Id, network)))];
+        ServicePolicies policies = new(table);
+        allowed.UnionWith(policies.Excepted);
         before.AddRange(allowed.Where(key => !image.Allowed.Contains(key)).Select(key => new WriteAllowed(key)));
+        before.AddRange(policies.Plan(image));
         bool flowsFirst = !table.Services.IsEmpty && table.Services.All(row => row.Forwarding == ForwardingMode.L4 && row.Allow.IsEmpty);
         if (!flowsFirst && image.FlowsLookedForFirst) before.Add(new LookForFlowsFirst(false));
         foreach ((GaleServiceKey key, GaleService value) in wanted.Services)
@@ -204,9 +208,9 @@ public static class Planner
             + "share one");
     }
 
-    /// <summary>Returns a message for each service that does not get an address or port on this replica.</summary>
+    /// <summary>Returns a message for each service that does not get an address, a port or its scheduler on this replica.</summary>
     public static ImmutableArray<string> Overlaps(ForwardingTable table, LocalBinding binding) =>
-        ServicePlaces.Of(table, binding, _ => default).Warnings;
+        [.. ServicePlaces.Of(table, binding, _ => default).Warnings, .. new ServicePolicies(table).Warnings];
 
     private static ServicePlaces WantedServices(ForwardingTable table, LocalBinding binding, Dictionary<RingId, RingSlot> slots) =>
         ServicePlaces.Of(table, binding, row => new GaleService
@@ -220,7 +224,8 @@ public static class Planner
             Hash = row.Hash,
             Flags = (row.IsRange ? GaleServiceFlag.Range : row.TargetPortSet ? GaleServiceFlag.TargetPort : GaleServiceFlag.None)
                 | (row.ProxyProtocol ? GaleServiceFlag.Proxy : GaleServiceFlag.None)
-                | (row.Allow.IsEmpty ? GaleServiceFlag.None : GaleServiceFlag.Allow),
+                | (row.Allow.IsEmpty ? GaleServiceFlag.None : GaleServiceFlag.Allow)
+                | ServicePolicies.FlagsOf(row),
         });
 
     private static void PlanRanges(MapImage image, ServicePlaces wanted, List<MapOperation> before, List<MapOperation> gone)

@@ -38,6 +38,17 @@ internal sealed record PacketExplanation(
             + (verdict == "forward" && node is not null ? $", to {node.Name}." : ".");
         if (verdict == Verdict && (verdict != "forward" || node == Node))
             return this with { Why = Why.Add(asked) };
+        if (verdict == Verdict && !KnownFlow && service is { LeastConnections: true })
+            return this with { Node = node, NodePort = port, Why = Why.Add(asked) };
+        if (decision.Reason is "drop_client_connections" or "drop_client_rate" && service?.ClientLimits is { } limits)
+        {
+            string limit = decision.Reason == "drop_client_rate"
+                ? $"has opened its {limits.PerSecond} connections in the last second: the packet is dropped, and the client repeats it"
+                : $"has its {limits.Connections} connections at this replica: it gets a reset";
+            return new PacketExplanation(
+                verdict, service.Name, Node: null, NodePort: null, Slot: null, KnownFlow,
+                [Why[0], $"The service has client_limits, and this client {limit}.", asked]);
+        }
         // The model also knows the flows of L4.
         if (verdict == Verdict && service is { Forwarding: not ForwardingMode.L4 })
         {
@@ -109,6 +120,11 @@ internal sealed record PacketExplanation(
         if (flow is not null)
         {
             NodeRow? holder = table.Nodes.FirstOrDefault(row => row.Index == flow.NodeIndex);
+            if (flow.WasEnded && protocol == Protocol.Tcp)
+            {
+                why.Add("This replica has ended the connection: its packets are answered as on_node_failure defines.");
+                return Result("refuse", found, holder);
+            }
             why.Add($"This replica tracks the connection ({flow.State}, idle for {flow.Idle.TotalSeconds:0.0} s): it stays with its node.");
             if (holder is { Flows: NodeFlows.Refuse })
             {
@@ -132,6 +148,13 @@ internal sealed record PacketExplanation(
         {
             why.Add("All nodes in its ring have the other address family: the packet is answered as on_no_nodes defines.");
             return Result("refuse", found);
+        }
+        if (found.LeastConnections)
+        {
+            why.Add(
+                "The scheduler is least_connections: the node with the fewest connections through this replica for its weight gets the "
+                + "packet. So the choice depends on the moment and on the replica.");
+            return Result("forward", found);
         }
         string hashed = found.Hash == HashPolicy.Source ? "source address" : "addresses and ports";
         why.Add(

@@ -168,6 +168,7 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         if (node < 0 || _run.World.IsRefused(service, client.Source) || _run.World.IsGivenUp(node) || _run.Checker.Find(client) is not null)
             return;
         Must(GaleObject.XdpPublic, make.Opening(client, PacketBuilder.Syn));
+        if (_run.Checker.WasOverLimit) return;
         if (service.Forwarding != ForwardingMode.L4)
         {
             Must(GaleObject.XdpPublic, make.Transport(client));
@@ -176,7 +177,12 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
 
         FiveTuple answer = Answer(client);
         Must(GaleObject.TcPrivate, make.Opening(answer, PacketBuilder.Syn | PacketBuilder.Ack));
-        for (int n = _random.Next(1, 4); n > 0; n--) Must(GaleObject.XdpPublic, make.Transport(client));
+        for (int n = _random.Next(1, 4); n > 0; n--)
+        {
+            Must(GaleObject.XdpPublic, make.Transport(client));
+            if (_run.Checker.WasOverLimit) return;
+        }
+
         for (int n = _random.Next(1, 4); n > 0; n--) Must(GaleObject.TcPrivate, make.Transport(answer));
         _flows.Add(client);
     }

@@ -8,7 +8,8 @@ namespace GaleLb.Bpf.Tests.Fuzz;
 
 /// <summary>The settings of a service that <see cref="PacketChecker"/> needs.</summary>
 internal sealed record FuzzService(
-    ForwardingMode Forwarding, uint Ring, HashPolicy Hash, ushort TargetPort, bool Proxy = false, bool IsRestricted = false);
+    ForwardingMode Forwarding, uint Ring, HashPolicy Hash, ushort TargetPort, bool Proxy = false, bool IsRestricted = false,
+    GaleServiceFlag Policy = GaleServiceFlag.None);
 
 /// <summary>
 /// The content of the maps during one session, generated from its seed. Each port has a different forwarding mode. The settings that affect
@@ -22,6 +23,7 @@ internal sealed class FuzzWorld
     public const ushort ControlPort = 22;
     public const ushort NodePort = 8080;
     public const int Nodes = 3;
+    public const uint ClientConnections = 4;
     private const int FirstV6 = 100;
     private const uint CursorFirst = 1_000;
     private const ushort PortWithoutNodes = 83;
@@ -58,7 +60,10 @@ internal sealed class FuzzWorld
         rig.Reset();
         bool isRestricted = seed % 4 == 1;
         Config = DrawConfig(random, flowsFirst: !isRestricted && random.Next(2) == 0);
+        GaleServiceFlag policy = seed % 3 == 2 ? GaleServiceFlag.Least | GaleServiceFlag.ClientLimits : GaleServiceFlag.None;
+        if (policy != GaleServiceFlag.None) Config = Config with { Flags = Config.Flags | GaleConfigFlag.Limits };
         rig.PutConfig(Config);
+        AddPolicies(rig, policy);
         GaleControlPorts control = default;
         foreach (ushort port in (ushort[])[ControlPort, PortCollides]) control.Tcp.Add(port);
         control.Udp.Add(PortCollides);
@@ -77,7 +82,7 @@ internal sealed class FuzzWorld
             rig.Map("blocks").Update(GaleBlockKey.From(new ClientPrefix(address, length)), 0u);
         rig.PutRing(0, slot => (ushort)(slot % Nodes));
         rig.PutRing(1, slot => (ushort)(FirstV6 + (slot % Nodes)));
-        foreach (UInt128 vip in Vips) AddServices(rig, vip, random.Next(3), proxy: seed % 2 == 0, isRestricted);
+        foreach (UInt128 vip in Vips) AddServices(rig, vip, random.Next(3), proxy: seed % 2 == 0, isRestricted, policy);
     }
 
     public GaleConfig Config { get; }
@@ -207,6 +212,15 @@ internal sealed class FuzzWorld
         rig.Map("source_cursors").Update((uint)index, CursorFirst);
     }
 
+    /// <summary>All services share their counts.</summary>
+    private static void AddPolicies(PacketRig rig, GaleServiceFlag flags)
+    {
+        GaleServicePolicy policy = new() { Flags = flags, Members = 2 * Nodes, ClientConnections = ClientConnections };
+        for (uint id = 1; id < RangeFirst - 79; id++) rig.Map("service_policies").Update(id, policy);
+        for (uint n = 0; n < 2 * Nodes; n++)
+            rig.Map("service_members").Update(n, new GaleMember { NodeIndex = (n / Nodes * FirstV6) + (n % Nodes), Weight = 100 + n });
+    }
+
     private void AddRange(PacketRig rig, UInt128 vip, byte protocol, ForwardingMode forwarding, uint ring)
     {
         GaleAddress address = GaleAddress.From(FiveTuple.Address(vip));
@@ -232,7 +246,8 @@ internal sealed class FuzzWorld
 
     /// <param name="proxy">The nodes of TCP services with L4 get a PROXY protocol header, except for the range of ports.</param>
     /// <param name="isRestricted">All services but the range of ports are for some clients only.</param>
-    private void AddServices(PacketRig rig, UInt128 vip, int turn, bool proxy, bool isRestricted)
+    /// <param name="policy">Of services with L4, except for the range of ports.</param>
+    private void AddServices(PacketRig rig, UInt128 vip, int turn, bool proxy, bool isRestricted, GaleServiceFlag policy)
     {
         uint ring = FiveTuple.IsIpv4(vip) ? 0u : 1u;
         GaleAddress address = GaleAddress.From(FiveTuple.Address(vip));
@@ -252,6 +267,8 @@ internal sealed class FuzzWorld
                 {
                     Proxy = proxy && protocol == PacketBuilder.Tcp && service.Forwarding == ForwardingMode.L4,
                     IsRestricted = isRestricted,
+                    Policy = service.Forwarding != ForwardingMode.L4 ? GaleServiceFlag.None
+                        : protocol == PacketBuilder.Tcp ? policy : policy & GaleServiceFlag.Least,
                 };
                 _services[(vip, port, protocol)] = service;
                 rig.Map("services").Update(
@@ -264,7 +281,8 @@ internal sealed class FuzzWorld
                         Forwarding = service.Forwarding,
                         Hash = service.Hash,
                         Flags = (service.Proxy ? GaleServiceFlag.Proxy : GaleServiceFlag.None) | (isRestricted ? GaleServiceFlag.Allow
-                            : GaleServiceFlag.None) | (_areVipsTheHosts ? GaleServiceFlag.None : GaleServiceFlag.ControlPorts),
+                            : GaleServiceFlag.None) | (_areVipsTheHosts ? GaleServiceFlag.None : GaleServiceFlag.ControlPorts)
+                            | service.Policy,
                     });
                 foreach (ClientPrefix network in Allowed)
                     rig.Map("allowed_clients").Update(GaleAllowedKey.From(new ServiceId((ushort)(port - 79)), network), 0u);

@@ -27,6 +27,7 @@ internal sealed partial class PacketChecker
             return outcome;
         }
 
+        CheckClientLimit(view, service, arrives: outcome == FuzzOutcome.ForwardedL4 && HopOf(after) >= 0);
         FollowConnection(
             view.Tuple, view.TcpFlags, isAnswer: false,
             arrives: outcome == FuzzOutcome.ForwardedL4 && service.Forwarding == ForwardingMode.L4 && HopOf(after) >= 0);

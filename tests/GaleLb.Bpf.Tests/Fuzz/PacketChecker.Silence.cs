@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using GaleLb.Bpf.Tests.Support;
+using GaleLb.DataPlane.Layout;
 
 namespace GaleLb.Bpf.Tests.Fuzz;
 
@@ -37,8 +38,9 @@ internal sealed partial class PacketChecker
 
     /// <summary>Whether a new flow may get another node than the one that the ring selects.</summary>
     private bool MayMove(in FiveTuple client, FuzzService service, int node, int toNode) =>
-        client.Protocol == PacketBuilder.Tcp && FuzzWorld.AreInOneRing(service, node, toNode)
-        && (_refused.Contains(client) || (_asked.TryGetValue(client, out long at) && NowMs - at >= RepeatMs));
+        FuzzWorld.AreInOneRing(service, node, toNode)
+        && (service.Policy.HasFlag(GaleServiceFlag.Least) || (client.Protocol == PacketBuilder.Tcp
+            && (_refused.Contains(client) || (_asked.TryGetValue(client, out long at) && NowMs - at >= RepeatMs))));
 
     /// <summary>Returns the node that must get a packet of L2 or L3.</summary>
     private int StatelessNode(in FrameView view, FuzzService service, in FiveTuple choosing, int hop)

@@ -62,10 +62,13 @@ internal sealed partial class PacketChecker(FuzzWorld world)
         };
         if (outcome == FuzzOutcome.Passed) CheckSame(after, before, "passed means untouched");
         _segmentSize = segmentSize;
+        _mayBeAtLimit = false;
         bool isPublic = program.Contains("_xdp_", StringComparison.Ordinal);
         FuzzOutcome result = isPublic ? CheckPublic(outcome, before, after) : CheckPrivate(outcome, before, after);
+        WasOverLimit = _mayBeAtLimit && result == FuzzOutcome.ResetSent;
         Check(
-            !must || result is FuzzOutcome.ForwardedL4 or FuzzOutcome.ForwardedL3 or FuzzOutcome.ForwardedL2 or FuzzOutcome.ReturnedL4,
+            !must || WasOverLimit
+            || result is FuzzOutcome.ForwardedL4 or FuzzOutcome.ForwardedL3 or FuzzOutcome.ForwardedL2 or FuzzOutcome.ReturnedL4,
             Arrives, $"{result}");
         return result;
     }

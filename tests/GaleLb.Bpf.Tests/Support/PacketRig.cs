@@ -21,7 +21,10 @@ public class PacketRig : IDisposable
     private const long ClockGrainMs = 10;
 
     private static readonly string[] Hashes =
-        ["services", "service_ranges", "fragments", "blocks", "allowed_clients", "address_leases", "node_departures"];
+    [
+        "services", "service_ranges", "fragments", "blocks", "allowed_clients", "address_leases", "node_departures", "node_tallies",
+        "client_tallies",
+    ];
 
     private readonly Dictionary<string, BpfMap> _maps = [];
     private readonly Dictionary<string, BpfProgram> _programs = [];

@@ -1,11 +1,13 @@
 using System.Net.Sockets;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Tests.Support;
+using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Services;
 
 namespace GaleLb.DataPlane.Tests.Kernel;
 
-/// <summary>Tests max_connections of a node, from the forwarding table to the packet.</summary>
+/// <summary>Tests max_connections, least_connections and client_limits, from the forwarding table to the packet.</summary>
 public sealed class NodeLimitTests
 {
     [RootTheory]
@@ -32,6 +34,37 @@ public sealed class NodeLimitTests
         lab.Connect(Lab.VipOne, 30).Should().Contain("node1").And.OnlyContain(name => name.StartsWith("node"));
         lab.Balancer.Do(() => next.Apply(Tables.TwoNodes(3))).Operations.Should().Be(1);
         OpenAt(next).Should().BeNull();
+    }
+
+    [RootFact]
+    public void Policies_OfAServiceWithConnections_CountThemAlsoAfterARestart()
+    {
+        using Lab lab = new();
+        lab.StartServers();
+        ForwardingTable two = Tables.TwoNodes();
+        ForwardingTable table = two with
+        {
+            Services = [two.Services[0] with
+            {
+                LeastConnections = true,
+                ClientLimits = new ClientLimits(9, 0) { Except = [new ClientPrefix(Lab.NodeOne, 32)] },
+            }],
+            Rings = [two.Rings[0] with { Weights = [new RingWeight(new NodeIndex(0), 200), new RingWeight(new NodeIndex(1), 100)] }],
+        };
+        KernelDataPlane first = lab.StartAndApply(lab.Options());
+        lab.Balancer.Do(() => first.Apply(table));
+        List<TcpClient> connections = [.. Enumerable.Range(0, 5).Select(_ => lab.Open())];
+        first.Dispose();
+
+        using KernelDataPlane next = lab.StartDataPlane();
+        lab.Balancer.Do(() => next.Apply(table)).Operations.Should().Be(0);
+        connections.AddRange(Enumerable.Range(0, 4).Select(_ => lab.Open()));
+
+        next.ReadCounters().Nodes.Select(node => node.Traffic.Connections).Should().Equal(6, 3);
+        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefusedError");
+        lab.Balancer.Do(() => next.Apply(two));
+        lab.Connect(Lab.VipOne, 1).Single().Should().StartWith("node");
+        connections.ForEach(connection => connection.Dispose());
     }
 
     [RootFact]

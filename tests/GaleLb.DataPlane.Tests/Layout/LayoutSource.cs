@@ -132,6 +132,7 @@ internal sealed partial class LayoutSource
         "__u8" => "byte",
         "__u16" => "ushort",
         "__u32" => "uint",
+        "__s32" => "int",
         "__u64" => "ulong",
         "__be16" => nameof(Be16),
         "__be32" => nameof(Be32),

@@ -53,6 +53,35 @@ public sealed class PacketExplanationTests
     }
 
     [Fact]
+    public void AsDecided_LeastConnections_NamesTheKernelsNodeAndSaysThatItMayChange()
+    {
+        ForwardingTable table = Table() with { Services = [Table().Services[0] with { LeastConnections = true }] };
+
+        PacketExplanation trace = Trace(table)
+            .AsDecided(new PacketDecision("redirect", "forwarded_l4", null, new ServiceId(1), Second.Index), table, Vip);
+
+        trace.Should().BeEquivalentTo(new { Verdict = "forward", Node = Second, NodePort = 8080, Slot = (int?)null });
+        trace.Why.Should().ContainMatch("*depends on the moment*").And.NotContainMatch("*another result*");
+    }
+
+    [Theory]
+    [InlineData("drop_client_connections", "*has its 1000 connections*")]
+    [InlineData("drop_client_rate", "*has opened its 50 connections*")]
+    public void AsDecided_ClientOverItsLimit_NamesTheLimit(string reason, string sentence)
+    {
+        ForwardingTable table = Table() with { Services = [Table().Services[0] with { ClientLimits = new(1000, 50) }] };
+
+        PacketExplanation trace = Trace(table).AsDecided(new PacketDecision("drop", reason, null, new ServiceId(1), null), table, Vip);
+
+        trace.Verdict.Should().Be("refuse");
+        trace.Why.Should().ContainMatch(sentence).And.NotContainMatch("*another result*");
+    }
+
+    [Fact]
+    public void Of_ConnectionThatWasEnded_IsRefused() =>
+        Trace(Table(), flow: Flow(First) with { WasEnded = true }).Verdict.Should().Be("refuse");
+
+    [Fact]
     public void Of_AnOwnAddressThatAServiceNames_IsThatServices()
     {
         IPEndPoint own = IPEndPoint.Parse("192.0.2.1:80");
