@@ -24,7 +24,7 @@ internal sealed class AnswerText
     }
 
     public string Quote(ReadOnlySpan<byte> answer) =>
-        answer.IsEmpty ? "nothing" : $"\"{Shorten(Encoding.UTF8.GetString(Masked(answer.TrimStart("\r\n"u8), 4 * CharactersMax)))}\"";
+        answer.IsEmpty ? "nothing" : $"\"{Shorten(Encoding.UTF8.GetString(Masked(answer.Trim("\r\n"u8), 4 * CharactersMax)))}\"";
 
     public string Hex(ReadOnlySpan<byte> answer) => answer.IsEmpty
         ? "nothing"

@@ -10,6 +10,8 @@ namespace GaleLb.Checks;
 /// <summary>Runs the check of a service at one address.</summary>
 public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
 {
+    private static readonly TimeSpan LoginGrace = TimeSpan.FromSeconds(5);
+
     public CheckSecrets Secrets { get; } = secrets;
 
     /// <summary>
@@ -43,15 +45,70 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
             return new CheckResult(CheckOutcome.Unreached, error.Message);
         }
 
-        Socket socket = ProbeSocket.Create(target.EndPoint.AddressFamily, target.UsesUdp);
-        ProbeConnection? connection = null;
+        Socket? socket = ProbeSocket.Create(target.EndPoint.AddressFamily, target.UsesUdp);
         try
         {
             if (await ConnectAsync(socket, target.EndPoint, Own, timeout) is { Outcome: not CheckOutcome.Passed } failure)
                 return failure;
-            connection = new ProbeConnection(socket, timeout);
-            connection.Text.Hide(credentials.Password);
-            return await TalkAsync(target, credentials, connection);
+            (Socket connected, socket) = (socket, null);
+            return await (target.Check.Type == CheckType.MySql
+                ? TalkBeyondTimeoutAsync(target, credentials, connected, timeout)
+                : TalkAsync(target, credentials, connected, timeout));
+        }
+        finally
+        {
+            socket?.Dispose();
+        }
+    }
+
+    /// <summary>Fails at the timeout, but lets the login go on for a while. A slow server would count an aborted one.</summary>
+    private async Task<CheckResult> TalkBeyondTimeoutAsync(
+        ProbeTarget target, Credentials credentials, Socket socket, CancellationToken timeout)
+    {
+        CancellationTokenSource end = new();
+        Task<CheckResult> talk = TalkAsync(target, credentials, socket, end.Token);
+        try
+        {
+            return await talk.WaitAsync(timeout);
+        }
+        catch (OperationCanceledException)
+        {
+            return CheckResult.Late(target.EndPoint, isUdp: false);
+        }
+        finally
+        {
+            _ = EndAsync();
+        }
+
+        async Task EndAsync()
+        {
+            using (end)
+            {
+                if (!talk.IsCompleted)
+                    await Task.WhenAny(talk, Task.Delay(LoginGrace, time, end.Token));
+                await end.CancelAsync();
+            }
+        }
+    }
+
+    /// <summary>Closes the socket in the end.</summary>
+    private async Task<CheckResult> TalkAsync(ProbeTarget target, Credentials credentials, Socket socket, CancellationToken timeout)
+    {
+        ProbeConnection connection = new(socket, timeout);
+        connection.Text.Hide(credentials.Password);
+        try
+        {
+            if (target.ExpectsHeader && !connection.IsUdp)
+                await connection.SendAsync(ProxyHeader.Local);
+            if (target.Check.UsesTls)
+                await connection.EncryptAsync(TlsOptions.For(target, credentials));
+            return await (target.Check.Type switch
+            {
+                CheckType.Http or CheckType.Https => HttpProbe.RunAsync(target, credentials, connection),
+                CheckType.Dns => DnsProbe.RunAsync(target, connection),
+                CheckType.MySql => new MySqlProbe(target, credentials, connection).RunAsync(),
+                _ => DialogueProbe.RunAsync(target, credentials, connection),
+            });
         }
         catch (SocketException error)
         {
@@ -67,10 +124,7 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         }
         finally
         {
-            if (connection is null)
-                socket.Dispose();
-            else
-                _ = connection.CloseAsync(time);
+            _ = connection.CloseAsync(time);
         }
     }
 
@@ -99,19 +153,4 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         error.SocketErrorCode is SocketError.ConnectionRefused or SocketError.ConnectionReset
             ? CheckOutcome.Failed : CheckOutcome.Unreached,
         $"{action}: {error.Message}");
-
-    private static async Task<CheckResult> TalkAsync(ProbeTarget target, Credentials credentials, ProbeConnection connection)
-    {
-        if (target.ExpectsHeader && !connection.IsUdp)
-            await connection.SendAsync(ProxyHeader.Local);
-        if (target.Check.UsesTls)
-            await connection.EncryptAsync(TlsOptions.For(target, credentials));
-        return await (target.Check.Type switch
-        {
-            CheckType.Http or CheckType.Https => HttpProbe.RunAsync(target, credentials, connection),
-            CheckType.Dns => DnsProbe.RunAsync(target, connection),
-            CheckType.MySql => new MySqlProbe(target, credentials, connection).RunAsync(),
-            _ => DialogueProbe.RunAsync(target, credentials, connection),
-        });
-    }
 }

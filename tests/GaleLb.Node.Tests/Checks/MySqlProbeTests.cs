@@ -85,6 +85,17 @@ public sealed class MySqlProbeTests : IDisposable
     }
 
     [Fact]
+    public async Task Run_SlowServer_FailsAtTheTimeoutAndStillLogsOut()
+    {
+        await GreetAsync(Login, Native);
+
+        (await _server.TimeOutAsync()).Detail.Should().EndWith("did not answer in time");
+
+        await SendAsync(Ok);
+        (await ReceiveAsync(isCommand: true)).Should().Be("\u0001");
+    }
+
+    [Fact]
     public async Task Run_AnotherProtocol_ShowsItsGreeting()
     {
         await _server.BeginAsync(Login);
