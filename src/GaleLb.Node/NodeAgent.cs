@@ -181,8 +181,7 @@ internal sealed class NodeAgent(
 
             Task<GetConfigResponse> AskConfigAsync(CancellationToken cancellationToken) => time.CallAsync(
                 _connectTimeout * 2,
-                ended => client.GetConfigAsync(
-                    new GetConfigRequest { Node = identity.Name, KnowsExtendedChecks = true }, metadata, cancellationToken: ended),
+                ended => client.GetConfigAsync(new GetConfigRequest { Node = identity.Name }, metadata, cancellationToken: ended),
                 cancellationToken);
 
             async Task<StreamEnd> RunAsync()

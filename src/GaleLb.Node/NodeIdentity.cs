@@ -27,7 +27,7 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
             Weight = (uint)Options.Weight,
             MaxConnections = (uint)Options.MaxConnections,
             Status = beat.Status,
-            Detail = beat.Report.Detail,
+            Detail = beat.Report.Text,
             ChecksIndex = beat.Report.ChecksIndex,
         };
         if (load is { } value)

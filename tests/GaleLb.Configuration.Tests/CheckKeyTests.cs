@@ -19,6 +19,8 @@ public sealed class CheckKeyTests
 
         """;
 
+    private const string Node = "[[nodes]]\nname = 'a'\nip = '10.0.0.2'\n";
+
     public static TheoryData<string, string> Valid => new()
     {
         {
@@ -86,12 +88,16 @@ public sealed class CheckKeyTests
     [InlineData("type = 'dns', query = 'a'")]
     public void Read_CheckThatSpeaksUdp_NeedsNoPort(string keys)
     {
-        ConfigurationResult<LoadBalancerOptions> result = Read($"protocol = 'udp'\ncheck = {{ {keys} }}");
+        ConfigurationResult<LoadBalancerOptions> result = Read($"protocol = 'udp'\ncheck = {{ {keys} }}\n{Node}");
 
         result.Errors.Should().BeEmpty();
         result.Warnings.Should().BeEmpty();
         result.Options!.Services.Single().EffectiveCheck.Should().Match<ServiceCheck>(check => check.Port == 0);
     }
+
+    [Fact]
+    public void Read_UdpServiceWithNodesAndNoCheck_Warns() =>
+        Read($"protocol = 'udp'\n{Node}").Warnings.Should().ContainSingle().Which.ToString().Should().Contain("UDP service has no check");
 
     private static ConfigurationResult<LoadBalancerOptions> Read(string keys) => ConfigurationErrorTests.ReadLoadBalancer(Head + keys);
 }

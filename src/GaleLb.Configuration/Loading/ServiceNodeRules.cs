@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Configuration.Schema;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
@@ -34,7 +35,15 @@ internal static class ServiceNodeRules
                 }
             }
 
-            if (definition.Scheduler == Scheduler.LeastLoad && (nodes.Any(definition.Includes) || sources.Any(s => IsFor(s, definition))))
+            bool hasNodes = nodes.Any(definition.Includes) || sources.Any(source => IsFor(source, definition));
+            if (hasNodes && definition is { Protocol: Protocol.Udp, HealthCheck: null })
+            {
+                service.Section.Warn(service.PortKey,
+                    "this UDP service has no check, so a node in [[nodes]] gets datagrams even if its server has stopped; expected a "
+                    + "service in [[services]] with a check, such as { type = \"udp\" }");
+            }
+
+            if (hasNodes && definition.Scheduler == Scheduler.LeastLoad)
             {
                 service.Section.Warn(LoadBalancerSchema.Services.Scheduler,
                     "\"least_load\" has no effect on the nodes in [[nodes]], because only gale-node reports load; expected "

@@ -12,10 +12,13 @@ using ServingStatus = GaleLb.Rpc.V1.ServingStatus;
 namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>The gRPC service for nodes. It receives heartbeats and answers each of them.</summary>
-internal sealed class NodeService(ClusterMachine machine, HeartbeatRegistry observations, NodeDeparture departure, LeaderContact contact)
+internal sealed class NodeService(
+    ClusterMachine machine, HeartbeatRegistry observations, NodeDeparture departure, LeaderContact contact, EarlierNodeWarnings earlier)
     : Rpc.V1.NodeService.NodeServiceBase
 {
     private readonly NodeConfig _config = new(machine);
+
+    public IEnumerable<string> Warnings => earlier.Warnings;
 
     public override Task<GetConfigResponse> GetConfig(GetConfigRequest request, ServerCallContext context)
     {
@@ -31,6 +34,7 @@ internal sealed class NodeService(ClusterMachine machine, HeartbeatRegistry obse
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, contact.Lost);
         IPAddress source = CallerAddress.Normalize(context.GetHttpContext().Connection.RemoteIpAddress)!;
         string? name = null;
+        GetConfigResponse? config = null;
         try
         {
             await foreach (HeartbeatRequest request in requests.ReadAllAsync(ended.Token))
@@ -38,7 +42,9 @@ internal sealed class NodeService(ClusterMachine machine, HeartbeatRegistry obse
                 Heartbeat heard = Validate(request, source, ref name);
                 observations.Hear(heard);
                 HeartbeatResponse answer = observations.Answer(heard, request.Sequence);
-                answer.ConfigVersion = _config.Current.ConfigVersion;
+                if (_config.Current is var current && !ReferenceEquals(current, config))
+                    earlier.Take(request, config = current);
+                answer.ConfigVersion = current.ConfigVersion;
                 departure.Complete(answer, heard);
                 // A write that is cancelled resets the stream, and its status is lost.
                 ended.Token.ThrowIfCancellationRequested();
@@ -48,6 +54,11 @@ internal sealed class NodeService(ClusterMachine machine, HeartbeatRegistry obse
         catch (OperationCanceledException)
         {
             throw context.CancellationToken.IsCancellationRequested ? Unavailable("this replica is stopping") : NoLeader();
+        }
+        finally
+        {
+            if (config is not null)
+                earlier.Forget(name!);
         }
     }
 

@@ -93,7 +93,7 @@ internal static class CheckPlan
         node.ServicePort != 0 && service is { TargetPortSet: true, Forwarding: "l4" } && !IsRange(service)
         && service.TargetPort != node.ServicePort;
 
-    private static int PortOf(NodeIdentityOptions node, ServiceConfig service) =>
+    public static int PortOf(NodeIdentityOptions node, ServiceConfig service) =>
         node.ServicePort != 0 && service is { TargetPortSet: false, Forwarding: "l4" } ? node.ServicePort : (int)service.TargetPort;
 
     // If this node has the service's own address, clients reach it there.

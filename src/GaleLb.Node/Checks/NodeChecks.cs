@@ -21,6 +21,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     // Kept when the ports change, so that services that are still checked in the same way keep their counts.
     private readonly ConsecutiveFailures _failures = new(options.HealthCheck.Fall, log);
     private readonly CheckSecrets _secrets = new(options.Security.SecretsDirectory);
+    private readonly ServerAdvice _advice = new(options, Listeners.Read, time);
     private ImmutableArray<PortTarget> _ports;
     private ImmutableArray<IPAddress> _own;
     private ImmutableArray<PortRange> _proxyPorts;
@@ -32,6 +33,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         IReadOnlyCollection<ServiceConfig> services, IPAddress own, CancellationToken cancellationToken)
     {
         HealthCheckOptions settings = options.HealthCheck;
+        _advice.Use(services, own);
         bool isFixed = settings.Http is not null || !settings.Exec.IsEmpty;
         ImmutableArray<PortTarget> ports = isFixed ? [] : CheckPlan.Ports(options, services, own);
         ImmutableArray<IPAddress> addresses = [own, .. NodeServiceAddresses.Wanted(options, services)];
@@ -67,7 +69,10 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
             _ => new PortServiceCheck(_ports, probe, _proxyPorts),
         };
         ImmutableArray<string> services = [.. _ports.Select(port => port.Service)];
-        return new Running(check, settings, time, result => _failures.Count(result, services), changed);
+        return new Running(check, settings, time, Count, changed);
+
+        ServiceReport Count(ServiceReport result) =>
+            _failures.Count(result, services) with { Warning = _advice.Find(passes: result.Detail.Length == 0) };
     }
 
     private sealed class Running : IAsyncDisposable

@@ -16,8 +16,14 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     /// <summary>Names the services and checks that the report is for, as the cluster's configuration does.</summary>
     public ulong ChecksIndex { get; init; }
 
+    /// <summary>What the operator should know although it is no failure; empty for nothing.</summary>
+    public string Warning { get; init; } = "";
+
+    /// <summary>The reason and the warning, as heartbeats and the log show them.</summary>
+    public string Text => Warning.Length == 0 ? Detail : $"warning: {Warning}{(Detail.Length > 0 ? "; " : "")}{Detail}";
+
     /// <summary>Whether two reports have the same state. The text of the reason is ignored.</summary>
     public bool IsAlike(ServiceReport other) =>
         Status == other.Status && NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining)
-        && ChecksIndex == other.ChecksIndex;
+        && ChecksIndex == other.ChecksIndex && Warning == other.Warning;
 }

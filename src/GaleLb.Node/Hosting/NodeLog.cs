@@ -28,7 +28,7 @@ internal sealed class NodeLog(TextWriter output, TimeProvider time)
     {
         string failing = now.NotServing.IsEmpty ? "" : $" but for {string.Join(", ", now.NotServing)}";
         string status = now.Status == ServingStatus.Serving ? $"serving{failing}" : "not serving";
-        string detail = now.Detail.Length > 0 ? $": {now.Detail}" : "";
+        string detail = now.Text.Length > 0 ? $": {now.Text}" : "";
         Write(before is null ? $"service check: {status}{detail}" : $"service check changed: {status}{detail}");
     }
 

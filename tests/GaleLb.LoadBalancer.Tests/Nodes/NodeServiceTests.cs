@@ -3,6 +3,7 @@ using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Services;
 using Grpc.Core;
 using RaftRole = GaleLb.Consensus.RaftRole;
 
@@ -110,6 +111,27 @@ public sealed class NodeServiceTests : IAsyncDisposable
 
         _requests.Complete();
         await stream.WaitAsync(Patience);
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 0)]
+    public async Task Heartbeat_ServiceGetsAnExtendedCheck_WarnsOfANodeOfAnEarlierRelease(bool isEarlier, int warnings)
+    {
+        Task stream = Open(From("10.98.2.101"));
+        Action<HeartbeatRequest>? release = isEarlier ? null : beat => beat.ChecksIndex = 0;
+        _side.Replica.Apply(new RaiseStateVersion(ServiceCheck.ExtendedVersionMin)).IsOk.Should().BeTrue();
+        await BeatAsync(Beat(1, release));
+        _side.Service.Warnings.Should().BeEmpty();
+
+        ServiceDefinition service = _side.State.Services["default"].Definition with { HealthCheck = new() { Type = CheckType.Tls } };
+        _side.Replica.Apply(new ReplaceService(service)).IsOk.Should().BeTrue();
+        await BeatAsync(Beat(2, release));
+
+        _side.Service.Warnings.Should().HaveCount(warnings);
+        _requests.Complete();
+        await stream.WaitAsync(Patience);
+        _side.Service.Warnings.Should().BeEmpty();
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.Node.Checks;
 using GaleLb.Node.Tests.Support;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Services;
 
 namespace GaleLb.Node.Tests.Checks;
 
@@ -140,6 +141,29 @@ public sealed class CheckPlanTests
         NodeOptions options = TestOptions.Create() with { Forwarding = new NodeForwardingOptions { Mode = mode } };
 
         CheckPlan.Ports(options, [service], NodeOne).Should().Equal(new PortTarget("web", new IPEndPoint(IPAddress.Parse(expected), 80)));
+    }
+
+    [Theory]
+    [InlineData("udp", false)]
+    [InlineData("tcp", true)]
+    public void Ports_ExtendedCheck_ReplacesItsSubstitute(string protocol, bool asksByTcp)
+    {
+        ServiceConfig service = new()
+        {
+            Name = "dns",
+            Protocol = protocol,
+            TargetPort = 53,
+            Forwarding = "l4",
+            Check = new CheckConfig { Type = "tcp", Port = 80 },
+            ExtendedCheck = new CheckConfig { Type = "dns", Query = "a.test", QueryType = 6 },
+        };
+
+        PortTarget target = CheckPlan.Ports(TestOptions.Create(servicePort: 5353), [service], NodeOne).Single();
+
+        (target.EndPoint.Port, target.AsksByTcp, target.Check.Type, target.Check.Query, target.Check.QueryTypeName)
+            .Should().Be((5353, asksByTcp, CheckType.Dns, "a.test", "SOA"));
+        service.ExtendedCheck.Type = "of a later release";
+        CheckPlan.Ports(TestOptions.Create(), [service], NodeOne).Single().EndPoint.Port.Should().Be(80);
     }
 
     [Fact]

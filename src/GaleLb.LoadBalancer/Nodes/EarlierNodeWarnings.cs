@@ -1,0 +1,51 @@
+using GaleLb.Rpc.V1;
+
+namespace GaleLb.LoadBalancer.Nodes;
+
+/// <summary>
+/// Warns of the nodes at this replica that run only the substitute of an extended check. They are those whose heartbeats lack checks_index,
+/// which came with the same release. Thread-safe.
+/// </summary>
+internal sealed class EarlierNodeWarnings(ILogger<EarlierNodeWarnings> log)
+{
+    private const int WarningsMax = 8;
+
+    private readonly Lock _gate = new();
+    private readonly SortedDictionary<string, string> _byNode = new(StringComparer.Ordinal);
+
+    public IEnumerable<string> Warnings
+    {
+        get
+        {
+            lock (_gate)
+                return [.. _byNode.Values.Take(WarningsMax)];
+        }
+    }
+
+    /// <summary>Looks at the first heartbeat of a stream, or at the first after a change of the configuration.</summary>
+    public void Take(HeartbeatRequest heartbeat, GetConfigResponse config)
+    {
+        ServiceConfig? service = heartbeat.HasChecksIndex ? null : config.Services.FirstOrDefault(
+            s => s.ExtendedCheck is not null && (heartbeat.Services.Count == 0 || heartbeat.Services.Contains(s.Name)));
+        if (service is null)
+        {
+            Forget(heartbeat.Node);
+            return;
+        }
+
+        string warning = $"Node {heartbeat.Node} runs an earlier release, which does not know the check of service {service.Name}. "
+            + "Unless it has a check of its own, it runs a weaker one. Upgrade it.";
+        lock (_gate)
+        {
+            if (_byNode.GetValueOrDefault(heartbeat.Node) != warning)
+                log.LogWarning("{Warning}", warning);
+            _byNode[heartbeat.Node] = warning;
+        }
+    }
+
+    public void Forget(string node)
+    {
+        lock (_gate)
+            _byNode.Remove(node);
+    }
+}
