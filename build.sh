@@ -39,6 +39,9 @@ usage: ./build.sh VERB [arguments]
                                 over cards, by QEMU
   bench NAME [--quick] [--json FILE]
                                 a benchmark; --quick: only to see that it works
+  guides [NAME...] [--config FILE]
+                                the files of configs/examples with real servers, beside HAProxy; gets its packages itself; needs root.
+                                --config: another lb.toml for one guide
   sim [--seeds N] [--seed S]    the deterministic simulator of address leases; sim --help lists all options
   soak [MINUTES] [SEED]         real processes to which something happens all the time, beside connections that are held; needs root
   upgrade [COMMIT]              rolling upgrades under load from the last release, or from COMMIT, which it builds; needs root
@@ -300,11 +303,18 @@ install_bird() {
 	step "BIRD" deps-bird unpack "$directory" bird2 ./usr/sbin/bird
 }
 
+# The short case of the guides.
+install_redis() {
+	if [[ -d .build/bench/guide-redis ]] || ((EUID != 0)); then return; fi
+	step "Redis" deps-redis e2e/guides/run.sh redis --unpack
+}
+
 install_all() {
 	install_deps test
 	install_validator
 	install_promtool
 	install_bird
+	install_redis
 }
 
 verb_deps() {
@@ -758,6 +768,13 @@ verb_demo() {
 	spawn e2e/demo.sh "${once[@]}"
 }
 
+verb_guides() {
+	need_root guides
+	install_deps demo
+	build_all release
+	spawn e2e/guides/run.sh "$@"
+}
+
 verb_sim() {
 	step "simulator" build-sim dotnet build tests/GaleLb.State.Tests -c Release -v quiet
 	# Whoever repeats a run needs the code it ran: a seed means nothing without it.
@@ -815,7 +832,8 @@ verb_clean() {
 	if ((EUID == 0)); then
 		local prefix
 		release_disks
-		for prefix in "$GALE_DEMO_PREFIX" "$GALE_E2E_PREFIX" "${GALE_BENCH_PREFIX:-galebench-}" "${GALE_TUTORIAL_PREFIX:-galetutorial-}" galedp-; do
+		for prefix in "$GALE_DEMO_PREFIX" "$GALE_E2E_PREFIX" "${GALE_BENCH_PREFIX:-galebench-}" "${GALE_TUTORIAL_PREFIX:-galetutorial-}" \
+			"${GALE_GUIDES_PREFIX:-galeguides-}" galedp-; do
 			e2e/topology.sh -p "$prefix" down
 		done
 		if [[ -d .build/hosts ]]; then e2e/hosts/systemd.sh down; fi
@@ -834,7 +852,7 @@ trap leave EXIT
 trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
-deps | build | package | check | test | paused | nightly | demo | e2e | kernels | bench | sim | soak | upgrade | fuzz | fmt | clean)
+deps | build | package | check | test | paused | nightly | demo | e2e | kernels | bench | guides | sim | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
 help | -h | --help) usage ;;

@@ -1,0 +1,140 @@
+"""The two sides of a comparison: three replicas of GaleLB, and HAProxy."""
+
+import csv
+import http.client
+import json
+import pathlib
+import re
+import socket
+from typing import Any
+
+from lab import ROOT, Lab, Stuck, wait
+
+OTHERS = pathlib.Path(__file__).parent / "others"
+Endpoint = tuple[str, int]
+
+
+def request(host: str, port: int, path: str, method: str = "GET", body: str | None = None) -> tuple[int, str]:
+    """Returns the status and the body of an HTTP response."""
+    connection = http.client.HTTPConnection(host, port, timeout=10)
+    try:
+        connection.request(method, path, body)
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    except http.client.HTTPException as error:
+        raise OSError(repr(error)) from error
+    finally:
+        connection.close()
+
+
+def seconds(duration: str) -> float:
+    units = {"ms": 0.001, "s": 1, "m": 60, "h": 3600}
+    return sum(int(number) * units[unit] for number, unit in re.findall(r"(\d+)(ms|s|m|h)", duration))
+
+
+class Balancer:
+    """Runs on the machines lb-N with these numbers."""
+
+    def __init__(self, lab: Lab, name: str, machines: tuple[int, ...]) -> None:
+        self.lab, self.name, self.machines = lab, name, machines
+        self.public = [f"10.98.1.{n}" for n in machines]
+        self.private = [f"10.98.2.{n}" for n in machines]
+
+    def in_use(self, port: int, machine: int) -> set[Endpoint]:
+        """Returns the servers to which a machine sends new TCP connections of a port."""
+        raise NotImplementedError
+
+    def addresses_in_use(self, port: int) -> set[str]:
+        """Returns the addresses of the servers that any machine uses."""
+        return {address for n in self.machines for address, _ in self.in_use(port, n)}
+
+    def wait_for(self, port: int, *servers: str) -> None:
+        wait(f"{self.name} uses {', '.join(servers)} for port {port}",
+             lambda: all({address for address, _ in self.in_use(port, n)} == set(servers) for n in self.machines))
+
+
+class Gale(Balancer):
+    def __init__(self, lab: Lab, config: pathlib.Path) -> None:
+        super().__init__(lab, "GaleLB", (1, 2, 3))
+        self.config = config
+
+    def start(self) -> None:
+        replicas = ", ".join(f'{{ ip = "{address}", port = 9090 }}' for address in self.private)
+        text = self.config.read_text()
+        for pattern, value in (
+                (r'^(net_interface_private *= *)".*?"', '"priv"'),
+                (r'^(net_interface_public *= *)".*?"', '"pub"'),
+                (r"^(addresses *= *)\[\s*\{[^]]*]", f"[{replicas}]")):
+            text = re.sub(pattern, rf"\g<1>{value}", text, flags=re.MULTILINE)
+        file = self.lab.install("/etc/gale-lb/lb.toml", text)
+        # Each replica has the default directories to itself.
+        mounts = 'mount -t tmpfs data /var/lib && mount -t bpf bpf /sys/fs/bpf && exec "$@"'
+        processes = [
+            self.lab.start(f"lb-{n}", f"lb-{n}", "unshare", "--mount", "sh", "-c", mounts, "sh", ROOT / "bin/gale-lb", "--config", file)
+            for n in self.machines]
+
+        def ready() -> bool:
+            if any(process.poll() is not None for process in processes):
+                raise Stuck(f"gale-lb runs with {self.config}:\n{(self.lab.logs / 'lb-1.log').read_text()}")
+            return all(request(address, 5555, "/readyz")[0] == 200 for address in self.private)
+
+        wait("all replicas are ready", ready)
+
+    def get(self, path: str, machine: int = 1) -> Any:
+        status, body = request(f"10.98.2.{machine}", 5555, f"/api/v1/{path}?consistency=local")
+        if status != 200:
+            raise OSError(f"{path}: {status} {body}")
+        return json.loads(body)
+
+    def service(self, port: int, protocol: str = "tcp") -> Any:
+        for service in self.get("services")["services"]:
+            if (service["port"], service["protocol"]) == (port, protocol):
+                return service
+        raise OSError(f"no service has {protocol} port {port}")
+
+    def in_use(self, port: int, machine: int, protocol: str = "tcp") -> set[Endpoint]:
+        shares = self.get(f"services/{self.service(port, protocol)['name']}/ring", machine)["shares"]
+        names = {share["node"] for share in shares if share["slots"]}
+        return {(node["address"], node["port"]) for node in self.get("nodes", machine)["nodes"] if node["id"] in names}
+
+    def check_interval(self, port: int) -> float:
+        return seconds(self.service(port)["check"]["interval"])
+
+    def time_to_notice(self, port: int) -> float:
+        """Returns the longest time that the check of a service needs to fail, plus a second for the replicas to agree."""
+        check = self.service(port)["check"]
+        return seconds(check["interval"]) * int(check["fall"]) + seconds(check["timeout"]) + 1
+
+    def galectl(self, *command: str) -> str:
+        return self.lab.on("lb-1", ROOT / "bin/galectl", *command)
+
+    def save_state(self) -> None:
+        for path in ("status", "nodes", "services", "events"):
+            try:
+                text = json.dumps(self.get(path), indent=1)
+            except OSError as error:
+                text = json.dumps(str(error))
+            (self.lab.logs / f"{path}.json").write_text(text)
+
+
+class HAProxy(Balancer):
+    def __init__(self, lab: Lab, guide: str, machines: tuple[int, ...] = (4,), name: str = "HAProxy") -> None:
+        super().__init__(lab, name, machines)
+        self.config = OTHERS / f"{guide}.cfg"
+
+    def start(self) -> None:
+        for n in self.machines:
+            settings = f"global\n    stats socket {self.lab.data}/haproxy-{n}.sock level admin\n    maxconn 1000\n"
+            own = self.lab.install(f"haproxy-{n}.cfg", settings)
+            self.lab.start(f"lb-{n}", f"haproxy-{n}", "haproxy", "-db", "-f", own, "-f", self.config)
+
+    def in_use(self, port: int, machine: int) -> set[Endpoint]:
+        """Does not know of stick tables."""
+        section = re.findall(rf"^listen (\S+)\n +bind :{port}$", self.config.read_text(), re.MULTILINE)[0]
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.connect(f"{self.lab.data}/haproxy-{machine}.sock")
+            connection.sendall(b"show stat -1 4 -1\n")
+            with connection.makefile() as answer:
+                rows = [row for row in csv.DictReader(answer) if row["# pxname"] == section and row["status"].startswith("UP")]
+        active = [row for row in rows if row["act"] == "1"] or rows[:1]
+        return {(address, int(number)) for address, _, number in (row["addr"].rpartition(":") for row in active)}

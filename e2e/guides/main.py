@@ -1,0 +1,51 @@
+"""Runs one guide and prints its results. run.sh starts it, and describes the options."""
+
+import argparse
+import importlib
+import pathlib
+import shutil
+import signal
+import sys
+
+from balancers import Gale
+from lab import ROOT, Lab, Stuck
+from report import Report
+
+
+def main() -> int:
+    usage = argparse.ArgumentParser(description=__doc__)
+    usage.add_argument("name")
+    usage.add_argument("--prefix", required=True)
+    usage.add_argument("--usr", type=pathlib.Path, required=True)
+    usage.add_argument("--config", type=pathlib.Path)
+    usage.add_argument("--json", type=pathlib.Path)
+    usage.add_argument("--quick", action="store_true")
+    options = usage.parse_args()
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+
+    logs = ROOT / ".build/guides" / options.name
+    if logs.exists():
+        shutil.rmtree(logs)
+    logs.mkdir(parents=True)
+    print(f"\n{options.name}", flush=True)
+    report = Report()
+    with Lab(options.prefix, options.usr, logs) as lab:
+        # The clients' libraries exist only now, with the packages over /usr.
+        importlib.invalidate_caches()
+        scenario = importlib.import_module(f"scenarios.{options.name}")
+        gale = Gale(lab, options.config or ROOT / f"configs/examples/{options.name}.toml")
+        try:
+            (scenario.run_quickly if options.quick else scenario.run)(lab, gale, report)
+        except Stuck as stuck:
+            report.require(str(stuck), False)
+        finally:
+            gale.save_state()
+    report.print()
+    if options.json:
+        report.write(options.json)
+    if not report.passed:
+        print(f"  The logs are in {logs.relative_to(ROOT)}.")
+    return 0 if report.passed else 1
+
+
+sys.exit(main())

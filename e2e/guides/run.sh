@@ -1,0 +1,99 @@
+#!/usr/bin/env bash
+# e2e/guides/run.sh - runs the files of configs/examples with real servers, beside HAProxy. Needs root.
+#
+#   run.sh [NAME...] [--config FILE] [--quick] [--json FILE] [--unpack]
+#
+# NAME is a page of docs/guides: postgresql, redis, galera, nginx, unbound, mosquitto or consul. The default is all of them.
+# Three replicas get configs/examples/NAME.toml with their own interfaces and addresses. HAProxy gets e2e/guides/others/NAME.cfg.
+# Both have their own clients and share the servers. Logs stay in .build/guides/NAME.
+#
+# --config FILE  another lb.toml for one guide, with the same ports and servers
+# --quick        for redis: without Sentinel and HAProxy, and without limits of time
+# --json FILE    writes the figures of one guide to a file
+# --unpack       only gets the packages
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+source "$root/bench/packages.sh"
+
+readonly all=(postgresql redis galera nginx unbound mosquitto consul)
+declare -rA packages=(
+	[postgresql]="patroni postgresql etcd-server python3-psycopg2 python3-dnspython"
+	[redis]="redis-server python3-redis"
+	[galera]="mariadb-server galera-4 python3-pymysql"
+	[nginx]="nginx"
+	[unbound]="unbound python3-dnspython"
+	[mosquitto]="mosquitto"
+	[consul]="nginx"
+)
+
+die() { # STATUS MESSAGE
+	echo "guides: $2" >&2
+	exit "$1"
+}
+
+names=() options=() unpack=false
+while (($#)); do
+	case $1 in
+	--config | --json)
+		[[ -n ${2:-} ]] || die 2 "$1 needs a file"
+		[[ $1 == --json || -f $2 ]] || die 2 "--config: there is no file $2"
+		options+=("$1" "$(realpath -m "$2")")
+		shift
+		;;
+	--quick) options+=(--quick) ;;
+	--unpack) unpack=true ;;
+	-*) die 2 "unknown option $1; --config, --quick, --json and --unpack are known" ;;
+	*)
+		[[ -n $1 && -n ${packages[$1]:-} ]] || die 2 "there is no guide $1; names: ${all[*]}"
+		names+=("$1")
+		;;
+	esac
+	shift
+done
+((${#options[@]} == 0 || ${#names[@]} == 1)) || die 2 "${options[0]} needs the name of one guide"
+[[ " ${options[*]} " != *" --quick "* || ${names[0]} == redis ]] || die 2 "--quick is only for redis"
+((${#names[@]})) || names=("${all[@]}")
+((EUID == 0)) || die 1 "needs root, for network namespaces: sudo ./build.sh guides"
+cd "$root"
+
+# get NAME : unpacks the packages of a guide, and prints the directory that the run lays over /usr.
+get() {
+	local directory top
+	# shellcheck disable=SC2086 # several names
+	directory=$(unpack_packages "guide-$1" haproxy ${packages[$1]}) || return
+	# Debian 12 still has packages with files in /lib, which is a link to /usr/lib.
+	for top in bin sbin lib; do
+		if [[ -d $directory/$top ]]; then cp -alf "$directory/$top" "$directory/usr/" && rm -r "${directory:?}/$top"; fi
+	done
+	echo "$directory/usr"
+}
+
+# Debian has no Consul.
+find_consul() {
+	local directory=$root/.build/consul
+	command -v consul >/dev/null && return
+	if [[ ! -x $directory/bin/consul ]]; then
+		command -v micromamba >/dev/null || return 1
+		micromamba create --yes --quiet --prefix "$directory" --channel conda-forge consul >"$directory.log" 2>&1 ||
+			die 1 "micromamba could not install Consul; see .build/consul.log"
+	fi
+	PATH+=:$directory/bin
+}
+
+prefix=${GALE_GUIDES_PREFIX:-galeguides-} passed=0 failed=0 skipped=0
+if ! $unpack; then trap 'e2e/topology.sh -p "$prefix" down' EXIT; fi
+trap 'exit 130' INT TERM
+for name in "${names[@]}"; do
+	usr=$(get "$name")
+	if $unpack; then continue; fi
+	if [[ $name == consul ]] && ! find_consul; then
+		echo "consul: skipped: put consul into PATH, or micromamba, which gets it from conda-forge"
+		skipped=$((skipped + 1))
+	elif PATH=$PATH:/usr/sbin /usr/bin/python3 -B e2e/guides/main.py "$name" --prefix "$prefix" --usr "$usr" "${options[@]}"; then
+		passed=$((passed + 1))
+	else
+		failed=$((failed + 1))
+	fi
+done
+$unpack || echo "$passed passed, $failed failed, $skipped skipped"
+((failed == 0))

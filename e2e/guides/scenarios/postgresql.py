@@ -1,0 +1,117 @@
+"""PostgreSQL with Patroni: a switchover, and then the primary's machine dies."""
+
+import contextlib
+import glob
+import time
+from collections.abc import Iterator
+
+import psycopg2
+import psycopg2.errors
+from balancers import Gale, HAProxy, request
+from clients import Clients
+from lab import AUXILIARY, NOBODY, SERVERS, Lab, call, node, wait
+from report import Report
+
+WRITE, READ = 5000, 5001
+HAPROXY_INTERVAL = 3
+PATRONI = """
+scope: guide
+name: db-{n}
+restapi: {{listen: "{address}:8008", connect_address: "{address}:8008"}}
+etcd3: {{host: "{etcd}:2379"}}
+bootstrap:
+  dcs: {{ttl: 30, loop_wait: 10, retry_timeout: 10, postgresql: {{use_pg_rewind: true}}}}
+  initdb: [{{encoding: UTF8}}, {{locale: C.UTF-8}}, data-checksums]
+postgresql:
+  listen: "{address}:5432"
+  connect_address: "{address}:5432"
+  data_dir: {data}/data
+  bin_dir: {programs}
+  pgpass: {data}/pgpass
+  pg_hba: [local all all trust, host all all 10.98.0.0/16 trust, host replication all 10.98.0.0/16 trust]
+  authentication: {{superuser: {{username: postgres}}, replication: {{username: replicator}}}}
+  parameters: {{unix_socket_directories: {data}}}
+"""
+
+
+def session(address: str, port: int, statement: str) -> Iterator[str]:
+    """Has no timeout for statements: the balancer must end a connection to a dead machine."""
+    with contextlib.closing(psycopg2.connect(host=address, port=port, user="postgres", connect_timeout=2)) as connection:
+        connection.autocommit = True
+        while True:
+            with connection.cursor() as cursor:
+                try:
+                    cursor.execute(statement)
+                    yield cursor.fetchall()[0][0]
+                except psycopg2.errors.ReadOnlySqlTransaction:
+                    yield "standby"
+
+
+def write(address: str) -> Iterator[str]:
+    return session(address, WRITE, "INSERT INTO written VALUES (now()) RETURNING 'primary'")
+
+
+def read(address: str) -> Iterator[str]:
+    return session(address, READ, "SELECT CASE WHEN pg_is_in_recovery() THEN 'standby' ELSE 'primary' END")
+
+
+def having(role: str, servers: set[int]) -> list[int]:
+    return [n for n in sorted(servers) if request(node(n), 8008, f"/{role}")[0] == 200]
+
+
+def wait_for_roles(servers: set[int], former: int = 0) -> int:
+    """Returns the primary once all others follow it."""
+    primary = wait("Patroni chooses a primary", lambda: having("primary", servers - {former}))[0]
+    wait("the other servers are standbys", lambda: set(having("replica", servers)) == servers - {primary})
+    return primary
+
+
+def start_servers(lab: Lab) -> None:
+    etcd = f"http://{node(AUXILIARY)}:2379"
+    lab.start(f"node-{AUXILIARY}", "etcd", "etcd", "--data-dir", lab.data / "etcd", "--log-level", "error",
+              "--listen-client-urls", etcd, "--advertise-client-urls", etcd, "--listen-peer-urls", "http://127.0.0.1:2380")
+    programs = max(glob.glob("/usr/lib/postgresql/*/bin"))
+    for n in SERVERS:
+        text = PATRONI.format(n=n, address=node(n), etcd=node(AUXILIARY), data=lab.directory_of_nobody(f"db-{n}"), programs=programs)
+        lab.start(f"node-{n}", f"db-{n}", *NOBODY, "patroni", lab.install(f"db-{n}.yml", text))
+
+
+def run(lab: Lab, gale: Gale, report: Report) -> None:
+    start_servers(lab)
+    alive = set(SERVERS)
+    primary = wait_for_roles(alive)
+    next(session(node(primary), 5432, "CREATE TABLE written (at timestamptz); SELECT ''"))
+    haproxy = HAProxy(lab, "postgresql")
+    haproxy.start()
+    gale.start()
+
+    def wait_for_balancers() -> None:
+        for balancer in (gale, haproxy):
+            balancer.wait_for(WRITE, node(primary))
+            balancer.wait_for(READ, *(node(n) for n in alive - {primary}))
+
+    wait_for_balancers()
+    writers = [Clients(balancer, write) for balancer in (gale, haproxy)]
+    readers = [Clients(balancer, read, count=6, pause=0.2) for balancer in (gale, haproxy)]
+    for clients in writers:
+        clients.wait_for("primary")
+    # With equal intervals, chance decides whose check comes first.
+    interval = gale.check_interval(WRITE)
+    allowance = interval if interval >= HAPROXY_INTERVAL else 0
+
+    for event in ("switchover", "the primary dies"):
+        began = lab.say(event)
+        if event == "switchover":
+            call("patronictl", "-c", lab.data / "db-1.yml", "switchover", "guide", "--force")
+        else:
+            lab.power_off(primary)
+            alive.remove(primary)
+        primary = wait_for_roles(alive, former=primary)
+        wait_for_balancers()
+        time.sleep(5)
+        pauses = {clients.name: clients.longest_pause(["primary"], began) for clients in writers}
+        report.figure(f"{event}: writers pause, s", pauses)
+        report.figure(f"{event}: writers left on a standby", {each.name: sum(c.last() == "standby" for c in each) for each in writers})
+        report.require(f"{event}: all connections of the write port are on the primary", writers[0].answers() == {"primary"})
+        report.require(f"{event}: all connections of the read port are on standbys", readers[0].answers() == {"standby"})
+        report.require(f"{event}: writers pause no longer than with HAProxy", pauses[gale.name] <= pauses[haproxy.name] + allowance)
