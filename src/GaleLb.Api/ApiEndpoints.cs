@@ -218,7 +218,7 @@ public static class ApiEndpoints
         "GET", "/api/v1/config/export", "What is in effect, as an lb.toml with the own sections of this replica. Groups are left out.")
     {
         MediaType = "application/toml",
-        Parameters = [Consistency],
+        Parameters = [Consistency, NameOf("group", "The services and nodes of this group instead.")],
     };
 
     public static ApiEndpoint ApplyConfig { get; } = Order(
@@ -234,6 +234,17 @@ public static class ApiEndpoints
             new("prune", "true: also remove the services and nodes that commands have added.", ParameterType.Flag) { Default = "false" },
         ],
     };
+
+    public static ApiEndpoint Groups { get; } = Read<GroupsDocument>("/api/v1/groups", "The owners of services and nodes.", Consistency);
+
+    public static ApiEndpoint Group { get; } = Read<GroupDocument>(
+        "/api/v1/groups/{name}", "One group, with its ETag.", Consistency, IfNoneMatch);
+
+    public static ApiEndpoint ReplaceGroup { get; } = Order(
+        "PUT", "/api/v1/groups/{name}", "Create a group or replace all its services and nodes, with one log entry.", typeof(GroupRequest));
+
+    public static ApiEndpoint RemoveGroup { get; } = Order(
+        "DELETE", "/api/v1/groups/{name}", "Remove a group with its services and nodes.");
 
     public static ApiEndpoint StageConfig { get; } = Order(
         "PUT",

@@ -51,6 +51,12 @@ public sealed record ClusterState
 
     public LogIndex MemberFilesLastChange { get; init; }
 
+    public ImmutableSortedDictionary<string, GroupRecord> Groups { get; init; } =
+        ImmutableSortedDictionary.Create<string, GroupRecord>(StringComparer.Ordinal);
+
+    /// <summary>The sources of nodes: those of the files, and those of groups.</summary>
+    public IEnumerable<NodeSource> Sources => Baseline.Sources.Concat(Groups.Values.SelectMany(group => group.Sources));
+
     public ImmutableSortedDictionary<string, ServiceRecord> Services { get; init; } =
         ImmutableSortedDictionary.Create<string, ServiceRecord>(StringComparer.Ordinal);
 
@@ -145,6 +151,16 @@ public sealed record ClusterState
     /// Whether all events after <paramref name="index"/> are still stored. The events of the oldest stored entry may be incomplete.
     /// </summary>
     public bool HasAllEventsAfter(LogIndex index) => Events.Count < EventsMax || index >= Events[0].Index;
+
+    /// <summary>Returns the group whose definitions a request about one service or node would change; null if there is none.</summary>
+    public GroupRecord? GroupChangedBy(Command command) => command switch
+    {
+        ReplaceService or RemoveService when FindService(((ServiceOrder)command).Service) is { } service =>
+            Groups.GetValueOrDefault(service.Definition.Group),
+        DefineNode or RemoveNode when FindNode(((NodeOrder)command).Node)?.Definition is { } node =>
+            Groups.GetValueOrDefault(node.Group) is { } group && !group.Sources.AnyOwns(node) ? group : null,
+        _ => null,
+    };
 
     public ServiceRecord? FindService(string name) => Services.GetValueOrDefault(name);
 

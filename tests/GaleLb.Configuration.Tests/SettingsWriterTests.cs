@@ -162,7 +162,8 @@ public sealed class SettingsWriterTests
         LoadBalancerOptions plain = Read(Own + "[[nodes]]\nname = 'a'\nip = '10.0.0.9'\n[[nodes]]\nname = 'b'\nfile = '/b'\n");
         object usual = Parts(plain).Append(ServiceCheck.Default).First(type.IsInstanceOfType);
 
-        type.GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(property => property.CanWrite)
+        type.GetProperties(BindingFlags.Public | BindingFlags.Instance)
+            .Where(property => property.CanWrite && property.Name != nameof(ServiceDefinition.Group))
             .Where(property => Parts(Sample).Where(type.IsInstanceOfType).All(part => Text(property, part) == Text(property, usual)))
             .Select(property => property.Name).Should().BeEmpty();
 
@@ -204,7 +205,7 @@ public sealed class SettingsWriterTests
             state = Apply(state, new RaiseStateVersion(ClusterState.StateVersionMax));
             for (int step = 0; step < 24; step++)
             {
-                state = Apply(state, Any(random));
+                state = Apply(state, Any(random, state));
                 string text = SettingsWriter.Write(SettingsInEffect.Of(state), Sample);
                 ApplySettings apply = new(Read(text).ToClusterSettings(), [], Prune: random.Next(2) == 0, Force: false);
                 (ClusterState after, CommandAnswer answer) = CommandRules.Apply(state, state.AppliedIndex.Next(), new(apply));
@@ -251,7 +252,7 @@ public sealed class SettingsWriterTests
     }
 
     /// <summary>Returns a command, which the state may refuse. Some have values that no file can have.</summary>
-    private static Command Any(Random random)
+    private static Command Any(Random random, ClusterState state)
     {
         string name = random.GetItems(["web", "media", "cache", "other"], 1)[0];
         ServiceDefinition service = random.Next(5) switch
@@ -262,8 +263,10 @@ public sealed class SettingsWriterTests
         };
         byte host = (byte)random.Next(1, 6);
         IPAddress address = new([10, 0, 0, host]);
-        return random.Next(10) switch
+        ClusterSettings owned = new(new NodeHealthSettings(), [service]) { Nodes = [new NodeDefinition($"g-{host}", address, 0, 100, [])] };
+        return random.Next(11) switch
         {
+            10 => ChangeGroup.To(owned, new HashSet<string>(), state, "team", request: 0, force: true),
             0 => new ApplySettings(Sample.ToClusterSettings(), [], Prune: false, Force: true),
             1 or 2 => new AddService(service),
             3 => new ReplaceService(service),

@@ -16,6 +16,7 @@ namespace GaleLb.Cli.Api;
 [JsonSerializable(typeof(BlacklistDocument))]
 [JsonSerializable(typeof(ServicesDocument))]
 [JsonSerializable(typeof(ConfigDocument))]
+[JsonSerializable(typeof(GroupsDocument))]
 [JsonSerializable(typeof(RingDocument))]
 [JsonSerializable(typeof(EventsDocument))]
 [JsonSerializable(typeof(PacketDocument))]

@@ -14,13 +14,20 @@ internal static class ApplyCommand
     {
         Argument<FileInfo> file = new("FILE") { Description = "An lb.toml, or only its [node_health], [[services]] and [[nodes]]" };
         Option<bool> prune = new("--prune") { Description = "Also remove the services and nodes that commands have added" };
-        Command command = new("apply", "Make the cluster's services, nodes and health settings those of a file") { file, prune };
+        Option<string?> group = new("--group") { Description = "Replace the services and nodes of this group instead", HelpName = "NAME" };
+        Command command = new("apply", "Make the cluster's services, nodes and health settings those of a file") { file, prune, group };
         OrderOptions order = new(globals.Environment);
         order.AddTo(command);
         return globals.Handle(command, async (call, parsed, cancellation) =>
         {
             string path = parsed.GetRequiredValue(file).ToString();
-            ApiRequest request = new(HttpMethod.Put, parsed.GetValue(prune) ? "config?prune=true" : "config")
+            string resource = (parsed.GetValue(group), parsed.GetValue(prune)) switch
+            {
+                (null, var prunes) => prunes ? "config?prune=true" : "config",
+                ({ } name, false) => GroupsCommand.PathOf(name),
+                _ => throw new UsageException("--prune is not for --group: a group always loses what its file does not have"),
+            };
+            ApiRequest request = new(HttpMethod.Put, resource)
             {
                 Body = Read(path),
                 ContentType = "application/toml",

@@ -24,8 +24,9 @@ internal static class ConfigCommand
     private static Command Export(GlobalOptions globals)
     {
         Option<bool> local = LocalRead.Option();
+        Option<string?> group = new("--group") { Description = "Print the services and nodes of this group instead", HelpName = "NAME" };
         return globals.Handle(
-            new Command("export", "Print what is in effect as a configuration file, with what commands have added") { local },
+            new Command("export", "Print what is in effect as a configuration file, with what commands have added") { local, group },
             async (call, parsed, cancellation) =>
             {
                 if (call.IsJson)
@@ -33,7 +34,9 @@ internal static class ConfigCommand
                     throw new UsageException("-o json: config export prints TOML; galectl state has JSON");
                 }
 
-                byte[] file = await call.Api.GetAsync($"config/export{LocalRead.Query(parsed.GetValue(local))}", cancellation);
+                string query = LocalRead.Query(parsed.GetValue(local));
+                query += parsed.GetValue(group) is { } name ? $"{(query.Length > 0 ? '&' : '?')}group={Uri.EscapeDataString(name)}" : "";
+                byte[] file = await call.Api.GetAsync($"config/export{query}", cancellation);
                 foreach (string line in Encoding.UTF8.GetString(file).TrimEnd('\n').Split('\n'))
                 {
                     call.Output.WriteLine(line);

@@ -177,7 +177,8 @@ internal sealed class GlobalOptions
             string token = File.ReadLines(file).Select(l => l.Trim()).FirstOrDefault(l => l.Length > 0 && l[0] != '#')
                 ?? throw new UsageException($"{source}: {file} contains no token; expected one line with a token");
             // In the token file of a replica, a role may precede the token.
-            if (token.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is ["read" or "order", var bare])
+            if (token.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is [var role, var bare]
+                && (role is "read" or "order" || role.StartsWith("group:", StringComparison.Ordinal)))
             {
                 token = bare;
             }

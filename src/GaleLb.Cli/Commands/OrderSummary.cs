@@ -25,6 +25,7 @@ internal static class OrderSummary
             ("DELETE", ["blacklist", var name]) => $"lifted the ban of node {name}",
             ("POST", ["blocks"]) => $"blocked {Field("cidr")}{Duration()}",
             ("DELETE", ["blocks", var network]) => $"unblocked {network}",
+            ("DELETE", ["groups", var name]) => $"removed group {name}",
             ("PUT", ["config", "staged"]) => "staged the file",
             ("DELETE", ["config", "staged"]) => "withdrew the staged file",
             _ => null,

@@ -42,8 +42,12 @@ public sealed record NodeIdentityOptions
     /// <summary>How many connections each replica opens to the node at most; 0 for no limit.</summary>
     public int MaxConnections { get; init; }
 
-    /// <summary>Empty for all services.</summary>
+    /// <summary>Empty for all services outside of groups.</summary>
     public ImmutableArray<string> Services { get; init; } = [];
+
+    /// <summary>Whether the node serves a service.</summary>
+    /// <param name="group">The owner of the service; empty for none.</param>
+    public bool IsFor(string service, string group) => Services.IsEmpty ? group.Length == 0 : Services.Contains(service);
 }
 
 /// <summary>

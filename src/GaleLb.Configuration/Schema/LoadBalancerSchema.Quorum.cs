@@ -72,7 +72,8 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<string?> ApiTokenFile = Section.Key("api_token_file", TextKinds.OptionalFilePath, "none",
             (o, v) => o with { ApiTokenFile = v },
             "File with the bearer tokens of the REST API, one per line. `read TOKEN` allows read requests, `order TOKEN` or `TOKEN` "
-            + "alone also allows changes. `#` starts a comment. Without this key, only callers on loopback can make changes.");
+            + "alone also allows changes, and `group:NAME TOKEN` those of one group. "
+            + "`#` starts a comment. Without this key, only callers on loopback can make changes.");
 
         public static readonly ConfigurationKey<string?> NodeTokenFile = Section.Key("node_token_file", TextKinds.OptionalFilePath, "none",
             (o, v) => o with { NodeTokenFile = v },

@@ -37,8 +37,8 @@ internal sealed class PortConflicts
             if (!everywhere.TryGetValue(service.TargetPort, out NodeRecord[]? nodes))
                 everywhere.Add(service.TargetPort, nodes = [.. naming[true].Where(n => n.Port != service.TargetPort)]);
             NodeRecord[] chosen = [.. naming[false].Where(n => IsConflict(n, service))];
-            if (!service.Nodes.IsEmpty)
-                nodes = [.. nodes.Where(n => service.Admits(n.Name))];
+            if (!service.Nodes.IsEmpty || !state.Groups.IsEmpty)
+                nodes = [.. nodes.Where(n => IsConflict(n, service))];
             if (nodes.Length + chosen.Length > 0)
             {
                 _nodes.Add(
@@ -88,7 +88,8 @@ internal sealed class PortConflicts
     private string Condition => IsInForce ? "" : " once all replicas run this release";
 
     private static bool IsConflict(NodeRecord node, ServiceDefinition service) =>
-        node.Port != 0 && node.Port != service.TargetPort && node.BelongsTo(service.Name) && service.Admits(node.Name);
+        node.Port != 0 && node.Port != service.TargetPort && node.BelongsTo(service.Name) && service.Admits(node.Name)
+        && service.IsOpenTo(node.Group, node.Services);
 
     private string Words(ServiceDefinition service) =>
         $"target_port {service.TargetPort} {(IsInForce ? "wins" : "will win")} over the service_port of "

@@ -33,6 +33,7 @@ internal sealed class RestModule : IAsyncDisposable
                 new ClusterApi(parts, cluster.Members, states, orders, time).Map,
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(parts, states, cluster.Files, Obstacles, orders).Map,
+                new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), orders).Map,
                 new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, orders, cluster.Traffic).Map,
                 new ServiceApi(services, plane.DataPlane, states, orders).Map,
                 new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, orders, options.Fitness).Map,

@@ -60,6 +60,7 @@ internal sealed class NodeConfig(ClusterMachine machine)
             ServiceConfig config = new()
             {
                 Name = definition.Name,
+                Group = definition.Group,
                 Protocol = definition.Protocol.ToString().ToLowerInvariant(),
                 Port = definition.Port,
                 LastPort = definition.IsRange ? definition.LastPort : 0u,

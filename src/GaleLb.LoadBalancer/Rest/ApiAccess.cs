@@ -19,6 +19,11 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     /// <summary>A response 401 must name a scheme (RFC 9110, section 15.5.2), but none is registered for certificates.</summary>
     private const string CertificateChallenge = "ClientCertificate realm=\"GaleLB\"";
 
+    private static readonly object GroupKey = new();
+
+    /// <summary>The group to which the caller of an allowed write request is limited; null if it may change everything.</summary>
+    public static string? GroupOf(HttpRequest request) => request.HttpContext.Items[GroupKey] as string;
+
     /// <summary>Returns null if the request is allowed. Otherwise it counts the refusal and returns the response.</summary>
     public Problem? Refuse(HttpRequest request)
     {
@@ -28,6 +33,16 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         bool reads = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
         if (tokens is null && !request.IsHttps && !reads && OfAPage(request) is { } message)
             return Refuse(caller, RefusalReason.Page, StatusCodes.Status403Forbidden, message);
+        if (!reads && tokens is not null && Bearer(request.Headers.Authorization.ToString()) is { } token
+            && tokens.GroupOf(token) is { } group)
+        {
+            request.HttpContext.Items[GroupKey] = group;
+            return request.Path.Value == $"/api/v1/groups/{group}" ? null : Refuse(
+                caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
+                ("This caller may change only a group", $"{request.Method} {request.Path}: the token is limited to the group {group}."),
+                $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\"");
+        }
+
         return RoleOf(request, caller) switch
         {
             null => Refuse(
@@ -77,7 +92,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         {
             // A wrong token is an error, even if the caller also has a valid certificate.
             string header = request.Headers.Authorization.ToString();
-            return header.Length == 0 ? certified ? ApiRole.Read : null : BearerRole(header, tokens);
+            return header.Length == 0 ? certified ? ApiRole.Read : null : Bearer(header) is { } token ? tokens.RoleOf(token) : null;
         }
         // On loopback the API has no TLS. So a caller with TLS is not local, whatever its address.
         if (!request.IsHttps && CallerAddress.IsLoopback(caller))
@@ -109,9 +124,9 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     // Health probes need no token, since their responses contain no data.
     private static bool IsProbe(PathString path) => path.Value?.TrimEnd('/').ToLowerInvariant() is "/healthz" or "/readyz";
 
-    private static ApiRole? BearerRole(string header, ApiTokens tokens)
+    private static string? Bearer(string header)
     {
         const string scheme = "Bearer ";
-        return header.StartsWith(scheme, StringComparison.OrdinalIgnoreCase) ? tokens.RoleOf(header[scheme.Length..].Trim()) : null;
+        return header.StartsWith(scheme, StringComparison.OrdinalIgnoreCase) ? header[scheme.Length..].Trim() : null;
     }
 }

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Rest;
 
@@ -14,47 +15,61 @@ internal enum ApiRole
 }
 
 /// <summary>
-/// The tokens of api_token_file. Each line has a token, optionally after its role, <c>read</c> or <c>order</c> (the default).
+/// The tokens of api_token_file. Each line has a token, optionally after its role: <c>read</c>, <c>order</c> (the default), or
+/// <c>group:NAME</c>, which may read, and change that group.
 /// </summary>
-internal sealed class ApiTokens(string path, ImmutableArray<(byte[] Token, ApiRole Role)> tokens)
+internal sealed class ApiTokens(string path, ImmutableArray<(byte[] Token, ApiRole Role, string? Group)> tokens)
 {
+    private const string GroupRole = "group:";
+
     public string Path { get; } = path;
 
     /// <exception cref="StartException">The file cannot be read, a line is not as expected, or there is no token.</exception>
     public static ApiTokens Load(string path)
     {
         Dictionary<string, int> places = new(StringComparer.Ordinal);
-        ImmutableArray<(byte[], ApiRole)>.Builder tokens = ImmutableArray.CreateBuilder<(byte[], ApiRole)>();
+        ImmutableArray<(byte[], ApiRole, string?)>.Builder tokens = ImmutableArray.CreateBuilder<(byte[], ApiRole, string?)>();
         foreach ((int number, string line) in TokenFile.Read(path))
         {
             // Do not show the line, as it may contain a token.
-            (string token, ApiRole role) = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) switch
+            string[] words = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+            string? group =
+                words is [var first, _] && first.StartsWith(GroupRole, StringComparison.Ordinal) ? first[GroupRole.Length..] : null;
+            if (group is not null && GroupRecord.CheckName(group) is { } wrong)
+                throw new StartException($"{path}:{number}: {wrong}");
+            (string token, ApiRole role) = words switch
             {
                 ["read" or "order"] => throw new StartException($"{path}:{number}: a role without a token"),
                 [var only] => (only, ApiRole.Order),
                 ["order", var named] => (named, ApiRole.Order),
                 ["read", var named] => (named, ApiRole.Read),
-                _ => throw new StartException($"{path}:{number}: expected TOKEN, \"read TOKEN\" or \"order TOKEN\""),
+                [_, var named] when group is not null => (named, ApiRole.Read),
+                _ => throw new StartException($"{path}:{number}: expected TOKEN, \"read TOKEN\", \"order TOKEN\" or \"group:NAME TOKEN\""),
             };
             if (!token.All(c => c is > ' ' and < '\x7F'))
                 throw new StartException($"{path}:{number}: the token contains characters other than printable ASCII");
             if (!places.TryAdd(token, number))
                 throw new StartException($"{path}:{number}: the same token is already in line {places[token]}");
-            tokens.Add((Encoding.ASCII.GetBytes(token), role));
+            tokens.Add((Encoding.ASCII.GetBytes(token), role, group));
         }
         return new ApiTokens(path, tokens.ToImmutable());
     }
 
     /// <summary>The role of a token; null if the token is unknown.</summary>
-    public ApiRole? RoleOf(string token)
+    public ApiRole? RoleOf(string token) => Find(token)?.Role;
+
+    /// <summary>The group that a token with the role read may change; null if there is none.</summary>
+    public string? GroupOf(string token) => Find(token)?.Group;
+
+    private (ApiRole Role, string? Group)? Find(string token)
     {
         byte[] shown = Encoding.UTF8.GetBytes(token);
-        ApiRole? found = null;
+        (ApiRole, string?)? found = null;
         // Compare all tokens, so that the time does not reveal which one was similar.
-        foreach ((byte[] known, ApiRole role) in tokens)
+        foreach ((byte[] known, ApiRole role, string? group) in tokens)
         {
             if (CryptographicOperations.FixedTimeEquals(shown, known))
-                found = role;
+                found = (role, group);
         }
         return found;
     }

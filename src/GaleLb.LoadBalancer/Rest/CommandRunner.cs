@@ -42,6 +42,14 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
         if (terms.Conditions.Index > states.State.AppliedIndex && !await ReadBarrier.PassAsync(replica, time, aborted))
             return Problem.NoLeader("No leader could confirm that this replica is up to date, so it cannot check If-Match.");
         Command command = order(terms);
+        if (!terms.Force && states.State.GroupChangedBy(command) is { } group)
+        {
+            return new Problem(
+                StatusCodes.Status409Conflict, "Refused",
+                $"it belongs to group '{group.Name}', whose owner would undo this; change the group, or set force to do it anyway",
+                "force");
+        }
+
         CommandEnvelope envelope = new(command)
         {
             Origin = terms.Origin,
@@ -143,7 +151,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
             return null;
         LogIndex? lastChange = CommandRules.LastChangeOf(state, command);
         // A missing resource leads to 404, with or without conditions (RFC 9110, section 13.2.1).
-        if (lastChange is null && command is not (BanNode or DefineNode or AddService or BlockClients))
+        if (lastChange is null && command is not (BanNode or DefineNode or AddService or BlockClients or ChangeGroup))
             return null;
         if (terms.Conditions.Check(lastChange) is { } failed)
             throw failed;

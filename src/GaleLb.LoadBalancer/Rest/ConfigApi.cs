@@ -3,7 +3,6 @@ using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
 using GaleLb.LoadBalancer.Cluster;
-using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Settings;
@@ -17,15 +16,15 @@ namespace GaleLb.LoadBalancer.Rest;
 internal sealed class ConfigApi(
     ReplicaParts parts, StateReader states, MemberDigests members, DefinitionObstacles obstacles, CommandRunner orders)
 {
-    public const string MediaType = "application/toml; charset=utf-8";
+    private const string MediaType = "application/toml; charset=utf-8";
 
     /// <summary>The name of the file in error messages.</summary>
-    private const string BodyName = "body";
+    public const string BodyName = "body";
 
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Config, request => states.ReadAsync(request, () => Show(request.HttpContext)));
-        routes.Map(ApiEndpoints.ExportConfig, request => states.ReadAsync(request, Export));
+        routes.Map(ApiEndpoints.ExportConfig, request => states.ReadAsync(request, () => Export(request.Query["group"])));
         routes.Map(ApiEndpoints.ApplyConfig, request => ApplyAsync(request));
         routes.Map(ApiEndpoints.StageConfig, request => StageAsync(request));
         routes.Map(ApiEndpoints.UnstageConfig, request => orders.RunAsync(request, _ => new UnstageSettings()));
@@ -42,14 +41,18 @@ internal sealed class ConfigApi(
             : settings;
     }
 
-    /// <summary>Reads a body that is a whole lb.toml or its shared sections.</summary>
-    public static async Task<ConfigurationResult<LoadBalancerOptions>> ReadAsync(HttpRequest request, FileSettings own, bool isOfGroup) =>
-        ConfigurationFile.ReadSettings(
-            BodyName, await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax), own.Started, isOfGroup);
-
-    private IResult Export()
+    private IResult Export(string? group)
     {
         ClusterState state = states.State;
+        if (group is not null)
+        {
+            return state.Groups.GetValueOrDefault(group) is { } found
+                ? Results.Text(
+                    $"# The group {group}. For --if-match: {found.LastChange}\n\n"
+                    + SettingsWriter.WriteDefinitions(SettingsInEffect.Of(state, group)), MediaType)
+                : Problem.NotFound("group", group, state.Groups.Keys);
+        }
+
         return state.IsBootstrapped
             ? Results.Text(
                 $"# The configuration in effect. For --if-match: {state.SettingsLastChange}\n\n"
@@ -60,7 +63,8 @@ internal sealed class ConfigApi(
     private async Task<IResult> ApplyAsync(HttpRequest request)
     {
         const string prune = "prune";
-        ConfigurationResult<LoadBalancerOptions> file = await ReadAsync(request, parts.File, isOfGroup: false);
+        byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
+        ConfigurationResult<LoadBalancerOptions> file = ConfigurationFile.ReadSettings(BodyName, body, parts.File.Started);
         RequestOptions terms = RequestOptions.Read(request, prune);
         ClusterSettings settings = Require(file);
         await orders.RequireVersionAsync(MemberFile.VersionMin, request);

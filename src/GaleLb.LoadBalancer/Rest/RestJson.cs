@@ -39,6 +39,9 @@ namespace GaleLb.LoadBalancer.Rest;
 [JsonSerializable(typeof(ServiceRequest))]
 [JsonSerializable(typeof(NodeRequest))]
 [JsonSerializable(typeof(ConfigDocument))]
+[JsonSerializable(typeof(GroupsDocument))]
+[JsonSerializable(typeof(GroupDocument))]
+[JsonSerializable(typeof(GroupRequest))]
 [JsonSerializable(typeof(ProblemDocument))]
 internal sealed partial class RestJson : JsonSerializerContext
 {

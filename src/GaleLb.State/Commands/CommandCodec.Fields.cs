@@ -18,7 +18,7 @@ public static partial class CommandCodec
         CommandKind.StageSettings => new StageSettings(codec.Settings(((StageSettings?)value)?.Settings)),
         CommandKind.UnstageSettings => new UnstageSettings(),
         CommandKind.SwitchSettings => new SwitchSettings(codec.Index(((SwitchSettings?)value)?.Staged)),
-        >= CommandKind.ApplySettings and <= CommandKind.ReloadSettings when codec.StateVersion >= Settings.MemberFile.VersionMin =>
+        >= CommandKind.ApplySettings and <= CommandKind.RemoveGroup when codec.StateVersion >= Settings.MemberFile.VersionMin =>
             SettingsCommandFormat.Fields(ref codec, kind, value),
         CommandKind.RecordMemberOrder => Fields(ref codec, (RecordMemberOrder?)value, hasKind: false),
         CommandKind.RecordMemberRequest when codec.StateVersion >= RecordMemberOrder.RequestVersionMin =>

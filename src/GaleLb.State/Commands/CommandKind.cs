@@ -74,4 +74,10 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 7.</summary>
     ReloadSettings = 71,
+
+    /// <summary>Requires state version 7.</summary>
+    ChangeGroup = 72,
+
+    /// <summary>Requires state version 7.</summary>
+    RemoveGroup = 73,
 }

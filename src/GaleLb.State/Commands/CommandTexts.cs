@@ -53,6 +53,12 @@ public static class CommandTexts
         Bootstrap bootstrap => Services("services", bootstrap.Settings.Services),
         StageSettings stage => Services("services", stage.Settings.Services),
         ReloadSettings reload => new[] { reload.Settings, reload.File, reload.Edited }.SelectMany(s => s.Services).SelectMany(Definition),
+        ChangeGroup change =>
+        [
+            Service("name", change.Group), .. change.Changed.Services.SelectMany(Definition),
+            .. Services("services", change.RemovedServices), .. change.RemovedNodes.Select(Node),
+        ],
+        RemoveGroup remove => [Service("name", remove.Group)],
         ApplySettings apply => apply.Settings.Services.SelectMany(Definition),
         _ => [],
     };

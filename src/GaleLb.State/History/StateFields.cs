@@ -39,6 +39,7 @@ internal static class StateFields
             new("target_port", Text(defined.TargetPort)),
             new("nodes", Text((ulong)service.Input.Nodes)),
         ];
+        Add(fields, "group", defined.Group);
         Add(fields, "target_port_set", defined.TargetPortSet ? "true" : null);
         Add(fields, "proxy_protocol", defined.ProxyProtocol ? "true" : null);
         Add(fields, "allow", string.Join(',', defined.Allow));
@@ -73,6 +74,7 @@ internal static class StateFields
         Add(fields, "ordered_weight", node.OrderedWeight is { } weight ? Text(weight) : null);
         Add(fields, "max_connections", node.MaxConnections > 0 ? Text(node.MaxConnections) : null);
         Add(fields, "load_share", node.LoadShare < 100 ? Text(node.LoadShare) : null);
+        Add(fields, "group", node.Group);
         Add(fields, "services", string.Join(',', node.Services));
         Add(fields, "not_serving", string.Join(',', node.Failing));
         Add(fields, "drain_requests", string.Join(',', node.DrainRequests));

@@ -17,6 +17,9 @@ public sealed record NodeDefinition(string Name, IPAddress Address, ushort Port,
     /// <summary>As in <see cref="NodeDescription"/>.</summary>
     public uint MaxConnections { get; init; }
 
+    /// <summary>The group that owns the node; empty for none. Rules set it. Commands and equality leave it out.</summary>
+    public string Group { get; init; } = "";
+
     /// <summary>Returns the invalid field and the reason; null if the node can be defined.</summary>
     public (string Field, string Message)? Check() =>
         NameRules.CheckNode(Name) is { } name ? ("name", name) : Describe(instance: 0).Check();

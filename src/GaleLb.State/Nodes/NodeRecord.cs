@@ -14,6 +14,9 @@ public sealed record NodeRecord
     /// <summary>Whether an operator defined the node, and the replicas check its services. Other nodes send heartbeats.</summary>
     public bool IsDefined { get; init; }
 
+    /// <summary>The group that owns a defined node; empty for none.</summary>
+    public string Group { get; init; } = "";
+
     /// <summary>Null after another node has taken over the address.</summary>
     public required NodePlace? Place { get; init; }
 
@@ -85,6 +88,7 @@ public sealed record NodeRecord
     public NodeDefinition? Definition => IsDefined && Place is not null ? new(Name, Place.Address, Port, Weight, Services)
     {
         MaxConnections = MaxConnections,
+        Group = Group,
     } : null;
 
     public ushort EffectiveWeight => OrderedWeight ?? Weight;

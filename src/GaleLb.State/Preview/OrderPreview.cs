@@ -39,7 +39,7 @@ public sealed record OrderPreview(CommandAnswer Answer, ImmutableArray<ServiceIm
     public static OrderPreview Of(ClusterState state, CommandEnvelope order)
     {
         (ClusterState after, CommandAnswer answer) = CommandRules.Apply(state, state.AppliedIndex.Next(), order);
-        ClusterState settled = order.Command is BaselineChange ? AssumeRoutable(after) : after;
+        ClusterState settled = order.Command is BaselineChange or ChangeGroup ? AssumeRoutable(after) : after;
         return new OrderPreview(answer, Moves(AssumeChecked(state), AssumeChecked(settled))) { After = after };
     }
 

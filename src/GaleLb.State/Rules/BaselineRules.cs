@@ -10,7 +10,7 @@ namespace GaleLb.State.Rules;
 
 /// <summary>
 /// Applies and reloads configuration files. What the baseline names belongs to the files, and leaves with them. Other services and
-/// defined nodes were added by commands, and stay.
+/// defined nodes belong to groups or were added by commands, and stay.
 /// </summary>
 internal static class BaselineRules
 {
@@ -18,6 +18,8 @@ internal static class BaselineRules
     {
         if (command.Settings.Check(t.State.StateVersion, mayNameOthers: true) is { } wrong)
             return t.Invalid(wrong.Field, wrong.Message);
+        if (GroupRules.CheckFile(t, command.Settings) is { } owned)
+            return owned;
         ClusterSettings old = t.State.Baseline;
         DefinitionChange change = FindChange(t.State, command);
         bool changes = !change.IsEmpty || !old.IsSameAs(command.Settings);
@@ -38,10 +40,11 @@ internal static class BaselineRules
         return new DefinitionChange(
             [.. wanted.Services.Where(s => state.FindService(s.Name) is not { } present || !s.Describes(present.Definition))],
             [.. wanted.Nodes.Where(n => !n.Equals(state.FindNode(n.Name)?.Definition))],
-            [.. state.Services.Keys.Where(name => !services.Contains(name) && (prunes || oldServices.Contains(name)))],
+            [.. state.Services.Values.Where(s => s.Definition.Group.Length == 0).Select(s => s.Name)
+                .Where(name => !services.Contains(name) && (prunes || oldServices.Contains(name)))],
             [.. state.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>().Where(Leaves).Select(n => n.Name)]);
 
-        bool Leaves(NodeDefinition node) => !nodes.Contains(node.Name) && !next.Sources.AnyOwns(node)
+        bool Leaves(NodeDefinition node) => node.Group.Length == 0 && !nodes.Contains(node.Name) && !next.Sources.AnyOwns(node)
             && (prunes || oldNodes.Contains(node.Name) || old.Sources.AnyOwns(node));
     }
 

@@ -185,6 +185,8 @@ internal static class ClusterRules
     /// </summary>
     private static CommandAnswer? CheckOverlay(Transition t, ClusterSettings settings)
     {
+        if (GroupRules.CheckFile(t, settings) is { } owned)
+            return owned;
         ClusterSettings old = t.State.Baseline;
         ImmutableArray<ServiceDefinition> changed = [.. settings.Services.Where(s => IsNewOrChanged(old, s))];
         foreach (ServiceDefinition service in changed)

@@ -43,6 +43,7 @@ public static class CommandRules
     {
         NodeOrder order => state.FindNode(order.Node)?.LastChange,
         ServiceOrder order => state.FindService(order.Service)?.LastChange,
+        GroupOrder order => state.Groups.GetValueOrDefault(order.Group)?.LastChange,
         BlockOrder order => state.Blocks.GetValueOrDefault(order.Prefix)?.LastChange,
         MoveAddress move => state.Addresses.GetValueOrDefault(IpKey.Of(move.Address))?.LastChange,
         StageSettings or UnstageSettings or BaselineChange => state.SettingsLastChange,
@@ -61,8 +62,9 @@ public static class CommandRules
             BaselineChange change => BaselineRules.Apply(transition, change),
             NodeRegister register => RegistrationRules.Register(transition, register),
             NodeDecision decision => HealthRules.Apply(transition, decision),
-            NodeOrder order => NodeOrderRules.Apply(transition, order),
-            ServiceOrder order => ServiceRules.Apply(transition, order),
+            GroupOrder order => GroupRules.Apply(transition, order),
+            NodeOrder order => GroupRules.Follow(transition, order, () => NodeOrderRules.Apply(transition, order)),
+            ServiceOrder order => GroupRules.Follow(transition, order, () => ServiceRules.Apply(transition, order)),
             BlockOrder or BlockExpired => BlockRules.Apply(transition, command),
             AssignAddress or MoveAddress or SetSourceAddresses => AddressRules.Apply(transition, command),
             SetLoadShare share => HealthRules.SetLoadShare(transition, share),
@@ -89,7 +91,7 @@ public static class CommandRules
         if (LastChangeOf(transition.State, envelope.Command) is { } changed)
             return changed == expected ? null : transition.Stale($"it last changed at index {changed}, not at {expected}");
         // The resource no longer exists. A command that would create it again does not match the caller's expectation.
-        return envelope.Command is BanNode or DefineNode or AddService or BlockClients
+        return envelope.Command is BanNode or DefineNode or AddService or BlockClients or ChangeGroup
             ? transition.Stale($"it does not exist; expected one that last changed at index {expected}")
             : null;
     }

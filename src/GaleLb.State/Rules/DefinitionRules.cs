@@ -3,6 +3,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
+using GaleLb.State.Settings;
 using GaleLb.State.Texts;
 
 namespace GaleLb.State.Rules;
@@ -12,6 +13,11 @@ internal static class DefinitionRules
 {
     public static CommandAnswer Define(Transition t, NodeDefinition definition)
     {
+        definition = definition with
+        {
+            Group = t.State.FindNode(definition.Name)?.Group
+                ?? t.State.Groups.Values.FirstOrDefault(group => group.Sources.AnyOwns(definition))?.Name ?? "",
+        };
         if (Check(t, definition) is { } refusal)
             return refusal;
         IEnumerable<NodeDefinition> neighbours = t.State.NodesAt(definition.Address).Where(n => n.Name != definition.Name)
@@ -44,7 +50,7 @@ internal static class DefinitionRules
             new NodeRegister(
                 definition.Name, node?.LastChange ?? LogIndex.Zero, definition.Describe(isChecked ? node!.Instance : t.Index.Value),
                 Serving: !isChecked || node!.Phase != NodePhase.Down),
-            isDefined: true);
+            isDefined: true, definition.Group);
         if (answer.IsOk && node is not null && !isChecked)
             AwaitChecks(t, node);
         return answer;

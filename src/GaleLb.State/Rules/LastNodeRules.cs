@@ -72,7 +72,7 @@ internal static class LastNodeRules
 
         // Backup nodes stand in for the others, and do not make them dispensable.
         int Suspects(ServiceRecord service) => state.Tally.Suspect == 0 ? 0
-            : service.Definition is { BackupNodes.IsEmpty: true, Nodes.IsEmpty: true }
+            : service.Definition is { BackupNodes.IsEmpty: true, Nodes.IsEmpty: true } && state.Groups.IsEmpty
             ? everywhere + suspects.GetValueOrDefault(service.Name)
             : state.Nodes.Values.Count(node => node.IsSuspect && service.HasAsRegular(node));
     }

@@ -11,7 +11,8 @@ namespace GaleLb.State.Rules;
 internal static class RegistrationRules
 {
     /// <param name="isDefined">Whether an operator defines the node; false if it has sent a heartbeat.</param>
-    public static CommandAnswer Register(Transition t, NodeRegister command, bool isDefined = false)
+    /// <param name="group">The owner of a new node.</param>
+    public static CommandAnswer Register(Transition t, NodeRegister command, bool isDefined = false, string group = "")
     {
         if (NameRules.CheckNode(command.Node) is { } badName)
             return t.Invalid("node", badName);
@@ -36,7 +37,7 @@ internal static class RegistrationRules
         bool moves = node?.Place is null || !node.Place.Address.Equals(command.Description.Address);
         if (moves && !HasFreeIndex(t.State, address))
             return t.Conflict($"{ForwardingTable.NodesMax - 1} nodes are registered, which is the maximum");
-        return node is null ? Add(t, command, isDefined) : Change(t, node, command, moves);
+        return node is null ? Add(t, command, isDefined, group) : Change(t, node, command, moves);
     }
 
     /// <summary>Takes the address from a node, because another one uses it.</summary>
@@ -81,7 +82,7 @@ internal static class RegistrationRules
         return t.NotFound($"no place {command.Index.Value} of generation {command.Generation.Value} is retired");
     }
 
-    private static CommandAnswer Add(Transition t, NodeRegister command, bool isDefined)
+    private static CommandAnswer Add(Transition t, NodeRegister command, bool isDefined, string group)
     {
         NodeDescription description = command.Description;
         BlacklistEntry? banned = t.State.Blacklist.GetValueOrDefault(command.Node);
@@ -91,6 +92,7 @@ internal static class RegistrationRules
             Name = command.Node,
             Instance = description.Instance,
             IsDefined = isDefined,
+            Group = group,
             Place = GivePlace(t, description),
             Port = description.Port,
             Weight = description.Weight,

@@ -18,7 +18,7 @@ internal static class ServiceRules
             t.Conflict($"a service named '{add.Service}' exists", "name"),
         AddService add => Check(t, add.Definition) ?? Add(t, add.Definition),
         ReplaceService replace when t.State.FindService(replace.Service) is null => UnknownService(t, replace.Service),
-        ReplaceService replace => Check(t, replace.Definition) ?? Put(t, replace.Definition),
+        ReplaceService replace => Replace(t, replace.Definition with { Group = t.State.Services[replace.Service].Definition.Group }),
         _ when t.State.FindService(order.Service) is { } service => Remove(t, service),
         _ => UnknownService(t, order.Service),
     };
@@ -85,6 +85,8 @@ internal static class ServiceRules
         t.Record(EventKind.ServiceRemoved, service.Name, "");
         return t.Ok();
     }
+
+    private static CommandAnswer Replace(Transition t, ServiceDefinition definition) => Check(t, definition) ?? Put(t, definition);
 
     private static CommandAnswer UnknownService(Transition t, string name) => t.NotFound($"no service is named '{name}'");
 

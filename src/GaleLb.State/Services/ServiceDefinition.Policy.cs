@@ -72,7 +72,7 @@ public sealed partial record ServiceDefinition
     public bool Admits(string node) => Nodes.IsEmpty || Nodes.IndexOf(node) >= 0 || BackupIndexOf(node) >= 0;
 
     /// <summary>Whether a defined node belongs to the service.</summary>
-    public bool Includes(NodeDefinition node) => node.IsFor(Name) && Admits(node.Name);
+    public bool Includes(NodeDefinition node) => node.IsFor(Name) && IsOpenTo(node.Group, node.Services) && Admits(node.Name);
 
     /// <summary>Returns the position of a node in <see cref="BackupNodes"/>; -1 if it is no backup node.</summary>
     public int BackupIndexOf(string node)

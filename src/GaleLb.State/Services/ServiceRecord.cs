@@ -72,7 +72,8 @@ public sealed record ServiceRecord
     public string Name => Definition.Name;
 
     /// <summary>Whether a node belongs to the service, whatever its state.</summary>
-    public bool Includes(NodeRecord node) => node.BelongsTo(Name) && Definition.Admits(node.Name);
+    public bool Includes(NodeRecord node) =>
+        node.BelongsTo(Name) && Definition.IsOpenTo(node.Group, node.Services) && Definition.Admits(node.Name);
 
     public bool HasInRing(NodeRecord node) => CanServe(node)
         && (Definition.Scheduler == Scheduler.First ? node.Name == Chosen
@@ -162,6 +163,7 @@ public sealed record ServiceRecord
 
     /// <summary>Whether a node can get connections if it is needed.</summary>
     public bool CanServe(NodeRecord node) => Pending is not { IsNew: true } && node.InRing && (node.Serves(Name) || AsksForDrain(node))
+        && Definition.IsOpenTo(node.Group, node.Services)
         && (Definition.Nodes.IsEmpty || (Definition.Admits(node.Name) && ListedWeight(node) != 0));
 
     /// <summary>Returns the service with the result of <see cref="NodeChoice"/>.</summary>

@@ -7,16 +7,20 @@ namespace GaleLb.State.Settings;
 public static class SettingsInEffect
 {
     /// <summary>Returns what files and commands have defined. Nodes that register themselves or come from a source are left out.</summary>
-    public static ClusterSettings Of(ClusterState state)
+    public static ClusterSettings Of(ClusterState state) => Of(state, group: "");
+
+    /// <summary>Returns the same for a group.</summary>
+    public static ClusterSettings Of(ClusterState state, string group)
     {
-        ImmutableArray<NodeSource> sources = state.Baseline.Sources;
+        ImmutableArray<NodeSource> sources =
+            group.Length == 0 ? state.Baseline.Sources : state.Groups.GetValueOrDefault(group)?.Sources ?? [];
         HashSet<string> listed = [.. state.Baseline.Nodes.Select(node => node.Name)];
-        return new ClusterSettings(state.NodeHealth, [.. state.Services.Values.Select(service => service.Definition)])
+        return new ClusterSettings(state.NodeHealth, [.. state.Services.Values.Select(s => s.Definition).Where(s => s.Group == group)])
         {
             Nodes =
             [
                 .. state.Nodes.Values.Select(node => node.Definition).OfType<NodeDefinition>()
-                    .Where(node => listed.Contains(node.Name) || !sources.AnyOwns(node)),
+                    .Where(node => node.Group == group && (listed.Contains(node.Name) || !sources.AnyOwns(node))),
             ],
             Sources = [.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
         };

@@ -33,6 +33,8 @@ internal static class CommandSamples
                 "other", "/nodes", [], 81, 50, ["web"]) { MaxConnections = 9 }],
         }),
         new UnstageSettings(),
+        new ChangeGroup("prod", Force: true, Seen, 9, Settings, ["old"], ["old-1"]),
+        new RemoveGroup("prod", Force: false),
         new ApplySettings(Settings, [new MemberDigest(new MemberId(0x11), "ab"), new MemberDigest(new MemberId(0x12), "")], true, false),
         new ReloadSettings(Settings, [], new MemberId(0x11), Settings with { Services = [] }, Settings with { Services = [Cluster.Web] }),
         new SwitchSettings(Seen),

@@ -47,9 +47,10 @@ public sealed class CommandTextsTests
     /// <summary>Returns a copy of a record for each of its texts, including nested ones, in which this text is too long.</summary>
     private static IEnumerable<object> Lengthened(object record)
     {
-        // The names of services and defined nodes are encoded with their definitions.
+        // The names of services and defined nodes are encoded with their definitions. Rules set the group of a service.
         foreach (PropertyInfo property in record.GetType().GetProperties().Where(
             p => p.CanWrite && p.DeclaringType != typeof(ServiceOrder)
+            && (record is not ServiceDefinition || p.Name != nameof(ServiceDefinition.Group))
             && (record is not DefineNode || p.DeclaringType != typeof(NodeOrder))))
         {
             object? value = property.GetValue(record);

@@ -52,7 +52,7 @@ internal sealed class SourceFollower(
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         FollowedSource[] before = _followed;
-        _followed = !replica.IsLeading ? [] : [.. machine.State.Baseline.Sources.Select(
+        _followed = !replica.IsLeading ? [] : [.. machine.State.Sources.Select(
             source => before.FirstOrDefault(f => f.Source.Equals(source)) ?? new FollowedSource(source, ReaderOf(source)))];
         foreach (FollowedSource followed in _followed.Where(f => f.Work.IsCompleted))
             followed.Work = Task.Run(() => FollowAsync(followed, stop), stop);
@@ -107,7 +107,7 @@ internal sealed class SourceFollower(
         foreach (NodeOrder order in due)
         {
             // Another leader has its own answers, and new settings remove the nodes of a source that they do not have.
-            if (!replica.IsLeading || !_followed.Contains(followed) || !machine.State.Baseline.Sources.Contains(followed.Source))
+            if (!replica.IsLeading || !_followed.Contains(followed) || !machine.State.Sources.Contains(followed.Source))
                 return;
             using TimeLimit timeout = new(ProposalTimeout, Time, stop);
             CommandResult result = await orders.SubmitAsync(

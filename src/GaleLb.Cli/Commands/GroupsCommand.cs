@@ -1,0 +1,35 @@
+using System.CommandLine;
+using GaleLb.Api;
+using GaleLb.Cli.Api;
+using GaleLb.Cli.Output;
+
+namespace GaleLb.Cli.Commands;
+
+/// <summary><c>galectl groups</c>: lists and removes the owners of services and nodes.</summary>
+internal static class GroupsCommand
+{
+    public static Command Create(GlobalOptions globals)
+    {
+        Command command = globals.Show("groups", "Show or remove groups of services and nodes", CliJson.Default.GroupsDocument, Write);
+        Argument<string> name = new("NAME") { Description = "The name of the group" };
+        command.Subcommands.Add(globals.HandleOrder(
+            new Command("remove", "Remove a group with its services and nodes") { name },
+            parsed => new ApiRequest(HttpMethod.Delete, PathOf(parsed.GetRequiredValue(name)))));
+        return command;
+    }
+
+    /// <summary>A name such as ".." would address another resource.</summary>
+    public static string PathOf(string group) =>
+        State.Settings.GroupRecord.CheckName(group) is { } wrong ? throw new UsageException(wrong) : $"groups/{group}";
+
+    private static void Write(GroupsDocument document, ApiCall call)
+    {
+        TextTable table = new("GROUP", "INDEX", "NODES", "SERVICES");
+        foreach (GroupDocument group in document.Groups)
+        {
+            table.Add(group.Name, $"{group.Index}", $"{group.Nodes.Count}", string.Join(", ", group.Services));
+        }
+
+        table.Write(call.Output);
+    }
+}

@@ -1,0 +1,97 @@
+using System.IO.Hashing;
+using GaleLb.Api;
+using GaleLb.Configuration;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Rules;
+using GaleLb.State.Settings;
+
+namespace GaleLb.LoadBalancer.Rest;
+
+/// <summary>Groups: the services and nodes of one owner, which one request replaces.</summary>
+internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequestParser requests, CommandRunner orders)
+{
+    /// <summary>How often a request without conditions is compared again with a group that has changed meanwhile.</summary>
+    private const int AttemptsMax = 5;
+
+    public void Map(ApiRoutes routes)
+    {
+        routes.Map(ApiEndpoints.Groups, request => states.ReadAsync(request, Groups));
+        routes.Map(ApiEndpoints.Group, (request, name) => states.ReadAsync(request, () => Group(request.HttpContext, name)));
+        routes.Map(ApiEndpoints.ReplaceGroup, ReplaceAsync);
+        routes.Map(ApiEndpoints.RemoveGroup, RemoveAsync);
+    }
+
+    private static GroupDocument Describe(GroupRecord group, ClusterState state) => new()
+    {
+        Name = group.Name,
+        Services = [.. state.Services.Values.Where(service => service.Definition.Group == group.Name).Select(service => service.Name)],
+        Nodes = [.. state.Nodes.Values.Where(node => node.Group == group.Name).Select(node => node.Name)],
+        Sources = [.. group.Sources.Select(source => source.Name)],
+        Index = group.LastChange.Value,
+    };
+
+    private IResult Groups()
+    {
+        ClusterState state = states.State;
+        return Results.Json(
+            states.Describe(state, new GroupsDocument { Groups = [.. state.Groups.Values.Select(group => Describe(group, state))] }),
+            RestJson.Answers.GroupsDocument);
+    }
+
+    private IResult Group(HttpContext context, string name)
+    {
+        ClusterState state = states.State;
+        return state.Groups.GetValueOrDefault(name) is { } group
+            ? Preconditions.Answer(
+                context, group.LastChange,
+                () => Results.Json(states.Describe(state, Describe(group, state)), RestJson.Answers.GroupDocument))
+            : Problem.NotFound("group", name, state.Groups.Keys);
+    }
+
+    private async Task<IResult> ReplaceAsync(HttpRequest request, string name)
+    {
+        byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
+        RequestOptions terms = RequestOptions.Read(request);
+        if (GroupRecord.CheckName(name) is { } wrong)
+            return Problem.Invalid("name", wrong);
+        await orders.RequireVersionAsync(GroupRecord.VersionMin, request);
+        GroupContent content = requests.Read(name, body, request.ContentType, isLimited: ApiAccess.GroupOf(request) is not null);
+        ChangeReport report = Report(name, content);
+        for (int attempt = 1; ; attempt++)
+        {
+            await orders.CatchUpAsync(request);
+            ClusterState state = states.State;
+            ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, XxHash64.HashToUInt64(body), terms.Force);
+            if (!terms.DryRun && command.HasNoEffectOn(state) && !(terms.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key)))
+            {
+                // Controllers repeat their requests all the time. Nothing is written for that.
+                CommandAnswer unchanged = new(command.Seen, CommandOutcome.Ok, "nothing to change", "", []);
+                return terms.Conditions.Check(command.Seen) ?? await orders.RespondAsync(
+                    unchanged, "unchanged", terms, request.HttpContext.RequestAborted, report.Of(unchanged, state, state));
+            }
+
+            IResult result = await orders.CarryOutAsync(request, terms, _ => command, report);
+            if (result is not Problem { Status: StatusCodes.Status412PreconditionFailed } || !terms.Conditions.IsEmpty
+                || attempt == AttemptsMax)
+            {
+                return result;
+            }
+        }
+    }
+
+    private async Task<IResult> RemoveAsync(HttpRequest request, string name)
+    {
+        if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
+            return misplaced;
+        await orders.RequireVersionAsync(GroupRecord.VersionMin, request);
+        return await orders.CarryOutAsync(request, RequestOptions.Read(request), terms => new RemoveGroup(name, terms.Force), Report(name));
+    }
+
+    private ChangeReport Report(string group, GroupContent? content = null) =>
+        new(parts.Machine, parts.DataPlane, state => SettingsInEffect.Of(state, group))
+        {
+            Warnings = content?.Warnings ?? [],
+            Rejected = content?.Rejected ?? [],
+        };
+}

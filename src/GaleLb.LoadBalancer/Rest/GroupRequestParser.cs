@@ -1,0 +1,110 @@
+using System.Collections.Immutable;
+using GaleLb.Api;
+using GaleLb.Configuration;
+using GaleLb.Configuration.Options;
+using GaleLb.Configuration.Writing;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Services;
+using GaleLb.State.Settings;
+
+namespace GaleLb.LoadBalancer.Rest;
+
+/// <summary>What a request wants a group to have.</summary>
+internal sealed class GroupContent
+{
+    public ClusterSettings Settings { get; set; } = new(new NodeHealthSettings(), []);
+
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+
+    public List<RejectionDocument> Rejected { get; } = [];
+
+    /// <summary>The services and nodes that were rejected, as "services.web". They stay as they are.</summary>
+    public HashSet<string> Kept { get; } = new(StringComparer.Ordinal);
+}
+
+/// <summary>Reads the body of a request for a group, in JSON or TOML. A wrong service or node does not keep the others out.</summary>
+internal sealed class GroupRequestParser(
+    ServiceRequestParser services, NodeRequestParser nodes, DefinitionObstacles obstacles, FileSettings own)
+{
+    /// <param name="isLimited">Whether the caller's token is limited to this group.</param>
+    public GroupContent Read(string group, byte[] body, string? contentType, bool isLimited)
+    {
+        GroupContent content = new();
+        if (contentType?.StartsWith("application/toml", StringComparison.OrdinalIgnoreCase) == true)
+            ReadToml(body, content);
+        else
+            ReadJson(RequestFields.Read(body, contentType, RestJson.Default.GroupRequest), content);
+        ClusterSettings read = content.Settings;
+        content.Settings = read with
+        {
+            Services = Take(
+                content, FileEntry.Services, read.Services, service => service.Name,
+                s => ((isLimited ? FindForeignFile(s, group) : null) ?? obstacles.Find(s)) is { } no ? throw no : s),
+            Nodes = Take(content, FileEntry.Nodes, read.Nodes, node => node.Name, node => obstacles.Find(node) is { } no ? throw no : node),
+        };
+        return isLimited && read.Sources.FirstOrDefault(source => source.IsFile) is { } source
+            ? throw Problem.Invalid($"nodes.{source.Name}.file", "a token that is limited to a group cannot read files; expected dns or ip")
+            : content;
+    }
+
+    /// <summary>A check sends its password to the group's own nodes, so the group must not name that of another one.</summary>
+    private static Problem? FindForeignFile(ServiceDefinition service, string group) =>
+        service.HealthCheck?.Files.Where(file => !file.Name.StartsWith($"{group}.", StringComparison.Ordinal))
+            .Select(file => Problem.Invalid(
+                $"services.{service.Name}.check.{file.Field}",
+                $"with a token that is limited to the group, a name that begins with \"{group}.\" expected; not \"{file.Name}\""))
+            .FirstOrDefault();
+
+    /// <summary>Converts items, and notes those that are refused with a <see cref="Problem"/>.</summary>
+    private static ImmutableArray<TResult> Take<T, TResult>(
+        GroupContent content, string section, IEnumerable<T> items, Func<T, string?> nameOf, Func<T, TResult> convert)
+    {
+        ImmutableArray<TResult>.Builder taken = ImmutableArray.CreateBuilder<TResult>();
+        HashSet<string> names = new(StringComparer.Ordinal);
+        foreach (T item in items)
+        {
+            if (item is null || nameOf(item) is not { Length: > 0 } name)
+                throw Problem.Invalid($"{section}[{names.Count}].name", "a name expected");
+            if (!names.Add(name))
+                throw Problem.Invalid($"{section}[{names.Count}].name", $"\"{name}\" is given twice; expected every name once");
+            try
+            {
+                taken.Add(convert(item));
+            }
+            catch (Problem problem)
+            {
+                string path = $"{section}.{name}";
+                Problem placed = problem.Document.Field?.StartsWith(path, StringComparison.Ordinal) == true ? problem : problem.At(path);
+                content.Rejected.Add(new RejectionDocument { Field = placed.Document.Field!, Detail = placed.Message });
+                content.Kept.Add(path);
+            }
+        }
+
+        return taken.ToImmutable();
+    }
+
+    private void ReadToml(byte[] body, GroupContent content)
+    {
+        ConfigurationResult<LoadBalancerOptions> file =
+            ConfigurationFile.ReadSettings(ConfigApi.BodyName, body, own.Started, isOfGroup: true);
+        content.Settings = ConfigApi.Require(file);
+        content.Warnings = [.. file.Warnings.Select(warning => warning.ToString())];
+    }
+
+    private void ReadJson(GroupRequest request, GroupContent content)
+    {
+        // A body without it is more likely a mistake than the wish to remove all services.
+        if (request.Services is null)
+            throw Problem.Invalid("services", "the services of the group expected; [] for none");
+        if (request.Services.Count > ForwardingTable.ServicesMax)
+            throw Problem.Invalid("services", $"at most {ForwardingTable.ServicesMax} expected");
+        if (request.Nodes?.Count >= ForwardingTable.NodesMax)
+            throw Problem.Invalid("nodes", $"fewer than {ForwardingTable.NodesMax} expected");
+        content.Settings = content.Settings with
+        {
+            Services = Take(content, FileEntry.Services, request.Services, s => s.Name, s => services.Define(s.Name!, s)),
+            Nodes = Take(content, FileEntry.Nodes, request.Nodes ?? [], n => n.Name, n => nodes.Read(n.Name!, n)),
+        };
+    }
+}

@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+using GaleLb.State.Log;
+using GaleLb.State.Settings;
+
+namespace GaleLb.State.Commands;
+
+/// <summary>A request about all services and nodes of a group. Requires state version <see cref="GroupRecord.VersionMin"/>.</summary>
+public abstract record GroupOrder(CommandKind Kind, string Group, bool Force) : Command(Kind);
+
+/// <summary>
+/// Creates or changes a group. A replica has compared the request with the group, and the command has only the difference. The items of
+/// the answer are the refusals of single services and nodes, which do not keep the others from being taken.
+/// </summary>
+/// <param name="Seen">The last change of the group that it was compared with; zero for a new one.</param>
+/// <param name="Request">A hash of the whole request, by which a repeated one is recognized.</param>
+/// <param name="Changed">The new and changed services and nodes, and all sources.</param>
+public sealed record ChangeGroup(
+    string Group, bool Force, LogIndex Seen, ulong Request, ClusterSettings Changed, ImmutableArray<string> RemovedServices,
+    ImmutableArray<string> RemovedNodes) : GroupOrder(CommandKind.ChangeGroup, Group, Force)
+{
+    /// <summary>Returns the command that gives a group these definitions.</summary>
+    /// <param name="kept">Names that are neither changed nor removed, as "services.web" or "nodes.web-1".</param>
+    public static ChangeGroup To(
+        ClusterSettings wanted, IReadOnlySet<string> kept, ClusterState state, string group, ulong request, bool force)
+    {
+        ClusterSettings present = SettingsInEffect.Of(state, group);
+        ClusterSettings changed = new(new NodeHealthSettings(), [.. wanted.Services.Where(
+            s => state.FindService(s.Name)?.Definition is not { } now || now.Group != group || !s.Describes(now))])
+        {
+            Nodes = [.. wanted.Nodes.Except(present.Nodes)],
+            Sources = [.. wanted.Sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
+        };
+        return new ChangeGroup(
+            group, force, state.Groups.GetValueOrDefault(group)?.LastChange ?? LogIndex.Zero, request, changed,
+            Missing("services", present.Services.Select(s => s.Name), wanted.Services.Select(s => s.Name)),
+            Missing("nodes", present.Nodes.Select(n => n.Name), wanted.Nodes.Select(n => n.Name)));
+
+        ImmutableArray<string> Missing(string section, IEnumerable<string> now, IEnumerable<string> next) =>
+            [.. now.Except(next, StringComparer.Ordinal).Where(name => !kept.Contains($"{section}.{name}"))];
+    }
+
+    /// <summary>Whether the group exists and already has these definitions.</summary>
+    public bool HasNoEffectOn(ClusterState state) =>
+        Changed is { Services.IsEmpty: true, Nodes.IsEmpty: true } && RemovedServices.IsEmpty && RemovedNodes.IsEmpty
+        && state.Groups.GetValueOrDefault(Group)?.Sources.SequenceEqual(Changed.Sources) == true;
+
+    internal override Command WithoutCircumstances() =>
+        new ChangeGroup(Group, Force, LogIndex.Zero, Request, new(new NodeHealthSettings(), []), [], []);
+}
+
+/// <summary>Removes a group with its services, nodes and sources.</summary>
+public sealed record RemoveGroup(string Group, bool Force) : GroupOrder(CommandKind.RemoveGroup, Group, Force);

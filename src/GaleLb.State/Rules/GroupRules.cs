@@ -1,0 +1,144 @@
+using System.Collections.Immutable;
+using GaleLb.State.Commands;
+using GaleLb.State.Events;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+using GaleLb.State.Settings;
+using GaleLb.State.Texts;
+
+namespace GaleLb.State.Rules;
+
+/// <summary>Changes the services and nodes of one group, and keeps groups and files from taking each other's names.</summary>
+internal static class GroupRules
+{
+    public static CommandAnswer Apply(Transition t, GroupOrder order) =>
+        t.Attempt(() => order is ChangeGroup change ? Change(t, change) : Remove(t, order));
+
+    /// <summary>Refuses settings of files that have a name of a group's service, node or source.</summary>
+    public static CommandAnswer? CheckFile(Transition t, ClusterSettings settings) =>
+        t.State.Groups.IsEmpty ? null : FindTaken(t, settings, owner: "").Select(taken => taken.Refusal).FirstOrDefault();
+
+    /// <summary>Runs a request about one service or node. If that changes a definition of a group, the group gets a new ETag.</summary>
+    public static CommandAnswer Follow(Transition t, Command command, Func<CommandAnswer> rule)
+    {
+        ClusterState before = t.State;
+        CommandAnswer answer = rule();
+        if (before.GroupChangedBy(command) is { } group && (before.Services != t.State.Services || before.Nodes != t.State.Nodes))
+            t.State = t.State with { Groups = t.State.Groups.SetItem(group.Name, group with { LastChange = t.Index }) };
+        return answer;
+    }
+
+    private static CommandAnswer Change(Transition t, ChangeGroup command)
+    {
+        string name = command.Group;
+        GroupRecord? group = t.State.Groups.GetValueOrDefault(name);
+        if (GroupRecord.CheckName(name) is { } wrong)
+            return t.Invalid("name", wrong);
+        if ((group?.LastChange ?? LogIndex.Zero) != command.Seen)
+            return t.Stale($"group '{name}' has changed since index {command.Seen}");
+        if (group is null && t.State.Groups.Count >= GroupRecord.GroupsMax)
+            return t.Conflict($"at most {GroupRecord.GroupsMax} groups are possible");
+
+        (object Definition, CommandAnswer Refusal)[] taken = [.. FindTaken(t, command.Changed, name)];
+        List<CommandAnswer> refusals = [.. taken.Select(misfit => misfit.Refusal)];
+        HashSet<object> refused = [.. taken.Select(misfit => misfit.Definition)];
+        ImmutableArray<NodeSource> sources = [.. command.Changed.Sources.Where(source => !refused.Contains(source))];
+        if (CheckSources(t, group, sources) is { } refusal)
+            return refusal;
+        DefinitionChange change = new(
+            [.. command.Changed.Services.Where(s => !refused.Contains(s)).Select(s => s with { Group = name })],
+            [.. command.Changed.Nodes.Where(n => !refused.Contains(n)).Select(n => n with { Group = name })],
+            [.. command.RemovedServices.Distinct().Where(service => t.State.FindService(service)?.Definition.Group == name)],
+            [.. FindLeaving(t.State, command, group?.Sources ?? [], sources)]);
+        change = WithoutMisfits(t, change, refusals);
+        CommandAnswer done = t.Ok() with { Items = [.. refusals.Take(Batch.CommandsMax)] };
+        if (change.IsEmpty && group?.Sources.SequenceEqual(sources) == true)
+            return t.Ok(TextCode.NothingToChange) with { Items = done.Items };
+        t.State = t.State with { Groups = t.State.Groups.SetItem(name, new GroupRecord(name, sources, t.Index)) };
+        t.Record(EventKind.SettingsChanged, $"group {name}", TextCode.Ordered);
+        return change.CarryOut(t, command.Force) ?? done;
+    }
+
+    /// <summary>A refused service keeps its former definition, which can be in the way of another one.</summary>
+    private static DefinitionChange WithoutMisfits(Transition t, DefinitionChange change, List<CommandAnswer> refusals)
+    {
+        while (change.FindMisfits(t).ToArray() is { Length: > 0 } misfits)
+        {
+            refusals.AddRange(misfits.Select(misfit => misfit.Refusal));
+            HashSet<object> refused = [.. misfits.Select(misfit => misfit.Definition)];
+            change = change with
+            {
+                Services = change.Services.RemoveAll(refused.Contains),
+                Nodes = change.Nodes.RemoveAll(refused.Contains),
+            };
+        }
+
+        return change;
+    }
+
+    private static IEnumerable<string> FindLeaving(
+        ClusterState state, ChangeGroup command, ImmutableArray<NodeSource> formerSources, ImmutableArray<NodeSource> sources)
+    {
+        HashSet<string> removed = [.. command.RemovedNodes];
+        return state.Nodes.Values.Where(node => node.Group == command.Group).Select(node => node.Definition).OfType<NodeDefinition>()
+            .Where(node => !sources.AnyOwns(node) && (removed.Contains(node.Name) || formerSources.AnyOwns(node)))
+            .Select(node => node.Name);
+    }
+
+    private static CommandAnswer? CheckSources(Transition t, GroupRecord? group, ImmutableArray<NodeSource> sources)
+    {
+        foreach (NodeSource source in sources)
+        {
+            if (source.Check() is { } wrong)
+                return t.Invalid($"nodes.{source.Name}.{wrong.Field}", wrong.Message);
+        }
+
+        int others = t.State.Groups.Values.Where(other => other != group).Sum(other => other.Sources.Length);
+        return others + sources.Length > NodeSource.SourcesMax
+            ? t.Conflict($"all groups together can have at most {NodeSource.SourcesMax} nodes with dns or file", "nodes") : null;
+    }
+
+    private static CommandAnswer Remove(Transition t, GroupOrder order)
+    {
+        if (!t.State.Groups.ContainsKey(order.Group))
+            return t.NotFound($"no group is named '{order.Group}'");
+        DefinitionChange change = new(
+            [], [], [.. t.State.Services.Values.Where(s => s.Definition.Group == order.Group).Select(s => s.Name)],
+            [.. t.State.Nodes.Values.Where(n => n.Group == order.Group).Select(n => n.Name)]);
+        t.State = t.State with { Groups = t.State.Groups.Remove(order.Group) };
+        t.Record(EventKind.SettingsChanged, $"group {order.Group}", TextCode.Withdrawn);
+        return change.CarryOut(t, order.Force) ?? t.Ok();
+    }
+
+    /// <summary>Returns the definitions whose names another owner has. Files also own the names that a command has removed.</summary>
+    private static IEnumerable<(object Definition, CommandAnswer Refusal)> FindTaken(Transition t, ClusterSettings settings, string owner)
+    {
+        ClusterState state = t.State;
+        Dictionary<string, string> services = state.Baseline.Services.ToDictionary(s => s.Name, _ => "", StringComparer.Ordinal);
+        Dictionary<string, string> nodes = state.Baseline.Nodes.Select(n => n.Name).Concat(state.Baseline.Sources.Select(s => s.Name))
+            .ToDictionary(name => name, _ => "", StringComparer.Ordinal);
+        foreach (GroupRecord group in state.Groups.Values)
+        {
+            foreach (NodeSource source in group.Sources)
+                nodes[source.Name] = group.Name;
+        }
+
+        foreach (ServiceDefinition service in settings.Services)
+        {
+            string? other = state.FindService(service.Name)?.Definition.Group ?? services.GetValueOrDefault(service.Name);
+            if (Refuse("service", service.Name, other) is { } refusal)
+                yield return (service, refusal);
+        }
+
+        (object, string)[] named = [.. settings.Nodes.Select(n => (n, n.Name)), .. settings.Sources.Select(s => (s, s.Name))];
+        foreach ((object node, string name) in named)
+        {
+            if (Refuse("node", name, nodes.GetValueOrDefault(name) ?? state.FindNode(name)?.Group) is { } refusal)
+                yield return (node, refusal);
+        }
+
+        CommandAnswer? Refuse(string kind, string name, string? other) => other is null || other == owner ? null : t.Conflict(
+            $"{kind} '{name}' {(other.Length > 0 ? $"belongs to group '{other}'" : "exists outside of groups")}", $"{kind}s.{name}.name");
+    }
+}
