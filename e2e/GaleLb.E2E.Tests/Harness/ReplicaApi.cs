@@ -23,14 +23,14 @@ public sealed class ReplicaApi(int replica) : IDisposable
 
     /// <param name="method">The HTTP method.</param>
     /// <param name="path">The path and query.</param>
-    /// <param name="body">Sent as JSON.</param>
+    /// <param name="body">Sent as JSON; bytes are sent as they are.</param>
     /// <param name="key">The Idempotency-Key, for a request that may be repeated.</param>
     public async Task<HttpResponseMessage> SendAsync(
         HttpMethod method, string path, object? body = null, string? key = null, CancellationToken cancellation = default)
     {
         using var request = new HttpRequestMessage(method, new Uri(Loopback, path))
         {
-            Content = body is null ? null : JsonContent.Create(body),
+            Content = body is null ? null : body is byte[] bytes ? new ByteArrayContent(bytes) : JsonContent.Create(body),
         };
         if (key is not null)
         {

@@ -33,6 +33,23 @@ public sealed class PlaybookTests(HostCluster cluster)
     });
 
     [Fact]
+    public Task Playbook_WithAnotherSharedSetting_ReloadsAndRestartsNoReplica() =>
+        cluster.ObserveAsync(nameof(Playbook_WithAnotherSharedSetting_ReloadsAndRestartsNoReplica), async () =>
+        {
+            var (starts, timeout) = (await StartsAsync(cluster.Replicas, "gale-lb"), await ChecksTimeoutAsync());
+
+            var play = await cluster.PlayAsync(Replicas, "-e", """{"gale_node_health": {"checks_timeout": "2600ms"}}""");
+            play.ExitCode.Should().Be(0, play.Output);
+            (await ChecksTimeoutAsync()).Should().Be("2600");
+            play = await cluster.PlayAsync(Replicas);
+            play.ExitCode.Should().Be(0, play.Output);
+            await cluster.Replicas[0].RunAsync("systemctl reload gale-lb");
+
+            (await ChecksTimeoutAsync()).Should().Be(timeout);
+            (await StartsAsync(cluster.Replicas, "gale-lb")).Should().Equal(starts);
+        });
+
+    [Fact]
     public Task Playbook_WithAnotherSetting_RestartsReplicasOneByOneAndCostsNobodyAPage() =>
         cluster.ObserveAsync(nameof(Playbook_WithAnotherSetting_RestartsReplicasOneByOneAndCostsNobodyAPage), async () =>
         {

@@ -1,5 +1,6 @@
 ---
-# lb_changes: whether this host's gale-lb would be restarted.
+# lb_changes: whether this host's gale-lb would be restarted. lb_reloads: whether a reload is enough instead. lb_stages: whether
+# a restart has to be announced to the cluster.
 
 - name: Find the newest package
   ansible.builtin.include_role:
@@ -34,11 +35,34 @@
   loop: "{{ lb_tokens | map(attribute='path') }}"
   register: lb_tokens_there
 
+- name: Read the state version of the cluster
+  ansible.builtin.uri:
+    url: http://127.0.0.1:{{ lb_apis[inventory_hostname] }}/api/v1/state?consistency=local
+    headers: "{{ gale_api_headers }}"
+  no_log: "{{ gale_api_token | length > 0 }}"
+  register: lb_state
+  when: inventory_hostname in lb_ready
+  failed_when: false
+  check_mode: false
+
 - name: Compare with the new files
   ansible.builtin.set_fact:
     lb_changes: >-
-      {{ lb_upgrades or
-      (lb_configured.content | default('') | b64decode | trim) != (lookup('ansible.builtin.template', 'lb.toml.j2') | trim) }}
+      {{ lb_upgrades or (lb_old != lb_new and not (lb_can_reload | bool and
+      lb_old | regex_replace(lb_shared, '') | trim == lb_new | regex_replace(lb_shared, '') | trim)) }}
+    lb_reloads: "{{ lb_old != lb_new }}"
+    # Staging an unchanged file would undo what was applied since.
+    lb_stages: >-
+      {{ not lb_can_reload | bool or lb_public_changes | bool or lb_old | regex_findall(lb_shared) != lb_new | regex_findall(lb_shared) }}
+  vars:
+    lb_old: "{{ lb_configured.content | default('') | b64decode | trim }}"
+    lb_new: "{{ lookup('ansible.builtin.template', 'lb.toml.j2') | trim }}"
+    lb_can_reload: "{{ lb_state.json.state_version | default(0) >= 7 }}"
+    # The lines of lb.toml.j2 that all replicas share.
+    lb_shared: '(?ms)^\[node_health\].*?(?=^\[)|^\[\[services\]\].*|^clients_port = [0-9]+\n'
+    # That section can define the only service.
+    lb_public: '(?ms)^\[public_interface\].*?(?=^\[)'
+    lb_public_changes: "{{ lb_old | regex_findall(lb_public) != lb_new | regex_findall(lb_public) }}"
 
 - name: Compare the tokens
   ansible.builtin.set_fact:

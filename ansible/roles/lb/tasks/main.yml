@@ -27,11 +27,14 @@
 - name: Install certificates and tokens
   ansible.builtin.include_tasks: secrets.yml
 
-# Settings that all replicas share change once every one of them has the new file: until then both are taken. Where none of them
-# changes this announces nothing new.
+- name: Reload the configuration if only services or health settings change
+  ansible.builtin.include_tasks: reload.yml
+  when: lb_reloads and not lb_changes and not ansible_check_mode
+
+# With a restart, settings that all replicas share change once every one of them has the new file: until then both are taken.
 - name: Stage the new configuration in the cluster
   ansible.builtin.include_tasks: stage.yml
-  when: lb_installed and lb_changes and inventory_hostname in lb_ready and not ansible_check_mode
+  when: lb_installed and lb_changes and lb_stages and inventory_hostname in lb_ready and not ansible_check_mode
 
 - name: Write the configuration
   ansible.builtin.template:

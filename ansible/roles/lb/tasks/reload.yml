@@ -1,0 +1,33 @@
+---
+# A file that the cluster has not taken must not stay: the next run would see no change.
+- name: Write the configuration and reload it
+  block:
+    - name: Write the configuration for a reload
+      ansible.builtin.template:
+        src: lb.toml.j2
+        dest: "{{ lb_config }}"
+        owner: root
+        group: root
+        mode: "0644"
+        validate: /usr/bin/gale-lb --config %s --check-config
+
+    # As systemctl reload does, but with the reason of a failure.
+    - name: Reload it
+      ansible.builtin.command: /usr/bin/gale-lb --config {{ lb_config }} --reload
+      changed_when: true
+  rescue:
+    - name: Save the reason
+      ansible.builtin.set_fact:
+        lb_reload_failure: "{{ ansible_failed_result.stderr | default(ansible_failed_result.msg) }}"
+
+    - name: Put the former configuration back
+      ansible.builtin.copy:
+        content: "{{ lb_configured.content | b64decode }}"
+        dest: "{{ lb_config }}"
+        owner: root
+        group: root
+        mode: "0644"
+
+    - name: Stop
+      ansible.builtin.fail:
+        msg: "{{ inventory_hostname }} could not reload the next configuration, and has its former file again: {{ lb_reload_failure }}"
