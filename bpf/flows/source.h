@@ -141,7 +141,7 @@ __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 	reason = unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&order->flow.source) : 0;
 	if (reason)
 		return reason;
-	reason = source_claim(order, claim);
+	reason = source_claim(order, claim == CLAIM_FREE && order->is_scarce ? CLAIM_TAKEN : claim);
 	if (likely(!order->port_harm) || is_explaining())
 		return reason;
 	if (!reason) {
@@ -154,6 +154,15 @@ __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 	return reason;
 }
 
+/* If a SYN has found no free port, the next one does not look for one first. In a flood, that saves half of the tries. */
+static __always_inline void source_note_scarcity(const struct flow_order *order)
+{
+	struct gale_node_ports *ports = node_ports_lookup(order->flow.node_index);
+
+	if (ports)
+		ports->is_scarce = order->flow.fin_node & PORT_INHERITED;
+}
+
 /*
  * Chooses the source address and port of the new flow, which already has its destination, and inserts it. 0, or the reason why not.
  */
@@ -163,6 +172,7 @@ __attribute__((noinline)) int source_choose(void)
 	struct gale_config *settings = config_lookup();
 	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
 	__u32 node_index, candidates, cursor, start, claim;
+	struct gale_node_ports *ports;
 	struct gale_next_hop *hop;
 	__u32 *stored;
 	int reason, refusal = GALE_DROP_PORTS;
@@ -175,7 +185,8 @@ __attribute__((noinline)) int source_choose(void)
 		return GALE_DROP_UNRESOLVED;
 	stored = bpf_map_lookup_elem(&source_cursors, &node_index);
 	candidates = source_candidates(settings, hop, address_is_ipv4(&opening->flow.destination));
-	if (!stored || !candidates)
+	ports = node_ports_lookup(node_index);
+	if (!stored || !ports || !candidates)
 		return GALE_DROP_NO_SOURCE;
 	reason = source_begin(order, opening);
 	if (reason)
@@ -184,6 +195,7 @@ __attribute__((noinline)) int source_choose(void)
 	start = *stored ? *stored : bpf_get_prandom_u32();
 	order->resort_harm = 0;
 	order->has_spared = 0;
+	order->is_scarce = order->syn ? ports->is_scarce : 0;
 
 #pragma clang loop unroll(disable)
 	for (int try = 1; try <= SOURCE_TRIES_MAX; try++) {
@@ -206,6 +218,8 @@ __attribute__((noinline)) int source_choose(void)
 			continue;
 		if (!is_explaining())
 			*stored = cursor ? cursor : candidates;
+		if (order->syn && order->is_scarce != (order->flow.fin_node & PORT_INHERITED))
+			source_note_scarcity(order);
 		return source_finish(order, opening);
 	}
 	if (is_explaining())

@@ -511,7 +511,7 @@ struct gale_node_ports {
 	__u32 crowded_ms;	/* when a SYN last found no port because of handshakes */
 	__u32 overrun_ms;	/* the same for a repeated SYN */
 	__be16 crowded_port;	/* the node's port of that SYN */
-	__u16 zero;
+	__u16 is_scarce;	/* not 0: the last SYN has taken the port of another flow */
 };
 
 /*

@@ -208,6 +208,7 @@ struct flow_order {
 	__u32 resort_harm;   /* the least one of the ports that were tried for flow; 0: there is none */
 	__u32 resort_cursor; /* the port with that harm */
 	__u32 syn;	     /* enum syn_kind: of the packet that opens flow */
+	__u32 is_scarce;     /* see gale_node_ports */
 	__u32 has_spared;    /* a handshake has kept one of the ports that were tried for flow */
 	__u32 copied;	     /* of flow; see gale_flow_slot */
 	__u32 proxy_start;   /* of flow; see gale_proxy_starts */

@@ -304,6 +304,8 @@ public partial record struct GaleNodePorts
     [FieldOffset(8)] public uint OverrunMs;
     /// <summary>the node's port of that SYN</summary>
     [FieldOffset(12)] public Be16 CrowdedPort;
+    /// <summary>not 0: the last SYN has taken the port of another flow</summary>
+    [FieldOffset(14)] public ushort IsScarce;
 }
 
 /// <summary>Section .rodata.options: set once, after opening and before loading.</summary>
