@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// continue. If only other replicas have that key, it does so only without a leader.
 /// </summary>
 internal sealed class ConfigurationDriftMonitor(
-    ReplicaIdentity identity, FileSettings file, ClusterMachine machine, PeerHandshake introductions, PeerNetwork network,
+    ReplicaIdentity identity, FileSettings file, PeerHandshake introductions, PeerNetwork network,
     Func<bool> hearsLeader, IDataPlane dataPlane, TimeProvider time,
     ILogger<ConfigurationDriftMonitor> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
@@ -78,9 +78,9 @@ internal sealed class ConfigurationDriftMonitor(
     private string Differences(ClusterSettingsStatus agreed, Introduction[] heard)
     {
         IEnumerable<SettingDifference> differences = agreed.Since == introductions.Agreed?.Since
-            ? SettingsDigest.Compare(ListedSettings.Of(machine.State.Baseline).List, file.List)
-            : Array.Find(heard, agreed.Takes) is { } taken
-                ? SettingsDigest.Compare(FileSettings.ListOf(taken.Settings), file.List)
+            ? introductions.OwnDifferences
+            : Array.Find(heard, agreed.Takes) is { } taken && introductions.Settings.Read(taken) is { } list
+                ? SettingsDigest.Compare(list, file.List)
                 : [];
         string text = string.Join("; ", differences.Select(d => $"{d.Key}: {d.Ours ?? "(not set)"} there, {d.Theirs ?? "(not set)"} here"));
         return text.Length > 0 ? text : $"the settings in log entry {agreed.Since}";

@@ -39,7 +39,7 @@ internal sealed class PeerService(
         if (!network.IsStarted)
             throw new RpcException(new Status(StatusCode.Unavailable, "this replica is starting"));
         network.Met(request, dialled: null);
-        Introduction answer = network.OwnIntroduction();
+        Introduction answer = network.OwnIntroduction(request.Address);
         answer.Refusal = network.Directory.Find(request.Address)?.Refusal ?? "";
         return Task.FromResult(answer);
     }

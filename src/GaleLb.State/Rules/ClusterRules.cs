@@ -145,7 +145,7 @@ internal static class ClusterRules
 
         foreach (string node in FindLeaving(t, old, settings))
             NodeOrderRules.Apply(t, new RemoveNode(node, Force: true));
-        foreach (NodeDefinition node in settings.Nodes.Where(n => !old.Nodes.Contains(n)))
+        foreach (NodeDefinition node in settings.Nodes.Except(old.Nodes))
             DefinitionRules.Put(t, node);
     }
 
@@ -232,7 +232,7 @@ internal static class ClusterRules
     private static CommandAnswer? CheckNodes(Transition t, ClusterSettings settings, ImmutableArray<ServiceDefinition> changed)
     {
         ClusterSettings old = t.State.Baseline;
-        NodeDefinition[] defined = [.. settings.Nodes.Where(n => !old.Nodes.Contains(n))];
+        NodeDefinition[] defined = [.. settings.Nodes.Except(old.Nodes)];
         foreach (NodeDefinition node in defined)
         {
             if (DefinitionRules.Check(t, node, $"nodes.{node.Name}.") is { } refusal)

@@ -115,6 +115,8 @@ public static class SettingsDigest
     /// <summary>Returns all keys that differ, in order. Both lists must be in ordinal order of their keys.</summary>
     public static ImmutableArray<SettingDifference> Compare(ImmutableArray<Setting> ours, ImmutableArray<Setting> theirs)
     {
+        if (ours == theirs)
+            return [];
         ImmutableArray<SettingDifference>.Builder differences = ImmutableArray.CreateBuilder<SettingDifference>();
         int i = 0;
         int j = 0;

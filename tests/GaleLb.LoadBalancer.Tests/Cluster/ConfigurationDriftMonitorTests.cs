@@ -154,7 +154,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         PeerHandshake introductions = new(identity, file, () => status, _machine, () => view);
         _network = new PeerNetwork(identity, _directory, tls: null, _time, NullLogger<PeerNetwork>.Instance);
         ConfigurationDriftMonitor watch = new(
-            identity, file, _machine, introductions, _network, () => _hearsLeader, _dataPlane, _time,
+            identity, file, introductions, _network, () => _hearsLeader, _dataPlane, _time,
             NullLogger<ConfigurationDriftMonitor>.Instance);
         watch.Follow();
         return watch;

@@ -32,6 +32,29 @@ public sealed class PeerHandshakeTests
     }
 
     [Theory]
+    [InlineData("5s")]
+    [InlineData("7s")]
+    public void Own_LongFile_IsLeftOutOnceTheOtherReplicaHasIt(string checksTimeout)
+    {
+        string nodes = string.Concat(Enumerable.Range(1, 60).Select(i => $"[[nodes]]\nname = 'n-{i}'\nip = '10.60.0.{i}'\n"));
+        LoadBalancerOptions file = SampleOptions.Of(checksTimeout: "5s", enforce: true, services: nodes);
+        PeerHandshake ours = Of(One, AddressOne, file);
+        PeerHandshake theirs = Of(Two, AddressTwo, SampleOptions.Of(checksTimeout: checksTimeout, services: nodes));
+        Introduction first = theirs.Own(ours.Own());
+        first.Settings.Should().NotBeEmpty("an earlier release never says that it has them");
+        IntroductionVerdict verdict = ours.Check(first);
+        verdict.Differences.Should().HaveCount(checksTimeout == "5s" ? 0 : 1);
+
+        Introduction second = theirs.Own(ours.Own(first));
+
+        second.Settings.Should().BeEmpty();
+        ours.Check(second).Should().BeEquivalentTo(verdict, options => options.ComparingByMembers<IntroductionVerdict>());
+        PeerHandshake restarted = Of(One, AddressOne, file);
+        (restarted.Check(second).Refusal is null).Should().Be(checksTimeout == "5s");
+        restarted.Check(theirs.Own(restarted.Own(second))).Refusal.Should().Be(verdict.Refusal);
+    }
+
+    [Theory]
     [InlineData(true, false, 6u, null)] // A member of release 1058177e follows this replica to DotNext.
     [InlineData(true, false, 5u, "upgrade the other replicas without waiting for this one")]
     [InlineData(false, false, 6u, "upgrade a member of its cluster that has data first")]
