@@ -29,6 +29,9 @@ internal sealed class HeartbeatRegistry(
     /// <summary>The process that sent the last heartbeat, by node name.</summary>
     private readonly ConcurrentDictionary<string, ulong> _latest = new(StringComparer.Ordinal);
 
+    /// <summary>The processes with an unsent heartbeat, in turn: a replica that falls behind must not always skip the same.</summary>
+    private readonly ConcurrentQueue<(string Node, ulong Instance)> _unsent = new();
+
     /// <summary>Records a valid heartbeat.</summary>
     /// <exception cref="RpcException">There are too many nodes already.</exception>
     public void Hear(Heartbeat heartbeat)
@@ -39,7 +42,14 @@ internal sealed class HeartbeatRegistry(
             throw new RpcException(new Status(StatusCode.ResourceExhausted, $"a cluster has at most {ForwardingTable.NodesMax} nodes"));
         bool leads = replica.IsLeading;
         ReceivedHeartbeat heard = new(heartbeat, time.GetTimestamp(), Unsent: !leads, default);
-        _heard.AddOrUpdate(key, heard, (_, before) => heard with { Verdict = before.Verdict });
+        ReceivedHeartbeat? before;
+        do
+        {
+            before = _heard.GetValueOrDefault(key);
+        }
+        while (!(before is null ? _heard.TryAdd(key, heard) : _heard.TryUpdate(key, heard with { Verdict = before.Verdict }, before)));
+        if (!leads && before is not { Unsent: true })
+            _unsent.Enqueue(key);
         _latest[key.Node] = key.Instance;
         if (leads)
             Note(key, health.Observe(heartbeat, TimeSpan.Zero, identity.Address));
@@ -128,14 +138,15 @@ internal sealed class HeartbeatRegistry(
     public List<ReceivedHeartbeat> TakeUnsent(int most)
     {
         List<ReceivedHeartbeat> unsent = [];
-        foreach ((_, ReceivedHeartbeat heard) in _heard)
+        while (unsent.Count < most && _unsent.TryDequeue(out (string Node, ulong Instance) key))
         {
-            if (!heard.Unsent)
-                continue;
-            if (_heard.TryUpdate(heard.Key, heard with { Unsent = false }, heard))
+            while (_heard.TryGetValue(key, out ReceivedHeartbeat? heard) && heard.Unsent)
+            {
+                if (!_heard.TryUpdate(key, heard with { Unsent = false }, heard))
+                    continue;
                 unsent.Add(heard);
-            if (unsent.Count == most)
                 break;
+            }
         }
         return unsent;
     }
@@ -145,8 +156,11 @@ internal sealed class HeartbeatRegistry(
     {
         foreach (ReceivedHeartbeat heard in unsent)
         {
-            if (_heard.TryGetValue(heard.Key, out ReceivedHeartbeat? now) && now.HeardAt == heard.HeardAt)
-                _heard.TryUpdate(heard.Key, now with { Unsent = true }, now);
+            if (_heard.TryGetValue(heard.Key, out ReceivedHeartbeat? now) && now.HeardAt == heard.HeardAt && !now.Unsent
+                && _heard.TryUpdate(heard.Key, now with { Unsent = true }, now))
+            {
+                _unsent.Enqueue(heard.Key);
+            }
         }
     }
 

@@ -260,6 +260,20 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
     }
 
     [Fact]
+    public void TakeUnsent_MoreHeartbeatsThanItCanSend_GivesEachNodeItsTurn()
+    {
+        List<string> sent = [];
+        for (int round = 0; round < 3; round++)
+        {
+            for (int i = 1; i <= 6; i++)
+                _side.Hear($"n{i}", $"10.98.2.{100 + i}");
+            sent.AddRange(_side.Observations.TakeUnsent(2).Select(heard => heard.Heartbeat.Node));
+        }
+
+        sent.Should().Equal("n1", "n2", "n3", "n4", "n5", "n6");
+    }
+
+    [Fact]
     public async Task Round_LeaderTakesTheStreamAndReadsNothing_IsBoundedAsAWhole()
     {
         _leader.Observed = (_, _) =>
