@@ -16,6 +16,7 @@ public sealed partial class KernelDataPlane
     private const GaleConfigFlag Counting = GaleConfigFlag.Limits | GaleConfigFlag.PoliciesOnly;
 
     private GaleConfigFlag _counting;
+    private (ImmutableArray<ServiceRow> Rows, LocalBinding Binding, ImmutableArray<string> Warnings)? _overlaps;
     private bool _looksForRemoved;
     private long _removedUntilPass;
 
@@ -63,7 +64,7 @@ public sealed partial class KernelDataPlane
             _mayHaveUnserved = false;
             _programs.Maps.Limits.NoteGivenUp(next.Nodes, MonotonicClock.Milliseconds(_time));
             _counterPlaces.Settle(_table, next);
-            _unserved = [.. Planner.Overlaps(next, bound), .. ServicesWithoutL2(next)];
+            _unserved = [.. Overlaps(next, bound), .. ServicesWithoutL2(next)];
             _table = next;
             return new ApplyResult(next.Index, next.Digest, plan.Length + limits + timeouts, _time.GetElapsedTime(started));
         }
@@ -126,6 +127,15 @@ public sealed partial class KernelDataPlane
             _programs.Maps.SetFlag(GaleConfigFlag.Removed, on: false);
             _looksForRemoved = false;
         }
+    }
+
+    /// <summary>Most tables change only rings, which have no effect on overlaps.</summary>
+    private ImmutableArray<string> Overlaps(ForwardingTable next, LocalBinding bound)
+    {
+        ImmutableArray<ServiceRow> rows = [.. next.Services.Select(row => row with { Ring = null })];
+        if (_overlaps is not { } known || known.Binding != bound || !known.Rows.SequenceEqual(rows))
+            _overlaps = known = (rows, bound, Planner.Overlaps(next, bound));
+        return known.Warnings;
     }
 
     /// <summary>Services that this replica cannot forward, though other replicas or an earlier private interface could.</summary>

@@ -185,18 +185,23 @@ internal sealed class NodeChecker(
     {
         if (ReferenceEquals(state.Nodes, _followed.Nodes) && ReferenceEquals(state.Services, _followed.Services))
             return;
+        bool hasSameChecks = HaveSameChecks(_followed, state);
         _followed = state;
         _checksIndex = state.FindChecksIndex().Value;
         _reached = null;
-        foreach (string name in _nodes.Keys.Where(name => state.FindNode(name) is not { IsDefined: true, Place: not null }).ToArray())
-            _nodes.Remove(name);
-        (TimeSpan now, long started) = (Now, 0);
+        (TimeSpan now, long started, int count) = (Now, 0, 0);
         HashSet<string> served = new(StringComparer.Ordinal);
         foreach (NodeRecord record in state.Nodes.Values)
         {
             if (record is not { IsDefined: true, Place: { } place })
                 continue;
             CheckedNode? known = _nodes.GetValueOrDefault(record.Name);
+            count++;
+            if (hasSameChecks && ReferenceEquals(known?.Record, record))
+            {
+                served.UnionWith(known.Served);
+                continue;
+            }
             if (known?.Record.Instance != record.Instance)
                 known = null;
             List<CheckedService> services = [];
@@ -206,7 +211,6 @@ internal sealed class NodeChecker(
             foreach (ServiceRecord service in state.ServicesOf(record))
             {
                 ServiceDefinition defined = service.Definition;
-                served.Add(defined.Name);
                 if (defined.EffectiveCheck is not { } check)
                     continue;
                 IPEndPoint target = new(place.Address, check.Port != 0 ? check.Port : defined.PortOn(record.Port));
@@ -230,7 +234,14 @@ internal sealed class NodeChecker(
                 services.ForEach(service => service.Fail());
             if (known is null)
                 _nodes[record.Name] = known = new CheckedNode();
-            (known.Record, known.Services) = (record, [.. services]);
+            (known.Record, known.Services, known.Served) = (record, [.. services], [.. state.ServicesOf(record).Select(s => s.Name)]);
+            served.UnionWith(known.Served);
+        }
+
+        if (_nodes.Count > count)
+        {
+            foreach (string name in _nodes.Keys.Where(name => state.FindNode(name) is not { IsDefined: true, Place: not null }).ToArray())
+                _nodes.Remove(name);
         }
 
         ServiceDefinition[] definitions = [.. state.Services.Values.Select(s => s.Definition).Where(s => served.Contains(s.Name))];
@@ -238,6 +249,13 @@ internal sealed class NodeChecker(
             Log.LogWarning("{Warning}", warning);
         Volatile.Write(ref _served, definitions);
     }
+
+    /// <summary>Each change of a node changes the records of its services, but seldom what is checked.</summary>
+    private static bool HaveSameChecks(ClusterState before, ClusterState after) =>
+        before.Services.Count == after.Services.Count
+        && before.Services.Values.Zip(after.Services.Values).All(
+            s => ReferenceEquals(s.First.Definition, s.Second.Definition) && s.First.CheckChange == s.Second.CheckChange
+                && ReferenceEquals(s.First.Pending, s.Second.Pending));
 
     /// <summary>The state that the cluster has agreed on; null if the service does not work.</summary>
     private static CheckOutcome? StateOf(NodeRecord node, string service) =>
@@ -261,6 +279,9 @@ internal sealed class NodeChecker(
     {
         public NodeRecord Record { get; set; } = null!;
         public ImmutableArray<CheckedService> Services { get; set; } = [];
+
+        /// <summary>The names of its services, also of those without a check.</summary>
+        public string[] Served { get; set; } = [];
 
         /// <summary>When the results are due again, although nothing has changed.</summary>
         public TimeSpan ReportAt { get; set; }
