@@ -75,8 +75,11 @@ public sealed record DataPlaneDocument
     public string TableDigest { get; set; } = "";
     public IReadOnlyList<InterfaceDocument> Interfaces { get; set; } = [];
 
-    /// <summary>Nodes to which this replica knows no path.</summary>
+    /// <summary>Nodes to which this replica knows no path; at most 100 of them.</summary>
     public IReadOnlyList<string> UnresolvedNodes { get; set; } = [];
+
+    /// <summary>The number of all such nodes.</summary>
+    public int UnresolvedCount { get; set; }
     public string? Error { get; set; }
 }
 

@@ -41,7 +41,8 @@ internal static class StatusCommand
 
         if (plane.UnresolvedNodes.Count > 0)
         {
-            Line(output, "unresolved", string.Join(", ", plane.UnresolvedNodes), Tone.Attention);
+            int more = plane.UnresolvedCount - plane.UnresolvedNodes.Count;
+            Line(output, "unresolved", string.Join(", ", plane.UnresolvedNodes) + (more > 0 ? $" and {more} more" : ""), Tone.Attention);
         }
 
         if (plane.Error is { } error)

@@ -27,15 +27,16 @@ public sealed partial class KernelDataPlane
 
     private void FindFlows(NodeRow[] rows, NodeActivity[] activity)
     {
-        Dictionary<uint, int> places = rows.Index().ToDictionary(row => row.Item.Generation.Value, row => row.Index);
+        Dictionary<(ushort Index, uint Generation), int> places =
+            rows.Index().ToDictionary(row => (row.Item.Index.Value, row.Item.Generation.Value), row => row.Index);
         uint nowMs = MonotonicClock.Milliseconds(_time);
         using FlowTable flows = OpenFlows();
         for (int set = 0; set < flows.Sets; set++)
         {
             for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
             {
-                if (!flows.TryRead(set, slot, out _, out GaleFlow flow) || !places.TryGetValue(flow.NodeGeneration, out int place))
-                    continue;
+                if (!flows.TryRead(set, slot, out _, out GaleFlow flow)) continue;
+                if (!places.TryGetValue((flow.NodeIndex, flow.NodeGeneration), out int place)) continue;
                 // As for max_connections, a half-closed connection that has long been silent is over.
                 bool isOpen = flow.State is GaleFlowState.SynReceived or GaleFlowState.Established
                     || (flow.State == GaleFlowState.Fin && (int)(nowMs - flow.LastSeenMs) < _options.Timeouts.Fin.TotalMilliseconds);

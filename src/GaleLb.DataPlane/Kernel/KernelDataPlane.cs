@@ -201,20 +201,23 @@ public sealed partial class KernelDataPlane : IDataPlane
             string?[] failures =
                 [_moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure, obstacle
                     ?? _redirectErrors?.Doubt];
+            DataPlaneStatus status;
             lock (_gate)
             {
-                return new DataPlaneStatus(
+                status = new DataPlaneStatus(
                     interfaces.All(i => i.Attached),
                     interfaces[0].Mode,
                     interfaces,
                     _table?.Index,
                     _table?.Digest,
-                    _nextHops.Status,
+                    [],
                     [.. _startWarnings, .. _hostWarnings, .. _unserved, .. failures.OfType<string>()])
                 {
                     Obstacle = obstacle,
                 };
             }
+
+            return status with { NextHops = _nextHops.Status };
         }
     }
 

@@ -35,6 +35,7 @@ public sealed class NextHopMonitor : IDisposable
     private readonly ThreadSignal _signal = new();
     private volatile bool _isStopping;
     private volatile string? _failure;
+    private volatile Lazy<ImmutableArray<NextHopStatus>> _status = new(() => []);
 
     /// <summary>False while reading the interfaces and neighbours was interrupted, so that the table is incomplete.</summary>
     private bool _whole;
@@ -84,13 +85,8 @@ public sealed class NextHopMonitor : IDisposable
     /// <summary>Why the network cannot be monitored at the moment; null if it can.</summary>
     public string? Failure => _failure;
 
-    public ImmutableArray<NextHopStatus> Status
-    {
-        get
-        {
-            lock (_gate) return _table.Status();
-        }
-    }
+    /// <summary>Takes no lock, so that readers never delay a table.</summary>
+    public ImmutableArray<NextHopStatus> Status => _status.Value;
 
     public void Start()
     {
@@ -253,6 +249,7 @@ public sealed class NextHopMonitor : IDisposable
             foreach ((NodeIndex node, GaleNextHop value) in changed) _table.Written(node, value);
         }
 
+        _status = _table.Snapshot();
         if (!probe) return;
         foreach (NeighbourKey key in probes) Probe(key);
     }

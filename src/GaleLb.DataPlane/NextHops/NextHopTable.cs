@@ -23,6 +23,9 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     private readonly HashSet<InterfaceAddress> _addresses = [];
     private readonly SortedDictionary<ushort, Entry> _entries = [];
     private bool _networkChanged;
+
+    /// <summary>Null if a node or its problem has changed since <see cref="Snapshot"/>.</summary>
+    private Lazy<ImmutableArray<NextHopStatus>>? _status;
     private NatSources _sources = sources;
 
     /// <summary>A route, address or interface changed, so the routes to all nodes must be read again.</summary>
@@ -41,6 +44,7 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     /// </summary>
     public ImmutableArray<NodeRow> SetNodes(ImmutableArray<NodeRow> nodes)
     {
+        _status = null;
         HashSet<ushort> present = [];
         foreach (NodeRow node in nodes)
         {
@@ -148,6 +152,7 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
             if (resolution.NeedsProbe && resolution.Neighbour is { } key) probes.Add(key);
             resolution = entry.Hold(resolution, nowMs);
             if (entry.Written != resolution.Value) changed.Add((entry.Node.Index, resolution.Value));
+            if (entry.Resolution.Problem != resolution.Problem) _status = null;
             entry.Resolution = resolution;
         }
 
@@ -160,11 +165,18 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
         if (_entries.TryGetValue(node.Value, out Entry? entry)) entry.Written = value;
     }
 
-    public ImmutableArray<NextHopStatus> Status() =>
-    [
-        .. Nodes.Present().Select(n => (Node: n, _entries[n.Index.Value].Resolution.Problem))
-            .Select(e => new NextHopStatus(e.Node.Index, e.Node.Name, e.Problem is null, e.Problem)),
-    ];
+    /// <summary>Returns the present status, which any thread may read later. Its first reader does most of the work.</summary>
+    public Lazy<ImmutableArray<NextHopStatus>> Snapshot()
+    {
+        if (_status is not null) return _status;
+        (NodeRow Node, string? Problem)[] entries = [.. _entries.Values.Select(e => (e.Node, e.Resolution.Problem))];
+        return _status = new(() =>
+        {
+            Dictionary<NodeIndex, string?> problems = entries.ToDictionary(e => e.Node.Index, e => e.Problem);
+            return [.. entries.Select(e => e.Node).Present()
+                .Select(node => new NextHopStatus(node.Index, node.Name, problems[node.Index] is null, problems[node.Index]))];
+        });
+    }
 
     private sealed class Entry(NodeRow node)
     {

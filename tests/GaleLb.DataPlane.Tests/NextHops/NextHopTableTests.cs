@@ -110,7 +110,10 @@ public sealed class NextHopTableTests
         _table.SetRoute(node.Index, OnLink);
         Write().Should().Equal((node.Index, GaleNextHopState.Unresolved));
         _table.Decide(_nowMs).Probes.Should().Equal(new NeighbourKey(3, NodeOne));
-        _table.Status().Single().Problem.Should().Be("10.73.0.2 does not answer on gdpa");
+        _table.Snapshot().Value.Single().Problem.Should().Be("10.73.0.2 does not answer on gdpa");
+        object before = _table.Snapshot();
+        _table.Decide(_nowMs);
+        _table.Snapshot().Should().BeSameAs(before, "nothing has changed");
 
         Follow(Captured.Neighbour4);
         Write().Should().Equal((node.Index, GaleNextHopState.Resolved));
@@ -152,7 +155,7 @@ public sealed class NextHopTableTests
         _table.Inherit(node.Index, new GaleNextHop { Ifindex = 3, State = GaleNextHopState.Resolved, DestinationMac = NodeMac });
         _table.SetRoute(node.Index, OnLink);
         Write().Should().BeEmpty();
-        _table.Status().Single().Resolved.Should().BeTrue();
+        _table.Snapshot().Value.Single().Resolved.Should().BeTrue();
         Follow(Captured.Neighbour4);
         Write().Should().Equal((node.Index, GaleNextHopState.Resolved));
     }

@@ -87,6 +87,18 @@ public sealed class StateReaderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Status_ManyUnresolvedNodes_NamesSomeAndCountsAll()
+    {
+        await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(120);
+        api.Tables.Release();
+        api.Tables.Reconcile();
+
+        JsonElement plane = (await api.GetAsync("status")).Being(200).Json.GetProperty("data_plane");
+
+        (plane.GetProperty("unresolved_nodes").GetArrayLength(), plane.GetProperty("unresolved_count").GetInt32()).Should().Be((100, 120));
+    }
+
+    [Fact]
     public async Task Diff_HasTheDigestsOfBothStates()
     {
         LogIndex from = _api.Tables.View.Index, to = _api.State.AppliedIndex;
