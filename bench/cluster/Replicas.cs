@@ -34,7 +34,8 @@ internal sealed class Replicas : IDisposable
 
     public static IEnumerable<int> All => Enumerable.Range(1, Count);
 
-    public void Start()
+    /// <param name="sections">Further sections of all configuration files.</param>
+    public void Start(string sections)
     {
         File.WriteAllText(Path.Combine(_site.Data, "token"), Token);
         foreach (int replica in All)
@@ -45,7 +46,8 @@ internal sealed class Replicas : IDisposable
                 $"{replica}", _site.Data);
             File.WriteAllText(
                 ConfigOf(replica),
-                config + $"\n[security]\napi_token_file = \"{Path.Combine(_site.Data, "token")}\"\nallowed_nodes = [\"10.0.0.0/8\"]\n");
+                config + $"\n[security]\napi_token_file = \"{Path.Combine(_site.Data, "token")}\"\nallowed_nodes = [\"10.0.0.0/8\"]\n"
+                + sections);
             Start(replica);
         }
     }

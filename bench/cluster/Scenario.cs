@@ -10,6 +10,7 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
     private const int Singles = 50;
     private const int Together = 1_000;
     private const int Burners = 8;
+    private const int HttpsNodesMax = 50;
     private const double ChecksTimeoutMs = 5_000;
     private static readonly TimeSpan ElectionEvery = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
@@ -81,8 +82,7 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
             long answered = Stopwatch.GetTimestamp();
             await Task.WhenAll(Replicas.All.Select(async replica =>
             {
-                // Pause between requests. With thousands of nodes, a status is expensive, and reading it continuously would distort the
-                // result.
+                // Reading the status without a pause would distort the result.
                 while (await replicas.StateAsync(replica) is not { } state || state.Kernel < index)
                     await Task.Delay(5);
             }));
@@ -223,7 +223,7 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
         foreach ((string type, int port) in CheckedServers.Ports)
         {
             // One machine does both sides of each handshake.
-            int nodes = type == "https" ? Math.Max(1, most / 10) : most;
+            int nodes = type == "https" ? Math.Clamp(most / 10, 1, HttpsNodesMax) : most;
             Say($"{nodes} nodes with a check of type {type} every second");
             string verify = type == "https" ? ", \"verify\": false" : "";
             string service =
@@ -244,6 +244,45 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
             long started = Stopwatch.GetTimestamp();
             await Task.Delay(steady);
             AddCosts($"{nodes} nodes, {type}: ", leader, before, started);
+        }
+    }
+
+    /// <summary>Measures what small events cost replicas whose files have many services or nodes.</summary>
+    public async Task RunDefinedAsync(int nodes)
+    {
+        Say($"{nodes} nodes in the replicas' files");
+        long started = Stopwatch.GetTimestamp();
+        _alive = nodes;
+        await UntilAsync("every node is routable on all replicas", AllRoutableAsync);
+        report.Add("all nodes routable in all kernels after", "s", Stopwatch.GetElapsedTime(started).TotalSeconds);
+        await Task.Delay(Settling);
+        int leader = await replicas.LeaderAsync(Replicas.All);
+        TimeSpan[] before = [.. Replicas.All.Select(replicas.ProcessorTime)];
+        started = Stopwatch.GetTimestamp();
+        await Task.Delay(steady);
+        AddCosts("idle ", leader, before, started);
+        double[] idleShares =
+            [.. Replicas.All.Select(r => (replicas.ProcessorTime(r) - before[r - 1]) / Stopwatch.GetElapsedTime(started))];
+
+        await AddCostOfAsync("a drain", async order =>
+        {
+            await replicas.OrderAsync(leader, $"nodes/{Fleet.NameOf(order / 2)}/{(order % 2 == 0 ? "drain" : "undrain")}");
+            // Replicas would make one table of several orders that come at once.
+            await Task.Delay(150);
+        });
+        await AddCostOfAsync("a status", _ => Task.WhenAll(Replicas.All.Select(replicas.StateAsync)));
+
+        async Task AddCostOfAsync(string what, Func<int, Task> act)
+        {
+            TimeSpan[] first = [.. Replicas.All.Select(replicas.ProcessorTime)];
+            long begun = Stopwatch.GetTimestamp();
+            for (int i = 0; i < Orders; i++)
+                await act(i);
+            TimeSpan took = Stopwatch.GetElapsedTime(begun);
+            report.Add(
+                $"{what}: processor time of a replica", "ms",
+                Replicas.All.Select(
+                    r => (replicas.ProcessorTime(r) - first[r - 1] - (took * idleShares[r - 1])).TotalMilliseconds / Orders));
         }
     }
 

@@ -1,10 +1,14 @@
 #!/usr/bin/env bash
-# run.sh [--quick] [--json FILE] [--nodes N] [--seconds N] [--idle SECONDS] [--elections N] [--checks N] - a cluster with many nodes.
+# run.sh [--quick] [--json FILE] [--nodes N] [--seconds N] [--idle SECONDS] [--elections N] [--checks N] [--services N] [--defined N]
+# - a cluster with many nodes.
 #
 # Three replicas with their programs in the kernel, in the network namespaces of e2e/topology.sh, and in one more a process that is
 # N nodes (10,000), each with a stream of its own and a heartbeat a second. Needs root. ./build.sh bench cluster.
 # --elections N: instead of all that, N elections while other processes take most of the processors.
-# --checks N: instead of all that, N nodes without gale-node, which each replica checks every second by TCP, and then by HTTP; N / 10 by HTTPS.
+# --checks N: instead of all that, N nodes without gale-node, which each replica checks every second by TCP, and then by HTTP;
+#   N / 10 by HTTPS, at most 50.
+# --services N, --defined N: instead of all that, the cost of a write and of a status with so many services and nodes in the replicas' files.
+#   Each service has at least two nodes of its own.
 # --quick: a few seconds, to see that the benchmark works. These figures are no measurement.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
