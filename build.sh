@@ -771,6 +771,7 @@ verb_demo() {
 verb_guides() {
 	need_root guides
 	install_deps demo
+	spawn e2e/guides/run.sh --unpack "$@" # rejects wrong arguments before the build
 	build_all release
 	spawn e2e/guides/run.sh "$@"
 }

@@ -150,7 +150,7 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
     gale.galectl("node", "drain", next(n["id"] for n in gale.get("nodes")["nodes"] if n["address"] == node(2)))
     time.sleep(max(0, began + 20 - time.monotonic()))
     for kind, clients in (("new", renewed), ("open", held)):
-        last = max(clients.times(["db-2"], began), default=began)
+        last = max((sample.at for sample in clients[-1].since(began) if sample.answer == "db-2"), default=began)
         report.figure(f"a replica is cut off for 20 s: its {kind} connections reach the former writer for, s", {gale.name: last - began})
     lab.repair("lb-3")
     for clients in (held, renewed):
