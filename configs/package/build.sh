@@ -62,6 +62,8 @@ gale_lb() {
 	put 644 "$here/gale-lb/gale-lb.service" "usr/lib/systemd/system/gale-lb.service"
 	put 644 "$here/gale-lb/gale-lb-pins.service" usr/lib/systemd/system/gale-lb-pins.service
 	put 644 "$here/gale-lb/gale-lb-addresses.service" usr/lib/systemd/system/gale-lb-addresses.service
+	put 644 "$here/gale-lb/gale-lb-backup.service" usr/lib/systemd/system/gale-lb-backup.service
+	put 644 "$here/gale-lb/gale-lb-backup.timer" usr/lib/systemd/system/gale-lb-backup.timer
 	put 644 "$here/gale-lb/sysusers.conf" usr/lib/sysusers.d/gale-lb.conf
 	put 644 "$here/gale-lb/sysctl.conf" usr/lib/sysctl.d/50-gale-lb.conf
 	put 644 "$root/configs/monitoring/alerts.yml" usr/share/gale-lb/monitoring/alerts.yml

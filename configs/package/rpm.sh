@@ -13,7 +13,7 @@ field() { dpkg-deb -f "$1" "$2"; }
 scripts() { # NAME
 	local units=()
 	case $1 in
-	gale-lb) units=(gale-lb-addresses.service gale-lb.service) ;;
+	gale-lb) units=(gale-lb-backup.timer gale-lb-addresses.service gale-lb.service) ;;
 	gale-node) units=(gale-node.service) ;;
 	*) return 0 ;;
 	esac

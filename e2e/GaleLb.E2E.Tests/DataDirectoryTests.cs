@@ -4,10 +4,7 @@ using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
 
-/// <summary>
-/// Tests copies of data directories, made as docs/operations/recovery.md describes: they are read without a cluster, and restored from a
-/// backup.
-/// </summary>
+/// <summary>Tests copies of data directories: they are read without a cluster, and put back on all replicas together.</summary>
 public sealed class DataDirectoryTests : BareReplicaTests
 {
     private readonly string _copies = Repository.Scratch($"{nameof(DataDirectoryTests)}-copies");

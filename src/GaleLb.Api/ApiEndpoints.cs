@@ -255,6 +255,30 @@ public static class ApiEndpoints
 
     public static ApiEndpoint UnstageConfig { get; } = Order("DELETE", "/api/v1/config/staged", "Withdraw the staged configuration.");
 
+    public static ApiEndpoint Backup { get; } = new("GET", "/api/v1/backup", "The state of the cluster at one log index, as a backup file.")
+    {
+        MediaType = "application/octet-stream",
+        Parameters = [Consistency],
+    };
+
+    public static ApiEndpoint Restore { get; } = OrderWithoutTag(
+        "POST",
+        "/api/v1/restore",
+        "Replace services, nodes, bans and blocks with those of a backup file. A cluster that is in use needs force.",
+        typeof(string)) with
+    { BodyMediaType = "application/octet-stream" };
+
+    public static ApiEndpoint Recover { get; } = OrderWithoutTag(
+        "POST",
+        "/api/v1/cluster/recover",
+        "Turn this replica, which has no quorum, into a new cluster. force confirms that the other members are gone.");
+
+    public static ApiEndpoint HoldStateVersion { get; } = OrderWithoutTag(
+        "PUT", "/api/v1/cluster/hold", "Keep the state version, so that replicas can return to the former release.");
+
+    public static ApiEndpoint ReleaseStateVersion { get; } = OrderWithoutTag(
+        "DELETE", "/api/v1/cluster/hold", "Let the state version rise once all replicas support it.");
+
     public static ApiEndpoint AdmitMember { get; } = OrderWithoutTag(
         "POST",
         "/api/v1/cluster/members",

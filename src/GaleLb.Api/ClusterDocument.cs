@@ -17,6 +17,9 @@ public sealed record ClusterDocument : AnswerDocument
     /// <summary>Why this replica still waits for the cluster to be created; null if it does not.</summary>
     public string? Founding { get; set; }
 
+    /// <summary>How to go on, if this replica reaches too few voters; otherwise null.</summary>
+    public string? NoQuorum { get; set; }
+
     /// <summary>Whether replicas at the same log index have the same forwarding table.</summary>
     public bool DigestsAgree { get; set; } = true;
 }

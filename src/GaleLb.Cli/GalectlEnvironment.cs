@@ -9,6 +9,9 @@ internal sealed record GalectlEnvironment(
     /// <summary>Creates an idempotency key, with which a request takes effect only once, even if it is sent repeatedly.</summary>
     public Func<string> NewKey { get; init; } = () => Guid.NewGuid().ToString("N");
 
+    /// <summary>Opens the input, for the answer to a question.</summary>
+    public Func<TextReader> Input { get; init; } = () => TextReader.Null;
+
     /// <summary>The timeout for completions from the cluster.</summary>
     public TimeSpan CompletionPatience { get; init; } = TimeSpan.FromSeconds(1);
 

@@ -6,5 +6,5 @@ bool isTerminal = !Console.IsOutputRedirected
     && Environment.GetEnvironmentVariable("TERM") is not (null or "" or "dumb");
 await using StreamWriter output = new(new StandardOutput(Console.OpenStandardOutput(), descriptor: 1), bufferSize: 32 * 1024);
 #pragma warning disable RS0030 // The entry point chooses the clock.
-return await Galectl.RunAsync(
-    args, new GalectlEnvironment(Environment.GetEnvironmentVariable, output, Console.Error, isTerminal, TimeProvider.System));
+GalectlEnvironment environment = new(Environment.GetEnvironmentVariable, output, Console.Error, isTerminal, TimeProvider.System);
+return await Galectl.RunAsync(args, environment with { Input = () => Console.In });

@@ -35,7 +35,11 @@ public sealed record RecoveryReport(bool Created, long TruncatedBytes, bool Tail
         }
 
         if (Damage is not null)
-            yield return $"The log was damaged and renamed to damaged-*; this replica receives a new one from the others. {Damage}";
+        {
+            yield return "The log was damaged and renamed to damaged-*; this replica receives a new one from the others, and need not be "
+                + $"replaced. Check its disk: {Damage}.";
+        }
+
         if (loss == LogLoss.Certain)
         {
             yield return "This replica has lost acknowledged entries: it does not vote until it has received them from the others.";
@@ -107,7 +111,7 @@ public sealed class ReplicaStore
         catch (StorageException failure) when (options.SetDamageAside && DamagedLog.Concerns(failure))
         {
             DamagedLog.SetAside(disk, options, self);
-            return Recover(disk, options, self, created, failure.Message);
+            return Recover(disk, options, self, created, failure.Finding);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.State;
 using GaleLb.State.Log;
 
 namespace GaleLb.Storage;
@@ -82,6 +83,37 @@ public sealed class StoredLog
         if (!Continues(LogIndex.Zero))
             throw Outside(index, $"it contains {oldest} to {Last}");
         return index > LogIndex.Zero ? (null, Between(LogIndex.Zero, index)) : throw Outside(index, $"its log contains 1 to {Last}");
+    }
+
+    /// <summary>Computes the state at an index, and returns it with the term of that entry.</summary>
+    /// <exception cref="StorageException">The log does not contain this index, or is damaged.</exception>
+    /// <exception cref="InvalidDataException">A snapshot is intact, but does not contain a state that this version can read.</exception>
+    /// <exception cref="UnsupportedStateVersionException">At this index, the cluster used a later state version.</exception>
+    public (ClusterState State, Term Term) Replay(LogIndex index)
+    {
+        (Snapshot? start, ImmutableArray<Entry> entries) = To(index);
+        ClusterStateMachine machine = new();
+        if (start is not null)
+            machine.Restore(start.Metadata.Index, start.State.Span);
+        foreach (Entry entry in entries)
+            machine.Apply(entry.Index, entry.Term, entry.Kind, entry.Payload);
+        return (machine.Current, entries.IsEmpty ? start!.Metadata.Term : entries[^1].Term);
+    }
+
+    /// <summary>Computes the state after the last entry.</summary>
+    /// <exception cref="StorageException">The log contains no cluster, is damaged, or is of a later release.</exception>
+    public ClusterState ReplayCluster()
+    {
+        try
+        {
+            return Last > LogIndex.Zero && Replay(Last).State is { IsBootstrapped: true, IsBootstrapIncomplete: false } state
+                ? state
+                : throw new StorageException(StorageFault.NotHeld, $"the log in {_disk.Location} contains no cluster");
+        }
+        catch (Exception e) when (e is InvalidDataException or UnsupportedStateVersionException)
+        {
+            throw new StorageException(StorageFault.Unreadable, $"{_disk.Location}: {e.Message}", e);
+        }
     }
 
     /// <summary>Whether the retained entries start directly after this index or earlier.</summary>

@@ -205,9 +205,7 @@ public sealed class ReplicaTests(HostCluster cluster)
         (await Pages.ManyAsync(cluster.Services[2], 60)).Should().OnlyContain(page => page.Failure == null);
     });
 
-    /// <summary>
-    /// Follows docs/operations/recovery.md: a new cluster is bootstrapped while the kernel of the last replica still forwards.
-    /// </summary>
+    /// <summary>A new cluster is bootstrapped while the kernel of the last replica still forwards.</summary>
     [Fact]
     public Task Majority_ThatLostItsDisks_BootstrapsAgainWhileTheSurvivorForwards() => cluster.ObserveAsync(
         nameof(Majority_ThatLostItsDisks_BootstrapsAgainWhileTheSurvivorForwards), async () =>

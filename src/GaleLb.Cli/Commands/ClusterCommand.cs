@@ -51,6 +51,11 @@ internal static class ClusterCommand
             output.WriteLine("no known leader", Tone.Bad);
         }
 
+        if (cluster.NoQuorum is { } advice)
+        {
+            output.WriteLine(advice, Tone.Bad);
+        }
+
         if (!cluster.DigestsAgree)
         {
             output.WriteLine("ALARM: replicas at the same index have different tables", Tone.Bad);

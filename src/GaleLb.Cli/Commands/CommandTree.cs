@@ -17,7 +17,7 @@ internal static class CommandTree
 
         Completions completions = new(globals);
         Command cluster = ClusterCommand.Create(globals), services = ServicesCommand.Create(globals);
-        AddAll(cluster, ClusterOrders.Create(globals));
+        AddAll(cluster, [.. ClusterOrders.Create(globals), .. StateVersionOrders.Create(globals), RecoverCommand.Create(globals)]);
         AddAll(services, ServiceOrders.Create(globals, completions));
         AddAll(
             root,
@@ -30,7 +30,7 @@ internal static class CommandTree
                 .. DocumentCommands.Create(globals), ConntrackCommand.Create(globals, completions),
                 TraceCommand.Create(globals, completions), DiffCommand.Create(globals), ReplayCommand.Create(globals),
                 ExportCommand.Create(globals), Import.ImportCommand.Create(globals), CertsCommand.Create(environment),
-                CompletionCommand.Create(environment),
+                .. BackupCommands.Create(globals), CompletionCommand.Create(environment),
             ]);
         return root;
     }

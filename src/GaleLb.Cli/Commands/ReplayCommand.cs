@@ -68,7 +68,7 @@ internal static class ReplayCommand
     }
 
     /// <summary>Prints warnings about the files. They go to standard error, because scripts read the output.</summary>
-    private static void Warn(TextOutput error, StoredLog log, LogIndex index)
+    public static void Warn(TextOutput error, StoredLog log, LogIndex index)
     {
         if (index > log.Committed)
         {

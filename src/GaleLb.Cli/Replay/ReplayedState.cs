@@ -9,26 +9,10 @@ namespace GaleLb.Cli.Replay;
 /// <param name="Term">The term of the entry at this index.</param>
 internal sealed record ReplayedState(ClusterState State, ForwardingTable Table, Term Term)
 {
-    /// <exception cref="StorageException">The log does not contain this index, or is damaged.</exception>
-    /// <exception cref="InvalidDataException">A snapshot is intact, but does not contain a state that this version can read.</exception>
-    /// <exception cref="UnsupportedStateVersionException">At this index, the cluster used a later state version.</exception>
+    /// <inheritdoc cref="StoredLog.Replay"/>
     public static ReplayedState At(StoredLog log, LogIndex index)
     {
-        (Snapshot? start, var entries) = log.To(index);
-        ClusterStateMachine machine = new();
-        Term term = Term.Zero;
-        if (start is not null)
-        {
-            machine.Restore(start.Metadata.Index, start.State.Span);
-            term = start.Metadata.Term;
-        }
-
-        foreach (Entry entry in entries)
-        {
-            machine.Apply(entry.Index, entry.Term, entry.Kind, entry.Payload);
-            term = entry.Term;
-        }
-
-        return new ReplayedState(machine.Current, ForwardingTableBuilder.Derive(machine.Current), term);
+        (ClusterState state, Term term) = log.Replay(index);
+        return new ReplayedState(state, ForwardingTableBuilder.Derive(state), term);
     }
 }

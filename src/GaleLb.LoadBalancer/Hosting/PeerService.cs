@@ -38,10 +38,7 @@ internal sealed class PeerService(
             throw access.Refuse(http, $"{access.Shown(http)} cannot introduce itself as {request.Address}");
         if (!network.IsStarted)
             throw new RpcException(new Status(StatusCode.Unavailable, "this replica is starting"));
-        network.Met(request, dialled: null);
-        Introduction answer = network.OwnIntroduction(request.Address);
-        answer.Refusal = network.Directory.Find(request.Address)?.Refusal ?? "";
-        return Task.FromResult(answer);
+        return Task.FromResult(network.Answer(request));
     }
 
     public override async Task<ExchangeSummary> Exchange(IAsyncStreamReader<RaftFrame> frames, ServerCallContext context)

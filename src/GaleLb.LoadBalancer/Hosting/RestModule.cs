@@ -31,6 +31,9 @@ internal sealed class RestModule : IAsyncDisposable
             [
                 new StatusApi(parts, states, watches, options with { Sources = () => nodes.Sources.Problems }, time).Map,
                 new ClusterApi(parts, cluster.Members, states, orders, time).Map,
+                new StateVersionApi(orders).Map,
+                new BackupApi(parts, options.Recovery, orders, slow, time).Map,
+                new RecoveryApi(parts, options.Recovery, slow).Map,
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(parts, states, cluster.Files, Obstacles, orders).Map,
                 new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), orders).Map,

@@ -90,7 +90,8 @@ internal sealed class PeerLink : IAsyncDisposable
         {
             try
             {
-                if (_isExchanging && _network.SinceMet(Address) is { } since && since < RepetitionInterval - RepetitionLead)
+                if (_isExchanging && _network.IsAdmitted(Address)
+                    && _network.SinceMet(Address) is { } since && since < RepetitionInterval - RepetitionLead)
                 {
                     delay = RepetitionInterval + RepetitionLead - since;
                 }

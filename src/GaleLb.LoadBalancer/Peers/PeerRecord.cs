@@ -22,6 +22,9 @@ internal sealed record PeerRecord(string Address)
     /// <summary>Why one of the two replicas refuses the other; null if both accept each other.</summary>
     public string? Refusal { get; init; }
 
+    /// <summary>Why the other replica refuses this one, as of its last answer. Its own calls do not say that.</summary>
+    public string? TheirRefusal { get; init; }
+
     public ImmutableArray<SettingDifference> Differences { get; init; } = [];
 
     /// <summary>Whether the differences are relative to the cluster's settings; otherwise to this replica's file.</summary>

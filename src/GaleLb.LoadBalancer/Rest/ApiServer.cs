@@ -54,7 +54,7 @@ internal static class ApiServer
                 await refusal.ExecuteAsync(context);
                 return;
             }
-            await AnswerAsync(context, request => buffers.RunAsync(request, next), log);
+            await AnswerAsync(context, request => buffers.RunAsync(request, next), options.IsStopping, log);
         });
         application.UseRouting();
         ApiRoutes routes = new(application);
@@ -64,7 +64,7 @@ internal static class ApiServer
         return application;
     }
 
-    private static async Task AnswerAsync(HttpContext context, RequestDelegate next, ILogger log)
+    private static async Task AnswerAsync(HttpContext context, RequestDelegate next, Func<bool> isStopping, ILogger log)
     {
         try
         {
@@ -73,6 +73,17 @@ internal static class ApiServer
         catch (Microsoft.AspNetCore.Http.BadHttpRequestException error) when (!context.Response.HasStarted)
         {
             await new Problem(error.StatusCode, "Bad request", error.Message).ExecuteAsync(context);
+            return;
+        }
+        catch (ObjectDisposedException) when (isStopping())
+        {
+            if (context.Response.HasStarted)
+            {
+                context.Abort();
+                return;
+            }
+            await new Problem(StatusCodes.Status503ServiceUnavailable, "Stopping", "This replica is stopping; ask another one.")
+                .ExecuteAsync(context);
             return;
         }
         catch (Exception error) when (!context.Response.HasStarted && !context.RequestAborted.IsCancellationRequested)

@@ -47,9 +47,10 @@ internal sealed class ClusterApi(
             Leader = status.Leader.IsNone ? null : status.Leader.ToString(),
             Term = status.Term.Value,
             Members = members,
-            Waiting = [.. nonMembers[false].Select(p => NonMember(p, "not a member; to add it: POST /api/v1/cluster/members"))],
+            Waiting = [.. nonMembers[false].Select(p => NonMember(p, WhyWaiting(p)))],
             Refused = [.. parts.Network.Directory.All.Where(p => p.Refusal is not null).Select(p => NonMember(p, p.Refusal!))],
             Founding = WaitingReason.Of(parts) is { Waiting: true, Reason: var reason } ? reason : null,
+            NoQuorum = parts.NoQuorum,
             DigestsAgree = parts.Digests.Alarm is null
             && atEqualIndex.All(same => same.Select(m => m.TableDigest).Distinct(StringComparer.Ordinal).Count() == 1),
         });
@@ -99,6 +100,10 @@ internal sealed class ClusterApi(
             Differences = Differences(peer?.Differences ?? [], peer is { FromTheCluster: true }),
         };
     }
+
+    private string WhyWaiting(PeerRecord peer) => parts.Replica.Status.DirectoryEmpty
+        ? "this replica has not joined a cluster, so it knows no members"
+        : "not a member; to add it: POST /api/v1/cluster/members";
 
     private static NonMemberDocument NonMember(PeerRecord peer, string reason) =>
         new()
@@ -174,7 +179,11 @@ internal sealed class ClusterApi(
         using TimeLimit timeout = new(CommandRunner.OrderTimeout, time, aborted);
         CommandResult result = await membership.SubmitAsync(order, timeout.Token);
         if (result.Answer is not { } answer)
-            return Problem.NoLeader(result.Failure + (result.Unknown ? "; GET /api/v1/cluster shows the result." : "."));
+        {
+            string advice = result.Unknown ? "; GET /api/v1/cluster shows the result." : parts.NoQuorum is { } lost ? $"; {lost}" : ".";
+            return Problem.NoLeader(result.Failure + advice);
+        }
+
         if (!answer.IsOk)
             return Problem.Refused(answer);
         return order.DryRun

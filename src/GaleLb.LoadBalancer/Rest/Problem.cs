@@ -31,7 +31,7 @@ internal sealed class Problem(
     public static Problem TooNew(string field) => new(
         StatusCodes.Status409Conflict, "Not yet",
         "this request needs this release on all replicas: upgrade all of them first, and start those that have not joined the cluster "
-        + "(galectl cluster)", field);
+        + "(galectl cluster). If the state version is held, release it (galectl cluster release)", field);
 
     /// <summary>The header that RFC 9110 requires with this status, such as WWW-Authenticate with 401; null if none.</summary>
     public (string Name, string Value)? Header { get; init; }

@@ -1,5 +1,6 @@
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.Rpc.Security;
 
@@ -25,6 +26,12 @@ internal sealed record RestOptions
 
     /// <summary>The sources of nodes that this replica follows, with what is wrong with them.</summary>
     public Func<IEnumerable<(string Name, string? Problem)>> Sources { get; init; } = () => [];
+
+    /// <summary>Null if this replica has no data directory.</summary>
+    public Recovery? Recovery { get; init; }
+
+    /// <summary>Whether this replica is stopping, so that its data plane may be closed.</summary>
+    public Func<bool> IsStopping { get; init; } = () => false;
 
     public WatchOptions Watching { get; init; } = new();
 }

@@ -52,6 +52,7 @@ public static partial class CommandCodec
         CommandKind.AssignAddress when codec.StateVersion >= AssignAddress.VersionMin => Fields(ref codec, (AssignAddress?)value),
         CommandKind.MoveAddress when codec.StateVersion >= AssignAddress.VersionMin => Fields(ref codec, (MoveAddress?)value),
         CommandKind.SetSourceAddresses when codec.StateVersion >= AssignAddress.VersionMin => Fields(ref codec, (SetSourceAddresses?)value),
+        CommandKind.RestoreState when codec.StateVersion >= RestoreState.VersionMin => Fields(ref codec, (RestoreState?)value),
         _ when codec.IsWriting => throw new ArgumentException($"{kind} has no encoding.", nameof(value)),
         _ => throw codec.Bad(new(TextCode.UnknownCommand, (byte)kind)),
     };
@@ -95,6 +96,9 @@ public static partial class CommandCodec
             ? order with { Request = request }
             : throw codec.Bad(new(TextCode.UnknownMemberRequest, (byte)request));
     }
+
+    private static RestoreState Fields(scoped ref FieldCodec codec, RestoreState? value) => new(
+        codec.List(value?.Deflated, RestoreState.DeflatedBytesMax, 1, static (scoped ref c, b) => c.U8(b)), codec.Bool(value?.Force));
 
     private static PlaceReleased Fields(scoped ref FieldCodec codec, PlaceReleased? value) =>
         new(new NodeIndex(codec.U16(value?.Index.Value)), new Generation(codec.U32(value?.Generation.Value)));

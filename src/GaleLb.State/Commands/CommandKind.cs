@@ -80,4 +80,7 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 7.</summary>
     RemoveGroup = 73,
+
+    /// <summary>Requires state version 7.</summary>
+    RestoreState = 80,
 }

@@ -14,6 +14,7 @@ public enum EventKind : byte
     SettingsChanged = 4,
     EntryUnreadable = 5,
     MemberOrdered = 6,
+    StateRestored = 9,
     NodeRegistered = 10,
     NodeChanged = 11,
     NodeReturned = 12,

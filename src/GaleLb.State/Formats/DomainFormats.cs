@@ -44,11 +44,13 @@ internal static class DomainFormats
         Policy = 128,
     }
 
-    public static LogIndex Index(this scoped ref FieldCodec codec, LogIndex? value) => new(codec.U64(value?.Value));
+    public static LogIndex Index(this scoped ref FieldCodec codec, LogIndex? value) =>
+        codec.U64(value?.Value) is > 0 and ulong index ? codec.IndexInstead ?? new(index) : LogIndex.Zero;
 
     public static MemberId Member(this scoped ref FieldCodec codec, MemberId? value) => new(codec.U64(value?.Value));
 
-    public static LogTime Time(this scoped ref FieldCodec codec, LogTime? value) => new(codec.I64(value?.Milliseconds));
+    public static LogTime Time(this scoped ref FieldCodec codec, LogTime? value) =>
+        new(Math.Min(codec.I64(value?.Milliseconds), long.MaxValue - codec.TimeShiftMs) + codec.TimeShiftMs);
 
     public static LogTime? OptionalTime(this scoped ref FieldCodec codec, LogTime? value) =>
         codec.Bool(value is not null) ? codec.Time(value) : null;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Runtime.InteropServices;
+using GaleLb.State.Log;
 using GaleLb.State.Texts;
 
 namespace GaleLb.State.Formats;
@@ -35,6 +36,12 @@ internal ref struct FieldCodec
     /// because both read the same log.
     /// </summary>
     public uint StateVersion { get; set; }
+
+    /// <summary>Read in place of each log index but zero; null to read them as they are.</summary>
+    public LogIndex? IndexInstead { get; init; }
+
+    /// <summary>Added to each replicated time that is read.</summary>
+    public long TimeShiftMs { get; init; }
 
     /// <summary>The error that was found last; null if there was none.</summary>
     public readonly StateText? Error => _reader.Error;

@@ -71,6 +71,7 @@ public static class CommandRules
             DeparturesExpired expired => DepartureRules.Expire(transition, expired),
             AdvanceSlowStart advance => ServiceRules.AdvanceSlowStart(transition, advance),
             ServiceChecked results => ServiceCheckRules.Finish(transition, results),
+            RestoreState restore => RestoreRules.Apply(transition, restore),
             PlaceReleased released => RegistrationRules.Release(transition, released),
             _ => ClusterRules.Apply(transition, command),
         };

@@ -52,6 +52,9 @@ internal static class CurrentTexts
         TextCode.NodeChosen => "{0} gets the connections",
         TextCode.NoNodeChosen => "{0} gets no more connections, and no other node can",
 
+        TextCode.Restored => "the state of cluster {0} at index {1}; services: {2}, nodes: {3}",
+        TextCode.RestoredUnlikeFiles => "{0}. The backup lacks or overrides this in the replicas' files: {1}",
+
         TextCode.BadTime => "a replicated time of 0 or more expected, {0} found",
         TextCode.RedundantFlags => "flags that add no information",
         _ => ReleasedTexts.Of(code),

@@ -151,4 +151,8 @@ public enum TextCode : byte
     ServiceFlags = 168,
     BadProtocol = 169,
     RedundantFlags = 170,
+
+    // Backups.
+    Restored = 200,
+    RestoredUnlikeFiles = 201,
 }

@@ -91,6 +91,23 @@ public sealed class PeerNetworkTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Met_CallOfAPeerThatRefusesThisReplica_StaysRefusedUntilItsAnswerChanges()
+    {
+        Introduction call = With(SampleOptions.Of(enforce: true));
+        Introduction refusal = new(call) { Refusal = "your address belongs to another member" };
+
+        for (int i = 0; i < 3; i++)
+        {
+            _network.Met(refusal, Other);
+            _network.Answer(call).Refusal.Should().BeEmpty("this replica has nothing against the other");
+        }
+
+        _told.Lines.Should().ContainSingle();
+        _introduced.Should().NotBeEmpty("an empty replica must know that a cluster exists");
+        _network.Met(call, Other).Should().BeTrue();
+    }
+
+    [Fact]
     public void SinceMet_PeerHasCalled_IsTheTimeSinceThen()
     {
         _time.Advance(TimeSpan.FromSeconds(1));

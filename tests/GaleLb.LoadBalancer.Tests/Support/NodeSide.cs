@@ -92,6 +92,7 @@ internal sealed class NodeSide : IAsyncDisposable
     public PeerDirectory Directory => Network.Directory;
     public ClusterMachine Machine { get; }
     public SoleReplica Replica { get; }
+    public StateVersionKeeper Versions => _cluster.Versions;
     public FileSettings File => _cluster.File;
     public PeerNetwork Network => _cluster.Network;
     public SynchronizedHealthEvaluator Health => _nodes.Health;

@@ -37,6 +37,8 @@ internal sealed class TextHistory
         history.ChangeSettings();
         history.KeepLastNodes();
         history.AddUnreadableEntries();
+        if (version >= RestoreState.VersionMin)
+            history.Do(RestoreState.Of(Cluster.Bootstrapped().State, force: true));
         return history._cluster.State;
     }
 

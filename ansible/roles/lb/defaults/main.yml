@@ -39,6 +39,10 @@ gale_services: []
 gale_api_tokens_file: ""
 gale_api_tokens: ""
 
+# Whether an upgrade keeps the cluster at its state version, so that replicas can return to the former release. The hold lasts until
+# `galectl cluster release`, whatever this variable says later.
+gale_hold_state_version: false
+
 lb_config: /etc/gale-lb/lb.toml
 
 # How long a restarted replica may take until it is ready and the others agree with it.

@@ -21,6 +21,10 @@
     lb_others: "{{ lb_replicas | map(attribute='name') | difference([inventory_hostname]) }}"
   when: lb_changes and inventory_hostname in lb_ready and not ansible_check_mode
 
+- name: Keep the way back to the installed release
+  ansible.builtin.include_tasks: hold.yml
+  when: gale_hold_state_version | bool and lb_installed and lb_upgrades
+
 - name: Install the packages
   ansible.builtin.include_tasks: packages.yml
 

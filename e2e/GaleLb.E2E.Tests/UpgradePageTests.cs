@@ -1,0 +1,90 @@
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests;
+
+/// <summary>Runs the commands of docs/operations/upgrade.md with the last release, which only <c>./build.sh upgrade</c> builds.</summary>
+[Trait("Category", "Release")]
+public sealed class UpgradePageTests(FailoverReleaseFixture fixture) : ManualPageTests(fixture), IClassFixture<FailoverReleaseFixture>
+{
+    public const string Name = "upgrade.md";
+
+    public static readonly string[] Headings =
+    [
+        "By hand", "State versions", "Going back", "Going back with a backup", "From the built-in consensus engine",
+        "If the new version refuses the old maps", "From a release without `target_port_set`",
+    ];
+
+    private ManualPage Page => field ??= new(Name, Cluster);
+
+    [RootFact]
+    public Task Procedures_TypedAsTheyStand_DoWhatThePageSays() => ObserveAsync(async () =>
+    {
+        await WaitForVotersAsync();
+        await Cluster.Api(1).OrderAsync(HttpMethod.Put, "/api/v1/nodes/node-1/weight", new { weight = 7 });
+        var version = await VersionAsync();
+
+        await UnnoticedAsync(async () =>
+        {
+            await Page.RunAsync("By hand", [1], AllButTheFirst);
+            await ShouldStayAtAsync(version);
+            await Page.RunLineAsync(2, "galectl block 203.0.113.0/24");
+            await Page.RunAsync("Going back", All);
+            await ShouldStayAtAsync(version);
+
+            // Nobody holds it again, and the replica on which that was done comes last.
+            await Page.RunBlockAsync("By hand", 1, All.Reverse());
+            await ShouldStayAtAsync(version);
+        });
+        await Page.RunLineAsync(3, "galectl status # → These features wait for version");
+        var decisions = await DecisionsAsync(1);
+
+        await UnnoticedAsync(() => Page.RunAsync("State versions", [2]));
+        (await VersionAsync()).Should().BeGreaterThan(version);
+        (Page.Variables["SERVICE"], Page.Variables["PORT"]) = (Cluster.Service, $"{Topology.ClientsPort}");
+        await Page.RunAsync("From a release without `target_port_set`", [1]);
+        await InterruptedAsync(() => Page.RunAsync("If the new version refuses the old maps", [3]));
+
+        await InterruptedAsync(() => Page.RunAsync("Going back with a backup", All, [1], All));
+        await WaitForVotersAsync();
+        await WaitForDecisionsAsync(decisions);
+        await ShouldStayAtAsync(version);
+
+        await ReturnToTheBuiltInEngineAsync(decisions);
+    });
+
+    private async Task ReturnToTheBuiltInEngineAsync(string decisions)
+    {
+        foreach (var replica in All)
+        {
+            await Page.RunLineAsync(replica, "rm -r /var/lib/gale-lb.old");
+        }
+
+        await Page.RunBlockAsync("By hand", 0, 1);
+        await InterruptedAsync(async () =>
+        {
+            await Page.RunBlockAsync("From the built-in consensus engine", 0, All);
+            foreach (var replica in All)
+            {
+                await Page.RunLineAsync(replica, "sed -i 's/^data_directory/consensus = \"builtin\"\\n&/' /etc/gale-lb/lb.toml");
+            }
+
+            await Page.RunBlockAsync("From the built-in consensus engine", 1, All);
+        });
+        await WaitForDecisionsAsync(decisions);
+        (await Cluster.Api(1).GetAsync("/api/v1/status")).GetProperty("raft").GetProperty("engine").GetString().Should().Be("builtin");
+    }
+
+    private async Task<int> VersionAsync() => (await Cluster.Api(1).GetAsync("/api/v1/state")).GetProperty("state_version").GetInt32();
+
+    /// <summary>A leader raises the version in its first round, so a change of leader would show it.</summary>
+    private async Task ShouldStayAtAsync(int version)
+    {
+        await WaitForVotersAsync();
+        await Page.RunLineAsync(1, "galectl cluster transfer # → transferred");
+        await Cluster.WaitForHeartbeatsAsync(All);
+        await Eventually.HoldsAsync("the replicas have the same state", async () =>
+            (await Task.WhenAll(All.Select(replica => Cluster.Api(replica).GetAsync("/api/v1/state"))))
+                .Select(state => state.GetProperty("state_digest").GetString()).Distinct().Count() == 1);
+        (await VersionAsync()).Should().Be(version);
+    }
+}

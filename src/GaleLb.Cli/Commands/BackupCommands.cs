@@ -1,0 +1,137 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using GaleLb.Cli.Api;
+using GaleLb.State;
+using GaleLb.State.Backups;
+using GaleLb.Storage;
+
+namespace GaleLb.Cli.Commands;
+
+/// <summary><c>galectl backup</c> and <c>galectl restore</c>: the state of a cluster as a file.</summary>
+internal static class BackupCommands
+{
+    /// <summary>A replica needs some seconds for the largest state, and waits two for a leader.</summary>
+    private static readonly TimeSpan Transfer = TimeSpan.FromSeconds(30);
+
+    public static IEnumerable<Command> Create(GlobalOptions globals) => [Save(globals), Restore(globals)];
+
+    private static Command Save(GlobalOptions globals)
+    {
+        Argument<FileInfo> file = new("FILE") { Description = "The backup; an existing file is replaced once the new one is complete" };
+        Option<bool> local = new("--local") { Description = "Without a leader, save what the replica's own log contains" };
+        Option<DirectoryInfo?> directory = new("--directory")
+        {
+            Description = "Read the data_directory of a stopped replica instead of asking a running one",
+            HelpName = "DIRECTORY",
+        };
+        Command command = new("backup", "Save the state of the cluster to a file") { file, local, directory };
+        return globals.Handle(command, async (call, parsed, cancellation) =>
+        {
+            string path = parsed.GetRequiredValue(file).ToString();
+            ApiRequest request = new(HttpMethod.Get, $"backup{LocalRead.Query(parsed.GetValue(local))}") { ExtraTime = Transfer };
+            byte[] bytes = parsed.GetValue(directory) is { } stopped
+                ? ReadDirectory(stopped.ToString(), call, globals.Environment.Time)
+                : await call.Api.SendAsync(request, cancellation);
+            ClusterState state = Decode(bytes, "the answer of the replica").State;
+            Write(path, bytes);
+            Show(call, path, state);
+        });
+    }
+
+    private static Command Restore(GlobalOptions globals)
+    {
+        Argument<FileInfo> file = new("FILE") { Description = "A file that galectl backup has written" };
+        Command command = globals.HandleOrder(
+            new Command("restore", "Give the cluster the services, nodes, bans and blocks of a backup") { file },
+            parsed => new ApiRequest(HttpMethod.Post, "restore")
+            {
+                Body = Read(parsed.GetRequiredValue(file).ToString()),
+                ContentType = Backup.MediaType,
+            },
+            isAboutMembers: true);
+        command.Options.Single(option => option.Name == "--force").Description = "Replace the state of a cluster that is in use";
+        return command;
+    }
+
+    private static byte[] ReadDirectory(string directory, ApiCall call, TimeProvider time)
+    {
+        try
+        {
+            using ReadOnlyDisk disk = ReadOnlyDisk.Open(directory);
+            StoredLog log = StoredLog.Read(disk);
+            ClusterState state = log.ReplayCluster();
+            ReplayCommand.Warn(call.Error, log, state.AppliedIndex);
+            return new Backup(state, time.GetUtcNow().ToUnixTimeMilliseconds()).Encode();
+        }
+        catch (StorageException e)
+        {
+            throw new ApiException(e.Finding);
+        }
+    }
+
+    /// <summary>Reads and checks the file, so that errors contain its name.</summary>
+    private static byte[] Read(string path)
+    {
+        try
+        {
+            if (new FileInfo(path) is { Exists: true, Length: > Backup.BytesMax })
+                throw new ApiException($"{path}: it is not a backup; expected a file of at most {Backup.BytesMax} bytes");
+            byte[] bytes = File.ReadAllBytes(path);
+            Decode(bytes, path);
+            return bytes;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new UsageException($"{path} cannot be read: {e.Message}");
+        }
+    }
+
+    private static Backup Decode(byte[] bytes, string source)
+    {
+        try
+        {
+            return Backup.Decode(bytes);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new ApiException($"{source}: {e.Message}");
+        }
+    }
+
+    private static void Write(string path, byte[] bytes)
+    {
+        try
+        {
+            DurableFile.Replace(path, bytes);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new ApiException($"{path} cannot be written: {e.Message}");
+        }
+    }
+
+    private static void Show(ApiCall call, string path, ClusterState state)
+    {
+        if (!call.IsJson)
+        {
+            call.Output.WriteLine(
+                $"{path}: cluster {state.ClusterId} at index {state.AppliedIndex}, state version {state.StateVersion}; services: "
+                + $"{state.Services.Count}, nodes: {state.Nodes.Count}, bans: {state.Blacklist.Count}, blocks: {state.Blocks.Count}");
+            return;
+        }
+
+        JsonObject summary = new()
+        {
+            ["file"] = path,
+            ["cluster_id"] = state.ClusterId.ToString(),
+            ["index"] = state.AppliedIndex.Value,
+            ["state_version"] = state.StateVersion,
+            ["services"] = state.Services.Count,
+            ["nodes"] = state.Nodes.Count,
+            ["bans"] = state.Blacklist.Count,
+            ["blocks"] = state.Blocks.Count,
+        };
+        call.WriteJson(JsonSerializer.SerializeToUtf8Bytes(summary, CliJson.Default.JsonObject));
+    }
+}

@@ -1,0 +1,39 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using GaleLb.Cli.Api;
+
+namespace GaleLb.Cli.Commands;
+
+/// <summary><c>galectl cluster hold|release</c>: decides whether the cluster may raise its state version.</summary>
+internal static class StateVersionOrders
+{
+    private const string Path = "cluster/hold";
+
+    public static IEnumerable<Command> Create(GlobalOptions globals) =>
+    [
+        Hold(globals),
+        globals.HandleOrder(
+            new Command("release", "End the hold: the state version rises for good once all replicas support it"),
+            _ => new ApiRequest(HttpMethod.Delete, Path), isAboutMembers: true),
+    ];
+
+    /// <summary>Also shows the version that is held, because it may have risen already.</summary>
+    private static Command Hold(GlobalOptions globals)
+    {
+        OrderOptions order = new(globals.Environment, isAboutMembers: true);
+        Command command = new("hold", "Keep the state version, so that replicas can return to the former release");
+        order.AddTo(command);
+        return globals.Handle(command, async (call, parsed, cancellation) =>
+        {
+            int code = await order.SendAsync(call, parsed, new ApiRequest(HttpMethod.Put, Path), cancellation);
+            if (!call.IsJson && !order.IsDryRun(parsed))
+            {
+                JsonObject state = ApiClient.Parse(await call.Api.GetAsync("state", cancellation), CliJson.Default.JsonObject);
+                call.Output.WriteLine(
+                    $"the cluster is held at state version {state["state_version"]}; releases that support it can return");
+            }
+
+            return code;
+        });
+    }
+}

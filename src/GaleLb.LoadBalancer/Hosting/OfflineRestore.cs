@@ -1,0 +1,34 @@
+using GaleLb.Configuration.Options;
+using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State;
+using GaleLb.State.Backups;
+
+namespace GaleLb.LoadBalancer.Hosting;
+
+/// <summary><c>gale-lb --restore</c>: writes a data directory that also the release of the backup can use.</summary>
+internal static class OfflineRestore
+{
+    /// <summary>Returns the exit code.</summary>
+    public static int Run(string path, LoadBalancerOptions options, TextWriter output, TextWriter errors, TimeProvider time)
+    {
+        try
+        {
+            Backup backup = Backup.Decode(File.ReadAllBytes(path));
+            ReplicaIdentity identity = ReplicaIdentity.Find(
+                options, LocalInterface.Find("private_interface.net_interface_private", options.PrivateInterface.InterfaceName));
+            string directory = options.Quorum.DataDirectory;
+            ClusterState state = new Recovery(directory, identity, time).FromBackup(backup, new FileSettings(options).Cluster);
+            output.WriteLine(
+                $"{directory} has the new cluster {state.ClusterId} with state version {state.StateVersion}. Start this replica first; the "
+                + "others join with empty data directories.");
+            return 0;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or InvalidDataException or StartException)
+        {
+            errors.WriteLine($"gale-lb: {path}: {error.Message}");
+            return 1;
+        }
+    }
+}

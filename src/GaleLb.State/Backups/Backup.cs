@@ -1,0 +1,65 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using GaleLb.State.Snapshots;
+
+namespace GaleLb.State.Backups;
+
+/// <summary>The state of a cluster at one log index, as a file. docs/internals/backup-format.md describes the layout.</summary>
+/// <param name="State">Its time is the replicated time of the backup, from which the rest of bans and blocks counts.</param>
+/// <param name="CreatedAtMs">The wall-clock time in Unix milliseconds, for display.</param>
+public sealed record Backup(ClusterState State, long CreatedAtMs)
+{
+    public const uint FormatVersion = 1;
+    public const string MediaType = "application/octet-stream";
+
+    /// <summary>The largest file that is read.</summary>
+    public const int BytesMax = 256 << 20;
+
+    private const int HeaderBytes = 24;
+
+    private static ReadOnlySpan<byte> Magic => "GALEBAK\n"u8;
+
+    public byte[] Encode()
+    {
+        byte[] state = StateSnapshotCodec.Encode(State);
+        byte[] file = new byte[HeaderBytes + state.Length + SHA256.HashSizeInBytes];
+        Magic.CopyTo(file);
+        BinaryPrimitives.WriteUInt32LittleEndian(file.AsSpan(8), FormatVersion);
+        BinaryPrimitives.WriteInt32LittleEndian(file.AsSpan(12), file.Length);
+        BinaryPrimitives.WriteInt64LittleEndian(file.AsSpan(16), CreatedAtMs);
+        state.CopyTo(file, HeaderBytes);
+        SHA256.HashData(file.AsSpan(..^SHA256.HashSizeInBytes), file.AsSpan(^SHA256.HashSizeInBytes..));
+        return file;
+    }
+
+    /// <exception cref="InvalidDataException">The file is no backup, is damaged, or is of a later release.</exception>
+    public static Backup Decode(ReadOnlySpan<byte> file)
+    {
+        if (!file.StartsWith(Magic))
+            throw new InvalidDataException("it is not a backup; expected a file that galectl backup has written");
+        if (file.Length < HeaderBytes + SHA256.HashSizeInBytes)
+            throw new InvalidDataException($"the backup is damaged: it ends after {file.Length} bytes");
+        uint length = BinaryPrimitives.ReadUInt32LittleEndian(file[12..]);
+        if (length != file.Length)
+            throw new InvalidDataException($"the backup is damaged: it has {file.Length} bytes; expected {length} according to its header");
+        if (!SHA256.HashData(file[..^SHA256.HashSizeInBytes]).AsSpan().SequenceEqual(file[^SHA256.HashSizeInBytes..]))
+            throw new InvalidDataException("the backup is damaged: its checksum does not match its content");
+        uint version = BinaryPrimitives.ReadUInt32LittleEndian(file[8..]);
+        if (version != FormatVersion)
+            throw Later($"format version {version}", FormatVersion);
+        try
+        {
+            ClusterState state = StateSnapshotCodec.Decode(file[HeaderBytes..^SHA256.HashSizeInBytes]);
+            return state.IsBootstrapped
+                ? new Backup(state, BinaryPrimitives.ReadInt64LittleEndian(file[16..]))
+                : throw new InvalidDataException("the backup contains no cluster");
+        }
+        catch (UnsupportedStateVersionException error)
+        {
+            throw Later($"state version {error.Version}", ClusterState.StateVersionMax);
+        }
+    }
+
+    private static InvalidDataException Later(string found, uint known) =>
+        new($"the backup has {found}, and this release reads up to {known}; use the release that wrote it, or a later one");
+}

@@ -1,0 +1,41 @@
+using System.Collections.Immutable;
+using System.IO.Compression;
+using GaleLb.State.Backups;
+using GaleLb.State.Snapshots;
+
+namespace GaleLb.State.Commands;
+
+/// <summary>Replaces the services, nodes, bans, blocks and hash seed of the cluster with those of a backup.</summary>
+/// <param name="Deflated">A snapshot of the state, compressed with Deflate. An entry is never split, and messages have a limit.</param>
+/// <param name="Force">Also restores into a cluster that is in use.</param>
+public sealed record RestoreState(ImmutableArray<byte> Deflated, bool Force) : Command(CommandKind.RestoreState)
+{
+    public const uint VersionMin = 7;
+    public const int DeflatedBytesMax = 6 << 20;
+
+    /// <summary>Leaves out the history of the state, which is about the log of another cluster.</summary>
+    public static RestoreState Of(ClusterState saved, bool force)
+    {
+        using MemoryStream deflated = new();
+        using (DeflateStream deflating = new(deflated, CompressionLevel.Optimal, leaveOpen: true))
+            deflating.Write(StateSnapshotCodec.Encode(saved with { Events = [], AnswerKeys = [] }));
+        return new RestoreState([.. deflated.ToArray()], force);
+    }
+
+    /// <exception cref="InvalidDataException">The command does not contain a state.</exception>
+    /// <exception cref="UnsupportedStateVersionException">The state has a later version than this program supports.</exception>
+    internal ClusterState Read()
+    {
+        using DeflateStream inflating = new(new MemoryStream([.. Deflated]), CompressionMode.Decompress);
+        using MemoryStream snapshot = new();
+        byte[] part = new byte[1 << 16];
+        for (int length; (length = inflating.Read(part)) > 0;)
+        {
+            if (snapshot.Length + length > Backup.BytesMax)
+                throw new InvalidDataException($"a state of at most {Backup.BytesMax} bytes expected");
+            snapshot.Write(part, 0, length);
+        }
+
+        return StateSnapshotCodec.Decode(snapshot.GetBuffer().AsSpan(0, (int)snapshot.Length));
+    }
+}

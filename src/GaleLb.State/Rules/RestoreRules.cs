@@ -1,0 +1,149 @@
+using System.Collections.Immutable;
+using GaleLb.State.Commands;
+using GaleLb.State.Events;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+using GaleLb.State.Snapshots;
+using GaleLb.State.Texts;
+
+namespace GaleLb.State.Rules;
+
+/// <summary>
+/// Gives the cluster the state of a backup. The cluster keeps what belongs to its replicas: its id, the settings of their files, the
+/// holders of addresses, and its history.
+/// </summary>
+internal static class RestoreRules
+{
+    /// <summary>A cluster with nodes counts as new for this long.</summary>
+    private const long NewForMs = 60 * 60 * 1000;
+
+    public static CommandAnswer Apply(Transition t, RestoreState command)
+    {
+        if (t.State.IsBootstrapIncomplete)
+            return t.Conflict("the cluster is still being created; try again in a moment");
+        try
+        {
+            ClusterState saved = command.Read();
+            return Check(t, saved, command.Force) ?? Restore(t, saved);
+        }
+        catch (InvalidDataException error)
+        {
+            return t.Invalid("body", error.Message);
+        }
+        catch (UnsupportedStateVersionException error)
+        {
+            return TooNew(t, error.Version);
+        }
+    }
+
+    private static CommandAnswer TooNew(Transition t, uint version) =>
+        t.Conflict($"the backup has state version {version}, and the cluster only {t.State.StateVersion}: upgrade all replicas first");
+
+    private static CommandAnswer? Check(Transition t, ClusterState saved, bool force)
+    {
+        if (saved.StateVersion > t.State.StateVersion)
+            return TooNew(t, saved.StateVersion);
+        if (!saved.IsBootstrapped)
+            return t.Invalid("body", "the backup contains no cluster");
+        if (saved.Nodes.Values.Count(node => node.Place is not null) >= ForwardingTable.NodesMax)
+            return t.Invalid("body", $"at most {ForwardingTable.NodesMax - 1} nodes are possible");
+        foreach (ServiceRecord service in saved.Services.Values)
+        {
+            if (service.Definition.Check() is { } wrong)
+                return t.Invalid($"services.{service.Name}.{wrong.Field}", wrong.Message);
+            if (AddressRules.CheckService(t, service.Definition, $"services.{service.Name}.addresses") is { } taken)
+                return taken;
+        }
+
+        return !force && FindUse(t.State, saved) is { } use
+            ? t.Conflict($"the cluster is in use: {use}; set force to replace its services, nodes, bans and blocks", "force")
+            : null;
+    }
+
+    /// <summary>Returns why the cluster is not a new one; null if it is. Nodes do not count: they register with it by themselves.</summary>
+    private static string? FindUse(ClusterState state, ClusterState saved)
+    {
+        if (state.ClusterId == saved.ClusterId)
+            return "the backup is of this cluster";
+        if (state.Events.FindLast(e => e.Kind != EventKind.MemberOrdered && e.Origin.StartsWith("rest ", StringComparison.Ordinal))
+            is { } change)
+        {
+            return $"a request has changed it at index {change.Index}";
+        }
+
+        if (state.Nodes.Values.FirstOrDefault(node => !node.IsDefined && saved.FindNode(node.Name) is null) is { } unknown)
+            return $"it has the node '{unknown.Name}', which the backup lacks";
+        return !state.Nodes.IsEmpty && state.LogTime.Milliseconds > NewForMs ? "it has nodes, and has run for more than an hour" : null;
+    }
+
+    private static CommandAnswer Restore(Transition t, ClusterState saved)
+    {
+        ClusterState present = t.State;
+        LogTime now = LogTime.Later(t.Now, saved.LogTime);
+        ClusterState next = StateSnapshotCodec.Rebase(Place(saved, present) with { StateVersion = present.StateVersion }, t.Index, now);
+        foreach (ServiceRecord service in present.Services.Values)
+            t.DropService(service);
+        t.State = t.State with
+        {
+            LogTime = now,
+            HashSeed = next.HashSeed,
+            Services = next.Services,
+            Groups = next.Groups,
+            Rings = next.Rings,
+            Nodes = next.Nodes,
+            AddressHolders = next.AddressHolders,
+            Tally = next.Tally,
+            Retired = next.Retired,
+            NodeIndexNext = next.NodeIndexNext,
+            NodeIndexesFree = next.NodeIndexesFree,
+            GenerationNext = next.GenerationNext,
+            Blacklist = next.Blacklist,
+            Ejections = next.Ejections,
+            Blocks = next.Blocks,
+        };
+        StateText text = new(TextCode.Restored, $"{saved.ClusterId}", $"{saved.AppliedIndex}", next.Services.Count, next.Nodes.Count);
+        string[] unlike =
+        [
+            .. present.Baseline.Services.Where(s => !s.Equals(next.FindService(s.Name)?.Definition)).Select(s => $"services.{s.Name}"),
+            .. present.Baseline.Nodes.Where(n => !n.Equals(next.FindNode(n.Name)?.Definition)).Select(n => $"nodes.{n.Name}"),
+        ];
+        if (unlike.Length > 0)
+            text = new(TextCode.RestoredUnlikeFiles, text, string.Join(", ", unlike));
+        t.Record(EventKind.StateRestored, saved.ClusterId.ToString(), text);
+        return t.Ok(text);
+    }
+
+    /// <summary>
+    /// Gives the saved nodes places in the maps of this cluster. A node that has one keeps it, and with it its connections. The others get
+    /// a new generation, so that no connection continues with another node.
+    /// </summary>
+    private static ClusterState Place(ClusterState saved, ClusterState present)
+    {
+        SortedSet<ushort> taken = [.. saved.Nodes.Values.Select(Kept).OfType<NodePlace>().Select(place => place.Index.Value)];
+        ImmutableSortedDictionary<string, NodeRecord>.Builder nodes = saved.Nodes.ToBuilder();
+        uint generation = present.GenerationNext;
+        ushort index = 1;
+        foreach (NodeRecord node in saved.Nodes.Values.Where(node => node.Place is not null))
+            nodes[node.Name] = node with { Place = Kept(node) ?? New(node) };
+        ushort last = taken.Max;
+        return saved with
+        {
+            Nodes = nodes.ToImmutable(),
+            Retired = saved.Retired.Clear(),
+            NodeIndexNext = (ushort)(last + 1),
+            NodeIndexesFree = [.. Enumerable.Range(1, last).Select(i => (ushort)i).Where(i => !taken.Contains(i))],
+            GenerationNext = generation,
+        };
+
+        NodePlace? Kept(NodeRecord node) =>
+            present.FindNode(node.Name)?.Place is { } place && place.Address.Equals(node.Place?.Address) ? place : null;
+
+        NodePlace New(NodeRecord node)
+        {
+            while (!taken.Add(index))
+                index++;
+            return new NodePlace(new NodeIndex(index), new Generation(generation++), node.Place!.Address);
+        }
+    }
+}

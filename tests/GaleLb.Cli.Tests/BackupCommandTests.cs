@@ -1,0 +1,114 @@
+using System.IO.Compression;
+using GaleLb.Architecture.Tests;
+using GaleLb.State;
+using GaleLb.State.Backups;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+using GaleLb.State.Snapshots;
+
+namespace GaleLb.Cli.Tests;
+
+public sealed class BackupCommandTests : IDisposable
+{
+    private const string Plan = """{"dry_run":true,"outcome":"would_recover","detail":"changes are lost"}""";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("galelb-backup-").FullName;
+
+    private string Saved => Path.Combine(_directory, "backup");
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Fact]
+    public async Task Backup_OfADirectory_HasItsLastStateAndLeavesItUnchanged()
+    {
+        using ReplicaDirectory replica = ReplicaDirectory.WithNineEntries();
+        var before = replica.Contents();
+
+        GalectlRun run = await GalectlRun.OfAsync("backup", Saved, "--directory", replica.Path);
+
+        run.Output.Should().EndWith("at index 9, state version 1; services: 1, nodes: 2, bans: 0, blocks: 1\n");
+        run.Error.Should().Contain("may not be committed");
+        StateSnapshotCodec.Encode(Read(Saved).State).Should().Equal(StateSnapshotCodec.Encode(replica.States[9]));
+        replica.Contents().Should().Equal(before);
+        Directory.GetFiles(_directory).Should().Equal(Saved);
+    }
+
+    [Fact]
+    public async Task Backup_WithoutAClusterOrOfAnotherServer_FailsAndKeepsTheFormerFile()
+    {
+        using ReplicaDirectory empty = new();
+        empty.Append(EntryKind.Empty, []);
+        await using ReplicaDouble other = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/backup", "{}");
+        await File.WriteAllTextAsync(Saved, "former");
+
+        GalectlRun stopped = await GalectlRun.OfAsync("backup", Saved, "--directory", empty.Path);
+        GalectlRun running = await GalectlRun.OfAsync("backup", Saved, "--api", other.Url);
+
+        (stopped.ExitCode, running.ExitCode).Should().Be((1, 1));
+        stopped.Error.Should().Contain("contains no cluster");
+        running.Error.Should().Contain("not a backup");
+        (await File.ReadAllTextAsync(Saved)).Should().Be("former");
+    }
+
+    [Fact]
+    public async Task Restore_DamagedFile_SendsNothing()
+    {
+        using ReplicaDirectory saved = ReplicaDirectory.WithNineEntries();
+        await File.WriteAllBytesAsync(Saved, new Backup(saved.States[9], 0).Encode()[..^1]);
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+
+        GalectlRun run = await GalectlRun.OfAsync("restore", Saved, "--api", replica.Url);
+
+        (run.ExitCode, replica.Received.Count).Should().Be((1, 0));
+        run.Error.Should().StartWith($"galectl: {Saved}: the backup is damaged");
+    }
+
+    [Theory]
+    [InlineData(6, "services: 4, nodes: 2")]
+    [InlineData(7, "services: 5, nodes: 2")]
+    public void Restore_FixtureOfFormat1_GivesANewClusterAllOfIt(uint version, string content)
+    {
+        string path = Path.Combine(Repository.Root, "e2e", "data", $"backup-1-state-{version}.gz");
+        using GZipStream unpacked = new(File.OpenRead(path), CompressionMode.Decompress);
+        using MemoryStream file = new();
+        unpacked.CopyTo(file);
+        using ReplicaDirectory fresh = ReplicaDirectory.WithNineEntries();
+        fresh.Append(EntryKind.Command, CommandCodec.Encode(new(new RaiseStateVersion(ClusterState.StateVersionMax))));
+
+        Backup fixture = Backup.Decode(file.ToArray());
+        fresh.Append(EntryKind.Command, CommandCodec.Encode(new(RestoreState.Of(fixture.State, force: true))));
+
+        fixture.State.StateVersion.Should().Be(version);
+        fixture.Encode().AsSpan().SequenceEqual(file.ToArray()).Should().BeTrue("nothing is lost in reading");
+        ClusterState restored = fresh.States[^1];
+        restored.Events[^1].Cause.Should().Contain(content);
+        restored.Services.Values.Select(s => s.Definition).Should().Equal(fixture.State.Services.Values.Select(s => s.Definition));
+        restored.Blocks.Keys.Should().NotBeEmpty().And.Equal(fixture.State.Blocks.Keys);
+    }
+
+    [Theory]
+    [InlineData("yes\n", 0)]
+    [InlineData("y\n", 1)]
+    [InlineData("", 1)]
+    public async Task Recover_AfterItHasShownThePlan_GoesOnOnlyIfConfirmed(string typed, int exitCode)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("POST /api/v1/cluster/recover?dry_run=true", Plan)
+            .Answer("POST /api/v1/cluster/recover?force=true", """{"index":10,"outcome":"recovering"}""")
+            .Refuse("GET /api/v1/status", 503, "Stopping", "")
+            .Answer("GET /api/v1/status", """{"replica":{"cluster_id":"d1"},"raft":{"leader_contact":true,"snapshot_index":10}}""");
+        using StringWriter output = new(), error = new();
+        GalectlEnvironment environment = GalectlRun.EnvironmentOf(
+            new Dictionary<string, string>(StringComparer.Ordinal), false, output, error);
+
+        GalectlRun run = await GalectlRun.OfAsync(
+            environment with { Input = () => new StringReader(typed), Delay = (_, _) => Task.CompletedTask },
+            "cluster", "recover", "--api", replica.Url);
+
+        run.ExitCode.Should().Be(exitCode, run.Error);
+        run.Output.Should().StartWith("changes are lost\nAre the other members gone");
+        replica.Received.Should().HaveCount(exitCode == 0 ? 4 : 1);
+    }
+
+    private static Backup Read(string path) => Backup.Decode(File.ReadAllBytes(path));
+}

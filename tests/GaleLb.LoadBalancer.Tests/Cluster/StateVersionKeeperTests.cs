@@ -1,0 +1,96 @@
+using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.V1;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+
+namespace GaleLb.LoadBalancer.Tests.Cluster;
+
+public sealed class StateVersionKeeperTests : IAsyncDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("galelb-hold-").FullName;
+    private readonly NodeSide _side = new();
+
+    public StateVersionKeeperTests() => _side.Replica.Apply(new RaiseStateVersion(6)).IsOk.Should().BeTrue();
+
+    private StateVersionKeeper Keeper => _side.Versions;
+
+    private string HoldFile => Path.Combine(_directory, StateVersionHold.FileName);
+
+    public ValueTask DisposeAsync()
+    {
+        Directory.Delete(_directory, recursive: true);
+        return _side.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Hold_UntilItIsReleased_KeepsTheVersionAndIsSavedAndReported()
+    {
+        Keeper.Load(_directory, _side.Machine.AppliedIndex);
+        LogIndex held = _side.Replica.Apply(StateVersionHold.Command(isHeld: true)).Index;
+
+        await _side.RoundAsync();
+        await Keeper.RunOnceAsync(CancellationToken.None);
+
+        _side.State.StateVersion.Should().Be(6);
+        StateVersionHold.Read(_directory, LogIndex.Zero).Should().Be(new StateVersionHold(held, IsHeld: true));
+        StateVersionHold.Of(_side.Network.OwnIntroduction()).Should().Be(new StateVersionHold(held, IsHeld: true));
+        Keeper.Warnings.Should().ContainSingle().Which.Should().Contain("held at state version 6").And.Contain("galectl restore");
+
+        _side.Replica.Apply(StateVersionHold.Command(isHeld: false));
+        await _side.RoundAsync();
+
+        _side.State.StateVersion.Should().Be(ClusterState.StateVersionMax);
+        Keeper.Warnings.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("hold 1\n", true)]
+    [InlineData("release 1\n", false)]
+    [InlineData("", true)]
+    [InlineData("rel\0\0", true)]
+    public async Task Load_FileWithoutAnEventInTheLog_Decides(string content, bool isHeld)
+    {
+        await File.WriteAllTextAsync(HoldFile, content);
+
+        Keeper.Load(_directory, _side.Machine.AppliedIndex);
+        await _side.RoundAsync();
+
+        _side.State.StateVersion.Should().Be(isHeld ? 6 : ClusterState.StateVersionMax);
+    }
+
+    [Fact]
+    public void Read_EmptyFileOfANewReplica_HoldsNothing()
+    {
+        File.WriteAllText(HoldFile, "");
+
+        StateVersionHold.Read(_directory, LogIndex.Zero).IsHeld.Should().BeFalse();
+    }
+
+    [Theory]
+    [InlineData(0xC1, 100, true)]
+    [InlineData(0xC1, 1, false)]
+    [InlineData(0xC2, 100, false)]
+    public void Current_HoldThatAnotherReplicaReports_CountsIfItIsLaterAndOfThisCluster(uint cluster, uint index, bool isHeld)
+    {
+        _side.Replica.Apply(StateVersionHold.Command(isHeld: false));
+
+        Meet(new Introduction { ClusterId = cluster, HoldsStateVersion = true, HoldIndex = index });
+
+        Keeper.Current.IsHeld.Should().Be(isHeld);
+    }
+
+    [Fact]
+    public void Warnings_ReplicaOfAnEarlierRelease_NameTheHold()
+    {
+        Meet(new Introduction { ClusterId = 0xC1, StateVersionMax = 6 });
+
+        Keeper.Warnings.Should().ContainSingle().Which.Should().Contain("10.98.2.2:9090 is upgraded").And.Contain("galectl cluster hold");
+    }
+
+    private void Meet(Introduction theirs) =>
+        _side.Directory.Update("10.98.2.2:9090", (PeerRecord record) => record with { Introduction = theirs });
+}
