@@ -14,13 +14,14 @@ import fragments  # noqa: E402
 import icmp  # noqa: E402
 import l4  # noqa: E402
 import lengths  # noqa: E402
+import policy  # noqa: E402
 import proxy  # noqa: E402
 import ranges  # noqa: E402
 import silence  # noqa: E402
 import stateless  # noqa: E402
 
 TOPICS = {"allow": allow, "l4": l4, "stateless": stateless, "icmp": icmp, "fragments": fragments,
-          "lengths": lengths, "proxy": proxy, "ranges": ranges, "silence": silence}
+          "lengths": lengths, "policy": policy, "proxy": proxy, "ranges": ranges, "silence": silence}
 
 
 def render(records):

@@ -95,14 +95,14 @@ static __always_inline int is_response(const struct packet *packet)
 
 /*
  * Whether the segment of a client that gets no service belongs to a connection that was ended. The client is then told, and the flow notes
- * that.
+ * that. length is that of the frame from its IP header on.
  */
-static __noinline int flow_has_ended(const struct packet *packet)
+static __noinline int flow_has_ended(const struct packet *packet, __u32 length)
 {
 	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
 
 	if (!packet || !order || packet->key.protocol != IPPROTO_TCP || (packet->tcp_flags & (TCP_SYN | TCP_ACK)) != TCP_ACK ||
-	    flow_find(order, &packet->key) < 0 || order->found.node_generation != GALE_GENERATION_ENDED)
+	    is_malformed(packet, length) || flow_find(order, &packet->key) < 0 || order->found.node_generation != GALE_GENERATION_ENDED)
 		return 0;
 	flow_mark_ended(FLOW_ORDER_PACKET, GALE_END_HEARD, 0);
 	return 1;
@@ -323,7 +323,7 @@ static __always_inline int public_packet(struct public_md *ctx)
 		if (unlikely(packet.traits & PACKET_BLOCKED)) {
 			if (is_for_host(ctx, &packet, service))
 				return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
-			if (flow_has_ended(&packet))
+			if (flow_has_ended(&packet, public_length(ctx, &packet, l3, end)))
 				return refuse(ctx, &packet, GALE_DROP_NODE_REFUSED);
 			count_blocked(packet.block, packet.ip_length);
 			return PUBLIC_DROP;
@@ -331,7 +331,7 @@ static __always_inline int public_packet(struct public_md *ctx)
 		if (unlikely(service->flags & GALE_SERVICE_ALLOW) && !is_allowed(&packet, service->service_id)) {
 			if (is_response(&packet) || is_for_host(ctx, &packet, service))
 				return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
-			if (flow_has_ended(&packet))
+			if (flow_has_ended(&packet, public_length(ctx, &packet, l3, end)))
 				return refuse(ctx, &packet, GALE_DROP_NODE_REFUSED);
 			return public_exit(&packet, GALE_DROP_NOT_ALLOWED, PUBLIC_DROP);
 		}

@@ -42,7 +42,8 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<RefusalPolicy> OnNodeFailure = Section.Key("on_node_failure",
             ValueKinds.Choice(("reset", RefusalPolicy.Reset), ("drop", RefusalPolicy.Drop)), "\"reset\"",
             (o, v) => o with { OnNodeFailure = v },
-            "Response to packets of a connection whose node has failed. \"reset\": a TCP RST or an ICMP error. \"drop\": none.");
+            "Response to packets of a connection that GaleLB has ended, for example because its node has failed. \"reset\": a TCP RST or "
+            + "an ICMP error; with L4, both ends are reset also if they only wait. \"drop\": none.");
 
         public static readonly ConfigurationKey<RefusalPolicy> OnNoNodes = Section.Key("on_no_nodes",
             ValueKinds.Choice(("reset", RefusalPolicy.Reset), ("drop", RefusalPolicy.Drop)), "\"reset\"",

@@ -85,7 +85,7 @@ public sealed partial class KernelDataPlane
         GaleConfigFlag wanted = limits.AreCounted ? GaleConfigFlag.Limits
             : next.Services.Any(row => ServicePolicies.FlagsOf(row) != GaleServiceFlag.None) ? Counting
             : GaleConfigFlag.None;
-        bool isNew = next.Services.Any(row => (ServicePolicies.FlagsOf(row) & ~_image.Policies.GetValueOrDefault(row.Id).Flags) != 0);
+        bool isNew = next.Services.Any(row => !_image.Policies.GetValueOrDefault(row.Id).Flags.HasFlag(ServicePolicies.FlagsOf(row)));
         if (wanted != _counting) _programs.Maps.ChangeConfig(config => config with { Flags = (config.Flags & ~Counting) | wanted });
         if (isNew || (wanted != _counting && limits.AreCounted)) _sweeper.Hurry();
         _counting = wanted;
