@@ -29,7 +29,10 @@ tests:
       - { series: 'galelb_node_source_failing{instance="a",source="db"}', values: 0x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_no_nodes"}', values: 7x40 }
       - { series: 'galelb_packets_total{instance="a",reason="forwarded_l4"}', values: 0+100x40 }
-      - { series: 'galelb_flows{instance="a"}', values: 1000x40 }
+      - { series: 'galelb_flows{instance="a"}', values: 790000x40 }
+      - { series: 'galelb_flow_table_slots{instance="a"}', values: 1000000x40 }
+      - { series: 'galelb_source_ports_used{instance="a",node="web-1"}', values: 18900x40 }
+      - { series: 'galelb_source_ports{instance="a",node="web-1"}', values: 23677x40 }
       - { series: 'galelb_redirect_errors_total{instance="a"}', values: 3x40 }
       - { series: 'galelb_nodes{instance="a",state="routable"}', values: 3x40 }
       - { series: 'galelb_nodes{instance="a",state="down"}', values: 1x40 }
@@ -93,7 +96,13 @@ tests:
       - { series: 'galelb_packets_total{instance="a",reason="drop_no_nodes"}', values: 0+1x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_table_full"}', values: 0+1x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_ports"}', values: 0+1x40 }
-      - { series: 'galelb_flows{instance="a"}', values: 250000x40 }
+      - { series: 'galelb_packets_total{instance="a",reason="drop_handshakes"}', values: 0+1x40 }
+      - { series: 'galelb_flows{instance="a"}', values: 6600x40 }
+      - { series: 'galelb_flow_table_slots{instance="a"}', values: 8192x40 }
+      - { series: 'galelb_source_ports_used{instance="a",node="web-1"}', values: 19000x40 }
+      - { series: 'galelb_source_ports{instance="a",node="web-1"}', values: 23677x40 }
+      - { series: 'galelb_source_ports_used{instance="a",node="web-2"}', values: 19000x40 }
+      - { series: 'galelb_source_ports{instance="a",node="web-2"}', values: 64512x40 }
       - { series: 'galelb_redirect_errors_total{instance="a"}', values: 0+1x40 }
       - { series: 'galelb_nodes{instance="a",state="routable"}', values: 1x40 }
       - { series: 'galelb_nodes{instance="a",state="down"}', values: 3x40 }
@@ -125,6 +134,7 @@ tests:
           - { labels: '{alertname="GaleLbNodeSourceFailing"}', value: 1 }
           - { labels: '{alertname="GaleLbNotAttached"}', value: 1 }
           - { labels: '{alertname="GaleLbNotReady"}', value: 1 }
+          - { labels: '{alertname="GaleLbPortsRunOut"}', value: 1 }
           - { labels: '{alertname="GaleLbRedirectErrors"}', value: 1 }
           - { labels: '{alertname="GaleLbRefusedCallers"}', value: 1 }
           - { labels: '{alertname="GaleLbReplicaLags"}', value: 1 }
@@ -134,6 +144,7 @@ tests:
           - { labels: '{alertname="GaleLbServicesUnreached"}', value: 1 }
           - { labels: '{alertname="GaleLbSlowWatchers"}', value: 1 }
           - { labels: '{alertname="GaleLbSuspectNodes"}', value: 1 }
+          - { labels: '{alertname="GaleLbSynFlood"}', value: 1 }
           - { labels: '{alertname="GaleLbTableNotInKernel"}', value: 1 }
           - { labels: '{alertname="GaleLbTablesDiffer"}', value: 1 }
           - { labels: '{alertname="GaleLbUnresolvedNodes"}', value: 1 }

@@ -160,15 +160,29 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has no free source port towards a node"
-          description: "Set several source_addresses in lb.toml, or narrow net.ipv4.ip_local_port_range."
+          description: >-
+            galectl status names the node, and galectl conntrack --top its clients. For more ports, set source_addresses in lb.toml or
+            narrow net.ipv4.ip_local_port_range, and restart gale-lb.
+      - alert: GaleLbSynFlood
+        expr: rate(galelb_packets_total{reason="drop_handshakes"}[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} drops SYNs, because unfinished handshakes have its ports or slots"
+          description: "Clients connect when they repeat their SYN. galectl conntrack --top --state syn_received names the senders."
       - alert: GaleLbFlowTableFills
-        # 80 % of established_flows. Set your own value if lb.toml does.
-        expr: galelb_flows > 0.8 * 262144
+        expr: galelb_flows / galelb_flow_table_slots > 0.8
         for: 90s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} tracks {{ $value }} connections"
-          description: "Its flow table will soon be full. Raise established_flows in lb.toml."
+          summary: "The flow table of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          description: "galectl conntrack --top names the clients with most connections. If they are needed, raise established_flows."
+      - alert: GaleLbPortsRunOut
+        expr: galelb_source_ports_used / galelb_source_ports > 0.8
+        for: 90s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its source ports towards {{ $labels.node }}"
+          description: "galectl conntrack --top names the clients with most connections. If they are needed, add source_addresses."
       - alert: GaleLbRedirectErrors
         expr: rate(galelb_redirect_errors_total[5m]) > 0
         labels: { severity: warning }

@@ -46,6 +46,24 @@ public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
         }
     });
 
+    [RootFact]
+    public Task Disconnect_OfOneNode_CountsNoCopiesAndLeavesTheOthers() => ObserveAsync(async () =>
+    {
+        await Cluster.WaitForSourcesAsync(Cluster.AllReplicas);
+        await Cluster.Api(1).OrderAsync(HttpMethod.Delete, $"/api/v1/connections?service={Cluster.Service}");
+        await using var held = new HeldConnections(Pause);
+        var names = await held.OpenCopiedAsync(Held, MovingAddresses.Services, Cluster, Cluster.AllReplicas);
+        await Eventually.HoldsAsync("each connection counts once", async () =>
+            (await Cluster.Api(2).GetAsync("/api/v1/connections/top")).GetProperty("connections").GetInt32() == held.Open.Count);
+
+        var ended = await Command.InAsync(Topology.Replica(3), Repository.Binary("galectl"), "disconnect", "--node", "node-1");
+
+        await held.EachAnswersAsync();
+        var connections = (await held.StopAsync()).Where(c => names.Contains(c.Name)).ToList();
+        connections.Should().OnlyContain(c => (c.Failure != null) == (c.Node == "node-1"));
+        (ended.ExitCode, ended.Output).Should().Be((0, $"ended {connections.Count(c => c.Node == "node-1")} connections\n"));
+    });
+
     /// <summary>Only the first replica has the connections of the others then, and it has no source address without a quorum.</summary>
     [RootFact]
     public Task TwoMachines_LosePowerAndOneBoots_OpenConnectionsContinue() => WithConnectionsAsync(async connections =>

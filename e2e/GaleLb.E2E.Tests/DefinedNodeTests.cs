@@ -24,8 +24,11 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
             answers.Select(answer => answer.Node).Distinct().Should().HaveCount(4);
         }
 
+        await WaitForLastChecksAsync("active", "passed");
+
         server.Kill();
         await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
+        await WaitForLastChecksAsync("down", "failed");
         (await ClientRequests.ManyAsync(2, 200)).Should().OnlyContain(answer => answer.Failure == null && answer.Node != "node-4");
         (await Cluster.Api(1).GetAsync(Path)).GetProperty("reason").GetString().Should().BeOneOf("not_serving", "unanswered");
 
@@ -225,6 +228,14 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
     });
 
     /// <summary>Starts a web server on the machine without gale-node.</summary>
+    private Task<TimeSpan> WaitForLastChecksAsync(string state, string outcome) =>
+        Eventually.HoldsAsync($"node-4 is {state}, and the last check of each replica has {outcome}", async () =>
+        {
+            var node = (await Cluster.Api(2).GetAsync($"/api/v1/services/{Cluster.Service}/nodes?search=node-4")).GetProperty("nodes")[0];
+            return node.GetProperty("state").GetString() == state
+                && node.GetProperty("checks").EnumerateArray().Count(check => check.GetProperty("outcome").GetString() == outcome) == 3;
+        });
+
     private static Daemon StartServer(int name = Defined, int port = Topology.ClientsPort) => Daemon.Start(
         Topology.Node(Defined), System.IO.Path.Combine(Lane.Directory, $"defined-node-{name}.log"), Repository.Script("http_node.py"),
         $"node-{name}", $"{Topology.NodeAddress(Defined)}", $"{port}");

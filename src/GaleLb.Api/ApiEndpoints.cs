@@ -92,6 +92,15 @@ public static class ApiEndpoints
         "Each node's share of new connections.",
         Consistency);
 
+    public static ApiEndpoint ServiceNodes { get; } = Read<ServiceNodesDocument>(
+        "/api/v1/services/{name}/nodes",
+        "The nodes of a service: their state in it, their open connections, and what each replica's last check has found.",
+        Consistency,
+        Patterns("state", "Only nodes in these states, such as active or failing."),
+        Search("name or address"),
+        Offset,
+        Limit);
+
     public static ApiEndpoint Events { get; } = Read<EventsDocument>(
         "/api/v1/events",
         "Events, newest last.",
@@ -137,6 +146,16 @@ public static class ApiEndpoints
         Value("protocol", "tcp or udp."),
         Value("state", "State of the connection, such as established."),
         Number("limit", "The largest number of results; default: 1000.", least: 1, most: 100_000));
+
+    public static ApiEndpoint TopConnections { get; } = Read<TopConnectionsDocument>(
+        "/api/v1/connections/top",
+        "The clients, services and nodes with most open connections through all replicas.",
+        Value("client", "The client's address, or a range that contains it."),
+        NameOf("service", "Name of a service."),
+        NameOf("node", "Name of a node."),
+        Value("protocol", "tcp or udp."),
+        Value("state", "Count the connections in this state, such as syn_sent, instead of the open ones."),
+        Number("limit", "The largest number of results of each kind; default: 10.", least: 1, most: 1000));
 
     public static ApiEndpoint Explanation { get; } = Read<ExplanationDocument>(
         "/api/v1/explain",
@@ -207,6 +226,24 @@ public static class ApiEndpoints
 
     public static ApiEndpoint UnblockClients { get; } = Order(
         "DELETE", "/api/v1/blocks/{**cidr}", "Unblock a client range, such as 203.0.113.0/24.");
+
+    public static ApiEndpoint EndConnections { get; } = new(
+        "DELETE",
+        "/api/v1/connections",
+        "End the connections of a client, a node or a service on all replicas; with several of these, those that match all. "
+        + "The response names replicas that did not answer.")
+    {
+        Answers = [typeof(EndedConnectionsDocument)],
+        Parameters =
+        [
+            Value("client", "The client's address, or a range that contains it."),
+            NameOf("service", "Name of a service."),
+            NameOf("node", "Name of a node."),
+            Value("protocol", "tcp or udp."),
+            OrderTerms.Single(term => term.Name == "dry_run"),
+        ],
+        OtherProblems = [400],
+    };
 
     public static ApiEndpoint MoveAddress { get; } = Order(
         "PUT",

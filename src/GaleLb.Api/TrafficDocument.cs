@@ -20,6 +20,36 @@ public sealed record TrafficReplicaDocument
 
     /// <summary>Why the replica's current traffic is not included; null if it is.</summary>
     public string? Missing { get; set; }
+
+    /// <summary>Null if the replica is missing, forwards nothing, or runs an earlier release.</summary>
+    public CapacityDocument? Capacity { get; set; }
+}
+
+/// <summary>How much of its flow table and its source ports a replica uses. Half-open and ended flows do not count.</summary>
+public sealed record CapacityDocument
+{
+    /// <summary>Open connections in the flow table, with the copies of other replicas' connections.</summary>
+    public long Flows { get; set; }
+
+    /// <summary>The value of established_flows.</summary>
+    public long FlowsMax { get; set; }
+
+    /// <summary>The five nodes with the largest share of used ports, the fullest first.</summary>
+    public IReadOnlyList<SourcePortsDocument> SourcePorts { get; set; } = [];
+
+    /// <summary>Whether the replica has lately refused connections for lack of either.</summary>
+    public bool Refuses { get; set; }
+
+    /// <summary>The warnings about both in the replica's status.</summary>
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+}
+
+/// <summary>The source ports towards the busiest port of a node.</summary>
+public sealed record SourcePortsDocument
+{
+    public string Node { get; set; } = "";
+    public long Used { get; set; }
+    public long Ports { get; set; }
 }
 
 /// <summary>At most 60 averages each. The newest is last.</summary>

@@ -73,6 +73,10 @@ public interface IDataPlane : IDisposable
     /// <param name="limit">The maximum number of flows.</param>
     ImmutableArray<FlowRow> ListFlows(FlowFilter filter, int limit);
 
+    /// <summary>Counts current flows. This takes some milliseconds for each 100,000 flows.</summary>
+    /// <param name="clientsMax">The number of clients with most flows to name.</param>
+    FlowCensus CountFlows(FlowFilter filter, int clientsMax) => FlowCensus.Empty;
+
     /// <summary>Finds the flow of a client's packet; null if there is none.</summary>
     FlowRow? FindFlow(Protocol protocol, System.Net.IPEndPoint client, System.Net.IPEndPoint service);
 

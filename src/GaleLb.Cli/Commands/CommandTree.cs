@@ -18,7 +18,7 @@ internal static class CommandTree
         Completions completions = new(globals);
         Command cluster = ClusterCommand.Create(globals), services = ServicesCommand.Create(globals);
         AddAll(cluster, [.. ClusterOrders.Create(globals), .. StateVersionOrders.Create(globals), RecoverCommand.Create(globals)]);
-        AddAll(services, ServiceOrders.Create(globals, completions));
+        AddAll(services, [ServiceShowCommand.Create(globals, completions), .. ServiceOrders.Create(globals, completions)]);
         AddAll(
             root,
             [
@@ -28,6 +28,7 @@ internal static class CommandTree
                 EventsCommand.Create(globals, completions), TopCommand.Create(globals), NodeCommand.Create(globals, completions),
                 .. BanCommands.Create(globals, completions), .. BlockCommands.Create(globals), AddressesCommand.Create(globals),
                 .. DocumentCommands.Create(globals), ConntrackCommand.Create(globals, completions),
+                ConnectionCommands.Disconnect(globals, completions),
                 TraceCommand.Create(globals, completions), DiffCommand.Create(globals), ReplayCommand.Create(globals),
                 ExportCommand.Create(globals), Import.ImportCommand.Create(globals), CertsCommand.Create(environment),
                 .. BackupCommands.Create(globals), CompletionCommand.Create(environment),

@@ -25,24 +25,36 @@ internal static class ConntrackCommand
             Description = "Only connections in this state, for example established",
             HelpName = "STATE",
         };
-        Option<int?> limit = new("--limit") { Description = "Maximum number to show (default: 1000)", HelpName = "N" };
+        Option<int?> limit = new("--limit") { Description = "Maximum number to show (default: 1000; with --top, 10)", HelpName = "N" };
         Option<bool> each = new("--each")
         {
             Description = "Ask every replica of --api, not only the first that responds; each connection is tracked by one replica",
+        };
+        Option<bool> top = new("--top")
+        {
+            Description = "Show the clients, services and nodes with most open connections through all replicas",
         };
         service.CompletionSources.Add(completions.ServiceNames);
         node.CompletionSources.Add(completions.NodeNames);
         Command command = new("conntrack", "Show connections that a replica tracks")
         {
-            client, service, node, protocol, state, limit, each,
+            client, service, node, protocol, state, limit, each, top,
         };
         globals.Handle(command, (call, parsed, cancellation) =>
         {
-            string path = "connections" + QueryText.Of(
+            string query = QueryText.Of(
                 ("client", parsed.GetValue(client)), ("service", parsed.GetValue(service)), ("node", parsed.GetValue(node)),
                 ("protocol", parsed.GetValue(protocol)), ("state", parsed.GetValue(state)),
                 ("limit", parsed.GetValue(limit)?.ToString(CultureInfo.InvariantCulture)));
-            return parsed.GetValue(each) ? ShowEachAsync(call, path, cancellation) : call.ShowAsync(path, cancellation);
+            return (parsed.GetValue(top), parsed.GetValue(each)) switch
+            {
+                (true, true) => throw new UsageException("--top counts the connections of all replicas; use it without --each"),
+                (true, _) => call.ShowAsync(
+                    $"connections/top{query}", CliJson.Default.TopConnectionsDocument,
+                    document => ConnectionCommands.WriteTop(document, call.Output), cancellation),
+                (_, true) => ShowEachAsync(call, $"connections{query}", cancellation),
+                _ => call.ShowAsync($"connections{query}", cancellation),
+            };
         });
         return command;
     }

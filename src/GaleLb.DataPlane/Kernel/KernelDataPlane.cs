@@ -308,6 +308,12 @@ public sealed partial class KernelDataPlane : IDataPlane
         return FlowListing.Read(flows, filter, limit, MonotonicClock.Milliseconds(_time));
     }
 
+    public FlowCensus CountFlows(FlowFilter filter, int clientsMax)
+    {
+        using FlowTable flows = OpenFlows();
+        return FlowCensus.Take(flows, filter, clientsMax, HeldAddresses);
+    }
+
     public FlowRow? FindFlow(Protocol protocol, IPEndPoint client, IPEndPoint service)
     {
         using FlowTable flows = OpenFlows();

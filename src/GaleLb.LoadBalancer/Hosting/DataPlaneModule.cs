@@ -12,20 +12,34 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Hosting;
 
 /// <summary>The data plane of this replica, and the reconciler that writes forwarding tables to it.</summary>
-internal sealed class DataPlaneModule(
-    IDataPlane dataPlane, DataPlaneOptions options, ClusterMachine machine, TimeProvider time, ILoggerFactory logging) : IAsyncDisposable
+internal sealed class DataPlaneModule : IAsyncDisposable
 {
-    public IDataPlane DataPlane { get; } = dataPlane;
+    public DataPlaneModule(
+        IDataPlane dataPlane, DataPlaneOptions options, ClusterMachine machine, TimeProvider time, ILoggerFactory logging)
+    {
+        (DataPlane, Options) = (dataPlane, options);
+        Tables = new TableReconciler(machine, dataPlane, time, logging.CreateLogger<TableReconciler>());
+        Capacity = new CapacityMonitor(dataPlane, options, () => Tables.View.Table, time, logging.CreateLogger<CapacityMonitor>());
+        Traffic = new TrafficMeter(dataPlane, time, logging.CreateLogger<TrafficMeter>()) { Capacity = Capacity };
+        Connections = new LocalConnections(dataPlane, () => Tables.View.Table, logging.CreateLogger<LocalConnections>());
+        Readiness = new Readiness(options.Forwards);
+    }
 
-    public DataPlaneOptions Options { get; } = options;
+    public IDataPlane DataPlane { get; }
 
-    public TableReconciler Tables { get; } = new(machine, dataPlane, time, logging.CreateLogger<TableReconciler>());
+    public DataPlaneOptions Options { get; }
 
-    public TrafficMeter Traffic { get; } = new(dataPlane, time, logging.CreateLogger<TrafficMeter>());
+    public TableReconciler Tables { get; }
 
-    public bool Forwards { get; } = options.Forwards;
+    public CapacityMonitor Capacity { get; }
 
-    public Readiness Readiness { get; } = new(options.Forwards);
+    public TrafficMeter Traffic { get; }
+
+    public LocalConnections Connections { get; }
+
+    public bool Forwards => Options.Forwards;
+
+    public Readiness Readiness { get; }
 
     /// <summary>Why clients' packets cannot be forwarded here yet; null if they can.</summary>
     public string? Missing(BootstrapStatus bootstrap)

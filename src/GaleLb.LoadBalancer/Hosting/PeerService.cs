@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Consensus.Wire;
+using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Copies;
@@ -28,6 +29,10 @@ internal sealed class PeerService(
     public required NodeUseSurveyor NodeUse { get; init; }
 
     public required TrafficMeter Traffic { get; init; }
+
+    public required LocalConnections Connections { get; init; }
+
+    public required ClusterChecks Checks { get; init; }
 
     public override Task<Introduction> Introduce(Introduction request, ServerCallContext context)
     {
@@ -121,6 +126,37 @@ internal sealed class PeerService(
     {
         Caller(context);
         return Task.FromResult(Traffic.Read());
+    }
+
+    public override Task<ConnectionCounts> CountConnections(ConnectionQuery request, ServerCallContext context)
+    {
+        Caller(context);
+        return AnswerAsync(Connections.CountAsync(request, context.CancellationToken));
+    }
+
+    public override Task<ConnectionCounts> EndConnections(ConnectionQuery request, ServerCallContext context) => AnswerAsync(
+        Connections.EndAsync(request, $"replica {network.Directory.Find(Caller(context))?.Address}", context.CancellationToken));
+
+    private static async Task<ConnectionCounts> AnswerAsync(Task<ConnectionCounts> counts)
+    {
+        try
+        {
+            return await counts;
+        }
+        catch (FormatException error)
+        {
+            throw new RpcException(new Status(StatusCode.InvalidArgument, error.Message, error));
+        }
+        catch (DataPlaneException error)
+        {
+            throw new RpcException(new Status(StatusCode.Aborted, error.Message, error));
+        }
+    }
+
+    public override Task<CheckList> ListChecks(CheckListRequest request, ServerCallContext context)
+    {
+        Caller(context);
+        return Task.FromResult(Checks.ListHere(request));
     }
 
     public override async Task<UnansweredResponse> ReportUnanswered(UnansweredReport request, ServerCallContext context)

@@ -25,7 +25,7 @@ internal sealed class RestModule : IAsyncDisposable
         SlowReads slow = new();
         ReplicaParts parts = new(
             cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
-            cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Missing);
+            cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Missing);
         Server = ApiServer.Build(
             options,
             [
@@ -39,10 +39,12 @@ internal sealed class RestModule : IAsyncDisposable
                 new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), orders).Map,
                 new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, orders, cluster.Traffic).Map,
                 new ServiceApi(services, plane.DataPlane, states, orders).Map,
+                new ServiceNodeApi(states, cluster.Connections, nodes.Checks, nodes.Heartbeats).Map,
+                new ClusterConnectionApi(states, cluster.Connections).Map,
                 new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, orders, options.Fitness).Map,
                 new BlockApi(plane.DataPlane, states, orders).Map,
                 new HistoryApi(cluster.Machine, states, watches, slow).Map,
-                new PacketApi(cluster.Machine, plane.Tables, states, plane.DataPlane, plane.Options, slow).Map,
+                new PacketApi(cluster.Machine, plane.Tables, states, plane.DataPlane, plane.Options, plane.Capacity, slow).Map,
                 new TraceApi(plane.Tables, plane.DataPlane, watches, time).Map,
             ],
             () => LocalInterface.ReadAddresses(plane.Options.PrivateInterface).Except(plane.DataPlane.HeldAddresses),

@@ -5,6 +5,7 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Rest.Watching;
+using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.Security;
 using GaleLb.State;
 using GaleLb.State.Addresses;
@@ -76,6 +77,7 @@ internal static class Metrics
                 text, "galelb_certificate_accepted", "0 while others reject this replica's certificate.", certificate.IsAccepted ? 1UL : 0);
         }
         Traffic(text, parts.DataPlane.ReadCounters());
+        Capacity(text, parts.Capacity.Current);
         Blocks(text, state, parts.DataPlane);
         if (parts.Options.MovesAddresses)
             Addresses(text, state.Addresses.Values.Where(a => a.IsSource || !parts.Options.RoutesAddresses), parts.DataPlane);
@@ -109,6 +111,7 @@ internal static class Metrics
         foreach ((string state, int count) in counts)
             Sample(text, "galelb_nodes", $"state=\"{state}\"", (ulong)count);
         Gauge(text, "galelb_nodes_suspect", "Nodes kept in the ring by a guard although they should leave it.", (ulong)tally.Suspect);
+        Gauge(text, "galelb_nodes_failing", "Routable nodes that fail the check of one of their services.", (ulong)tally.Failing);
     }
 
     private static void OnBackup(StringBuilder text, ClusterState state)
@@ -168,6 +171,18 @@ internal static class Metrics
         Gauge(text, "galelb_flows", "Established flows as of the last whole sweep.", (ulong)counters.Sweeper.Flows);
         Gauge(text, "galelb_flows_half_open", "Half-open flows as of the last whole sweep.", (ulong)counters.Sweeper.HalfOpen);
         Counter(text, "galelb_flows_expired_total", "Flows whose timeout had passed.", (ulong)counters.Sweeper.Expired);
+    }
+
+    private static void Capacity(StringBuilder text, Capacity capacity)
+    {
+        Gauge(text, "galelb_flow_table_slots", "Open connections for which the flow table is sized: established_flows.", capacity.FlowsMax);
+        PortUse[] fullest = [.. capacity.Ports.DistinctBy(use => use.Node.Name, StringComparer.Ordinal)];
+        Header(text, "galelb_source_ports", "gauge", "Source ports towards one port of a node that has flows.");
+        foreach (PortUse use in fullest)
+            Sample(text, "galelb_source_ports", $"node=\"{Escape(use.Node.Name)}\"", use.Ports);
+        Header(text, "galelb_source_ports_used", "gauge", "Source ports that open connections to the busiest port of a node use.");
+        foreach (PortUse use in fullest)
+            Sample(text, "galelb_source_ports_used", $"node=\"{Escape(use.Node.Name)}\"", use.Used);
     }
 
     /// <summary>

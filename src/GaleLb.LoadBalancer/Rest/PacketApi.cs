@@ -7,6 +7,7 @@ using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Traffic;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 
@@ -17,7 +18,8 @@ namespace GaleLb.LoadBalancer.Rest;
 /// own connections. For an earlier index only the forwarding table is known.
 /// </summary>
 internal sealed class PacketApi(
-    ClusterMachine machine, TableReconciler tables, StateReader states, IDataPlane dataPlane, DataPlaneOptions options, SlowReads slow)
+    ClusterMachine machine, TableReconciler tables, StateReader states, IDataPlane dataPlane, DataPlaneOptions options,
+    CapacityMonitor capacity, SlowReads slow)
 {
     private const int ConnectionsDefault = 1000;
     private const int ConnectionsMax = 100_000;
@@ -47,13 +49,15 @@ internal sealed class PacketApi(
             RestJson.Answers.ConnectionsDocument);
     }
 
-    private static string? Untracked(IEnumerable<ServiceRow> services)
+    /// <summary>Names the services whose connections replicas do not track; null if there are none.</summary>
+    /// <param name="left">What is not done with them, such as "listed".</param>
+    public static string? Untracked(IEnumerable<ServiceRow> services, string left = "listed")
     {
         string[] names = [.. services.Where(service => service.Forwarding != ForwardingMode.L4).Select(service => service.Name)
             .Distinct(StringComparer.Ordinal)];
         return names.Length == 0
             ? null
-            : $"connections of {string.Join(", ", names)} are not listed: replicas do not track them with L2 and L3, because nodes answer "
+            : $"connections of {string.Join(", ", names)} are not {left}: replicas do not track them with L2 and L3, because nodes answer "
             + "clients directly";
     }
 
@@ -92,9 +96,11 @@ internal sealed class PacketApi(
         }
 
         bool newest = view.InKernel && view.Index >= machine.State.AppliedIndex;
-        return decision is null
-            ? Answer(view.Table, newest, "table", model, decision)
-            : Answer(view.Table, newest, "kernel", model.AsDecided(decision, view.Table, destination), decision);
+        if (decision is null)
+            return Answer(view.Table, newest, "table", model, decision);
+        (PacketExplanation decided, string? lack) = CapacityExplanation.Add(
+            model.AsDecided(decision, view.Table, destination), capacity.Current, view.Table);
+        return Answer(view.Table, newest, "kernel", decided, decision with { Reason = lack ?? decision.Reason });
     }
 
     private IResult ExplainOfThen(HttpRequest request, IPEndPoint source, IPEndPoint destination, Protocol protocol)

@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Traffic;
 
 namespace GaleLb.LoadBalancer.Rest;
 
@@ -12,7 +13,7 @@ namespace GaleLb.LoadBalancer.Rest;
 internal sealed record ReplicaParts(
     ReplicaIdentity Identity, FileSettings File, ClusterMachine Machine, IReplica Replica, PeerNetwork Network, LeaderContact Contact,
     ConfigurationDriftMonitor Settings, TableDivergenceMonitor Digests, IDataPlane DataPlane, DataPlaneOptions Options,
-    TableReconciler Tables, Func<BootstrapStatus, string?> Missing)
+    TableReconciler Tables, CapacityMonitor Capacity, Func<BootstrapStatus, string?> Missing)
 {
     /// <summary>How to go on if this replica reaches too few voters; otherwise null.</summary>
     public string? NoQuorum => QuorumLossAdvice.Of(Replica.Status, Network, Contact);

@@ -3,10 +3,8 @@ using GaleLb.Api;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
-using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Traffic;
 
@@ -18,8 +16,6 @@ internal sealed class ClusterTraffic(
     IReplica replica, PeerNetwork network, TrafficMeter meter, TimeProvider time, ILogger<ClusterTraffic> log)
     : PeriodicWork(TimeSpan.FromMinutes(1), time, log)
 {
-    private const string Silent = "does not answer";
-
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The last answer of each other member.</summary>
@@ -27,12 +23,18 @@ internal sealed class ClusterTraffic(
 
     public async Task<TrafficDocument> ReadAsync(CancellationToken cancellation)
     {
-        Member[] members = [.. replica.Status.Membership.Members.Where(member => !member.Vacant)];
-        string?[] missing = await Task.WhenAll(members.Select(member => RefreshAsync(member.Id, cancellation)));
-        foreach (MemberId gone in _known.Keys.Except(members.Select(member => member.Id)))
+        ReplicaTraffic own = meter.Read();
+        ReplicaAnswer<ReplicaTraffic>[] answers = await new PeerSurvey(replica, network, Time).AskAsync(
+            () => Task.FromResult(own), (peer, options) => peer.ReadTrafficAsync(new TrafficRequest(), options), ReadTimeout, cancellation);
+        foreach ((Member member, ReplicaTraffic? traffic, _) in answers)
+        {
+            if (traffic is not null && member.Id != replica.Self)
+                _known[member.Id] = (traffic, Time.GetTimestamp());
+        }
+        foreach (MemberId gone in _known.Keys.Except(answers.Select(answer => answer.Replica.Id)))
             _known.TryRemove(gone, out _);
         TrafficSum sum = new();
-        sum.Add(meter.Read(), missed: 0);
+        sum.Add(own, missed: 0);
         foreach ((ReplicaTraffic traffic, long at) in _known.Values)
         {
             sum.Add(
@@ -40,32 +42,24 @@ internal sealed class ClusterTraffic(
                 missed: (int)Math.Min(Time.GetElapsedTime(at) / TrafficMeter.Step, RateHistory.ValuesMax * TrafficMeter.StepsPerMinute));
         }
 
-        return sum.ToDocument(
-            [.. members.Zip(
-                missing,
-                (member, why) => new TrafficReplicaDocument { Id = member.Id.ToString(), Address = member.Address, Missing = why })]);
+        return sum.ToDocument([.. answers.Select(Describe)]);
     }
 
     protected override async ValueTask RoundAsync(CancellationToken stop) => await ReadAsync(stop);
 
-    /// <summary>Returns why the member's current traffic is unknown; null if it is known.</summary>
-    private async Task<string?> RefreshAsync(MemberId member, CancellationToken cancellation)
+    private static TrafficReplicaDocument Describe(ReplicaAnswer<ReplicaTraffic> answer) => new()
     {
-        if (member == replica.Self)
-            return null;
-        if (network.LinkIfReachable(member) is not { } link)
-            return Silent;
-        try
+        Id = answer.Replica.Id.ToString(),
+        Address = answer.Replica.Address,
+        Missing = answer.Missing,
+        Capacity = answer.Answer?.Capacity is not { } capacity ? null : new CapacityDocument
         {
-            ReplicaTraffic traffic = await Time.CallAsync(
-                ReadTimeout, ended => link.Client.ReadTrafficAsync(new TrafficRequest(), network.CallerHeader, cancellationToken: ended),
-                cancellation);
-            _known[member] = (traffic, Time.GetTimestamp());
-            return null;
-        }
-        catch (RpcException error)
-        {
-            return error.StatusCode == StatusCode.Unimplemented ? "runs an earlier release" : Silent;
-        }
-    }
+            Flows = (long)capacity.Flows,
+            FlowsMax = (long)capacity.FlowsMax,
+            SourcePorts = [.. capacity.SourcePorts.Select(
+                use => new SourcePortsDocument { Node = use.Node, Used = (long)use.Used, Ports = (long)use.Ports })],
+            Refuses = capacity.Refuses,
+            Warnings = capacity.Warnings,
+        },
+    };
 }

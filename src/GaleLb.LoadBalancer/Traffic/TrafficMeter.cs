@@ -23,6 +23,9 @@ internal sealed class TrafficMeter(IDataPlane dataPlane, TimeProvider time, ILog
     private long _step;
     private long? _measuredAt;
 
+    /// <summary>Gets the counters of each measurement too.</summary>
+    public CapacityMonitor? Capacity { get; init; }
+
     public ReplicaTraffic Read()
     {
         lock (_gate)
@@ -34,6 +37,7 @@ internal sealed class TrafficMeter(IDataPlane dataPlane, TimeProvider time, ILog
                 Bytes = _bytes.ToMessage(),
                 Services = { _services.ToMessages() },
                 Nodes = { _nodes.ToMessages() },
+                Capacity = Capacity?.ToMessage(),
             };
         }
     }
@@ -52,6 +56,7 @@ internal sealed class TrafficMeter(IDataPlane dataPlane, TimeProvider time, ILog
     private void Measure(long step)
     {
         Counters counters = dataPlane.ReadCounters();
+        Capacity?.Measure(counters);
         lock (_gate)
         {
             TimeSpan since = _measuredAt is { } last ? Time.GetElapsedTime(last) : Step;

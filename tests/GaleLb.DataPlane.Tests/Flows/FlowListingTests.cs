@@ -16,8 +16,7 @@ public sealed class FlowListingTests
     [RootFact]
     public void Read_OfManyFlows_FindsThoseThatTheFilterNames()
     {
-        uint sets = FlowTable.SetsFor(2 * Flows, 0);
-        using FlowTable table = new(Create, seed: 1);
+        using FlowTable table = Create(Flows);
         Fill(table);
 
         // The first 256 flows have clients in 10.0.0.0/24. Every tenth flow belongs to node 7, every third to service 2, and every
@@ -35,7 +34,71 @@ public sealed class FlowListingTests
         (row.Client, row.NodeIndex, row.ServiceId, row.State, row.Idle).Should().Be(
             (IPEndPoint.Parse("10.0.0.3:40000"), new NodeIndex(1), new ServiceId(2), "established", TimeSpan.FromSeconds(4)));
 
-        BpfMappedArray Create(string name)
+        int Count(FlowFilter filter) => FlowListing.Read(table, filter, int.MaxValue, nowMs: 5000).Length;
+    }
+
+    [RootFact]
+    public void Census_CountsOpenFlowsOfThisReplica()
+    {
+        using FlowTable table = Create(100);
+        ushort port = 20_000;
+        foreach (GaleFlowState state in Enum.GetValues<GaleFlowState>().Where(s => s is not (GaleFlowState.None or GaleFlowState.States)))
+            Put("203.0.113.9", state);
+        Put("2001:db8::1", GaleFlowState.Established);
+        Put("2001:db8::2", GaleFlowState.Established);
+        Put("2001:db8:0:1::1", GaleFlowState.Established, source: "fd00::2");
+        Put("198.51.100.1", GaleFlowState.Established, source: "10.98.2.2");
+        for (int set = 0; set < table.Sets; set++)
+        {
+            for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
+            {
+                if (table.TryRead(set, slot, out _, out GaleFlow flow) && flow.Source.Word[3].Host % 256 == 2)
+                    table.At(set).Slot[slot].Copied = 1;
+            }
+        }
+
+        FlowCensus census = FlowCensus.Take(table, FlowFilter.Everything, clientsMax: 2, held: [IPAddress.Parse("fd00::2")]);
+
+        census.Targets.Should().Equal(new Dictionary<FlowTarget, FlowCount>
+        {
+            [new FlowTarget(new ServiceId(1), new NodeIndex(7), new Generation(2), Protocol.Tcp, 8080)] = new(Open: 6, All: 11),
+        });
+        census.Clients.Should().Equal((IPNetwork.Parse("203.0.113.9/32"), 3), (IPNetwork.Parse("2001:db8::/64"), 2));
+        census.Copies.Should().Be(1);
+        FlowCensus.Take(table, FlowFilter.Everything with { State = "syn_sent" }, 2, []).Clients.Should().ContainSingle(c => c.Open == 1);
+
+        void Put(string client, GaleFlowState state, string? source = null)
+        {
+            GaleAddress other = GaleAddress.From(IPAddress.Parse(client.Contains(':', StringComparison.Ordinal) ? "fd00::1" : "10.98.2.1"));
+            table.Put(
+                new GaleFlowKey
+                {
+                    Source = GaleAddress.From(IPAddress.Parse(client)),
+                    Destination = other,
+                    SourcePort = new Be16(++port),
+                    DestinationPort = new Be16(80),
+                    Protocol = (byte)Protocol.Tcp,
+                },
+                new GaleFlow
+                {
+                    Source = source is null ? other : GaleAddress.From(IPAddress.Parse(source)),
+                    Destination = other,
+                    SourcePort = new Be16(port),
+                    DestinationPort = new Be16(8080),
+                    NodeIndex = 7,
+                    NodeGeneration = 2,
+                    ServiceId = 1,
+                    State = state,
+                });
+        }
+    }
+
+    private static FlowTable Create(uint flows)
+    {
+        uint sets = FlowTable.SetsFor(2 * flows, 0);
+        return new FlowTable(Map, seed: 1);
+
+        BpfMappedArray Map(string name)
         {
             (int size, uint entries) = name switch
             {
@@ -46,8 +109,6 @@ public sealed class FlowListingTests
             using BpfMap map = BpfMap.Create(BpfMapType.Array, name, sizeof(uint), size, entries, BpfMap.Mmapable);
             return map.MapMemory();
         }
-
-        int Count(FlowFilter filter) => FlowListing.Read(table, filter, int.MaxValue, nowMs: 5000).Length;
     }
 
     /// <summary>Adds the forward and the reverse entry of each flow.</summary>

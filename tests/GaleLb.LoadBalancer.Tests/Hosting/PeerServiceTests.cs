@@ -39,6 +39,8 @@ public sealed class PeerServiceTests : IAsyncDisposable
         {
             NodeUse = null!,
             Traffic = null!,
+            Connections = null!,
+            Checks = null!,
         };
     }
 

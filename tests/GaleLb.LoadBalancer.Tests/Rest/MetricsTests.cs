@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
+using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.Security;
@@ -36,7 +37,9 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_flows_half_open gauge", "galelb_flows_expired_total counter", "galelb_blocks gauge",
         "galelb_block_packets_total counter cidr", "galelb_block_bytes_total counter cidr",
         "galelb_service_address_held gauge address", "galelb_service_address_conflict gauge address",
-        "galelb_node_source_failing gauge source", "galelb_raft_disk_failed gauge", "galelb_services_unreached gauge",
+        "galelb_node_source_failing gauge source",
+        "galelb_nodes_failing gauge", "galelb_flow_table_slots gauge", "galelb_source_ports gauge node",
+        "galelb_source_ports_used gauge node", "galelb_raft_disk_failed gauge", "galelb_services_unreached gauge",
         "galelb_certificate_expiration_timestamp_seconds gauge", "galelb_certificate_accepted gauge",
         "galelb_build_info gauge version,revision", "process_cpu_seconds_total counter", "process_resident_memory_bytes gauge",
         "process_virtual_memory_bytes gauge", "process_open_fds gauge", "process_max_fds gauge", "process_start_time_seconds gauge",
@@ -62,8 +65,8 @@ public sealed partial class MetricsTests : IAsyncLifetime
         _api.Replica.Apply(new SwitchSettings(_api.State.Staged!.Index)).IsOk.Should().BeTrue();
         await _api.Sources.RunOnceAsync(CancellationToken.None);
         await _api.Sources.RoundOf("db");
-        _api.Tables.Release();
-        _api.Tables.Reconcile();
+        _api.Open(("default", "node-1", 5));
+        _api.Capacity.Measure(_api.DataPlane.ReadCounters() with { Sweeper = new SweeperCounters { Flows = 5 } });
         _api.Certificate = new CertificateHealth(DateTimeOffset.UnixEpoch, IsAccepted: true, []);
     }
 

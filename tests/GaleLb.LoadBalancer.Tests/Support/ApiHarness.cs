@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using GaleLb.Checks;
 using GaleLb.DataPlane;
+using GaleLb.DataPlane.Flows;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
@@ -14,6 +15,7 @@ using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Rest.Watching;
+using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.Security;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -124,6 +126,9 @@ internal sealed class ApiHarness : IAsyncDisposable
     /// <summary>This component is not started. Tests run its check explicitly.</summary>
     public TableDivergenceMonitor Digests => _cluster.Digests;
 
+    /// <summary>Tests measure explicitly.</summary>
+    public CapacityMonitor Capacity => _plane.Capacity;
+
     public ClusterState State => Machine.State;
 
     public WatchHub Watchers => _rest.Watchers;
@@ -154,6 +159,25 @@ internal sealed class ApiHarness : IAsyncDisposable
         }
 
         return this;
+    }
+
+    /// <summary>Lets the data plane count open TCP connections of services to nodes, at the target port of each service.</summary>
+    public void Open(params (string Service, string Node, long Connections)[] counts)
+    {
+        Tables.Release();
+        Tables.Reconcile();
+        ForwardingTable table = Tables.View.Table;
+        DataPlane.Census = FlowCensus.Empty with
+        {
+            Targets = counts.ToDictionary(
+                count =>
+                {
+                    ServiceRow service = table.Services.First(row => row.Name == count.Service);
+                    NodeRow node = table.Nodes.Single(row => row.Name == count.Node);
+                    return new FlowTarget(service.Id, node.Index, node.Generation, Protocol.Tcp, service.TargetPort);
+                },
+                count => new FlowCount(count.Connections, count.Connections)),
+        };
     }
 
     public Task<ApiAnswer> GetAsync(string path) => SendAsync("GET", path);

@@ -63,6 +63,26 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
         return [.. Flows.Take(limit)];
     }
 
+    /// <summary>The result of counting flows, whatever the filter is.</summary>
+    public FlowCensus Census { get; set; } = FlowCensus.Empty;
+
+    /// <summary>The filters of the requests to end flows. Each one ends three.</summary>
+    public List<FlowFilter> Ended { get; } = [];
+
+    public FlowCensus CountFlows(FlowFilter filter, int clientsMax)
+    {
+        AskedFor = filter;
+        return Census;
+    }
+
+    public long EndFlows(FlowFilter filter)
+    {
+        Ended.Add(filter);
+        return 3;
+    }
+
+    public int CountSourcePorts(NodeIndex node) => 1000;
+
     public FlowRow? FindFlow(Protocol protocol, IPEndPoint client, IPEndPoint service) =>
         Flows.FirstOrDefault(f => f.Protocol == protocol && f.Client.Equals(client) && f.Service.Equals(service));
 

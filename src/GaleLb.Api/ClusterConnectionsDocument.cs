@@ -1,0 +1,51 @@
+namespace GaleLb.Api;
+
+/// <summary>The clients, services and nodes with most connections through all replicas, the largest first.</summary>
+public sealed record TopConnectionsDocument
+{
+    /// <summary>All connections that match the filters.</summary>
+    public long Connections { get; set; }
+    public IReadOnlyList<ReplicaConnectionsDocument> Replicas { get; set; } = [];
+
+    /// <summary>By IPv4 address or IPv6 /64.</summary>
+    public IReadOnlyList<ConnectionCountDocument> Clients { get; set; } = [];
+    public IReadOnlyList<ConnectionCountDocument> Services { get; set; } = [];
+    public IReadOnlyList<ConnectionCountDocument> Nodes { get; set; } = [];
+
+    /// <summary>The services whose connections are never counted, and why; null if there are none.</summary>
+    public string? Note { get; set; }
+}
+
+/// <summary>The result of a request to end connections.</summary>
+public sealed record EndedConnectionsDocument
+{
+    public bool DryRun { get; set; }
+
+    /// <summary>The open connections that were ended, or would be.</summary>
+    public long Connections { get; set; }
+
+    /// <summary>A replica that is missing may still have its connections.</summary>
+    public IReadOnlyList<ReplicaConnectionsDocument> Replicas { get; set; } = [];
+
+    /// <summary>The services whose connections cannot be ended, and why; null if there are none.</summary>
+    public string? Note { get; set; }
+}
+
+public sealed record ConnectionCountDocument
+{
+    public string Name { get; set; } = "";
+    public long Connections { get; set; }
+}
+
+/// <summary>One replica's part of the connections that a request concerns.</summary>
+public sealed record ReplicaConnectionsDocument
+{
+    public string Id { get; set; } = "";
+    public string Address { get; set; } = "";
+
+    /// <summary>Null if the replica gave no answer.</summary>
+    public long? Connections { get; set; }
+
+    /// <summary>Why it gave none; null if it did.</summary>
+    public string? Missing { get; set; }
+}

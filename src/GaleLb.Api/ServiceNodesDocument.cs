@@ -1,0 +1,72 @@
+namespace GaleLb.Api;
+
+/// <summary>The nodes of one service.</summary>
+public sealed record ServiceNodesDocument : AnswerDocument
+{
+    public string Service { get; set; } = "";
+
+    /// <summary>The number of nodes that match the filters, also those outside of offset and limit.</summary>
+    public int Total { get; set; }
+
+    /// <summary>The number of the service's nodes in each state that occurs, regardless of the filters.</summary>
+    public IReadOnlyList<StateCountDocument> States { get; set; } = [];
+
+    /// <summary>Through all replicas that have answered; null with L2 and L3, whose connections replicas do not track.</summary>
+    public long? OpenConnections { get; set; }
+    public IReadOnlyList<ReplicaConnectionsDocument> Replicas { get; set; } = [];
+    public IReadOnlyList<ServiceNodeDocument> Nodes { get; set; } = [];
+}
+
+public sealed record StateCountDocument
+{
+    public string State { get; set; } = "";
+    public int Nodes { get; set; }
+}
+
+public sealed record ServiceNodeDocument
+{
+    public string Id { get; set; } = "";
+
+    /// <summary>The address and port at which the node gets connections of this service.</summary>
+    public string Address { get; set; } = "";
+
+    /// <summary>Whether the replicas check the node. Other nodes run gale-node and check themselves.</summary>
+    public bool Defined { get; set; }
+
+    /// <summary>
+    /// The state in this service. active and starting nodes get new connections. standby: it could, but others have precedence. failing:
+    /// it fails the check of this service and passes that of another. checking: its first results are awaited. absent: the service lists a
+    /// node that does not exist.
+    /// </summary>
+    [OneOf("active", "starting", "standby", "checking", "draining", "failing", "down", "blacklisted", "absent")]
+    public string State { get; set; } = "";
+
+    /// <summary>Why the node has this state; null if there is nothing to add.</summary>
+    public string? Reason { get; set; }
+    public bool Backup { get; set; }
+
+    /// <summary>The weight in this service.</summary>
+    public int Weight { get; set; }
+
+    /// <summary>The node's part of the ring, from 0 to 1.</summary>
+    public double Share { get; set; }
+
+    /// <summary>Of this service, through all replicas that have answered; null with L2 and L3.</summary>
+    public long? OpenConnections { get; set; }
+
+    /// <summary>The last check of each replica that has a result. Empty for nodes that check themselves.</summary>
+    public IReadOnlyList<LastCheckDocument> Checks { get; set; } = [];
+}
+
+public sealed record LastCheckDocument
+{
+    /// <summary>The address of the replica.</summary>
+    public string Replica { get; set; } = "";
+
+    /// <summary>failed: the node has answered, but not as expected. unreached: nothing has answered.</summary>
+    [OneOf("passed", "failed", "unreached", "draining")]
+    public string Outcome { get; set; } = "";
+
+    /// <summary>What the check has found; null if it has passed.</summary>
+    public string? Detail { get; set; }
+}

@@ -1,0 +1,69 @@
+using System.CommandLine;
+using GaleLb.Api;
+using GaleLb.Cli.Api;
+using GaleLb.Cli.Output;
+
+namespace GaleLb.Cli.Commands;
+
+/// <summary><c>galectl services show SERVICE</c>: the nodes of one service.</summary>
+internal static class ServiceShowCommand
+{
+    public static Command Create(GlobalOptions globals, Completions completions)
+    {
+        Argument<string> service = completions.Service();
+        Option<string?> state = new("--state") { Description = "Only nodes in these states, for example failing,down", HelpName = "STATE" };
+        Option<bool> local = LocalRead.Option();
+        return globals.Handle(
+            new Command("show", "Show the nodes of a service: their state in it, open connections, checks") { service, state, local },
+            (call, parsed, cancellation) => call.ShowAsync(
+                $"services/{Uri.EscapeDataString(parsed.GetRequiredValue(service))}/nodes"
+                + QueryText.Of(("consistency", parsed.GetValue(local) ? "local" : null), ("state", parsed.GetValue(state))),
+                CliJson.Default.ServiceNodesDocument, document => Write(document, call.Output), cancellation));
+    }
+
+    private static void Write(ServiceNodesDocument service, TextOutput output)
+    {
+        string nodes = service.States.Count == 0 ? "no nodes" : string.Join(", ", service.States.Select(s => $"{s.Nodes} {s.State}"));
+        output.WriteLine($"{service.Service}: {nodes}{(service.OpenConnections is { } open ? $"; open connections: {open}" : "")}");
+        if (service.Nodes.Count > 0)
+        {
+            TextTable table = new("NODE", "ADDRESS", "STATE", "#WEIGHT", "#SHARE", "#OPEN", "CHECKS", "REASON");
+            foreach (ServiceNodeDocument n in service.Nodes)
+            {
+                table.Add(
+                    n.Id, Quantity.OrDash(n.Address), State(n), $"{n.Weight}", Quantity.Share(n.Share),
+                    Quantity.Number((ulong?)n.OpenConnections), Checks(n), n.Reason ?? "");
+            }
+
+            table.Write(output);
+        }
+
+        foreach (ServiceNodeDocument node in service.Nodes)
+        {
+            foreach (IGrouping<string?, LastCheckDocument> same in node.Checks.Where(c => c.Outcome != "passed").GroupBy(c => c.Detail))
+            {
+                output.WriteLine($"{node.Id}, checked by {string.Join(", ", same.Select(c => c.Replica))}: {same.Key}", Tone.Attention);
+            }
+        }
+
+        ConnectionCommands.WriteMissing(service.Replicas, output);
+    }
+
+    private static Cell State(ServiceNodeDocument n) => new(
+        n.Backup ? $"{n.State}, backup" : n.State,
+        n.State switch
+        {
+            "active" or "starting" => Tone.Good,
+            "standby" => Tone.Plain,
+            "checking" or "draining" => Tone.Attention,
+            _ => Tone.Bad,
+        });
+
+    private static Cell Checks(ServiceNodeDocument n)
+    {
+        int passed = n.Checks.Count(c => c.Outcome == "passed");
+        return n.Checks.Count == 0
+            ? new Cell(n.Defined || n.State == "absent" ? "-" : "by gale-node", Tone.Faint)
+            : new Cell($"{passed} of {n.Checks.Count} pass", passed == n.Checks.Count ? Tone.Plain : Tone.Attention);
+    }
+}

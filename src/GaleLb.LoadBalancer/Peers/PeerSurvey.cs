@@ -1,0 +1,51 @@
+using GaleLb.Consensus;
+using GaleLb.Rpc.Client;
+using GaleLb.State.Log;
+using Grpc.Core;
+using static GaleLb.Rpc.V1.PeerService;
+
+namespace GaleLb.LoadBalancer.Peers;
+
+/// <param name="Answer">Null if the replica gave none.</param>
+/// <param name="Missing">Why there is no answer, as in "does not answer"; null if there is one.</param>
+internal sealed record ReplicaAnswer<T>(Member Replica, T? Answer, string? Missing)
+    where T : class;
+
+/// <summary>Asks all members at once. Those that fail do not keep the others from answering.</summary>
+internal sealed class PeerSurvey(IReplica replica, PeerNetwork network, TimeProvider time)
+{
+    private const string Silent = "does not answer";
+
+    public delegate AsyncUnaryCall<T> Call<T>(PeerServiceClient peer, CallOptions options);
+
+    /// <param name="here">Returns the answer of this replica.</param>
+    public Task<ReplicaAnswer<T>[]> AskAsync<T>(Func<Task<T>> here, Call<T> there, TimeSpan timeout, CancellationToken cancellation)
+        where T : class =>
+        Task.WhenAll(replica.Status.Membership.Members.Where(member => !member.Vacant).Select(async member => member.Id == replica.Self
+            ? new ReplicaAnswer<T>(member, await here(), null)
+            : await AskAsync(member, there, timeout, cancellation)));
+
+    private async Task<ReplicaAnswer<T>> AskAsync<T>(Member member, Call<T> call, TimeSpan timeout, CancellationToken cancellation)
+        where T : class
+    {
+        if (network.LinkIfReachable(member.Id) is not { } link)
+            return new ReplicaAnswer<T>(member, null, Silent);
+        try
+        {
+            T answer = await time.CallAsync(
+                timeout, ended => call(link.Client, new CallOptions(network.CallerHeader, cancellationToken: ended)), cancellation);
+            return new ReplicaAnswer<T>(member, answer, null);
+        }
+        catch (RpcException error)
+        {
+            return new ReplicaAnswer<T>(
+                member, null,
+                error.StatusCode switch
+                {
+                    StatusCode.Unimplemented => "runs an earlier release",
+                    StatusCode.Aborted or StatusCode.InvalidArgument => $"has failed: {error.Status.Detail}",
+                    _ => Silent,
+                });
+        }
+    }
+}

@@ -1,0 +1,99 @@
+using System.Net;
+using GaleLb.Api;
+using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Traffic;
+using GaleLb.Rpc.V1;
+using GaleLb.State;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Rest;
+
+/// <summary>The nodes of one service, with what all replicas know of them.</summary>
+internal sealed class ServiceNodeApi(StateReader states, ClusterConnections connections, ClusterChecks checks, LeaderHeartbeats heartbeats)
+{
+    public void Map(ApiRoutes routes) =>
+        routes.Map(ApiEndpoints.ServiceNodes, (request, name) => states.ReadAsync(request, () => ListAsync(request, name)));
+
+    private async Task<IResult> ListAsync(HttpRequest request, string name)
+    {
+        ClusterState state = states.State;
+        if (state.FindService(name) is not { } service)
+            return Problem.NotFound("service", name, state.Services.Keys);
+        Func<string, bool> hasState = ListFilter.OfWords(request, "state", ServiceNode.States);
+        Func<ServiceNode, bool> isFound = ListFilter.Search<ServiceNode>(request, one => [one.Name, one.Node?.Place?.Address.ToString()]);
+        ServiceNode[] all = [.. ServiceNode.Of(service, state)], found = [.. all.Where(one => hasState(one.State) && isFound(one))];
+        ServiceNode[] page = [.. ListPage.Read(request).Of(found)];
+
+        CancellationToken aborted = request.HttpContext.RequestAborted;
+        Task<ReplicaAnswer<ConnectionCounts>[]> counting = connections.CountAsync(new ConnectionQuery { Service = name }, aborted);
+        Task<ReplicaAnswer<CheckList>[]> listing = checks.ListAsync(
+            new CheckListRequest { Service = name, Nodes = { page.Where(one => one.Node?.IsDefined == true).Select(one => one.Name) } },
+            aborted);
+        if (page.Any(one => one is { Node.IsDefined: false, IsUnhealthy: true }))
+            await heartbeats.RefreshAsync(aborted);
+        ReplicaAnswer<ConnectionCounts>[] counts = await counting;
+        ReplicaAnswer<CheckList>[] results = await listing;
+
+        bool isTracked = service.Definition.Forwarding == ForwardingMode.L4;
+        Dictionary<string, long> open = ClusterConnections.Sum(counts, count => count.Nodes);
+        Dictionary<NodeIndex, int> slots = Slots(service, states.TableOf(state));
+        return Results.Json(
+            states.Describe(state, new ServiceNodesDocument
+            {
+                Service = name,
+                Total = found.Length,
+                States = [.. all.CountBy(one => one.State, StringComparer.Ordinal).OrderBy(count => ServiceNode.States.IndexOf(count.Key))
+                    .Select(count => new StateCountDocument { State = count.Key, Nodes = count.Value })],
+                OpenConnections = isTracked ? counts.Sum(count => (long)(count.Answer?.Total ?? 0)) : null,
+                Replicas = [.. counts.Select(ClusterConnections.Describe)],
+                Nodes = [.. page.Select(one => Describe(one, service, slots) with
+                {
+                    OpenConnections = isTracked ? open.GetValueOrDefault(one.Name) : null,
+                    Checks = [.. ChecksOf(one.Name, results)],
+                })],
+            }),
+            RestJson.Answers.ServiceNodesDocument);
+    }
+
+    private ServiceNodeDocument Describe(ServiceNode one, ServiceRecord service, Dictionary<NodeIndex, int> slots)
+    {
+        ServiceNodeDocument described = new()
+        {
+            Id = one.Name,
+            Defined = one.Node?.IsDefined == true,
+            State = one.State,
+            Reason = one is { Node.IsDefined: false, IsUnhealthy: true } && heartbeats.Of(one.Name).CheckFailure is { } failure
+                ? $"{one.Reason}: {failure}"
+                : one.Reason,
+            Backup = one.IsBackup,
+            Weight = one.Weight,
+        };
+        if (one.Node is { Place: { } place } node)
+        {
+            described.Address = new IPEndPoint(place.Address, service.Forwarded.PortOn(node.Port)).ToString();
+            described.Share = Math.Round((double)slots.GetValueOrDefault(place.Index) / ForwardingTable.RingSlots, 6);
+        }
+        return described;
+    }
+
+    private static Dictionary<NodeIndex, int> Slots(ServiceRecord service, ForwardingTable table) =>
+        (table.Rings.FirstOrDefault(ring => ring.Id == service.Ring)?.Slots ?? []).CountBy(slot => slot).ToDictionary();
+
+    private static IEnumerable<LastCheckDocument> ChecksOf(string node, ReplicaAnswer<CheckList>[] results)
+    {
+        foreach (ReplicaAnswer<CheckList> result in results.OrderBy(result => result.Replica.Address, NaturalOrder.Instance))
+        {
+            if (result.Answer?.Nodes.GetValueOrDefault(node) is { } last)
+            {
+                yield return new LastCheckDocument
+                {
+                    Replica = result.Replica.Address,
+                    Outcome = last.Outcome,
+                    Detail = last.Detail.Length > 0 ? last.Detail : null,
+                };
+            }
+        }
+    }
+}

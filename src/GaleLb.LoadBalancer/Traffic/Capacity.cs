@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using GaleLb.DataPlane.Flows;
+using GaleLb.State.Forwarding;
+
+namespace GaleLb.LoadBalancer.Traffic;
+
+/// <summary>The source ports towards one port of a node.</summary>
+/// <param name="Used">The ports of open connections.</param>
+/// <param name="Taken">These, and the ports of half-open and ended flows, which give way after some seconds.</param>
+/// <param name="Ports">The ports of all source addresses.</param>
+internal sealed record PortUse(NodeRow Node, Protocol Protocol, ushort Port, long Used, long Taken, long Ports)
+{
+    public double Share => (double)Used / Ports;
+
+    /// <summary>The search for a free port gives up after some tries, so it begins to fail before the last one is used.</summary>
+    public bool IsExhausted => Share >= 0.95;
+}
+
+/// <summary>How much of its flow table and its source ports this replica uses.</summary>
+/// <param name="Flows">Open connections, with the copies of other replicas' connections.</param>
+/// <param name="FlowsMax">The value of established_flows.</param>
+/// <param name="Ports">The fullest first. Ports without flows are missing.</param>
+internal sealed record Capacity(long Flows, long FlowsMax, ImmutableArray<PortUse> Ports)
+{
+    /// <summary>From this share on, the status warns, as the alert rules do.</summary>
+    public const double WarningShare = 0.8;
+
+    private const int NamesMax = 3;
+
+    public static Capacity None { get; } = new(0, 0, []);
+
+    /// <summary>The name of the node with most open connections; null if there is none.</summary>
+    public string? BusiestNode { get; init; }
+
+    /// <summary>Whether connections have lately been refused because of the flow table.</summary>
+    public bool LacksSlots { get; init; }
+
+    /// <summary>Whether connections have lately been refused because of source ports.</summary>
+    public bool LacksPorts { get; init; }
+
+    public bool IsTableNearlyFull => FlowsMax > 0 && Flows >= WarningShare * FlowsMax;
+
+    public bool ArePortsNearlyUsed => !Ports.IsEmpty && Ports[0].Share >= WarningShare;
+
+    /// <summary>The texts contain no counts, so that they are logged once.</summary>
+    public IEnumerable<string> Warnings
+    {
+        get
+        {
+            const string Top = "galectl conntrack --top names the clients with most connections";
+            PortUse[] lacking = LacksPorts ? [.. Lacking()] : [];
+            if (LacksPorts)
+                yield return $"new connections are refused: no source port is free towards {Names(lacking)}. {Top}";
+            if (Ports.Where(use => use.Share >= WarningShare).Except(lacking).ToArray() is [_, ..] nearly)
+                yield return $"open connections use more than 80 % of the source ports towards {Names(nearly)}. {Top}";
+            string table = $"(established_flows = {FlowsMax}){(BusiestNode is null ? "" : $", and {BusiestNode} has most of them")}. {Top}";
+            if (LacksSlots)
+                yield return $"new connections are refused: open ones fill the flow table {table}";
+            else if (IsTableNearlyFull)
+                yield return $"open connections fill more than 80 % of the flow table {table}";
+        }
+    }
+
+    /// <param name="portsTowards">Returns the number of source ports towards a node; 0 if clients keep their own.</param>
+    public static Capacity Of(FlowCensus census, ForwardingTable table, long flowsMax, Func<NodeIndex, int> portsTowards)
+    {
+        Dictionary<NodeIndex, NodeRow> nodes = census.Targets.Count == 0 ? [] : table.Nodes.ToDictionary(row => row.Index);
+        List<PortUse> uses = [];
+        // Ended flows keep their ports for some seconds, and no longer have the generation of their node.
+        ILookup<FlowTarget, FlowCount> ports =
+            census.Targets.ToLookup(one => one.Key with { Service = default, Generation = default }, one => one.Value);
+        foreach (IGrouping<FlowTarget, FlowCount> port in ports)
+        {
+            if (nodes.GetValueOrDefault(port.Key.Node) is { } node)
+            {
+                uses.Add(new PortUse(
+                    node, port.Key.Protocol, port.Key.NodePort, port.Sum(count => count.Open), port.Sum(count => count.All),
+                    portsTowards(node.Index)));
+            }
+        }
+        return new Capacity(
+            census.Targets.Values.Sum(count => count.Open) + census.Copies, flowsMax,
+            [.. uses.Where(use => use.Ports > 0).OrderByDescending(use => use.Share)])
+        {
+            BusiestNode = uses.Where(use => use.Used > 0).GroupBy(use => use.Node.Name, StringComparer.Ordinal)
+                .MaxBy(node => node.Sum(use => use.Used))?.Key,
+        };
+    }
+
+    /// <summary>The kernel does not say towards which node it found no port. These are the fullest.</summary>
+    private IEnumerable<PortUse> Lacking() => Ports.Any(use => use.IsExhausted)
+        ? Ports.Where(use => use.IsExhausted)
+        : Ports.Where(use => use.Taken >= WarningShare * use.Ports);
+
+    private static string Names(IEnumerable<PortUse> uses)
+    {
+        string[] names = [.. uses.Select(use => use.Node.Name).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
+        return names.Length == 0
+            ? "a node"
+            : string.Join(", ", names.Take(NamesMax)) + (names.Length > NamesMax ? $" and {names.Length - NamesMax} more nodes" : "");
+    }
+}

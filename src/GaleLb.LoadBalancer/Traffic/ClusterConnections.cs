@@ -1,0 +1,43 @@
+using GaleLb.Api;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.Rpc.V1;
+
+namespace GaleLb.LoadBalancer.Traffic;
+
+/// <summary>The connections through all replicas.</summary>
+internal sealed class ClusterConnections(PeerSurvey survey, LocalConnections local)
+{
+    /// <summary>Less than the 5 s that galectl waits, so that it gets the answers of the others.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    public Task<ReplicaAnswer<ConnectionCounts>[]> CountAsync(ConnectionQuery query, CancellationToken cancellation) => survey.AskAsync(
+        () => local.CountAsync(query, cancellation), (peer, options) => peer.CountConnectionsAsync(query, options), Timeout, cancellation);
+
+    /// <summary>Ends connections, and returns how many were open on each replica.</summary>
+    /// <param name="origin">Who has asked for it, for the log.</param>
+    public async Task<ReplicaAnswer<ConnectionCounts>[]> EndAsync(ConnectionQuery query, string origin, CancellationToken cancellation)
+    {
+        // A replica also ends its copies, and tells their owners. So only a count beforehand has each connection once.
+        ReplicaAnswer<ConnectionCounts>[] open = await CountAsync(query, cancellation);
+        ReplicaAnswer<ConnectionCounts>[] ended = await survey.AskAsync(
+            () => local.EndAsync(query, origin, CancellationToken.None), (peer, options) => peer.EndConnectionsAsync(query, options),
+            Timeout, CancellationToken.None);
+        return [.. ended.Select(one => one.Answer is null ? one
+            : open.FirstOrDefault(count => count.Replica.Id == one.Replica.Id && count.Answer is not null) ?? one)];
+    }
+
+    public static ReplicaConnectionsDocument Describe(ReplicaAnswer<ConnectionCounts> answer) => new()
+    {
+        Id = answer.Replica.Id.ToString(),
+        Address = answer.Replica.Address,
+        Connections = (long?)answer.Answer?.Total,
+        Missing = answer.Missing,
+    };
+
+    /// <summary>Adds one kind of counts of all replicas, by name.</summary>
+    public static Dictionary<string, long> Sum(
+        IEnumerable<ReplicaAnswer<ConnectionCounts>> answers, Func<ConnectionCounts, IEnumerable<KeyValuePair<string, ulong>>> kind) =>
+        answers.SelectMany(answer => answer.Answer is { } counts ? kind(counts) : [])
+            .AggregateBy(count => count.Key, 0L, (sum, count) => sum + (long)count.Value, StringComparer.Ordinal)
+            .ToDictionary(StringComparer.Ordinal);
+}

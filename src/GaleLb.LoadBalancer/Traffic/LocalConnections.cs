@@ -1,0 +1,99 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.DataPlane;
+using GaleLb.DataPlane.Flows;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Forwarding;
+using Google.Protobuf.Collections;
+
+namespace GaleLb.LoadBalancer.Traffic;
+
+/// <summary>The connections through this replica, selected by names. It answers this replica's API and the other replicas.</summary>
+/// <param name="table">Returns the forwarding table that the kernel uses.</param>
+#pragma warning disable CA1001 // Of a semaphore only the wait handle needs disposal, and nobody asks for it.
+internal sealed class LocalConnections(IDataPlane dataPlane, Func<ForwardingTable> table, ILogger<LocalConnections> log)
+#pragma warning restore CA1001
+{
+    public const int ClientsMax = 1000;
+
+    private readonly SemaphoreSlim _turn = new(1);
+
+    /// <exception cref="FormatException">The client is no range.</exception>
+    public Task<ConnectionCounts> CountAsync(ConnectionQuery query, CancellationToken cancellation) =>
+        RunAsync(() => Count(query), cancellation);
+
+    /// <param name="origin">Who has asked for it, for the log.</param>
+    /// <exception cref="FormatException">The client is no range, or the query selects all connections.</exception>
+    /// <exception cref="DataPlaneException">The kernel cannot end them.</exception>
+    public Task<ConnectionCounts> EndAsync(ConnectionQuery query, string origin, CancellationToken cancellation) =>
+        RunAsync(() => End(query, origin), cancellation);
+
+    private ConnectionCounts End(ConnectionQuery query, string origin)
+    {
+        (string Kind, string Name)[] names = [("client", query.Client), ("service", query.Service), ("node", query.Node)];
+        string selection = string.Join(", ", names.Where(one => one.Name.Length > 0).Select(one => $"{one.Kind} {one.Name}"));
+        if (selection.Length == 0)
+            throw new FormatException("a client, a service or a node expected");
+        long ended = Filters(query, table()).Sum(dataPlane.EndFlows);
+        log.LogInformation("Ended the connections of {Selection} for {Origin}: {Count} flows and copies", selection, origin, ended);
+        return new ConnectionCounts { Total = (ulong)ended };
+    }
+
+    private ConnectionCounts Count(ConnectionQuery query)
+    {
+        ForwardingTable current = table();
+        Dictionary<ServiceId, string> services = current.Services.ToDictionary(row => row.Id, row => row.Name);
+        Dictionary<(NodeIndex, Generation), string> nodes = current.Nodes.ToDictionary(row => (row.Index, row.Generation), row => row.Name);
+        ConnectionCounts counts = new();
+        foreach (FlowFilter filter in Filters(query, current))
+        {
+            FlowCensus census = dataPlane.CountFlows(filter, (int)Math.Min(query.ClientsMax, ClientsMax));
+            foreach ((FlowTarget target, FlowCount count) in census.Targets.Where(target => target.Value.Open > 0))
+            {
+                counts.Total += (ulong)count.Open;
+                Add(counts.Services, services.GetValueOrDefault(target.Service), count.Open);
+                Add(counts.Nodes, nodes.GetValueOrDefault((target.Node, target.Generation)), count.Open);
+            }
+            foreach ((IPNetwork client, long open) in census.Clients)
+                Add(counts.Clients, client.PrefixLength == 32 ? client.BaseAddress.ToString() : client.ToString(), open);
+        }
+        return counts;
+    }
+
+    /// <summary>One filter for each address that the node has had lately. A name that this replica does not know selects nothing.</summary>
+    private static IEnumerable<FlowFilter> Filters(ConnectionQuery query, ForwardingTable table)
+    {
+        ImmutableArray<ServiceId> services = [.. table.Services.Where(row => row.Name == query.Service).Select(row => row.Id)];
+        if (query.Service.Length > 0 && services.IsEmpty)
+            return [];
+        FlowFilter filter = new(
+            query.Client.Length > 0 ? IPNetwork.Parse(query.Client) : null, services, Node: null,
+            query.Protocol > 0 ? (Protocol)query.Protocol : null, query.State.Length > 0 ? query.State : null);
+        return query.Node.Length == 0
+            ? [filter]
+            : table.Nodes.Where(row => row.Name == query.Node).Select(row => filter with { Node = row.Index });
+    }
+
+    /// <param name="name">Null for a node or service that has been removed.</param>
+    private static void Add(MapField<string, ulong> counts, string? name, long open)
+    {
+        if (name is not null)
+            counts[name] = counts.GetValueOrDefault(name) + (ulong)open;
+    }
+
+    /// <summary>Runs one pass over the flow table at a time, on its own thread. The thread pool stays free for consensus.</summary>
+    private async Task<T> RunAsync<T>(Func<T> pass, CancellationToken cancellation)
+    {
+        await _turn.WaitAsync(cancellation);
+        try
+        {
+            return await Task.Factory.StartNew(
+                pass, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
+                TaskScheduler.Default);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+}

@@ -1,0 +1,89 @@
+namespace GaleLb.Cli.Tests;
+
+/// <summary>The commands that show or end the connections through all replicas.</summary>
+public sealed class ConnectionCommandTests
+{
+    private const string Replicas = """
+        "replicas":[{"id":"1","address":"10.0.0.1:9090","connections":40},{"id":"2","address":"10.0.0.2:9090","missing":"does not answer"}]
+        """;
+
+    [Fact]
+    public async Task Top_NamesClientsServicesAndNodes()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
+            "GET /api/v1/connections/top?service=web",
+            $$"""
+            {"connections":40,{{Replicas}},"clients":[{"name":"203.0.113.9","connections":30}],
+             "services":[{"name":"web","connections":40}],"nodes":[{"name":"node-1","connections":40}]}
+            """);
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "conntrack", "--top", "--service", "web");
+
+        (run.ExitCode, run.Error).Should().Be((0, ""));
+        run.Lines.Should().Equal(
+            "CLIENT CONNECTIONS SHARE", "203.0.113.9 30 75.00 %", "SERVICE CONNECTIONS SHARE", "web 40 100.00 %", "NODE CONNECTIONS SHARE",
+            "node-1 40 100.00 %", "REPLICA CONNECTIONS SHARE", "10.0.0.1:9090 40 100.00 %", "connections in all: 40",
+            "without replica 10.0.0.2:9090, which does not answer");
+    }
+
+    [Fact]
+    public async Task Disconnect_ReplicaThatDoesNotAnswer_IsAFailure()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("DELETE /api/v1/connections?client=203.0.113.9", $$"""{"dry_run":false,"connections":40,{{Replicas}}}""")
+            .Answer("DELETE /api/v1/connections?node=node-1&dry_run=true", """{"dry_run":true,"connections":1,"replicas":[]}""");
+
+        GalectlRun real = await GalectlRun.OfAsync("--api", replica.Url, "disconnect", "--client", "203.0.113.9");
+        GalectlRun dry = await GalectlRun.OfAsync("--api", replica.Url, "disconnect", "--node", "node-1", "--dry-run");
+
+        (real.ExitCode, real.Output).Should().Be((1, "ended 40 connections\n"));
+        real.Error.Should().Contain("10.0.0.2:9090 does not answer");
+        (dry.ExitCode, dry.Output).Should().Be((0, "would end 1 connection\n"));
+    }
+
+    [Theory]
+    [InlineData("disconnect")]
+    [InlineData("conntrack --top --each")]
+    public async Task WrongUsage_SendsNothing(string command)
+    {
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+
+        (await GalectlRun.OfAsync(["--api", replica.Url, .. command.Split(' ')])).ExitCode.Should().Be(2);
+
+        replica.Received.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task ServicesShow_HasTheStateAndTheChecksOfEachNode()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
+            "GET /api/v1/services/db/nodes",
+            $$"""
+            {"service":"db","states":[{"state":"standby","nodes":1},{"state":"failing","nodes":1}],"open_connections":40,{{Replicas}},
+             "nodes":[
+              {"id":"db-1","address":"10.0.0.11:5432","defined":true,"state":"failing","reason":"why","weight":100,"open_connections":40,
+               "checks":[{"replica":"a","outcome":"failed","detail":"status 503"},{"replica":"b","outcome":"passed"},
+                         {"replica":"c","outcome":"failed","detail":"status 503"}]},
+              {"id":"db-2","address":"10.0.0.12:5432","state":"standby","backup":true,"weight":50,"open_connections":0}]}
+            """);
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "services", "show", "db");
+
+        (run.ExitCode, run.Error).Should().Be((0, ""));
+        run.Lines.Should().Equal(
+            "db: 1 standby, 1 failing; open connections: 40", "NODE ADDRESS STATE WEIGHT SHARE OPEN CHECKS REASON",
+            "db-1 10.0.0.11:5432 failing 100 0.00 % 40 1 of 3 pass why", "db-2 10.0.0.12:5432 standby, backup 50 0.00 % 0 by gale-node",
+            "db-1, checked by a, c: status 503", "without replica 10.0.0.2:9090, which does not answer");
+    }
+
+    [Fact]
+    public async Task Nodes_NodeThatFailsOneService_IsNotPlainlyRoutable()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
+            "GET /api/v1/nodes", """{"nodes":[{"id":"db-1","address":"10.0.0.11","state":"routable","not_serving":["write"]}]}""");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "nodes");
+
+        run.Lines[1].Should().StartWith("db-1 10.0.0.11 routable, failing ").And.EndWith("does not serve write");
+    }
+}
