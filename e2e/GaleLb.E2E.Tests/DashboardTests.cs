@@ -72,6 +72,29 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
     });
 
     [BrowserFact]
+    public Task Service_ShowsItsNodesAndEndsItsConnections() => BrowseAsync(Cluster.AllReplicas, async page =>
+    {
+        await using var held = new HeldConnections(TimeSpan.FromMilliseconds(200));
+        await held.OpenAsync(6, Cluster.AllReplicas);
+        await page.ClickAsync(Cluster.Service, ".service a");
+        await page.SeesAsync("open connections: 6", "h2");
+        await page.SeesAsync("active 3", ".filters a");
+        await page.TypeAsync("search", "NODE-2");
+        await page.SeesAsync("node-2", "tbody tr:only-child");
+
+        await page.GoAsync("Connections");
+        await page.SeesAsync("10.98.1.100", "td");
+        await page.ClickAsync("End…", "td button");
+        await page.SeesAsync("Open connections: 6.", "dialog");
+        held.Open.Should().HaveCount(6);
+        await page.ClickAsync("End them", "dialog button");
+
+        await page.SeesAsync("Ended connections: 6.", "dialog");
+        await held.EachAnswersAsync();
+        held.Open.Should().BeEmpty();
+    });
+
+    [BrowserFact]
     public Task Leader_Killed_PageGoesOnWithAnotherReplica() => ObserveAsync(async () =>
     {
         await using var browser = await Browser.StartAsync();

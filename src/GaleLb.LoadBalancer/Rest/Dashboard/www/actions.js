@@ -52,13 +52,13 @@ export const act = {
     }),
   unban: (/** @type {string} */ node) =>
     open({ title: `Lift the ban of ${node}`, effect: "It takes traffic once it has passed its checks.", method: "DELETE", path: `blacklist/${encodeURIComponent(node)}` }),
-  block: () =>
+  block: (cidr = "") =>
     open({
       title: "Block clients",
       effect: "All replicas drop their packets to services.",
       method: "POST",
       path: "blocks",
-      fields: [{ name: "cidr", label: "Clients", hint: "an address or a range, such as 203.0.113.0/24", required: true }, duration, reason],
+      fields: [{ name: "cidr", label: "Clients", hint: "an address or a range, such as 203.0.113.0/24", value: cidr, required: true }, duration, reason],
       body: given,
       connections: ({ cidr }) => `client=${encodeURIComponent(cidr)}`,
       fate: "end",
@@ -95,11 +95,11 @@ function open(action) {
     draw();
     try {
       // Counting fails for a node that is not in the table. The action is possible anyway.
-      const counted = action.connections && read(`connections?limit=1000&${action.connections(values)}`).catch(() => null);
+      const counted = action.connections && read(`connections/top?limit=1&${action.connections(values)}`).catch(() => null);
       const [answer, found] = await Promise.all([request("dry_run=true"), counted]);
       if (mine !== turn) return;
       preview = answer;
-      connections = found ? `${count(found.count)}${found.truncated ? " or more" : ""}` : "";
+      connections = found ? count(found.connections) : "";
     } catch (failure) {
       if (mine !== turn) return;
       error = failure instanceof ApiError ? failure : new ApiError(String(failure), 0);
@@ -173,7 +173,7 @@ function open(action) {
           h("li", { key: service.service }, h("b", null, service.service), `: ${count(service.moved)} of ${count(service.slots)} slots move. ${service.summary}`),
         ),
       ),
-      connections && h("p", null, `Open connections through this replica: ${connections}. They ${action.fate}.`),
+      connections && h("p", null, `Open connections: ${connections}. They ${action.fate}.`),
     ];
   }
 

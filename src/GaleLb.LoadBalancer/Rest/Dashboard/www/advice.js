@@ -3,18 +3,45 @@
  *
  * @typedef {{ bad: boolean, what: string, todo: string, link?: string }} Finding
  */
-import { count, words } from "./format.js";
-import { compare, live } from "./live.js";
+import { count, sentence, words } from "./format.js";
+import { compare, live, readLocal } from "./live.js";
+import { traffic } from "./traffic.js";
+
+/** @typedef {import("./live.js").Schemas} Schemas */
 
 /** How many log entries a replica may be behind, as in the alert rules. */
 export const lagMax = 100;
+
+/** How many nodes or services a finding names. */
+const namesMax = 3;
+
+/** @type {Record<string, { names: string[], total: number }>} the first nodes or services in each state that needs attention */
+let troubled = {};
+
+export async function readFindings() {
+  // The states are compared here too, because a replica of an earlier release does not filter services.
+  const services = async (/** @type {string} */ state, /** @type {(service: Schemas["Service"]) => boolean} */ hasState) => {
+    /** @type {Schemas["Services"]} */
+    const { services: found, total } = await readLocal("services", { state, limit: namesMax });
+    return entry(state, found.filter(hasState).map(({ name }) => name), total);
+  };
+  const nodes = async (/** @type {"down" | "blacklisted"} */ state) => {
+    if (!live.status?.nodes[state]) return entry(state, []);
+    /** @type {Schemas["Nodes"]} */
+    const { nodes: found, total } = await readLocal("nodes", { state, sort: "name", limit: namesMax });
+    return entry(state, found.map(({ id }) => id), total);
+  };
+  const entry = (/** @type {string} */ state, /** @type {string[]} */ names, total = names.length) => [state, { names, total }];
+  const all = [services("no_nodes", (one) => one.nodes === 0), services("on_backup", (one) => one.on_backup), nodes("down"), nodes("blacklisted")];
+  troubled = Object.fromEntries(await Promise.all(all));
+}
 
 /** @returns {Finding[]} */
 export function findings() {
   const { status, cluster } = live;
   if (!status || !cluster) return [];
   const weight = (/** @type {Finding} */ { bad, todo }) => (bad ? 0 : todo ? 1 : 2);
-  return [...ofReplicas(status, cluster), ...ofForwarding(status), ...ofNodes(status)].sort((a, b) => weight(a) - weight(b));
+  return [...ofReplicas(status, cluster), ...ofForwarding(status), ...ofCapacity(), ...ofNodes(status)].sort((a, b) => weight(a) - weight(b));
 }
 
 /** @param {NonNullable<typeof live.status>} status @param {NonNullable<typeof live.cluster>} cluster @returns {Finding[]} */
@@ -68,7 +95,7 @@ function ofReplicas(status, cluster) {
 }
 
 /** @param {NonNullable<typeof live.status>} status @returns {Finding[]} */
-function ofForwarding({ data_plane: plane, waiting, warnings }) {
+function ofForwarding({ replica, data_plane: plane, waiting, warnings }) {
   /** @type {Finding[]} */
   const found = [];
   if (!plane.attached && plane.mode !== "off") {
@@ -83,29 +110,37 @@ function ofForwarding({ data_plane: plane, waiting, warnings }) {
     });
   }
   if (waiting) found.push({ bad: false, what: "This replica is not part of a working cluster yet.", todo: sentence(waiting) });
-  return [...found, ...warnings.map((what) => ({ bad: false, what: sentence(what), todo: "" }))];
+  const ofCapacity = new Set(traffic?.replicas.find(({ id }) => id === replica.id)?.capacity?.warnings);
+  return [...found, ...warnings.filter((what) => !ofCapacity.has(what)).map((what) => ({ bad: false, what: sentence(what), todo: "" }))];
+}
+
+/** @returns {Finding[]} */
+function ofCapacity() {
+  return (traffic?.replicas ?? []).flatMap(({ address, capacity }) =>
+    (capacity?.warnings ?? []).map((todo) => ({ bad: capacity?.refuses === true, what: `Replica ${address}:`, todo: sentence(todo), link: "#connections" })),
+  );
 }
 
 /** @param {NonNullable<typeof live.status>} status @returns {Finding[]} */
 function ofNodes({ nodes: counts }) {
   /** @type {Finding[]} */
   const found = [];
-  const empty = live.services.filter((service) => live.rings.get(service.name)?.length === 0).map((service) => service.name);
-  if (empty.length > 0) {
+  const { no_nodes: empty, on_backup: onBackup } = troubled;
+  const linkTo = (/** @type {typeof empty} */ { names, total }) => (total === 1 ? `#services/${names[0]}` : "#services");
+  if (empty?.total > 0) {
     found.push({
       bad: true,
-      what: `No node takes connections of ${some(empty)}.`,
+      what: `No node takes connections of ${some(empty.names, empty.total)}.`,
       todo: "Start gale-node and the service on a node, or end a drain or a ban.",
-      link: "#nodes",
+      link: linkTo(empty),
     });
   }
-  const onBackup = live.services.filter((service) => service.on_backup).map((service) => service.name);
-  if (onBackup.length > 0) {
+  if (onBackup?.total > 0) {
     found.push({
       bad: false,
-      what: `Backup nodes take connections of ${some(onBackup)}.`,
+      what: `Backup nodes take connections of ${some(onBackup.names, onBackup.total)}.`,
       todo: "Too few other nodes can. Repair them, or end a drain or a ban.",
-      link: "#nodes",
+      link: linkTo(onBackup),
     });
   }
   if (counts.suspect > 0) {
@@ -120,19 +155,16 @@ function ofNodes({ nodes: counts }) {
     ["down", "Check gale-node and the service there. Nodes return by themselves once they pass their checks."],
     ["blacklisted", "Nodes are blacklisted after repeated failures or by an operator. Repair them, then lift the ban or wait for its end."],
   ]) {
-    const names = [...live.nodes.values()].filter((node) => node.state === state).map((node) => node.id);
-    if (names.length > 0) {
-      found.push({ bad: false, what: `${names.length === 1 ? "Node" : "Nodes"} ${words(state)}: ${some(names)}.`, todo, link: `#nodes/${state}` });
+    const { names, total } = troubled[state] ?? { names: [], total: 0 };
+    if (total > 0) {
+      found.push({ bad: false, what: `${total === 1 ? "Node" : "Nodes"} ${words(state)}: ${some(names, total)}.`, todo, link: `#nodes/${state}` });
     }
   }
   return found;
 }
 
-/** @param {string[]} names */
-function some(names) {
-  const first = names.sort(compare).slice(0, 3).join(", ");
-  return names.length > 3 ? `${first} and ${count(names.length - 3)} more` : first;
+/** @param {string[]} names @param {number} [total] if these are only the first */
+function some(names, total = names.length) {
+  const first = names.sort(compare).slice(0, namesMax).join(", ");
+  return total > namesMax ? `${first} and ${count(total - namesMax)} more` : first;
 }
-
-/** @param {string} text */
-const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? "" : ".");

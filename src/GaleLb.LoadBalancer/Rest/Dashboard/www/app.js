@@ -1,33 +1,53 @@
 /** The frame of the page: navigation, the connection to the replica, and the token. */
 import { askWith } from "./api.js";
+import { connectionsView, readConnections } from "./connections.js";
 import { h, render } from "./dom.js";
 import { eventsView, followEvents } from "./events.js";
-import { live, onRedraw, redraw, start } from "./live.js";
-import { nodes } from "./nodes.js";
-import { overview } from "./overview.js";
-import { packetsView, stopTrace } from "./packets.js";
+import { live, onRedraw, readWith, redraw, start } from "./live.js";
+import { nodes, readNodes } from "./nodes.js";
+import { overview, readOverview } from "./overview.js";
+import { packetsView, readTargets, stopTrace } from "./packets.js";
+import { readService, serviceView } from "./service.js";
+import { readServices, servicesView } from "./services.js";
 
-/** @type {Record<string, { title: string, draw: (rest: string) => import("./dom.js").Content, follow?: (signal: AbortSignal) => void, leave?: () => void }>} */
+/**
+ * @typedef {object} View `draw` and `read` get the two parts that can follow the view's name, as in #services/web/failing
+ * @property {string} title
+ * @property {(first: string, second: string) => import("./dom.js").Content} draw
+ * @property {(first: string, second: string) => Promise<void>} [read] reads what the view shows; called repeatedly
+ * @property {(signal: AbortSignal) => void} [follow]
+ * @property {() => void} [leave]
+ */
+
+/** @type {Record<string, View>} */
 const views = {
-  overview: { title: "Overview", draw: overview },
-  nodes: { title: "Nodes", draw: nodes },
+  overview: { title: "Overview", draw: overview, read: readOverview },
+  services: {
+    title: "Services",
+    draw: (name, state) => (name ? serviceView(name, state) : servicesView()),
+    read: (name, state) => (name ? readService(name, state) : readServices()),
+  },
+  nodes: { title: "Nodes", draw: nodes, read: readNodes },
+  connections: { title: "Connections", draw: connectionsView, read: readConnections },
   events: { title: "Events", draw: eventsView, follow: followEvents },
-  packets: { title: "Packets", draw: packetsView, leave: stopTrace },
+  packets: { title: "Packets", draw: packetsView, read: readTargets, leave: stopTrace },
 };
 
 const top = /** @type {HTMLElement} */ (document.querySelector("header"));
 const main = /** @type {HTMLElement} */ (document.querySelector("main"));
 let current = "";
+/** @type {string | null} */
+let readFor = null;
 let following = new AbortController();
 
 /** The view and what follows its name, as in #nodes/down. */
 function place() {
-  const [name, rest = ""] = location.hash.slice(1).split("/");
-  return { name: Object.hasOwn(views, name) ? name : "overview", rest };
+  const [name, first = "", second = ""] = location.hash.slice(1).split("/");
+  return { name: Object.hasOwn(views, name) ? name : "overview", first, second };
 }
 
 function draw() {
-  const { name, rest } = place();
+  const { name, first, second } = place();
   const view = views[name];
   if (name !== current || document.hidden !== following.signal.aborted) {
     following.abort();
@@ -41,6 +61,10 @@ function draw() {
       view.follow?.(following.signal);
     }
   }
+  if (readFor !== location.hash) {
+    readFor = location.hash;
+    readWith(async () => view.read?.(first, second));
+  }
   document.title = `${view.title} · GaleLB`;
   render(
     top,
@@ -48,7 +72,8 @@ function draw() {
     h("nav", { "aria-label": "Views" }, Object.entries(views).map(([key, { title }]) => h("a", { key, href: `#${key}`, "aria-current": key === name && "page" }, title))),
     connection(),
   );
-  render(main, live.lost && live.status && lostReplica(), h("div", { key: name }, view.draw(rest)));
+  const problem = live.problem ? h("p.finding.bad", { key: "problem", role: "alert" }, live.problem) : null;
+  render(main, live.lost && live.status ? lostReplica() : problem, h("div", { key: name }, view.draw(first, second)));
 }
 
 function connection() {

@@ -38,3 +38,6 @@ export function clock(time) {
 
 /** @param {string} name as in node_blacklisted */
 export const words = (name) => name.replaceAll("_", " ");
+
+/** @param {string} text */
+export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? "" : ".");

@@ -1,6 +1,6 @@
 /**
- * What the page knows about the cluster. The stream of the status says at once that something has changed. Counters and
- * heartbeats are read every two seconds, or less often where the answer takes long.
+ * What every view knows about the cluster. The stream of the status says at once that something has changed. The open view reads what it
+ * shows every two seconds, or less often where the answer takes long.
  *
  * @typedef {import("gale-api").components["schemas"]} Schemas
  */
@@ -8,28 +8,13 @@ import { ApiError, follow, read } from "./api.js";
 
 const pause = 2000;
 
-/** The number of services whose rings are read. A view that shows more services increases it. */
-export const shown = { services: 20 };
-
 export const live = {
   /** @type {Schemas["Status"] | null} */
   status: null,
   /** @type {Schemas["Cluster"] | null} */
   cluster: null,
-  /** @type {Schemas["Service"][]} */
-  services: [],
-  /** @type {Map<string, Schemas["RingShare"][]>} the nodes of each service, largest share first */
-  rings: new Map(),
-  /** @type {Map<string, Schemas["Node"]>} */
-  nodes: new Map(),
-  /** @type {Schemas["Block"][]} */
-  blocks: [],
-  /** @type {Schemas["Traffic"] | null} through all replicas; null if this replica runs an earlier release */
-  traffic: null,
-  /** @type {Map<string, Schemas["TrafficRates"]>} by service */
-  serviceTraffic: new Map(),
-  /** @type {Map<string, Schemas["TrafficRates"]>} by node; those without traffic may be missing */
-  nodeTraffic: new Map(),
+  /** Why the replica rejects what the open view reads; empty if it does not. */
+  problem: "",
   /** @type {string | null} why the replica gives no news; null while it does */
   lost: null,
   /** The replica that answered before the present one. */
@@ -45,7 +30,21 @@ export const onRedraw = (listener) => (draw = listener);
 export const redraw = () => draw();
 
 let wake = () => {};
-let ringsOf = "";
+let hurry = () => {};
+
+/** @type {() => Promise<void>} */
+let readView = async () => {};
+
+/** Sets what is read besides the status and the replicas, and reads it. @param {() => Promise<void>} reader */
+export function readWith(reader) {
+  readView = reader;
+  live.problem = "";
+  readAgain();
+}
+
+/** Call this when the view needs other data, such as another page. */
+export const readAgain = () => hurry();
+
 let running = new AbortController();
 running.abort();
 
@@ -100,50 +99,32 @@ async function readAgainAndAgain(signal) {
   while (!signal.aborted) {
     const begun = performance.now();
     const woken = new Promise((resolve) => (wake = () => resolve(undefined)));
-    if (!live.lost) await readAll().catch(() => {}); // the stream says what is wrong
+    const hurried = new Promise((resolve) => (hurry = () => resolve(undefined)));
+    if (!live.lost) await readAll();
     const took = performance.now() - begun;
-    await sleep(Math.max(200, took * 5));
-    await Promise.race([woken, sleep(Math.max(0, pause - 200, took * 5))]);
+    const rested = sleep(Math.max(200, took * 5)).then(() => Promise.race([woken, sleep(Math.max(0, pause - 200, took * 5))]));
+    await Promise.race([hurried, rested]);
   }
 }
 
 async function readAll() {
-  const [cluster, { services, table_digest: table }, { nodes }, { blocks }, traffic] = await Promise.all([
-    read("cluster"),
-    read("services?consistency=local"),
-    read("nodes?consistency=local"),
-    read("blocks?consistency=local"),
-    readTraffic(),
-  ]);
-  live.cluster = cluster;
-  live.services = services;
-  live.nodes = new Map(nodes.map((/** @type {Schemas["Node"]} */ node) => [node.id, node]));
-  live.blocks = blocks;
-  live.traffic = traffic;
-  live.serviceTraffic = new Map(traffic?.services.map((one) => [one.name, one]));
-  live.nodeTraffic = new Map(traffic?.nodes.map((one) => [one.name, one]));
-  if (ringsOf !== `${table} ${shown.services}`) {
-    const rings = await Promise.all(
-      live.services.slice(0, shown.services).map(async ({ name }) => {
-        const { shares } = await read(`services/${encodeURIComponent(name)}/ring?consistency=local`);
-        return /** @type {const} */ ([name, shares.sort((/** @type {any} */ a, /** @type {any} */ b) => b.share - a.share || compare(a.node, b.node))]);
-      }),
-    );
-    live.rings = new Map(rings);
-    ringsOf = `${table} ${shown.services}`;
-  }
+  const reader = readView;
+  const results = await Promise.allSettled([read("cluster").then((cluster) => (live.cluster = cluster)), reader()]);
+  const error = results.find((result) => result.status === "rejected")?.reason;
+  if (error && !(error instanceof ApiError)) reportError(error);
+  // If the replica does not answer, the stream says so.
+  if (reader === readView) live.problem = error?.status ? error.message : "";
   redraw();
 }
 
-/** @returns {Promise<Schemas["Traffic"] | null>} */
-async function readTraffic() {
-  try {
-    return await read("traffic");
-  } catch (error) {
-    // During an upgrade, the address of this page may lead to a replica of an earlier release.
-    if (error instanceof ApiError && error.status === 404) return null;
-    throw error;
-  }
+/**
+ * Reads from this replica's own state, so that the page also works without a leader.
+ * @param {string} path
+ * @param {Record<string, string | number | boolean>} [query] empty texts are left out
+ */
+export function readLocal(path, query = {}) {
+  const given = Object.entries({ consistency: "local", ...query }).filter(([, value]) => value !== "");
+  return read(`${path}?${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}`);
 }
 
 /** Compares names by their numbers: node-9 comes before node-10. */

@@ -2,8 +2,8 @@
 import { follow, read } from "./api.js";
 import { h } from "./dom.js";
 import { count, words } from "./format.js";
-import { live, redraw } from "./live.js";
-import { badge } from "./overview.js";
+import { readLocal, redraw } from "./live.js";
+import { badge } from "./parts.js";
 
 /** @typedef {import("gale-api").components["schemas"]} Schemas */
 
@@ -67,9 +67,14 @@ export function stopTrace() {
   tracing = null;
 }
 
-/** Suggests the addresses of services. Services on each replica's own address are missing, because this page does not know them. */
-const targets = () =>
-  live.services.slice(0, 50).flatMap((service) => service.addresses.map((address) => `${address.includes(":") ? `[${address}]` : address}:${service.port}`));
+/** @type {string[]} Suggestions. Services on each replica's own address are missing, because this page does not know them. */
+let targets = [];
+
+export async function readTargets() {
+  /** @type {Schemas["Services"]} */
+  const { services } = await readLocal("services", { limit: 50 });
+  targets = services.flatMap((service) => service.addresses.map((address) => `${address.includes(":") ? `[${address}]` : address}:${service.port}`));
+}
 
 export function packetsView() {
   return [
@@ -82,7 +87,7 @@ export function packetsView() {
         { onsubmit: explain },
         h("label", null, "From the client", h("input", { name: "client", required: true, placeholder: "198.51.100.10" })),
         h("label", null, "to the service", h("input", { name: "service", required: true, list: "targets", placeholder: "203.0.113.80:443" })),
-        h("datalist", { id: "targets" }, targets().map((target) => h("option", { key: target, value: target }))),
+        h("datalist", { id: "targets" }, targets.map((target) => h("option", { key: target, value: target }))),
         h("label", null, "by", h("select", { name: "protocol" }, h("option", null, "tcp"), h("option", null, "udp"))),
         h("button.primary", null, "Explain"),
       ),

@@ -1,0 +1,113 @@
+/** The traffic through all replicas, and the colors of nodes in its charts. */
+import { ApiError, read } from "./api.js";
+import { areas } from "./chart.js";
+import { h } from "./dom.js";
+import { rate } from "./format.js";
+import { compare, live, readLocal, redraw } from "./live.js";
+import { missingReplicas } from "./parts.js";
+
+/** @typedef {import("./live.js").Schemas} Schemas */
+/** @typedef {Schemas["TrafficHistory"]} History */
+
+/** With more nodes the chart shows their sum. */
+const coloredNodesMax = 8;
+
+/** @type {[keyof History, string, string][]} the period of the charts, its button, and its description */
+const periods = [
+  ["recent", "5 min", "over five minutes"],
+  ["hour", "1 h", "over one hour"],
+];
+let [period] = periods;
+
+/** @type {Schemas["Traffic"] | null} null if this replica runs an earlier release */
+export let traffic = null;
+
+/** @type {string[]} the nodes that have a color, in the order of their names */
+let colored = [];
+
+/** @param {string[]} services those that the view shows */
+export async function readTraffic(services) {
+  const top = (live.status?.nodes.total ?? 0) <= coloredNodesMax ? coloredNodesMax : 0;
+  /** @type {[Schemas["Nodes"] | false, Schemas["Traffic"] | null]} */
+  const [few, all] = await Promise.all([
+    top > 0 && readLocal("nodes", { limit: top }),
+    // No service can have the name "!".
+    read(`traffic?${new URLSearchParams({ top: `${top}`, service: services.join(",") || "!" })}`).catch((error) => {
+      // During an upgrade, the address of this page may lead to a replica of an earlier release.
+      if (error instanceof ApiError && error.status === 404) return null;
+      throw error;
+    }),
+  ]);
+  colored = few && (few.total ?? few.nodes.length) <= coloredNodesMax ? few.nodes.map((node) => node.id).sort(compare) : [];
+  traffic = all;
+}
+
+/** @param {string} node */
+export function colorOf(node) {
+  const at = colored.indexOf(node);
+  return at < 0 ? "var(--series)" : `var(--series-${at + 1})`;
+}
+
+/** @param {History | undefined} history */
+const values = (history) => history?.[period[0]] ?? [];
+
+/** @param {History | undefined} history @param {string} text */
+export const chart = (history, text) => areas([values(history)], ["var(--series)"], `${text}, ${period[2]}`);
+
+export function trafficSection() {
+  const all = traffic;
+  if (!all) return h("p.empty", null, "This replica runs an earlier release, which does not know the traffic of the others.");
+  const nodes = colored;
+  const of = (/** @type {string} */ node) => all.nodes.find((one) => one.name === node);
+  const missing = all.replicas.filter((replica) => replica.missing);
+  return h(
+    "section",
+    { "aria-labelledby": "traffic" },
+    h(
+      "h2",
+      { id: "traffic" },
+      "Traffic",
+      h("small", null, missing.length === 0 && (all.replicas.length === 1 ? "through this replica" : `through all ${all.replicas.length} replicas`)),
+      missingReplicas(missing),
+      h(
+        "span.periods",
+        { role: "group", "aria-label": "Period of the charts" },
+        periods.map((one) => h("button", { key: one[0], "aria-pressed": `${one === period}`, onclick: () => ((period = one), redraw()) }, one[1])),
+      ),
+    ),
+    h(
+      "div.tiles",
+      null,
+      h(
+        "figure.tile.wide",
+        null,
+        h("figcaption", null, h("b", null, rate(all.connections.recent.at(-1))), " new connections per second"),
+        areas(
+          nodes.length > 0 ? nodes.map((node) => values(of(node)?.history)) : [values(all.connections)],
+          nodes.length > 0 ? nodes.map(colorOf) : ["var(--series)"],
+          `New connections per second by node, ${period[2]}`,
+        ),
+        nodes.length > 0 &&
+          h(
+            "ul.legend",
+            null,
+            nodes.map((node) =>
+              h("li", { key: node }, h("i", { style: { "--color": colorOf(node) } }), h("span", null, node), " ", h("b", null, rate(of(node)?.connections ?? 0))),
+            ),
+          ),
+      ),
+      tile(all.packets, "", "packets per second"),
+      tile(all.bytes, "B", "per second"),
+    ),
+  );
+}
+
+/** @param {History} history @param {string} symbol @param {string} text */
+function tile(history, symbol, text) {
+  return h(
+    "figure.tile",
+    null,
+    h("figcaption", null, h("b", null, rate(history.recent.at(-1), symbol)), ` ${text}`),
+    chart(history, text),
+  );
+}
