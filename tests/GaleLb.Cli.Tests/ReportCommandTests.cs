@@ -1,0 +1,83 @@
+using System.Text.Json.Nodes;
+
+namespace GaleLb.Cli.Tests;
+
+public sealed class ReportCommandTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("gale-report-");
+
+    private string Report => Path.Combine(_folder.FullName, "report.json");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    public async Task Report_ThroughOneReplica_HasAllMembersAndNoSecret()
+    {
+        await using ReplicaDouble first = await ReplicaDouble.StartAsync(), second = await ReplicaDouble.StartAsync();
+        using ClosedPort third = new();
+        string members = string.Join(',', new[] { first.Url, second.Url, third.Url }.Select((url, n) => $$"""
+            {"id":"{{n}}","api_address":"{{new Uri(url).Authority}}","differences":[{"key":"services.db.check","replica":"send secret-1"}]}
+            """));
+        foreach ((ReplicaDouble replica, int id) in new[] { (first, 0), (second, 1) })
+        {
+            replica
+                .Answer("GET /api/v1/status", $$"""{"replica":{"id":"{{id}}"},"warnings":["services.db.check: secret-2 there"]}""")
+                .Answer("GET /api/v1/cluster", $$"""{"members":[{{members}}]}""")
+                .Answer("GET /api/v1/config?consistency=local", """{"settings":{"services.db.check":"secret-3","services.db.port":"80"}}""")
+                .Answer("GET /metrics", "# HELP galelb_ready\ngalelb_ready 0\n")
+                .Refuse("GET /readyz", 503, "Not ready", "no table yet")
+                .Answer(
+                    "GET /api/v1/services?consistency=local",
+                    """
+                    {"services":[{"name":"db","protocol":"tcp","check":{"type":"http","path":"/health?key=secret-4","send":"secret-5",
+                      "steps":[{"send":"secret-6"}],"headers":{"Authorization":"secret-7"},"future":"secret-8"}}]}
+                    """);
+        }
+
+        first.Answer("GET /api/v1/nodes?consistency=local", """{"nodes":[{"check_failure":"/health?key=secret-4: status 503"}]}""")
+            .Answer("GET /api/v1/services/db/nodes?consistency=local&limit=100", """{"service":"db"}""")
+            .Answer(
+                "GET /api/v1/events?consistency=local",
+                """{"events":[{"kind":"service_added","cause":"check secret-9"},{"kind":"node_down","cause":"timeout"}]}""");
+        string token = Path.Combine(_folder.FullName, "token");
+        await File.WriteAllTextAsync(token, "secret-0");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", first.Url, "--token-file", token, "report", Report);
+
+        (run.ExitCode, run.Lines[0]).Should().Be((0, $"wrote {Report}, from 2 replicas"));
+        run.Error.Should().Contain($"not in the report: status of {third.Url}: connection refused");
+        string text = await File.ReadAllTextAsync(Report);
+        text.Should().NotContain("secret-").And.Contain("/health?(removed): status 503").And.Contain("\"services.db.port\": \"80\"")
+            .And.Contain("\"cause\": \"timeout\"").And.Contain("\"service\": \"db\"");
+        JsonArray replicas = JsonNode.Parse(text)!["replicas"]!.AsArray();
+        replicas.Select(replica => (string?)replica!["api"]).Should().Equal(first.Url, second.Url, third.Url);
+        ((string?)replicas[1]!["ready"]).Should().Contain("no table yet");
+        replicas[1]!["metrics"]!.ToJsonString().Should().Be("""["galelb_ready 0"]""");
+    }
+
+    [Fact]
+    public async Task Report_ThroughLoopbackOfAClusterWithTls_SendsNothingInPlainTextToOthers()
+    {
+        await using ReplicaDouble first = await ReplicaDouble.StartAsync(), second = await ReplicaDouble.StartAsync();
+        first.Answer("GET /api/v1/status", """{"replica":{"id":"0"}}""").Answer("GET /metrics", "galelb_certificate_accepted 1\n")
+            .Answer("GET /api/v1/cluster", $$"""{"members":[{"id":"1","api_address":"{{new Uri(second.Url).Authority}}"}]}""");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", first.Url, "report", Report);
+
+        run.Error.Should().Contain($"status of https://{new Uri(second.Url).Authority}");
+        second.Received.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Report_WithoutAReplicaOrOntoAFile_WritesNothing()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/status", """{"replica":{"id":"0"}}""");
+        using ClosedPort closed = new();
+
+        (await GalectlRun.OfAsync("--api", closed.Url, "report", Report)).ExitCode.Should().Be(1);
+        File.Exists(Report).Should().BeFalse();
+        await File.WriteAllTextAsync(Report, "mine");
+        (await GalectlRun.OfAsync("--api", replica.Url, "report", Report)).ExitCode.Should().Be(2);
+        (await File.ReadAllTextAsync(Report)).Should().Be("mine");
+    }
+}
