@@ -49,9 +49,9 @@ internal static class Metrics
         Nodes(text, state.Tally);
         OnBackup(text, state);
         Sources(text, [.. options.Sources()]);
-        Gauge(text, "galelb_table_applied_index", "The log index of the table derived last.", table.Index.Value);
+        Gauge(text, "galelb_table_applied_index", "The log index of the newest forwarding table.", table.Index.Value);
         Gauge(
-            text, "galelb_table_in_kernel", "1 while the kernel forwards by that table.",
+            text, "galelb_table_in_kernel", "1 while the kernel forwards by the newest table.",
             table is { InKernel: true, Error: null } ? 1UL : 0);
         // A witness has no packet programs, and nobody should be warned of that.
         if (!parts.Identity.IsWitness)
@@ -168,7 +168,7 @@ internal static class Metrics
             Sample(text, "galelb_node_open_connections", $"node=\"{Escape(node.Name)}\"", node.Open!.Value);
         PerService(text, counters, "galelb_service_connections_total", "New flows of a service.", t => t.Connections);
         PerService(text, counters, "galelb_service_refused_total", "New flows of a service that were refused.", t => t.Refused);
-        Gauge(text, "galelb_flows", "Established flows as of the last whole sweep.", (ulong)counters.Sweeper.Flows);
+        Gauge(text, "galelb_flows", "Open connections in the flow table, as of the last whole sweep.", (ulong)counters.Sweeper.Flows);
         Gauge(text, "galelb_flows_half_open", "Half-open flows as of the last whole sweep.", (ulong)counters.Sweeper.HalfOpen);
         Counter(text, "galelb_flows_expired_total", "Flows whose timeout had passed.", (ulong)counters.Sweeper.Expired);
     }
@@ -196,7 +196,7 @@ internal static class Metrics
         Header(text, "galelb_block_packets_total", "counter", $"Packets dropped of a blocked range; of the first {BlockSeriesMax} ranges.");
         foreach ((ClientPrefix prefix, BlockCounter dropped) in blocks)
             Sample(text, "galelb_block_packets_total", $"cidr=\"{prefix}\"", dropped.Packets);
-        Header(text, "galelb_block_bytes_total", "counter", $"Bytes of them; of the first {BlockSeriesMax} ranges.");
+        Header(text, "galelb_block_bytes_total", "counter", $"Bytes dropped of a blocked range; of the first {BlockSeriesMax} ranges.");
         foreach ((ClientPrefix prefix, BlockCounter dropped) in blocks)
             Sample(text, "galelb_block_bytes_total", $"cidr=\"{prefix}\"", dropped.Bytes);
     }

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 using GaleLb.DataPlane;
+using GaleLb.DataPlane.Tracing;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.Security;
@@ -47,6 +48,8 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "dotnet_gc_heap_total_allocated_bytes_total counter", "dotnet_gc_last_collection_memory_committed_size_bytes gauge",
         "dotnet_gc_last_collection_heap_size_bytes gauge gc_heap_generation",
     ];
+
+    private static readonly string Reference = Path.Combine(Architecture.Tests.Repository.Root, "docs", "metrics.md");
 
     private ApiHarness _api = null!;
 
@@ -113,6 +116,26 @@ public sealed partial class MetricsTests : IAsyncLifetime
             value => value.Key.StartsWith($"galelb_build_info{{version=\"{Release}\",revision=\"") && value.Value == 1);
     }
 
+    [Fact]
+    public async Task Reference_AsCommitted_HasAllMetrics()
+    {
+        string written = await File.ReadAllTextAsync(Reference);
+        IEnumerable<string> rows = Parse(await _api.GetMetricsAsync()).OrderBy(family => family.Name, StringComparer.Ordinal).Select(
+            family => $"| `{family.Name}` | {family.Type} | {family.Samples[0].LabelNames.Replace(",", ", ")} | {family.Help} |\n");
+        string expected = $"{written[..written.IndexOf("-->", StringComparison.Ordinal)]}-->\n\n"
+            + $"| metric | type | labels | meaning |\n|---|---|---|---|\n{string.Concat(rows)}";
+        if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable("GALELB_WRITE_DOCS")))
+            await File.WriteAllTextAsync(Reference, written = expected);
+
+        written.Should().Be(expected, "GALELB_WRITE_DOCS=1 ./build.sh test LoadBalancer --filter MetricsTests writes it");
+    }
+
+    [Fact]
+    public void Reference_AsCommitted_HasAllReasonsOfPackets() =>
+        File.ReadLines(Reference).TakeWhile(line => line != "## All metrics")
+            .Where(line => line.StartsWith("| `", StringComparison.Ordinal)).Select(line => line.Split('`')[1])
+            .Should().BeEquivalentTo(PacketFilter.AllReasons, "docs/metrics.md has a row for each");
+
     /// <summary>Parses the text format, version 0.0.4, strictly: HELP, TYPE, then all samples of that metric.</summary>
     private static Family[] Parse(string text)
     {
@@ -122,7 +145,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         {
             if (HeaderLine().Match(line) is { Success: true } header)
             {
-                families.Add(new Family(header.Groups["name"].Value, header.Groups["type"].Value));
+                families.Add(new Family(header.Groups["name"].Value, header.Groups["type"].Value, header.Groups["help"].Value));
             }
             else if (SampleLine().Match(line) is { Success: true } sample)
             {
@@ -139,7 +162,8 @@ public sealed partial class MetricsTests : IAsyncLifetime
         return [.. families];
     }
 
-    [GeneratedRegex(@"^# HELP (?<name>[a-z_]+) .+ # TYPE \k<name> (?<type>counter|gauge)$", RegexOptions.ExplicitCapture, Timeout.Infinite)]
+    [GeneratedRegex(
+        @"^# HELP (?<name>[a-z_]+) (?<help>.+) # TYPE \k<name> (?<type>counter|gauge)$", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex HeaderLine();
 
     [GeneratedRegex(
@@ -150,7 +174,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     [GeneratedRegex("""[a-z_]+(?==")""", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex LabelName();
 
-    private sealed record Family(string Name, string Type)
+    private sealed record Family(string Name, string Type, string Help)
     {
         public List<Sample> Samples { get; } = [];
     }
