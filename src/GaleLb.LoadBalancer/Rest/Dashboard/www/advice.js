@@ -105,7 +105,7 @@ function ofForwarding({ replica, data_plane: plane, waiting, warnings }) {
   if (plane.unresolved_nodes.length > 0) {
     found.push({
       bad: false,
-      what: `This replica has no route to ${some(plane.unresolved_nodes)}.`,
+      what: `This replica has no route to ${some(plane.unresolved_nodes, plane.unresolved_count)}.`,
       todo: "Check the private network: it must reach these nodes without a router, or through one that answers.",
     });
   }
