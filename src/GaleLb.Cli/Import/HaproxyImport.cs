@@ -1,200 +1,248 @@
-using System.Globalization;
 using System.Net;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Import;
 
-/// <summary>Reads proxies with <c>mode tcp</c> from haproxy.cfg.</summary>
+/// <summary>Reads proxies with <c>mode tcp</c> from haproxy.cfg. Backends that no frontend uses carry no traffic and are skipped.</summary>
 internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup setup)
 {
-    /// <summary>Settings of a proxy that change what clients or servers see, and what GaleLB has instead.</summary>
-    private static readonly Dictionary<string, string> Instead = new(StringComparer.Ordinal)
-    {
-        ["use_backend"] = "GaleLB does not choose servers by content; add a service with its own address or port for each backend",
-        ["use-server"] = "GaleLB does not choose servers by content; use weights",
-        ["tcp-request"] =
-            "GaleLB does not run rules; allow in [[services]] limits a service to client networks, and galectl block rejects others",
-        ["dispatch"] = "GaleLB sends connections to nodes only; add a server line",
-        ["source"] = "GaleLB chooses the source address; see source_addresses in [data_plane]",
-    };
+    private const int BindsMax = ForwardingTable.AddressesMax;
 
-    public static void Read(string file, string[] lines, ImportedSetup setup)
+    /// <summary>The words of a proxy that this class and the other readers convert or report themselves.</summary>
+    private static readonly HashSet<string> Converted =
+    [
+        "acl", "balance", "bind", "default-server", "default_backend", "disabled", "enabled", "http-check", "mode", "no", "server",
+        "server-template", "stick", "tcp-check", "tcp-request", "use_backend", "option:allbackups", "timeout:check", "timeout:client",
+        "timeout:server", "timeout:tunnel", "clitimeout", "srvtimeout", .. HaproxyChecks.Kinds.Select(kind => $"option:{kind}"),
+    ];
+
+    private readonly HaproxyServers _servers = new(sections, setup);
+    private readonly HashSet<HaproxySection> _accounted = [];
+    private int _binds;
+
+    public static void Read(List<HaproxySection> sections, ImportedSetup setup)
     {
-        List<HaproxySection> sections = HaproxySection.Read(file, lines, setup);
-        new HaproxyImport(sections, setup).Read();
+        foreach (HaproxyLine line in sections.Where(section => section.Kind == "global").SelectMany(section => section.Lines))
+            HaproxyVocabulary.Global.Account(line.Words[0], line.At, setup);
+        foreach (HaproxySection other in sections.Where(section => section.Kind is "log-forward" or "program"))
+            setup.Note(other.At, $"{other.Kind} {other.Name}: GaleLB has nothing like it, so it was left out");
+        HaproxyImport import = new(sections, setup);
+        foreach (HaproxySection front in sections.Where(section => section.Kind is "frontend" or "listen" && IsEnabled(section)))
+            import.AddServices(front);
     }
 
-    private void Read()
-    {
-        foreach (HaproxySection front in sections.Where(s => s.Kind is "frontend" or "listen"))
-        {
-            if (IsTcp(front))
-            {
-                AddServices(front);
-            }
-        }
-    }
-
-    /// <summary>Returns the lines of a proxy after those of its <c>defaults</c>.</summary>
-    private IEnumerable<(SourceLine At, string[] Words)> LinesOf(HaproxySection proxy)
-    {
-        int from = Array.IndexOf(proxy.Header, "from");
-        HaproxySection? defaults = from > 0 && from + 1 < proxy.Header.Length
-            ? sections.Find(s => s.Kind == "defaults" && s.Name == proxy.Header[from + 1])
-            : sections.Take(sections.IndexOf(proxy)).LastOrDefault(s => s.Kind == "defaults");
-        return (defaults?.Lines ?? []).Concat(proxy.Lines);
-    }
-
-    private (SourceLine At, string[] Words) Last(HaproxySection proxy, string keyword) =>
-        LinesOf(proxy).LastOrDefault(line => line.Words[0] == keyword && line.Words.Length > 1);
+    private static bool IsEnabled(HaproxySection proxy) =>
+        proxy.All.LastOrDefault(line => line.Words is ["disabled" or "enabled"]) is not { Words: ["disabled"] };
 
     private bool IsTcp(HaproxySection proxy)
     {
-        if (Last(proxy, "mode").Words is null or [_, "tcp", ..])
-        {
+        if (proxy.Last("mode")?.Words[1] is not (not "tcp" and string mode))
             return true;
+        if (proxy.Lines.Exists(line => line.Words[0] is "server" or "server-template" or "default_backend" or "use_backend" or "redirect"))
+        {
+            setup.Block(proxy.At, $"{proxy.Kind} {proxy.Name} has mode {mode} and was left out, because GaleLB does not read HTTP. If it "
+                + "needs no HTTP rules, set mode tcp and import again. Otherwise run HAProxy on the nodes");
+        }
+        else
+        {
+            setup.Note(
+                proxy.At, $"{proxy.Kind} {proxy.Name} has no servers and was left out; each replica has a dashboard on its api_port");
         }
 
-        setup.Note(
-            proxy.At,
-            proxy.Lines.Exists(line => line.Words[0] == "stats")
-            && !proxy.Lines.Exists(line => line.Words[0] is "server" or "default_backend" or "use_backend")
-            ? $"{proxy.Kind} {proxy.Name}: each replica serves a dashboard on its api_port instead"
-            : $"{proxy.Kind} {proxy.Name} has mode http: GaleLB forwards connections and does not read HTTP. If it needs no HTTP rules, "
-            + "set mode tcp "
-            + "and import again. Otherwise run HAProxy on the nodes");
         return false;
     }
 
     private void AddServices(HaproxySection front)
     {
-        HaproxySection? back = front;
-        if (Last(front, "default_backend") is { Words: [_, var name, ..] } chosen)
-        {
-            back = sections.Find(s => s.Kind is "backend" or "listen" && s.Name == name);
-            if (back is null)
-            {
-                setup.Note(chosen.At, $"there is no backend {name}; add it and import again");
-                return;
-            }
-        }
-
-        if (back != front && !IsTcp(back))
-        {
+        if (!IsTcp(front))
             return;
+        HaproxyRules rules = new(front, setup);
+        HaproxyBind[] binds = [.. HaproxyBind.Read(front, setup)];
+        if ((_binds += binds.Length) > BindsMax)
+        {
+            throw new UsageException(
+                $"{front.At}: the proxies up to here have more than {BindsMax} addresses and ports, a cluster's limit");
         }
 
-        foreach ((SourceLine at, string[] words) in back == front ? front.Lines : front.Lines.Concat(back.Lines))
+        foreach (var same in binds.GroupBy(bind => (
+            bind.First, bind.Last, bind.Address?.AddressFamily, bind.HasTls, bind.HasProxyHeader, Back: BackendOf(front, rules, bind))))
         {
-            if (Instead.TryGetValue(words[0], out string? instead))
-            {
-                setup.Note(at, $"{words[0]}: {instead}");
-            }
+            if (same.Key.Back is not { } back || (back != front && !IsTcp(back)))
+                continue;
+            Account(front);
+            Account(back);
+            HaproxyBind bind = same.First();
+            ImportedService service = Service(front, back, bind);
+            service = service with { Definition = rules.Restrict(service.Definition) };
+            if (back != front)
+                service = service with { Definition = new HaproxyRules(back, setup).Restrict(service.Definition) };
+            setup.Add(service.On(bind.At, same.Select(b => b.Address).OfType<IPAddress>(), bind.First, bind.Last));
         }
+    }
 
-        List<(ushort First, ushort Last, IPAddress? Address, SourceLine At)> fronts = [.. Binds(front)];
-        if (fronts.Count == 0)
-        {
+    private HaproxySection? BackendOf(HaproxySection front, HaproxyRules rules, HaproxyBind bind)
+    {
+        if ((rules.FindBackend(bind) ?? front.Last("default_backend")) is not { } chosen)
+            return front;
+        HaproxySection? back = _servers.FindBackend(chosen.Words[1]);
+        if (back is null || !IsEnabled(back))
+            setup.Block(chosen.At, $"the backend {chosen.Words[1]} is missing or disabled, so its frontend was left out");
+        return back is not null && IsEnabled(back) ? back : null;
+    }
+
+    private void Account(HaproxySection proxy)
+    {
+        if (!_accounted.Add(proxy))
             return;
-        }
-
-        ImportedServer[] servers = [.. HaproxyServers.Read([.. LinesOf(back)], sections, setup)];
-        ImportedService service = Balance(back, new ImportedService(front.At, front.Name, [], 0, 0)
+        HashSet<string> off = [];
+        foreach ((SourceLine at, string[] words) in proxy.All.Reverse())
         {
-            Servers = servers,
-            // Connections with accept-proxy have a header already, which is passed on.
-            ProxyProtocol = servers.Any(server => server.ReadsProxyProtocol)
-            && !front.Lines.Exists(line => line.Words[0] == "bind" && line.Words.Contains("accept-proxy")),
-        });
-        setup.Services.AddRange(fronts.GroupBy(f => (f.First, f.Last, f.Address?.AddressFamily)).Select(same =>
-            service with
-            {
-                At = same.First().At,
-                Addresses = [.. same.Select(f => f.Address).OfType<IPAddress>().Distinct()],
-                FirstPort = same.Key.First,
-                LastPort = same.Key.Last,
-            }));
-    }
-
-    private ImportedService Balance(HaproxySection back, ImportedService service)
-    {
-        (SourceLine at, string[] words) = Last(back, "balance");
-        string algorithm = words is null ? "roundrobin" : words[1].Split('(')[0];
-        bool isSticky = LinesOf(back).Any(line => line.Words is ["stick", "on" or "store-request" or "match", "src", ..]);
-        if (algorithm is not ("roundrobin" or "static-rr" or "leastconn" or "source" or "random"))
-        {
-            setup.Note(
-                at, $"balance {algorithm}: GaleLB distributes by the hash of connections instead; see scheduler and hash in [[services]]");
-        }
-
-        return service with { IsByLoad = algorithm == "leastconn", IsHashedBySource = isSticky || algorithm == "source" };
-    }
-
-    private IEnumerable<(ushort First, ushort Last, IPAddress? Address, SourceLine At)> Binds(HaproxySection front)
-    {
-        // Old files have the address on the line of the section.
-        IEnumerable<(SourceLine At, string[] Words)> lines = front.Lines.Where(line => line.Words[0] == "bind" && line.Words.Length > 1);
-        if (front.Header.Length > 2 && front.Header[2].Contains(':', StringComparison.Ordinal))
-        {
-            lines = lines.Prepend((front.At, new[] { "bind", front.Header[2] }));
-        }
-
-        foreach ((SourceLine at, string[] words) in lines)
-        {
-            if (words.Contains("ssl", StringComparer.Ordinal))
-            {
-                setup.Note(at, "bind with ssl: GaleLB forwards TLS without decrypting it; install the certificate on the nodes");
-            }
-
-            if (words.Contains("accept-proxy", StringComparer.Ordinal))
-            {
-                setup.Note(at, "accept-proxy: GaleLB passes the PROXY header on; the servers must read it");
-            }
-
-            foreach (string bind in words[1].Split(','))
-            {
-                if (Front(bind, at) is { } parsed)
-                {
-                    yield return parsed;
-                }
-            }
+            if (words is ["no", "option", string option, ..])
+                off.Add($"option:{option}");
+            string word = words is ["option" or "timeout", string name, ..] ? $"{words[0]}:{name}" : words[0];
+            if (!Converted.Contains(word) && !off.Contains(word))
+                HaproxyVocabulary.Proxy.Account(word, at, setup, word.Replace(':', ' '));
         }
     }
 
-    private (ushort First, ushort Last, IPAddress? Address, SourceLine At)? Front(string bind, SourceLine at)
+    private ImportedService Service(HaproxySection front, HaproxySection back, HaproxyBind bind)
     {
-        string plain = bind[(bind.IndexOf('@', StringComparison.Ordinal) + 1)..];
-        int colon = plain.LastIndexOf(':');
-        string host = colon < 0 ? "" : plain[..colon];
-        if (plain.StartsWith('/') || !ImportText.TryPorts(plain[(colon + 1)..], out ushort first, out ushort last))
+        IReadOnlyList<HaproxyServer> servers = _servers.Of(back);
+        bool endsSessions = Shared(servers, server => server.Value("on-marked-down") == "shutdown-sessions", "on-marked-down", setup.Note);
+        ServiceDefinition definition = ImportedService.Named(front.Name) with
         {
-            setup.Note(at, $"bind {bind}: expected an address and a port, such as 203.0.113.10:443; it was left out");
-            return null;
-        }
-
-        if (host is "" or "*" or "0.0.0.0" or "::" or "[::]")
-        {
-            return (first, last, null, at);
-        }
-
-        if (!ImportText.TryAddress(host, out IPAddress? address))
-        {
-            setup.Note(at, $"{host} {ImportText.NoAddress}");
-            return null;
-        }
-
-        return ImportText.IsReachable(address, at, setup) ? (first, last, address, at) : null;
+            ProxyProtocol = NeedsProxyHeader(servers, bind),
+            BackupUse = back.HasOption("allbackups") ? BackupUse.All : BackupUse.First,
+            FlowGraceMs = endsSessions ? 0 : ServiceDefinition.Forever,
+            IdleTimeoutMs = IdleTimeout(front, back),
+        };
+        NoteTls(servers, bind);
+        return Balance(back, new ImportedService(front.At, definition, [.. servers.Select(server => server.Imported)]), servers);
     }
 
-    /// <summary>Parses a time of HAProxy: a number of milliseconds, or a number with a unit.</summary>
-    public static TimeSpan? Time(string text)
+    /// <summary>Whether the first server has an option. It is reported if the servers differ in it.</summary>
+    private static bool Shared(
+        IReadOnlyList<HaproxyServer> servers, Func<HaproxyServer, bool> has, string option, Action<SourceLine, string> report)
     {
-        int end = text.AsSpan().IndexOfAnyExceptInRange('0', '9');
-        string unit = end < 0 ? "ms" : text[end..];
-        double? milliseconds =
-            unit switch { "us" => 0.001, "ms" => 1, "s" => 1_000, "m" => 60_000, "h" => 3_600_000, "d" => 86_400_000, _ => null };
-        return uint.TryParse(end < 0 ? text : text[..end], NumberStyles.None, CultureInfo.InvariantCulture, out uint number)
-            && milliseconds is { } factor
-            ? TimeSpan.FromMilliseconds(number * factor)
-            : null;
+        if (servers.FirstOrDefault(server => has(server) != has(servers[0])) is { } other)
+            report(other.Imported.At, $"{option}: the servers differ in it; a service has one setting, here that of the first server");
+        return servers.Count > 0 && has(servers[0]);
+    }
+
+    private bool NeedsProxyHeader(IReadOnlyList<HaproxyServer> servers, HaproxyBind bind)
+    {
+        bool sends = Shared(servers, server => server.ProxyOption is not null, "send-proxy", setup.Block);
+        if (bind.HasProxyHeader)
+        {
+            Action<SourceLine, string> report = sends ? setup.Note : setup.Block;
+            report(bind.At, "accept-proxy: GaleLB passes the client's header on, so the servers must read it; checks send none");
+        }
+        else if (sends && servers[0].ProxyOption is not "send-proxy-v2" and string option)
+        {
+            setup.Note(servers[0].Imported.At, $"{option}: GaleLB sends version 2 of the header, without details of TLS; the servers must "
+                + "accept that");
+        }
+
+        return sends && !bind.HasProxyHeader;
+    }
+
+    private void NoteTls(IReadOnlyList<HaproxyServer> servers, HaproxyBind bind)
+    {
+        bool encrypts = Shared(servers, server => server.Has("ssl"), "ssl", setup.Block);
+        if (bind.HasTls && encrypts)
+        {
+            setup.Block(
+                bind.At, "ssl: GaleLB does not decrypt, so clients get the servers' certificates, and only these can check clients");
+        }
+        else if (bind.HasTls)
+        {
+            setup.Block(bind.At, "ssl: GaleLB does not decrypt, so the servers get TLS; install the certificate on them");
+        }
+        else if (encrypts)
+        {
+            setup.Block(servers[0].Imported.At, "ssl: GaleLB does not encrypt, so the clients must speak TLS themselves");
+        }
+    }
+
+    /// <summary>A connection ends when either side has been silent for its timeout. That for tunnels replaces both.</summary>
+    private long IdleTimeout(HaproxySection front, HaproxySection back)
+    {
+        HaproxyLine?[] lines = back.Last("timeout", "tunnel") is { } tunnel ? [tunnel]
+            : [front.Last("timeout", "client") ?? front.Last("clitimeout"), back.Last("timeout", "server") ?? back.Last("srvtimeout")];
+        (SourceLine At, TimeSpan? Time)[] timeouts =
+            [.. lines.OfType<HaproxyLine>().Select(line => (line.At, HaproxyServers.Time(line, setup)))
+            .Where(timeout => timeout.Item2 > TimeSpan.Zero).OrderBy(timeout => timeout.Item2)];
+        return timeouts is [var shortest, ..] ? ImportText.IdleTimeout(
+            shortest.Time, shortest.At, setup) : ServiceDefinition.IdleTimeoutMsMax;
+    }
+
+    private ImportedService Balance(HaproxySection back, ImportedService service, IReadOnlyList<HaproxyServer> servers)
+    {
+        HaproxyLine? balance = back.Last("balance");
+        switch (balance?.Words[1].Split('(')[0])
+        {
+            case null or "roundrobin" or "static-rr" or "random":
+                break;
+            case "leastconn":
+                service = service with { Definition = service.Definition with { Scheduler = Scheduler.LeastConnections } };
+                break;
+            case "source":
+            case "hash" when balance.Words is [_, _, "src"]:
+                service = BySource(service);
+                break;
+            case "first":
+                service = service.InOrder();
+                if (service.Servers.Any(server => server.MaxConnections > 0))
+                    setup.Block(balance.At, "balance first: clients wait while the first server is full, and do not go to the next one");
+                break;
+            case string other:
+                setup.Note(balance.At, $"balance {other}: GaleLB does not read the data, so each connection of a client can reach another "
+                    + "server; hash = \"source\" keeps a client by its address");
+                break;
+        }
+
+        foreach (HaproxyLine stick in back.Lines.Where(line => line.Words[0] == "stick"))
+            service = Stick(stick, service);
+        if (servers.FirstOrDefault(server => server.Value("on-marked-up") is not null) is not { } returning
+            || service.Definition.Scheduler == Scheduler.First)
+        {
+            return service;
+        }
+
+        if (service.Servers.Count(server => !server.IsBackup) == 1 && service.Definition.BackupUse == BackupUse.First)
+            return OneAtATime(service, failback: true, returning.Imported.At);
+        setup.Note(returning.Imported.At, "on-marked-up: connections to backup servers stay when another server returns");
+        return service;
+    }
+
+    private ImportedService Stick(HaproxyLine stick, ImportedService service)
+    {
+        switch (stick.Words is [.. var rule, "table", _] ? rule : stick.Words)
+        {
+            case [_, "on" or "match" or "store-request", "src"]:
+                setup.Note(stick.At, $"stick on src: {IpvsScheduling.HashIsNoTable}");
+                return BySource(service);
+            case [_, "on" or "match" or "store-request", var key] when key is "dst" or "dst_port" or "be_id" or "fe_id" or "always_true"
+                || key.Split('(')[0] is "int" or "str" or "bool":
+                return OneAtATime(service, failback: false, stick.At);
+            default:
+                setup.Note(stick.At, "stick: GaleLB has no such table, so clients do not return to their server; hash = \"source\" keeps "
+                    + "them by address");
+                return service;
+        }
+    }
+
+    private static ImportedService BySource(ImportedService service) =>
+        service with { Definition = service.Definition with { Hash = HashPolicy.Source, Scheduler = Scheduler.Maglev, Failback = true } };
+
+    private ImportedService OneAtATime(ImportedService service, bool failback, SourceLine at)
+    {
+        if (service.Definition.FlowGraceMs != 0)
+            setup.Note(at, "one server at a time: GaleLB also ends the connections to the former server when it changes");
+        return new ImportedService(
+            service.At, service.Definition with { Scheduler = Scheduler.First, Failback = failback, FlowGraceMs = 0 },
+            [.. service.Servers.OrderBy(server => server.IsBackup).Select(server => server with { IsBackup = false })]);
     }
 }

@@ -1,55 +1,82 @@
+using System.Globalization;
 using System.Text;
 
 namespace GaleLb.Cli.Import;
 
+/// <summary>A line of haproxy.cfg with at least one word.</summary>
+internal sealed record HaproxyLine(SourceLine At, string[] Words);
+
 /// <summary>A section of haproxy.cfg, such as <c>backend web</c>, with its lines.</summary>
-internal sealed record HaproxySection(SourceLine At, string[] Header)
+/// <param name="defaults">The section from which it inherits; null for none.</param>
+internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySection? defaults)
 {
-    public static readonly string[] Keywords =
+    private const int InheritedMax = 1_000;
+
+    private static readonly string[] Keywords =
     [
         "global", "defaults", "frontend", "backend", "listen", "userlist", "peers", "resolvers", "mailers", "cache", "program", "ring",
         "http-errors", "fcgi-app", "log-forward", "crt-store", "traces",
     ];
 
-    public List<(SourceLine At, string[] Words)> Lines { get; } = [];
+    public SourceLine At { get; } = at;
+
+    public string[] Header { get; } = header;
+
+    public List<HaproxyLine> Lines { get; } = [];
+
+    /// <summary>The lines of its <c>defaults</c>.</summary>
+    public IReadOnlyList<HaproxyLine> Inherited { get; } = defaults?.Heritage ?? [];
+
+    /// <summary>The inherited lines, and then its own.</summary>
+    public IEnumerable<HaproxyLine> All => Inherited.Concat(Lines);
 
     public string Kind => Header[0];
 
     public string Name => Header.Length > 1 ? Header[1] : "";
 
-    /// <summary>Returns the sections of a file. Each line inherits nothing from <c>defaults</c> yet.</summary>
-    public static List<HaproxySection> Read(string file, string[] lines, ImportedSetup setup)
+    private IReadOnlyList<HaproxyLine> Heritage => field ??= Inherited.Count + Lines.Count <= InheritedMax ? [.. All]
+        : throw new UsageException($"{At}: expected at most {InheritedMax} lines in defaults");
+
+    /// <summary>Returns the last line that begins with these words and has more; null if there is none.</summary>
+    public HaproxyLine? Last(params string[] start) =>
+        All.LastOrDefault(line => line.Words.Length > start.Length && line.Words.AsSpan().StartsWith(start));
+
+    /// <summary>Whether an option is on, and not turned off again.</summary>
+    public bool HasOption(string name) =>
+        All.LastOrDefault(line => line.Words is [.., "option", var last] && last == name) is { Words: ["option", _] };
+
+    /// <summary>Adds the sections of a file to those of earlier files.</summary>
+    public static void Read(string file, string[] lines, List<HaproxySection> sections, ImportedSetup setup)
     {
-        List<HaproxySection> sections = [];
+        HaproxySection? defaults = sections.FindLast(section => section.Kind == "defaults");
+        Dictionary<string, HaproxySection> named = new(StringComparer.Ordinal);
+        sections.FindAll(section => section.Kind == "defaults").ForEach(section => named[section.Name] = section);
         for (int i = 0; i < lines.Length; i++)
         {
             SourceLine at = new(file, i + 1);
-            string[] words = Split(lines[i]);
-            if (words.Length == 0)
-            {
+            if (Split(lines[i]) is not [string first, ..] words)
                 continue;
-            }
-
-            if (words[0][0] == '.')
+            if (first is ".if" or ".elif" or ".else")
             {
-                setup.Note(
-                    at, $"{words[0]}: conditions are not evaluated, so all lines between them were read; remove those that do not apply");
+                setup.Block(at, $"{first}: conditions are not evaluated, so all lines were read; remove those that do not apply");
             }
-            else if (Keywords.Contains(words[0], StringComparer.Ordinal))
+            else if (Keywords.Contains(first, StringComparer.Ordinal))
             {
-                sections.Add(new HaproxySection(at, words));
+                HaproxySection? parent = words is [.., "from", string from] ? named.GetValueOrDefault(from)
+                    : first == "defaults" ? null : defaults;
+                sections.Add(new HaproxySection(at, words, parent));
+                if (first == "defaults")
+                    named[sections[^1].Name] = defaults = sections[^1];
             }
-            else if (sections.Count > 0)
+            else if (first[0] != '.' && sections.Count > 0)
             {
-                sections[^1].Lines.Add((at, words));
+                sections[^1].Lines.Add(new(at, words));
             }
-            else
+            else if (first[0] != '.')
             {
-                setup.Note(at, $"{words[0]}: expected a section first, such as listen; it was left out");
+                setup.Note(at, $"{first}: expected a section first, such as listen; it was left out");
             }
         }
-
-        return sections;
     }
 
     /// <summary>Splits a line as HAProxy does: with quotation marks, backslashes and comments.</summary>
@@ -63,7 +90,7 @@ internal sealed record HaproxySection(SourceLine At, string[] Header)
             char c = i < line.Length ? line[i] : '\n';
             if (c == '\\' && quote != '\'' && i + 1 < line.Length)
             {
-                word.Append(line[++i] switch { 'r' => '\r', 'n' => '\n', 't' => '\t', char other => other });
+                word.Append(Unescape(line, ref i));
             }
             else if (quote != '\0' && c != '\n')
             {
@@ -100,5 +127,20 @@ internal sealed record HaproxySection(SourceLine At, string[] Header)
         }
 
         return [.. words];
+    }
+
+    /// <summary>Reads the escape that begins at <paramref name="at"/>. An unknown one keeps its backslash.</summary>
+    private static char Unescape(string line, ref int at)
+    {
+        if (line[at + 1] == 'x' && at + 3 < line.Length
+            && byte.TryParse(line.AsSpan(at + 2, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out byte value))
+        {
+            at += 3;
+            return (char)value;
+        }
+
+        int known = "rnt #\\'\"$".IndexOf(line[at + 1], StringComparison.Ordinal);
+        at += known < 0 ? 0 : 1;
+        return known < 0 ? '\\' : "\r\n\t #\\'\"$"[known];
     }
 }

@@ -1,176 +1,134 @@
+using System.Collections.Immutable;
 using System.Net;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Import;
 
-/// <summary>Reads the <c>server</c> lines of a backend, and the check that they share.</summary>
-internal static class HaproxyServers
+/// <summary>Reads the servers of backends, each backend once.</summary>
+internal sealed class HaproxyServers(List<HaproxySection> sections, ImportedSetup setup)
 {
-    /// <summary>Options of a server that are followed by a value, apart from those that are read.</summary>
-    private static readonly HashSet<string> WithValue = new(StringComparer.Ordinal)
-    {
-        "agent-addr", "agent-inter", "agent-port", "agent-send", "alpn", "ca-file", "check-alpn", "check-proto", "check-sni", "ciphers",
-            "ciphersuites", "cookie",
-        "crl-file", "crt", "downinter", "error-limit", "fastinter", "id", "init-addr", "interface", "log-proto", "max-reuse", "maxqueue",
-        "minconn", "namespace", "npn", "observe", "on-error", "on-marked-down", "on-marked-up", "pool-low-conn", "pool-max-conn",
-        "pool-purge-delay", "proto", "redir", "resolve-net", "resolve-opts", "resolve-prefer", "rise", "sni", "socks4",
-        "source", "ssl-max-ver", "ssl-min-ver", "tcp-ut", "track", "usesrc", "verify", "verifyhost", "ws",
-    };
+    private const int TracksMax = 8, OptionsMax = 200;
 
-    /// <param name="lines">The lines of the backend.</param>
-    /// <param name="sections">All sections of the file.</param>
-    /// <param name="setup">Gets notes.</param>
-    public static IEnumerable<ImportedServer> Read(
-        IReadOnlyList<(SourceLine At, string[] Words)> lines, IReadOnlyList<HaproxySection> sections, ImportedSetup setup)
-    {
-        ImportedCheck check = SharedCheck(lines, setup);
-        string[] defaults = [];
-        List<ImportedServer> servers = [];
-        foreach ((SourceLine at, string[] words) in lines)
-        {
-            if (words[0] == "default-server")
-            {
-                defaults = [.. defaults, .. words[1..]];
-            }
-            else if (words is ["server", var name, var address, ..])
-            {
-                servers.Add(Server(at, name, address, [.. defaults, .. words[3..]], check, sections, setup));
-            }
-            else if (words is ["server-template", var prefix, _, var host, ..])
-            {
-                servers.Add(Server(at, prefix, host, [.. defaults, .. words[4..]], check, sections, setup));
-            }
-        }
+    private readonly ILookup<string, HaproxySection> _named = sections.ToLookup(section => section.Name, StringComparer.Ordinal);
+    private readonly Dictionary<HaproxySection, Backend> _read = [];
+    private readonly Dictionary<HaproxySection, HaproxyServer[]> _checked = [];
 
-        return servers;
+    private readonly bool _verifies = !sections.Where(section => section.Kind == "global").SelectMany(section => section.Lines)
+        .Any(line => line.Words is ["ssl-server-verify", "none"]);
+
+    /// <summary>Parses the time at the end of a line; null if it is wrong and reported.</summary>
+    public static TimeSpan? Time(HaproxyLine line, ImportedSetup setup)
+    {
+        TimeSpan? time = ImportText.Time(line.Words[^1], "ms");
+        if (time is null)
+            setup.Note(line.At, $"{string.Join(' ', line.Words)}: this time was not understood, so it does not apply");
+        return time;
     }
 
-    private static ImportedServer Server(
-        SourceLine at, string name, string address, string[] options, ImportedCheck check, IReadOnlyList<HaproxySection> sections,
-        ImportedSetup setup)
+    public HaproxySection? FindBackend(string name) => _named[name].FirstOrDefault(section => section.Kind is "backend" or "listen");
+
+    /// <summary>Returns the servers with their checks.</summary>
+    public IReadOnlyList<HaproxyServer> Of(HaproxySection back)
     {
-        int weight = 1;
-        int maxConnections = 0;
-        TimeSpan? slowStart = null;
-        string[] nameServers = [];
-        for (int i = 0; i < options.Length; i++)
+        if (_checked.TryGetValue(back, out HaproxyServer[]? known))
+            return known;
+        HaproxyServer[] servers = Read(back).Servers;
+        foreach ((string option, SourceLine at) in servers.SelectMany(server => server.Given).Select(o => (o.Key, o.Value.At)).Distinct())
         {
-            string value = i + 1 < options.Length ? options[i + 1] : "";
-            int skipped = 1;
-            switch (options[i])
+            if (!HaproxyServer.Converted.Contains(option))
+                HaproxyVocabulary.Server.Account(option, at, setup);
+        }
+
+        return _checked[back] =
+            [.. servers.Select(server => server with { Imported = server.Imported with { Check = CheckOf(server, back, depth: 0) } })];
+    }
+
+    private ServiceCheck? CheckOf(HaproxyServer server, HaproxySection back, int depth)
+    {
+        if (server.Value("track") is not { } track)
+            return server.Has("check") ? Read(back).Checks.Value.Of(server, _verifies) : null;
+        HaproxySection? other = track.Split('/', 2) is [string name, _] ? FindBackend(name) : back;
+        HaproxyServer? tracked = other is null ? null : Read(other).Named[track.Split('/', 2)[^1]].FirstOrDefault();
+        if (tracked is null || depth == TracksMax || tracked.Imported.Host != server.Imported.Host)
+        {
+            setup.Block(server.Imported.At, $"track {track}: expected a checked server at the same address; this server gets connections "
+                + "whatever the state of that one");
+            return null;
+        }
+
+        ServiceCheck? check = CheckOf(tracked, other!, depth + 1);
+        return check is { Port: 0 } ? check with { Port = tracked.Imported.Port } : check;
+    }
+
+    private Backend Read(HaproxySection back)
+    {
+        if (_read.TryGetValue(back, out Backend? known))
+            return known;
+        ImmutableDictionary<string, (string Value, SourceLine At)> defaults = ImmutableDictionary<string, (string, SourceLine)>.Empty;
+        List<HaproxyServer> servers = [];
+        foreach ((SourceLine at, string[] words) in back.All)
+        {
+            if (words[0] == "default-server")
+                defaults = HaproxyServer.Add(defaults, words[1..], at);
+            else if (words is ["server", var name, var address, .. var options])
+                servers.Add(Server(at, name, address, HaproxyServer.Add(defaults, options, at)));
+            else if (words is ["server-template", var prefix, _, var host, .. var shared])
+                servers.Add(Server(at, prefix, host, HaproxyServer.Add(defaults, shared, at)));
+            else if (words[0] is "server" or "server-template")
+                setup.Block(at, $"{words[0]}: expected a name and an address; it was left out");
+            if (defaults.Count > OptionsMax)
+                throw new UsageException($"{at}: expected at most {OptionsMax} different options in default-server");
+        }
+
+        return _read[back] = new(
+            [.. servers], servers.ToLookup(server => server.Imported.Name!, StringComparer.Ordinal), new(() => new(back, setup)));
+    }
+
+    private HaproxyServer Server(SourceLine at, string name, string address, ImmutableDictionary<string, (string, SourceLine)> given)
+    {
+        (string host, string portText) = ImportText.SplitPort(WithoutFamily(address));
+        if (!ImportText.TryPort(portText, out ushort port) && portText is not ("" or "0"))
+            setup.Block(at, $"port {portText}: expected a number; the server gets the port of the service");
+        HaproxyServer server = new(new ImportedServer(at, ImportText.Host(host), port, Name: name), given);
+        return server with
+        {
+            Imported = server.Imported with
             {
-                case "weight":
-                    weight = ImportText.Number(value) ?? weight;
-                    break;
-                case "inter":
-                    check = check with { Interval = HaproxyImport.Time(value) };
-                    break;
-                case "fall":
-                    check = check with { Fall = ImportText.Number(value) };
-                    break;
-                case "port" when ImportText.TryPort(value, out ushort port):
-                    check = check with { Port = port };
-                    break;
-                case "slowstart":
-                    slowStart = HaproxyImport.Time(value);
-                    break;
-                case "maxconn":
-                    maxConnections = ImportText.Number(value) ?? maxConnections;
-                    break;
-                case "resolvers":
-                    nameServers = NameServers(value, sections);
-                    break;
-                default:
-                    skipped = WithValue.Contains(options[i]) ? 1 : 0;
-                    break;
-            }
-
-            weight = skipped == 0 ? Flag(options[i], at, weight, setup) : weight;
-            i += skipped;
-        }
-
-        (string host, string portText) = ImportText.SplitPort(address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..]);
-        if (portText.Length > 0 && !ImportText.TryPort(portText, out _))
-        {
-            setup.Note(at, $"port {portText}: expected a number; the node gets the port of the service");
-        }
-
-        return new ImportedServer(at, host, ImportText.TryPort(portText, out ushort own) ? own : (ushort)0, weight, name, check)
-        {
-            SlowStart = slowStart,
-            MaxConnections = maxConnections,
-            NameServers = nameServers,
-            IsBackup = options.Contains("backup"),
-            ReadsProxyProtocol = options.Any(option => option.StartsWith("send-proxy", StringComparison.Ordinal)),
+                Weight = server.Has("disabled") ? 0 : server.Parse("weight", ImportText.Number, setup) ?? 1,
+                SlowStart = server.Parse("slowstart", text => ImportText.Time(text, "ms"), setup) ?? TimeSpan.Zero,
+                MaxConnections = server.Parse("maxconn", ImportText.Number, setup) ?? 0,
+                NameServers = server.Value("resolvers") is { } resolvers ? NameServers(resolvers) : [],
+                Family = server.Value("resolve-prefer") == "ipv6" || address.StartsWith("ipv6@", StringComparison.Ordinal)
+                    ? SourceFamily.IPv6 : SourceFamily.IPv4,
+                IsBackup = server.Has("backup"),
+            },
         };
     }
 
-    /// <summary>Returns the servers of a <c>resolvers</c> section.</summary>
-    private static string[] NameServers(string name, IEnumerable<HaproxySection> sections) =>
-    [
-        .. sections.Where(section => section.Kind == "resolvers" && section.Name == name).SelectMany(section => section.Lines)
-            .Where(line => line.Words is ["nameserver", _, _, ..])
-            .Select(line => line.Words[2][(line.Words[2].IndexOf('@', StringComparison.Ordinal) + 1)..])
-            .Where(address => IPEndPoint.TryParse(address, out _)).Take(NodeSource.NameServersMax),
-    ];
-
-    /// <summary>Returns the weight after an option without a value.</summary>
-    private static int Flag(string option, SourceLine at, int weight, ImportedSetup setup)
+    /// <summary>Returns the servers of a <c>resolvers</c> section. Its other lines only say how patiently they are asked.</summary>
+    private IPEndPoint[] NameServers(string name)
     {
-        switch (option)
+        List<IPEndPoint> servers = [];
+        foreach (HaproxyLine line in _named[name].Where(section => section.Kind == "resolvers").SelectMany(section => section.Lines)
+            .Where(line => line.Words is ["nameserver", _, _, ..]).Take(NodeSource.NameServersMax))
         {
-            case "disabled":
-                return 0;
-            case "send-proxy" or "send-proxy-v2-ssl" or "send-proxy-v2-ssl-cn":
-                setup.Note(
-                    at, $"{option}: GaleLB sends version 2 of the header, without details of TLS; the server program must accept that");
-                return weight;
-            case "ssl":
-                setup.Note(at, "ssl: GaleLB does not encrypt; clients must connect with TLS themselves");
-                return weight;
-            default:
-                return weight;
-        }
-    }
-
-    private static ImportedCheck SharedCheck(IReadOnlyList<(SourceLine At, string[] Words)> lines, ImportedSetup setup)
-    {
-        ImportedCheck check = new();
-        foreach ((SourceLine at, string[] words) in lines)
-        {
-            switch (words)
+            (string host, string port) = ImportText.SplitPort(WithoutFamily(line.Words[2]));
+            if (ImportText.TryAddress(
+                host, out IPAddress? address) && ImportText.TryPort(port.Length == 0 ? "53" : port, out ushort number))
             {
-                case ["option", "httpchk", ..]:
-                    check = check with { Path = words.Skip(2).FirstOrDefault(w => w.StartsWith('/')) ?? "/" };
-                    break;
-                case ["http-check", "send", ..] when Array.IndexOf(words, "uri") is > 0 and int uri && uri + 1 < words.Length:
-                    check = check with { Path = words[uri + 1] };
-                    break;
-                case ["http-check", "disable-on-404"]:
-                    check = check with { DrainStatus = 404 };
-                    break;
-                case ["timeout", "check", var time, ..]:
-                    check = check with { Timeout = HaproxyImport.Time(time) };
-                    break;
-                case ["option", "redis-check", ..]:
-                    check = check with { Send = "PING\r\n", Expect = "+PONG" };
-                    break;
-                case ["tcp-check", "send", var text]:
-                    check = check with { Send = check.Send + text };
-                    break;
-                case ["tcp-check", "expect", "string", var text] when check.Expect.Length == 0:
-                    check = check with { Expect = text };
-                    break;
-                case ["option", "mysql-check" or "pgsql-check" or "ldap-check" or "smtpchk" or "ssl-hello-chk" or "external-check", ..]
-                    or ["tcp-check", "send" or "send-binary" or "expect", ..]:
-                    setup.Note(
-                        at,
-                        $"{string.Join(' ', words.Take(2))}: GaleLB opens a TCP connection instead; for another check, use send and "
-                        + "expect, or install gale-node on the server (exec)");
-                    break;
+                servers.Add(new IPEndPoint(address, number));
+            }
+            else
+            {
+                setup.Block(line.At, $"{line.Words[2]} {ImportText.NoAddress}");
             }
         }
 
-        return check;
+        return [.. servers.Distinct()];
     }
+
+    private static string WithoutFamily(string address) => address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
+
+    private sealed record Backend(HaproxyServer[] Servers, ILookup<string, HaproxyServer> Named, Lazy<HaproxyChecks> Checks);
 }

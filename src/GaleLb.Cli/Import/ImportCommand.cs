@@ -4,77 +4,69 @@ using GaleLb.Cli.Output;
 
 namespace GaleLb.Cli.Import;
 
-/// <summary><c>galectl import FILE</c>: converts the configuration of another load balancer. Does not contact a replica.</summary>
+/// <summary><c>galectl import FILE...</c>: converts the configuration of other load balancers. Does not contact a replica.</summary>
 internal static class ImportCommand
 {
     public static Command Create(GlobalOptions globals)
     {
-        Argument<string> file = new("FILE") { Description = "keepalived.conf, haproxy.cfg or the output of ipvsadm -S -n" };
-        Command command = new("import", "Convert the configuration of keepalived, ipvsadm or HAProxy to lb.toml") { file };
-        return globals.HandleLocally(command, (display, parsed) => Run(display, parsed.GetRequiredValue(file)));
+        Argument<string[]> files = new("FILE")
+        {
+            Description = "keepalived.conf, haproxy.cfg, nginx.conf or the output of ipvsadm -S -n; several if they work together",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        Option<bool> strict = new("--strict") { Description = "Fail if the result is not usable as it is" };
+        Command command = new("import", "Convert the configuration of keepalived, ipvsadm, HAProxy or nginx to lb.toml") { files, strict };
+        return globals.HandleLocally(command, (display, parsed) => Run(display, parsed.GetRequiredValue(files), parsed.GetValue(strict)));
     }
 
-    private static int Run(Display display, string file)
+    private static int Run(Display display, string[] files, bool isStrict)
+    {
+        ImportedSetup setup = Read(files);
+        string? text = LbTomlWriter.Write(files, setup);
+        ImportNote[] notes = [.. setup.Notes];
+        int blocking = notes.Count(note => note.IsBlocking);
+        foreach (string line in text?.TrimEnd('\n').Split('\n') ?? [])
+            display.Output.WriteLine(line);
+        foreach (ImportNote note in notes)
+            display.Error.WriteLine(note.ToString());
+        string verdict = text is null ? "has no service that GaleLB can balance"
+            : blocking > 0 ? $"the result is not usable as it is: {Notes(blocking)} above must be resolved"
+            : notes.Length > 0 ? $"the result is equivalent but for the {Notes(notes.Length)} above"
+            : "the result is equivalent";
+        display.Error.WriteLine($"galectl: {string.Join(", ", files)}: {verdict}");
+        return text is null || (isStrict && blocking > 0) ? ExitCode.Failed : ExitCode.Fine;
+
+        static string Notes(int count) => count == 1 ? "1 note" : $"{count} notes";
+    }
+
+    private static ImportedSetup Read(string[] files)
     {
         ImportedSetup setup = new();
-        try
+        ImportSource source = new(setup);
+        // HAProxy reads several files as one.
+        List<HaproxySection> sections = [];
+        foreach (string file in files)
         {
-            ReadAny(file, ImportSource.ReadLines(file), setup);
-        }
-        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
-        {
-            throw new UsageException($"{file}: no such file");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new UsageException($"{file}: {e.Message}");
-        }
-
-        string? text = setup.Services.Count > 0 ? new LbTomlWriter(file, setup).Write() : null;
-        foreach (ImportNote note in setup.Notes.OrderBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number))
-        {
-            display.Error.WriteLine(note.ToString());
-        }
-
-        if (text is null || setup.Services.Count == 0)
-        {
-            display.Error.WriteLine($"galectl: {file}: has no service that GaleLB can balance");
-            return ExitCode.Failed;
+            string[] lines = source.ReadLines(file);
+            string[][] words = [.. lines.Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
+                .Where(line => line.Length > 0 && line[0][0] is not ('#' or '!'))];
+            if (words.Any(line => line[0] is "-A" or "--add-service" || (Path.GetFileName(line[0]) == "ipvsadm" && line.Length > 1)))
+                IpvsadmImport.Read(file, lines, setup);
+            else if (words.Any(line => line[0].TrimEnd('{') is "stream" or "upstream" or "proxy_pass" or "events" or "worker_processes"))
+                NginxImport.Read(NginxReader.Read(file, lines, source, setup), setup);
+            else if (words.Any(line => line[0] is "global" or "listen" or "frontend" or "backend" or "defaults" && line[^1][^1] != ';'))
+                HaproxySection.Read(file, lines, sections, setup);
+            else if (words.Any(line => line[0].TrimEnd('{') is "virtual_server" or "vrrp_instance" or "global_defs" or "include"))
+                KeepalivedImport.Read(KeepalivedReader.Read(file, lines, source, setup), setup);
+            else
+                throw Unknown(file, words);
         }
 
-        foreach (string line in text.TrimEnd('\n').Split('\n'))
-        {
-            display.Output.WriteLine(line);
-        }
-
-        return ExitCode.Fine;
+        HaproxyImport.Read(sections, setup);
+        return setup;
     }
 
-    private static void ReadAny(string file, string[] lines, ImportedSetup setup)
-    {
-        string[][] words = [.. lines.Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
-            .Where(line => line.Length > 0 && line[0][0] is not ('#' or '!'))];
-        if (words.Any(line => line[0] is "-A" or "--add-service" || (Path.GetFileName(line[0]) == "ipvsadm" && line.Length > 1)))
-        {
-            IpvsadmImport.Read(file, lines, setup);
-        }
-        else if (words.Any(
-            line => line[0] is "listen" or "frontend" or "backend" or "defaults" && !line.Contains("{", StringComparer.Ordinal)))
-        {
-            HaproxyImport.Read(file, lines, setup);
-        }
-        else if (words.Any(
-            line => line[0] is "virtual_server" or "vrrp_instance" or "global_defs"
-            || line[0].StartsWith("include", StringComparison.Ordinal)))
-        {
-            KeepalivedImport.Read(file, lines, setup);
-        }
-        else
-        {
-            string hint = words is [["IP", "Virtual", "Server", ..], ..]
-                ? "; this is the output of ipvsadm -L, run ipvsadm -S -n instead"
-                : "";
-            throw new UsageException($"{file}: expected keepalived.conf, haproxy.cfg or the output of ipvsadm -S -n{hint}");
-        }
-    }
+    private static UsageException Unknown(string file, string[][] words) => new(
+        $"{file}: expected keepalived.conf, haproxy.cfg, nginx.conf or the output of ipvsadm -S -n"
+        + (words is [["IP", "Virtual", "Server", ..], ..] ? "; this is the output of ipvsadm -L, run ipvsadm -S -n instead" : ""));
 }

@@ -2,24 +2,76 @@ using System.Text;
 
 namespace GaleLb.Cli.Import;
 
-/// <summary>Reads the lines of a file that is imported.</summary>
-internal static class ImportSource
+/// <summary>Reads the files of one import, within limits for all of them together.</summary>
+internal sealed class ImportSource(ImportedSetup setup)
 {
-    private const int BytesMax = 4 * 1024 * 1024;
+    private const int MiB = 1024 * 1024, BytesMax = 4 * MiB, FilesMax = 2_000, DepthMax = 16;
+
+    private readonly byte[] _content = new byte[BytesMax + 1];
+    private readonly List<string> _open = [];
+    private int _bytes, _files;
 
     /// <summary>Reads a text file in UTF-8, or in UTF-16 with a byte order mark.</summary>
-    /// <exception cref="IOException">The file cannot be read, or is too large for a configuration.</exception>
-    public static string[] ReadLines(string path)
+    /// <exception cref="UsageException">The file cannot be read, or exceeds a limit.</exception>
+    public string[] ReadLines(string path)
     {
-        using FileStream stream = File.OpenRead(path);
-        byte[] content = new byte[BytesMax + 1];
-        int length = stream.ReadAtLeast(content, content.Length, throwOnEndOfStream: false);
-        if (length > BytesMax)
+        int length;
+        try
         {
-            throw new IOException($"is larger than {BytesMax / (1024 * 1024)} MiB; expected a configuration file");
+            using FileStream stream = File.OpenRead(path);
+            length = stream.ReadAtLeast(_content, _content.Length, throwOnEndOfStream: false);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new UsageException($"{path}: {(e is FileNotFoundException or DirectoryNotFoundException ? "no such file" : e.Message)}");
         }
 
-        using StreamReader reader = new(new MemoryStream(content, 0, length), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
+        if ((_bytes += length) > BytesMax)
+        {
+            throw new UsageException(
+                $"{path}: {(length > BytesMax ? "is" : "makes the files together")} larger than {BytesMax / MiB} MiB; expected a "
+                + "configuration");
+        }
+
+        using StreamReader reader = new(new MemoryStream(_content, 0, length), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
         return reader.ReadToEnd().ReplaceLineEndings("\n").Split('\n');
+    }
+
+    /// <summary>Lets <paramref name="read"/> have each file that a pattern stands for. Returns false if there is none.</summary>
+    /// <param name="directory">Where a relative pattern begins.</param>
+    /// <exception cref="UsageException">Files include each other, or are too many.</exception>
+    public bool Include(string pattern, string directory, SourceLine at, Action<string, string[]> read)
+    {
+        if (++_files > FilesMax || _open.Count == DepthMax)
+            throw new UsageException($"{at}: include {pattern}: expected at most {FilesMax} includes, at most {DepthMax} deep");
+        _open.Add(Path.GetFullPath(at.File));
+        string[] files = Find(pattern, directory, at);
+        foreach (string file in files)
+        {
+            if (_open.Contains(Path.GetFullPath(file)))
+                throw new UsageException($"{at}: include {pattern}: {file} includes itself this way; expected no circle");
+            // A pipe or a device has no length, and could keep the reader waiting.
+            if ((File.ResolveLinkTarget(file, returnFinalTarget: true) ?? new FileInfo(file)) is FileInfo { Exists: true, Length: > 0 })
+                read(file, ReadLines(file));
+        }
+
+        _open.RemoveAt(_open.Count - 1);
+        return files.Length > 0;
+    }
+
+    private string[] Find(string pattern, string directory, SourceLine at)
+    {
+        try
+        {
+            string path = Path.Combine(directory, pattern);
+            string parent = Path.GetDirectoryName(path) is { Length: > 0 } named ? named : ".";
+            return !Directory.Exists(parent) ? [] : [.. Directory.GetFiles(parent, Path.GetFileName(path)).Order(StringComparer.Ordinal)
+                .Select(file => file.StartsWith("./", StringComparison.Ordinal) ? file[2..] : file)];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            setup.Block(at, $"include {pattern}: {e.Message}");
+            return [];
+        }
     }
 }

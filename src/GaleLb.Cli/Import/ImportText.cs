@@ -2,6 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
 using GaleLb.Cli.Commands;
+using GaleLb.State.Blocks;
+using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Import;
 
@@ -12,6 +14,9 @@ internal static class ImportText
 
     public static bool TryPort(string text, out ushort port) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port) && port > 0;
+
+    /// <summary>Returns 0 for text that is no port.</summary>
+    public static ushort Port(string? text) => TryPort(text ?? "", out ushort port) ? port : (ushort)0;
 
     /// <summary>Parses a port or a range of ports, such as <c>443</c> or <c>10000-10999</c>.</summary>
     public static bool TryPorts(string text, out ushort first, out ushort last)
@@ -39,18 +44,64 @@ internal static class ImportText
             ? TimeSpan.FromSeconds(seconds)
             : null;
 
+    /// <summary>Parses a whole number with a unit from us to d. A number alone has <paramref name="usualUnit"/>.</summary>
+    public static TimeSpan? Time(string? text, string usualUnit)
+    {
+        int end = text.AsSpan().IndexOfAnyExceptInRange('0', '9');
+        double? milliseconds = (end < 0 ? usualUnit : text![end..]) switch
+        {
+            "us" => 0.001,
+            "ms" => 1,
+            "s" => 1_000,
+            "m" => 60_000,
+            "h" => 3_600_000,
+            "d" => 86_400_000,
+            _ => null,
+        };
+        return Number(end < 0 ? text : text![..end]) * milliseconds is double total
+            ? TimeSpan.FromMilliseconds(Math.Min(total, 1e12)) : null;
+    }
+
+    /// <summary>Returns an idle timeout within GaleLB's limits. Null and zero stand for none.</summary>
+    public static long IdleTimeout(TimeSpan? timeout, SourceLine at, ImportedSetup setup)
+    {
+        if (timeout?.TotalMilliseconds > ServiceDefinition.IdleTimeoutMsMax)
+            setup.Note(at, "GaleLB forgets a connection after at most 7 days without a packet");
+        return timeout is not { Ticks: > 0 } given ? ServiceDefinition.IdleTimeoutMsMax
+            : (long)Math.Clamp(given.TotalMilliseconds, ServiceDefinition.IdleTimeoutMsMin, ServiceDefinition.IdleTimeoutMsMax);
+    }
+
+    /// <summary>Parses a network of clients, whose address may have more bits than its length. Returns null for other text.</summary>
+    public static ClientPrefix? Network(string text)
+    {
+        if (!TryAddress(text, out IPAddress? address))
+            return null;
+        byte[] bytes = address.GetAddressBytes();
+        if ((text.Split('/', 2) is [_, string given] ? Number(given) : bytes.Length * 8) is not int length || length > bytes.Length * 8)
+            return null;
+        for (int bit = length; bit < bytes.Length * 8; bit++)
+            bytes[bit / 8] &= (byte)~(0x80 >> (bit % 8));
+        return new ClientPrefix(new IPAddress(bytes), (byte)length);
+    }
+
+    /// <summary>Returns an address in its usual spelling, and other text as it is.</summary>
+    public static string Host(string text) => TryAddress(text, out IPAddress? address) ? address.ToString() : text;
+
     public static int? Number(string? text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : null;
 
-    /// <summary>Reports a loopback address, to which no client can connect.</summary>
-    public static bool IsReachable(IPAddress address, SourceLine at, ImportedSetup setup)
+    /// <summary>Parses the address on which a proxy listens; null stands for all. Returns false if no client could use it.</summary>
+    public static bool TryListening(string host, SourceLine at, ImportedSetup setup, out IPAddress? address)
     {
-        if (!IPAddress.IsLoopback(address))
-        {
+        address = null;
+        if (host == "::")
+            setup.Note(at, "[::]: GaleLB does not translate between IPv4 and IPv6, so a client reaches only servers of its own version");
+        if (host is "" or "*" or "0.0.0.0" or "::")
             return true;
-        }
-
-        setup.Note(at, $"{address} only serves programs on the load balancer itself, which GaleLB does not support; use a service address");
-        return false;
+        if (!TryAddress(host, out address))
+            setup.Block(at, $"{host} {NoAddress}");
+        else if (IPAddress.IsLoopback(address))
+            setup.Block(at, $"{address} serves programs on the load balancer itself, which GaleLB cannot; use a service address");
+        return address is not null && !IPAddress.IsLoopback(address);
     }
 }

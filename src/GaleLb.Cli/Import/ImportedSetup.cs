@@ -1,5 +1,7 @@
 using System.Net;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Import;
 
@@ -9,100 +11,88 @@ internal readonly record struct SourceLine(string File, int Number)
     public override string ToString() => $"{File}:{Number}";
 }
 
-/// <summary>A setting that GaleLB cannot express, and what to use instead.</summary>
-internal sealed record ImportNote(SourceLine At, string Text)
+/// <summary>A setting that GaleLB does not have, and the consequence.</summary>
+/// <param name="IsBlocking">Whether clients would get no answer, reach the wrong servers, or be admitted although they were not.</param>
+internal sealed record ImportNote(SourceLine At, string Text, bool IsBlocking)
 {
-    public override string ToString() => $"{At}: {Text}";
-}
-
-/// <summary>The health check of a server. Without a path, it opens a TCP connection.</summary>
-/// <param name="Port">The port to check; null for the port that serves.</param>
-internal sealed record ImportedCheck(ushort? Port = null, string? Path = null, bool IsTls = false)
-{
-    /// <summary>The text to send over a TCP connection.</summary>
-    public string Send { get; init; } = "";
-
-    /// <summary>The text that the answer must contain.</summary>
-    public string Expect { get; init; } = "";
-
-    /// <summary>The status by which a server asks for a drain; null for none.</summary>
-    public int? DrainStatus { get; init; }
-
-    public TimeSpan? Interval { get; init; }
-
-    public TimeSpan? Timeout { get; init; }
-
-    /// <summary>The number of failed checks in a row that take a server out.</summary>
-    public int? Fall { get; init; }
+    public override string ToString() => $"{At}: {(IsBlocking ? "must be resolved: " : "")}{Text}";
 }
 
 /// <summary>A server to which a service forwards.</summary>
 /// <param name="Host">An IP address or a host name.</param>
 /// <param name="Port">The port on the server; 0 for the port of the service.</param>
 /// <param name="Weight">Relative to other servers; 0 for a server that gets no new connections.</param>
-internal sealed record ImportedServer(SourceLine At, string Host, ushort Port, int Weight, string? Name = null, ImportedCheck? Check = null)
+internal sealed record ImportedServer(SourceLine At, string Host, ushort Port, int Weight = 1, string? Name = null)
 {
-    /// <summary>The time over which the server reaches its weight; null for none.</summary>
-    public TimeSpan? SlowStart { get; init; }
+    /// <summary>Null if the server is not checked.</summary>
+    public ServiceCheck? Check { get; init; }
+
+    /// <summary>The time over which the server reaches its weight; zero for none.</summary>
+    public TimeSpan SlowStart { get; init; }
 
     /// <summary>How many connections the server takes; 0 for no limit.</summary>
     public int MaxConnections { get; init; }
 
-    /// <summary>The servers that know the addresses of the host, if it is a name; empty if the file does not list them.</summary>
-    public IReadOnlyList<string> NameServers { get; init; } = [];
+    /// <summary>The servers that know the addresses of the host, if it is a name; empty for those of the machine.</summary>
+    public IReadOnlyList<IPEndPoint> NameServers { get; init; } = [];
+
+    public SourceFamily Family { get; init; } = SourceFamily.IPv4;
 
     /// <summary>The server gets connections only while no other can.</summary>
     public bool IsBackup { get; init; }
-
-    /// <summary>The server expects a PROXY protocol header.</summary>
-    public bool ReadsProxyProtocol { get; init; }
 }
 
-/// <summary>A balanced address, or several with the same port.</summary>
-internal sealed record ImportedService(SourceLine At, string Name, IReadOnlyList<IPAddress> Addresses, ushort FirstPort, ushort LastPort)
+/// <summary>A service with its servers in order. <see cref="ServiceConversion"/> adds to the definition what follows from these.</summary>
+internal sealed record ImportedService(SourceLine At, ServiceDefinition Definition, IReadOnlyList<ImportedServer> Servers)
 {
-    public Protocol Protocol { get; init; } = Protocol.Tcp;
+    /// <summary>Returns a TCP service that has neither address nor port yet.</summary>
+    public static ServiceDefinition Named(string name) => new(name, [], 0, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 0);
 
-    public ForwardingMode Forwarding { get; init; } = ForwardingMode.L4;
+    /// <summary>Returns the service at these addresses and ports.</summary>
+    public ImportedService On(SourceLine at, IEnumerable<IPAddress> addresses, ushort first, ushort last) => new(
+        at, Definition with { Addresses = [.. addresses.Distinct()], Port = first, LastPort = last, TargetPort = first }, Servers);
 
-    /// <summary>A client stays with its server.</summary>
-    public bool IsHashedBySource { get; init; }
-
-    /// <summary>Servers with fewer connections get more new ones.</summary>
-    public bool IsByLoad { get; init; }
-
-    /// <summary>The load balancer adds a PROXY protocol header.</summary>
-    public bool ProxyProtocol { get; init; }
-
-    public IReadOnlyList<ImportedServer> Servers { get; init; } = [];
+    /// <summary>Returns the service in which each server stands in for those before it. Open connections stay where they are.</summary>
+    public ImportedService InOrder() => new(
+        At, Definition with { BackupUse = BackupUse.First },
+        [.. Servers.OrderBy(server => (server.Weight == 0, server.IsBackup)).Select((server, i) => server with { IsBackup = i > 0 })]);
 }
 
-/// <summary>What a file of another load balancer contains, as far as GaleLB can express it.</summary>
+/// <summary>What the files of other load balancers contain, as far as GaleLB can express it.</summary>
 internal sealed class ImportedSetup
 {
+    /// <summary>Servers of all services together, of which many can be the same node.</summary>
+    private const int ServersMax = 100_000;
+
+    private readonly HashSet<ImportNote> _notes = [];
+    private int _servers;
+
     public List<ImportedService> Services { get; } = [];
 
-    public List<ImportNote> Notes { get; } = [];
+    /// <summary>In the order of files and lines.</summary>
+    public IEnumerable<ImportNote> Notes => _notes.OrderBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number);
 
-    /// <summary>The interface of the service addresses; null if the file does not name it.</summary>
+    /// <summary>The interface of the service addresses; null if no file names it.</summary>
     public string? PublicInterface { get; set; }
 
-    /// <summary>The addresses of the load balancers; empty if the file does not list them.</summary>
+    /// <summary>The addresses of the load balancers; empty if no file lists them.</summary>
     public List<IPAddress> Replicas { get; } = [];
 
-    public void RemoveServer(string host)
+    /// <summary>The addresses that VRRP moves between the load balancers.</summary>
+    public List<(IPAddress Address, SourceLine At)> MovingAddresses { get; } = [];
+
+    /// <exception cref="UsageException">No cluster can have so many services or servers.</exception>
+    public void Add(ImportedService service)
     {
-        for (int i = 0; i < Services.Count; i++)
-        {
-            Services[i] = Services[i] with { Servers = [.. Services[i].Servers.Where(server => server.Host != host)] };
-        }
+        if (Services.Count == ForwardingTable.ServicesMax)
+            throw new UsageException($"{service.At}: is one service too many; a cluster has at most {ForwardingTable.ServicesMax}");
+        if ((_servers += service.Servers.Count) > ServersMax)
+            throw new UsageException($"{service.At}: the services up to here have more than {ServersMax} servers together");
+        Services.Add(service);
     }
 
-    public void Note(SourceLine at, string text)
-    {
-        if (!Notes.Exists(note => note.At == at && note.Text == text))
-        {
-            Notes.Add(new ImportNote(at, text));
-        }
-    }
+    public void Note(SourceLine at, string text) => _notes.Add(new ImportNote(at, text, IsBlocking: false));
+
+    /// <summary>Adds a note with which the result is not usable as it is.</summary>
+    public void Block(SourceLine at, string text) => _notes.Add(new ImportNote(at, text, IsBlocking: true));
 }

@@ -1,29 +1,51 @@
+using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
+
 namespace GaleLb.Cli.Import;
 
 /// <summary>Converts the settings of IPVS, which keepalived and ipvsadm share.</summary>
 internal static class IpvsScheduling
 {
-    /// <summary>Applies the name of a scheduler to a service, and reports what GaleLB does differently.</summary>
-    public static ImportedService Apply(ImportedService service, string scheduler, SourceLine at, ImportedSetup setup)
+    public const string HashIsNoTable =
+        "GaleLB keeps a client with its server by a hash, not by a table, so some clients move when a server comes or goes";
+
+    /// <summary>The time for which IPVS keeps a UDP flow by default. That of GaleLB is shorter.</summary>
+    public static readonly TimeSpan UdpTimeout = TimeSpan.FromMinutes(5);
+
+    /// <summary>Applies a scheduler to a service that has its servers, and reports what GaleLB does differently.</summary>
+    /// <param name="hashesPort">Whether the flag sh-port or mh-port is set.</param>
+    public static ImportedService Apply(ImportedService service, string scheduler, bool hashesPort, SourceLine at, ImportedSetup setup)
     {
+        ServiceDefinition definition = service.Definition;
+        if (definition.Forwarding == ForwardingMode.L4)
+        {
+            setup.Note(
+                service.At, "NAT: servers see the address of a replica, not that of the client; source_nat = \"off\" in [data_plane] "
+                + "keeps it if they route through the replicas, and proxy_protocol passes it on");
+        }
+
+        if (scheduler is "rr" or "lc")
+            service = service with { Servers = [.. service.Servers.Select(server => server with { Weight = Math.Min(server.Weight, 1) })] };
         switch (scheduler)
         {
-            case "rr" or "wrr" or "mh":
+            case "rr" or "wrr":
                 return service;
-            case "lc" or "wlc" or "sed" or "nq":
-                return service with { IsByLoad = true };
-            case "sh":
-                return service with { IsHashedBySource = true };
-            case "fo" or "ovf":
-                setup.Note(
-                    at,
-                    $"scheduler {scheduler}: GaleLB does not keep servers in reserve; use weights, and galectl node weight for a reserve");
+            case "sh" or "mh":
+                return hashesPort ? service : service with { Definition = definition with { Hash = HashPolicy.Source } };
+            case "lc" or "wlc" or "sed" or "nq" or "twos" when definition.Forwarding != ForwardingMode.L4:
+                setup.Note(at, $"scheduler {scheduler}: GaleLB counts connections only with NAT, so they are distributed by weight alone");
                 return service;
+            case "lc" or "wlc" or "sed" or "nq" or "twos":
+                return service with { Definition = definition with { Scheduler = Scheduler.LeastConnections } };
+            case "fo":
+                if (service.Servers.FirstOrDefault(server => server.MaxConnections > 0) is { } limited)
+                    setup.Note(limited.At, "scheduler fo: clients wait while a server is at its limit, and do not go to the next one");
+                ImportedService ordered = (service with { Servers = [.. service.Servers.OrderByDescending(s => s.Weight)] }).InOrder();
+                return ordered with { Servers =
+                    [.. ordered.Servers.Select(server => server with { Weight = Math.Min(server.Weight, 1) })] };
             default:
-                setup.Note(
-                    at,
-                    $"scheduler {scheduler}: GaleLB distributes by the hash of connections instead; see scheduler and hash in "
-                    + "[[services]]");
+                setup.Block(at, $"scheduler {scheduler}: GaleLB has no such scheduler, so all servers get connections by their weights");
                 return service;
         }
     }
@@ -31,17 +53,25 @@ internal static class IpvsScheduling
     /// <summary>Keeps clients with their server, as persistence does.</summary>
     public static ImportedService Persist(ImportedService service, string? mask, SourceLine at, ImportedSetup setup)
     {
+        setup.Note(at, $"persistence: {HashIsNoTable}");
         if (mask is not null and not ("255.255.255.255" or "128"))
-        {
             setup.Note(at, $"persistence for networks ({mask}): GaleLB keeps each client address with its server, not whole networks");
-        }
-
-        return service with { IsHashedBySource = true };
+        return service with { Definition = service.Definition with { Hash = HashPolicy.Source, Scheduler = Scheduler.Maglev } };
     }
 
+    public static void NoteTunnel(string type, SourceLine at, ImportedSetup setup)
+    {
+        if (type != "ipip")
+            setup.Block(at, $"tunnel type {type}: GaleLB uses IP in IP; the server needs an ipip tunnel or gale-node with mode = \"l3\"");
+    }
+
+    public static void NoteMethods(SourceLine at, ImportedSetup setup) =>
+        setup.Block(at, "this server has another forwarding method than its service; GaleLB has one for all servers of a service");
+
     public static void NoteMark(string mark, SourceLine at, ImportedSetup setup) =>
-        setup.Note(at, $"firewall mark {mark}: GaleLB does not use marks; add a service for each address and port that the firewall marks");
+        setup.Block(
+            at, $"firewall mark {mark}: GaleLB does not use marks; add a service for each address and port that the firewall marks");
 
     public static void NotePort(SourceLine at, ImportedSetup setup) =>
-        setup.Note(at, "a service for all ports: GaleLB needs a port or a range; add a service such as port = \"10000-10999\"");
+        setup.Block(at, "a service for all ports: GaleLB needs a port or a range; add a service such as port = \"10000-10999\"");
 }

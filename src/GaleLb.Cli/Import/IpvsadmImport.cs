@@ -1,18 +1,18 @@
 using System.Net;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Import;
 
 /// <summary>Reads the output of <c>ipvsadm -S -n</c>, and scripts with such commands.</summary>
 internal static class IpvsadmImport
 {
-    /// <summary>Options with an argument, by their long names.</summary>
-    private static readonly Dictionary<string, string> Options = new(StringComparer.Ordinal)
+    /// <summary>The long names of options.</summary>
+    private static readonly Dictionary<string, string> Names = new(StringComparer.Ordinal)
     {
         ["-t"] = "--tcp-service",
         ["-u"] = "--udp-service",
         ["-f"] = "--fwmark-service",
-        ["--sctp-service"] = "--sctp-service",
         ["-s"] = "--scheduler",
         ["-M"] = "--netmask",
         ["-r"] = "--real-server",
@@ -20,35 +20,56 @@ internal static class IpvsadmImport
         ["-x"] = "--u-threshold",
         ["-y"] = "--l-threshold",
         ["-b"] = "--sched-flags",
-        ["--pe"] = "--pe",
-        ["--tun-type"] = "--tun-type",
-        ["--tun-port"] = "--tun-port",
+        ["-p"] = "--persistent",
+        ["-g"] = "--gatewaying",
+        ["-i"] = "--ipip",
+        ["-m"] = "--masquerading",
+        ["-o"] = "--ops",
     };
+
+    private static readonly HashSet<string> WithoutValue = ["--gatewaying", "--ipip", "--masquerading", "--ops", "-6", "--ipv6", "-n"];
+
+    private static readonly Vocabulary Options = new Vocabulary()
+        .Harmless("""
+            --tcp-service --udp-service --scheduler --netmask --real-server --weight --u-threshold --sched-flags --persistent --gatewaying
+            --ipip --masquerading --tun-* -6 --ipv6 -n
+            """)
+        .Noted("--ops", "GaleLB sends all packets of a UDP flow to one node")
+        .Noted("--pe", "GaleLB does not read SIP, so it keeps a client with its node by its address")
+        .Noted("--l-threshold", "a node gets connections again as soon as it is below its limit");
 
     public static void Read(string file, string[] lines, ImportedSetup setup)
     {
-        Dictionary<string, int> services = new(StringComparer.Ordinal);
+        Dictionary<string, (Line Service, List<Line> Servers)> services = new(StringComparer.Ordinal);
         for (int i = 0; i < lines.Length; i++)
         {
             string[] words = lines[i].Split('#')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
             words = words is [var program, ..] && Path.GetFileName(program) == "ipvsadm" ? words[1..] : words;
-            SourceLine at = new(file, i + 1);
+            Line line = new(new SourceLine(file, i + 1), Parse(words));
             switch (words.FirstOrDefault())
             {
-                case "-A" or "--add-service" when Service(words, at, setup) is var (key, service):
-                    services[key] = setup.Services.Count;
-                    setup.Services.Add(service);
+                case "-A" or "--add-service":
+                    services[line.Key] = (line, []);
                     break;
-                case "-a" or "--add-server":
-                    AddServer(Parse(words), services, at, setup);
+                case "-a" or "--add-server" when services.TryGetValue(line.Key, out (Line, List<Line> Servers) service):
+                    service.Servers.Add(line);
                     break;
-                case null or "-A" or "--add-service" or "-C" or "--clear" or "-Z" or "--zero":
+                case "-C" or "--clear":
+                    services.Clear();
+                    break;
+                case null or "-Z" or "--zero" or "-L" or "-l" or "-Ln" or "-ln" or "--list" or "-S" or "--save":
+                    break;
+                case ['-', ..] other:
+                    setup.Block(line.At, $"{other}: expected -A, or -a for a service above it, as ipvsadm -S -n writes; it was left out");
                     break;
                 case { } other:
-                    setup.Note(at, $"{other}: expected a line of ipvsadm -S -n, which begins with -A or -a; it was left out");
+                    setup.Note(line.At, $"{other}: expected a line of ipvsadm -S -n, which begins with -A or -a; it was left out");
                     break;
             }
         }
+
+        foreach ((Line service, List<Line> servers) in services.Values.OrderBy(known => known.Service.At.Number))
+            Add(service, servers, setup);
     }
 
     /// <summary>Returns the values of the options by their long names. An option without an argument has an empty value.</summary>
@@ -58,93 +79,70 @@ internal static class IpvsadmImport
         for (int i = 1; i < words.Length; i++)
         {
             string[] parts = words[i].StartsWith("--", StringComparison.Ordinal) ? words[i].Split('=', 2) : [words[i]];
-            string name = Options.GetValueOrDefault(parts[0], parts[0]);
-            bool hasArgument = Options.ContainsValue(name)
-                || (name is "-p" or "--persistent" && i + 1 < words.Length && words[i + 1][0] != '-');
-            values[name] = parts.Length > 1 ? parts[1] : hasArgument && i + 1 < words.Length ? words[++i] : "";
+            string name = Names.GetValueOrDefault(parts[0], parts[0]);
+            bool hasValue = !WithoutValue.Contains(name) && i + 1 < words.Length && words[i + 1][0] != '-';
+            values[name] = parts.Length > 1 ? parts[1] : hasValue ? words[++i] : "";
         }
 
         return values;
     }
 
-    private static (string Key, ImportedService Service)? Service(string[] words, SourceLine at, ImportedSetup setup)
+    private static void Add(Line line, List<Line> servers, ImportedSetup setup)
     {
-        Dictionary<string, string> values = Parse(words);
-        if (values.TryGetValue("--fwmark-service", out string? mark))
-        {
-            IpvsScheduling.NoteMark(mark, at, setup);
-            return null;
-        }
-
-        if (values.ContainsKey("--sctp-service"))
-        {
-            setup.Note(at, "SCTP: GaleLB balances TCP and UDP only; keep IPVS for this service");
-            return null;
-        }
-
-        Protocol protocol = values.ContainsKey("--udp-service") ? Protocol.Udp : Protocol.Tcp;
-        string key = KeyOf(values);
-        (string host, string portText) = ImportText.SplitPort(key[1..]);
-        if (!ImportText.TryAddress(host, out IPAddress? address))
-        {
-            setup.Note(at, $"{host} {ImportText.NoAddress}");
-            return null;
-        }
-
-        if (!ImportText.TryPort(portText, out ushort port))
-        {
-            IpvsScheduling.NotePort(at, setup);
-            return null;
-        }
-
-        ImportedService service = new(at, "", [address], port, port) { Protocol = protocol };
-        service = IpvsScheduling.Apply(service, values.GetValueOrDefault("--scheduler", "wlc"), at, setup);
-        if (values.ContainsKey("-p") || values.ContainsKey("--persistent"))
-        {
-            service = IpvsScheduling.Persist(service, values.GetValueOrDefault("--netmask"), at, setup);
-        }
-
-        return (key, service);
+        (string host, string portText) = ImportText.SplitPort(line["--udp-service"] ?? line["--tcp-service"] ?? "");
+        if (line["--fwmark-service"] is { } mark)
+            IpvsScheduling.NoteMark(mark, line.At, setup);
+        else if (line["--sctp-service"] is not null)
+            setup.Block(line.At, "SCTP: GaleLB balances TCP and UDP only; keep IPVS for this service");
+        else if (!ImportText.TryAddress(host, out IPAddress? address))
+            setup.Block(line.At, $"{host} {ImportText.NoAddress}");
+        else if (!ImportText.TryPort(portText, out ushort port))
+            IpvsScheduling.NotePort(line.At, setup);
+        else
+            setup.Add(Service(line, servers, setup).On(line.At, [address], port, port));
     }
 
-    private static void AddServer(Dictionary<string, string> values, Dictionary<string, int> services, SourceLine at, ImportedSetup setup)
+    private static ImportedService Service(Line line, List<Line> servers, ImportedSetup setup)
     {
-        if (!services.TryGetValue(KeyOf(values), out int index))
+        foreach (Line each in servers.Prepend(line))
         {
-            return; // Its service was reported.
+            foreach (string option in each.Values.Keys.Where(option => each[option] != "0"))
+                Options.Account(option, each.At, setup);
+            IpvsScheduling.NoteTunnel(each["--tun-type"] ?? "ipip", each.At, setup);
         }
 
-        (string host, string portText) = ImportText.SplitPort(values.GetValueOrDefault("--real-server", ""));
-        ImportText.TryPort(portText, out ushort port);
-        ForwardingMode forwarding = values.ContainsKey("-m") || values.ContainsKey("--masquerading") ? ForwardingMode.L4
-            : values.ContainsKey("-i") || values.ContainsKey("--ipip") ? ForwardingMode.L3 : ForwardingMode.L2;
-        ImportedService service = setup.Services[index];
-        if (service.Servers.Count > 0 && service.Forwarding != forwarding)
+        if (servers.Find(server => server.Forwarding != servers[0].Forwarding) is { } other)
+            IpvsScheduling.NoteMethods(other.At, setup);
+        bool isUdp = line["--udp-service"] is not null;
+        ServiceDefinition definition = ImportedService.Named("") with
         {
-            setup.Note(
-                at,
-                "servers of one service with different forwarding methods: GaleLB uses the method of the last one; add a service for each "
-                + "method");
-        }
-
-        if (values.GetValueOrDefault("--tun-type", "ipip") != "ipip")
-        {
-            setup.Note(
-                at,
-                $"tunnel type {values["--tun-type"]}: GaleLB uses IP in IP; the server needs an ipip tunnel or gale-node with mode = "
-                + "\"l3\"");
-        }
-
-        if (values.GetValueOrDefault("--u-threshold", "0") != "0")
-        {
-            setup.Note(at, "limit of connections: GaleLB has none; set it in the server program");
-        }
-
-        ImportedServer server = new(at, host, port, ImportText.Number(values.GetValueOrDefault("--weight")) ?? 1);
-        setup.Services[index] = service with { Forwarding = forwarding, Servers = [.. service.Servers, server] };
+            Protocol = isUdp ? Protocol.Udp : Protocol.Tcp,
+            Forwarding = servers.Count > 0 ? servers[0].Forwarding : ForwardingMode.L2,
+            IdleTimeoutMs = isUdp ? (long)IpvsScheduling.UdpTimeout.TotalMilliseconds : 0,
+        };
+        ImportedService service = IpvsScheduling.Apply(
+            new ImportedService(line.At, definition, [.. servers.Select(Server)]), line["--scheduler"] ?? "wlc",
+            (line["--sched-flags"] ?? "").Split(',').Any(flag => flag is "sh-port" or "mh-port" or "flag-2"), line.At, setup);
+        return line["--persistent"] is null or "0" ? service : IpvsScheduling.Persist(service, line["--netmask"], line.At, setup);
     }
 
-    /// <summary>Identifies a service by its protocol and address.</summary>
-    private static string KeyOf(Dictionary<string, string> values) =>
-        values.TryGetValue("--udp-service", out string? udp) ? "u" + udp : "t" + values.GetValueOrDefault("--tcp-service", "");
+    private static ImportedServer Server(Line line)
+    {
+        (string host, string port) = ImportText.SplitPort(line["--real-server"] ?? "");
+        return new(line.At, ImportText.Host(host), ImportText.Port(port), ImportText.Number(line["--weight"]) ?? 1)
+        {
+            MaxConnections = ImportText.Number(line["--u-threshold"]) ?? 0,
+        };
+    }
+
+    private sealed record Line(SourceLine At, Dictionary<string, string> Values)
+    {
+        public string? this[string option] => Values.GetValueOrDefault(option);
+
+        /// <summary>Identifies the service.</summary>
+        public string Key => $"{this["--tcp-service"]} {this["--udp-service"]} {this["--fwmark-service"]} {this["--sctp-service"]}";
+
+        public ForwardingMode Forwarding =>
+            this["--masquerading"] is not null ? ForwardingMode.L4 : this["--ipip"] is not null ? ForwardingMode.L3 : ForwardingMode.L2;
+    }
 }

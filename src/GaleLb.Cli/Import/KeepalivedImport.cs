@@ -7,150 +7,95 @@ using GaleLb.State.Services;
 namespace GaleLb.Cli.Import;
 
 /// <summary>Reads virtual servers and VRRP instances from keepalived.conf.</summary>
-internal sealed class KeepalivedImport(KeepalivedBlock root, ImportedSetup setup)
+internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
 {
     private const int RangeMax = ServiceDefinition.AddressesMax;
 
-    /// <summary>Settings of a virtual server that change what clients see, and what GaleLB has instead.</summary>
-    private static readonly Dictionary<string, string> Instead = new(StringComparer.Ordinal)
+    private readonly ILookup<string,
+        Statement> _groups = root.All("virtual_server_group").ToLookup(g => g.Words[^1], StringComparer.Ordinal);
+    private readonly Statement? _timeouts = root.Find("global_defs")?.Find("lvs_timeouts");
+
+    public static void Read(Statement root, ImportedSetup setup)
     {
-        ["ops"] = "GaleLB sends all packets of a UDP flow to one node",
-        ["persistence_engine"] = "GaleLB does not read SIP; a client stays with its node by hash = \"source\"",
-        ["quorum"] = "GaleLB keeps the last nodes with min_routable in [node_health]",
-        ["quorum_up"] = "GaleLB runs no scripts; follow galectl events",
-        ["quorum_down"] = "GaleLB runs no scripts; follow galectl events",
-        ["notify_up"] = "GaleLB runs no scripts; follow galectl events",
-        ["notify_down"] = "GaleLB runs no scripts; follow galectl events",
-        ["uthreshold"] = "GaleLB does not limit connections; set the limit in the server program",
-    };
-
-    public static void Read(string file, string[] lines, ImportedSetup setup) =>
-        new KeepalivedImport(KeepalivedReader.Read(file, lines, setup), setup).Read();
-
-    private void Read()
-    {
-        foreach (KeepalivedBlock server in root.Children.Where(block => block.Keyword == "virtual_server"))
-        {
-            AddServices(server);
-        }
-
-        foreach (KeepalivedBlock instance in root.Children.Where(block => block.Keyword == "vrrp_instance"))
-        {
-            ReadInstance(instance);
-        }
-
-        if (root.Children.Find(block => block.Keyword == "global_defs")?.Find("notification_email") is { } mail)
-        {
-            setup.Note(
-                mail.At, "notification_email: GaleLB sends no mail; use the alert rules for Prometheus in /usr/share/gale-lb/monitoring");
-        }
+        KeepalivedImport import = new(root, setup);
+        root.Account(KeepalivedVocabulary.Top, setup);
+        foreach (Statement global in root.All("global_defs"))
+            global.Account(KeepalivedVocabulary.Global, setup);
+        foreach (Statement server in root.All("virtual_server"))
+            import.AddServices(server);
+        foreach (Statement instance in root.All("vrrp_instance"))
+            import.ReadInstance(instance);
     }
 
-    private void ReadInstance(KeepalivedBlock instance)
+    private void ReadInstance(Statement instance)
     {
-        string? device = instance.Value("interface");
-        setup.PublicInterface ??= device;
-        if (device is not null && device != setup.PublicInterface)
+        instance.Account(KeepalivedVocabulary.Instance, setup);
+        if (setup.Replicas.Count == 0)
         {
-            setup.Note(
-                instance.At,
-                $"interface {device}: GaleLB has one public interface, and the first instance uses {setup.PublicInterface}; use a second "
-                + "cluster");
+            IEnumerable<string> peers = (instance.Find("unicast_peer")?.Children ?? []).Select(peer => peer.Keyword);
+            setup.Replicas.AddRange(peers.Prepend(instance.Value("unicast_src_ip") ?? "")
+                .Select(text => ImportText.TryAddress(text, out IPAddress? address) ? address : null).OfType<IPAddress>().Distinct());
         }
 
-        if (setup.Replicas.Count == 0 && ImportText.TryAddress(instance.Value("unicast_src_ip") ?? "", out IPAddress? self))
-        {
-            setup.Replicas.Add(self);
-            foreach (KeepalivedBlock peer in instance.Find("unicast_peer")?.Children ?? [])
-            {
-                if (ImportText.TryAddress(peer.Keyword, out IPAddress? address) && !setup.Replicas.Contains(address))
-                {
-                    setup.Replicas.Add(address);
-                }
-            }
-        }
-
-        HashSet<IPAddress> served = [.. setup.Services.SelectMany(service => service.Addresses)];
-        foreach (KeepalivedBlock moving in instance.Children.Where(
-            c => c.Keyword is "virtual_ipaddress" or "virtual_ipaddress_excluded").SelectMany(c => c.Children))
+        foreach (Statement moving in instance.All("virtual_ipaddress").Concat(instance.All("virtual_ipaddress_excluded"))
+            .SelectMany(list => list.Children))
         {
             if (!ImportText.TryAddress(moving.Keyword, out IPAddress? address))
             {
-                setup.Note(moving.At, $"{moving.Keyword} {ImportText.NoAddress}");
+                setup.Block(moving.At, $"{moving.Keyword} {ImportText.NoAddress}");
+                continue;
             }
-            else if (!served.Contains(address))
-            {
-                setup.Note(
-                    moving.At,
-                    $"{address} has no virtual_server: GaleLB only moves addresses of services; add a service for it, or keep keepalived "
-                    + "for this address");
-            }
-        }
 
-        foreach (KeepalivedBlock other in instance.Children)
-        {
-            if (other.Keyword.StartsWith("notify", StringComparison.Ordinal))
-            {
-                setup.Note(
-                    other.At, $"{other.Keyword}: GaleLB runs no scripts; follow galectl events or the metric galelb_service_address_held");
-            }
-            else if (other.Keyword is "virtual_routes" or "virtual_rules")
-            {
-                setup.Note(other.At, $"{other.Keyword}: GaleLB moves no routes; set them on all replicas");
-            }
+            setup.MovingAddresses.Add((address, moving.At));
+            if (moving.Words.SkipWhile(word => word != "dev").ElementAtOrDefault(1) is { } device)
+                UseInterface(device, moving.At);
+            else if (instance.Find("interface") is { Words: [_, string name, ..] } line)
+                UseInterface(name, line.At);
         }
     }
 
-    private void AddServices(KeepalivedBlock server)
+    private void UseInterface(string name, SourceLine at)
     {
-        IEnumerable<KeepalivedBlock> entries = [new KeepalivedBlock(server.At, [.. server.Words.Skip(1)])];
+        if (name.Length > 15 || name is "" or "." or ".." || !name.All(c => c is > ' ' and < '\x7F' and not ('/' or ':' or '$')))
+            setup.Block(at, $"interface {name}: expected the name of an interface, such as eth0; set it in the result");
+        else if ((setup.PublicInterface ??= name) != name)
+            setup.Block(at, $"interface {name}: GaleLB has one public interface, here {setup.PublicInterface}; use a second cluster");
+    }
+
+    private void AddServices(Statement server)
+    {
+        IEnumerable<Statement> entries = [new Statement(server.At, server.Words[1..])];
         if (server.Words is [_, "group", var group, ..])
         {
-            KeepalivedBlock? found = root.Children.Find(
-                b => b.Keyword == "virtual_server_group" && b.Words.Count > 1 && b.Words[1] == group);
-            entries = found?.Children ?? [];
-            if (found is null)
-            {
-                setup.Note(server.At, $"there is no virtual_server_group {group}; it was left out");
-            }
+            entries = _groups[group].FirstOrDefault()?.Children ?? [];
+            if (!entries.Any())
+                setup.Block(server.At, $"there is no virtual_server_group {group} with addresses; it was left out");
         }
 
-        List<(IPAddress Address, ushort Port, SourceLine At)> fronts = [.. entries.SelectMany(Fronts)];
-        if (fronts.Count > 0 && Prototype(server) is { } prototype)
-        {
-            // An address belongs to one IP version, and so do its servers.
-            setup.Services.AddRange(fronts.GroupBy(f => (f.Port, f.Address.AddressFamily)).Select(same =>
-                prototype with
-                {
-                    At = same.First().At,
-                    Addresses = [.. same.Select(f => f.Address).Distinct()],
-                    FirstPort = same.Key.Port,
-                    LastPort = same.Key.Port,
-                }));
-        }
+        List<(IPAddress Address, ushort Port, SourceLine At)> fronts =
+            [.. entries.SelectMany(Fronts).Take(ForwardingTable.AddressesMax + 1)];
+        if (fronts.Count > ForwardingTable.AddressesMax)
+            throw new UsageException($"{server.At}: has more than {ForwardingTable.AddressesMax} addresses and ports, a cluster's limit");
+        if (fronts.Count == 0 || Service(server) is not { } service)
+            return;
+        // An address belongs to one IP version, and so do its servers.
+        foreach (var same in fronts.GroupBy(front => (front.Port, front.Address.AddressFamily)))
+            setup.Add(service.On(same.First().At, same.Select(front => front.Address), same.Key.Port, same.Key.Port));
     }
 
-    private IEnumerable<(IPAddress Address, ushort Port, SourceLine At)> Fronts(KeepalivedBlock entry)
+    private IEnumerable<(IPAddress Address, ushort Port, SourceLine At)> Fronts(Statement entry)
     {
-        if (entry.Words is ["fwmark", var mark, ..])
-        {
-            IpvsScheduling.NoteMark(mark, entry.At, setup);
-            return [];
-        }
-
-        if (entry.Words.Count < 2 || !ImportText.TryPort(entry.Words[1], out ushort port))
-        {
-            IpvsScheduling.NotePort(entry.At, setup);
-            return [];
-        }
-
+        ushort port = ImportText.Port(entry.Words.ElementAtOrDefault(1));
         List<IPAddress> addresses = Range(entry.Keyword);
-        if (addresses.Count == 0)
-        {
-            setup.Note(entry.At, $"{entry.Keyword} is not an IP address or a range of at most {RangeMax}; it was left out");
-        }
-
-        return addresses.Select(address => (address, port, entry.At));
+        if (entry.Words is ["fwmark", var mark, ..])
+            IpvsScheduling.NoteMark(mark, entry.At, setup);
+        else if (port == 0)
+            IpvsScheduling.NotePort(entry.At, setup);
+        else if (addresses.Count == 0)
+            setup.Block(entry.At, $"{entry.Keyword} is not an IP address or a range of at most {RangeMax}; it was left out");
+        else
+            return addresses.Select(address => (address, port, entry.At));
+        return [];
     }
 
     /// <summary>Expands 192.0.2.1-10 and ae00::2-9, whose last part counts in the notation of the address.</summary>
@@ -189,114 +134,85 @@ internal sealed class KeepalivedImport(KeepalivedBlock root, ImportedSetup setup
     }
 
     /// <summary>Returns the service without its address; null if GaleLB cannot balance it.</summary>
-    private ImportedService? Prototype(KeepalivedBlock server)
+    private ImportedService? Service(Statement server)
     {
-        Protocol? protocol = (server.Value("protocol") ?? "TCP")
-            .ToUpperInvariant() switch
-        { "TCP" => Protocol.Tcp, "UDP" => Protocol.Udp, _ => null };
-        if (protocol is null)
+        Statement own = server.Without("real_server");
+        string protocol = own.Value("protocol")?.ToLowerInvariant() ?? "tcp";
+        if (protocol is not ("tcp" or "udp"))
         {
-            setup.Note(
-                server.Find("protocol")!.At,
-                $"protocol {server.Value("protocol")}: GaleLB balances TCP and UDP only; keep keepalived for this service");
+            setup.Block(own.Find("protocol")!.At, $"protocol {own.Value("protocol")}: GaleLB balances only TCP and UDP; it was left out");
             return null;
         }
 
-        ForwardingMode forwarding = (server.Value("lb_kind", "lvs_method") ?? "NAT").ToUpperInvariant() switch
+        server.Account(KeepalivedVocabulary.VirtualServer, setup);
+        ForwardingMode forwarding = Method(own.Find("lb_kind", "lvs_method")) ?? ForwardingMode.L4;
+        Statement[] reals = [.. server.All("real_server")];
+        // All servers can have a method that the virtual server does not name.
+        forwarding = Method(reals.FirstOrDefault()?.Find("lvs_method")) ?? forwarding;
+        TimeSpan? idle = ImportText.Time(_timeouts?.Words.SkipWhile(word => word != protocol).ElementAtOrDefault(1), "s")
+            ?? (protocol == "udp" ? IpvsScheduling.UdpTimeout : null);
+        ServiceDefinition definition = ImportedService.Named("") with
+        {
+            Protocol = protocol == "udp" ? Protocol.Udp : Protocol.Tcp,
+            Forwarding = forwarding,
+            FlowGraceMs = KeepsConnections(own, reals) ? ServiceDefinition.Forever : 0,
+            IdleTimeoutMs = idle > TimeSpan.Zero ? ImportText.IdleTimeout(idle, (_timeouts ?? server).At, setup) : 0,
+        };
+        List<ImportedServer> servers = [.. reals.Select(real => Server(real, own, forwarding))];
+        if (own.Find("sorry_server") is { Words: [_, string host, ..] } sorry)
+        {
+            servers.Add(new(sorry.At, ImportText.Host(host), ImportText.Port(sorry.Words.ElementAtOrDefault(2))) { IsBackup = true });
+            if (own.Find("sorry_server_lvs_method") is { } method && Method(method) != forwarding)
+                IpvsScheduling.NoteMethods(method.At, setup);
+        }
+
+        Statement? scheduler = own.Find("lb_algo", "lvs_sched");
+        ImportedService service = IpvsScheduling.Apply(
+            new ImportedService(server.At, definition, servers), scheduler?.Words.ElementAtOrDefault(1) ?? "wlc",
+            own.Find("sh-port", "mh-port", "flag-2") is not null, (scheduler ?? server).At, setup);
+        return own.Find("persistence_timeout") is { Words: not [_, "0"] } persistence
+            ? IpvsScheduling.Persist(service, own.Value("persistence_granularity"), persistence.At, setup)
+            : service;
+    }
+
+    private ForwardingMode? Method(Statement? line)
+    {
+        if (line is { Words: [_, _, "type", string type, ..] })
+            IpvsScheduling.NoteTunnel(type, line.At, setup);
+        ForwardingMode? mode = line?.Words.ElementAtOrDefault(1)?.ToUpperInvariant() switch
         {
             "DR" => ForwardingMode.L2,
             "TUN" => ForwardingMode.L3,
-            _ => ForwardingMode.L4,
+            "NAT" or "FNAT" or "FULLNAT" => ForwardingMode.L4,
+            _ => null,
         };
-        ImportedService service = new(server.At, "", [], 0, 0) { Protocol = protocol.Value, Forwarding = forwarding };
-        if (server.Find("lb_algo", "lvs_sched") is { Words.Count: > 1 } scheduler)
-        {
-            service = IpvsScheduling.Apply(service, scheduler.Words[1], scheduler.At, setup);
-        }
-
-        if (server.Find("persistence_timeout") is { } persistence && persistence.Words.ElementAtOrDefault(1) != "0")
-        {
-            service = IpvsScheduling.Persist(service, server.Value("persistence_granularity"), persistence.At, setup);
-        }
-
-        NoteOthers(server);
-        List<ImportedServer> servers = [.. server.Children.Where(c => c.Keyword == "real_server").Select(real => Server(real, server))];
-        if (server.Find("sorry_server") is { Words.Count: > 1 } sorry)
-        {
-            servers.Add(new ImportedServer(sorry.At, sorry.Words[1], PortOf(sorry), 1) { IsBackup = true });
-        }
-
-        return service with { Servers = servers };
+        if (line is not null && mode is null)
+            setup.Block(line.At, $"{string.Join(' ', line.Words)}: expected NAT, DR or TUN; the service uses NAT");
+        return mode;
     }
 
-    private void NoteOthers(KeepalivedBlock block)
+    /// <summary>keepalived removes a failed server from IPVS, which ends its connections, unless it only sets the weight to 0.</summary>
+    private bool KeepsConnections(Statement own, Statement[] reals)
     {
-        foreach (KeepalivedBlock child in block.Children)
-        {
-            if (Instead.TryGetValue(child.Keyword, out string? instead))
-            {
-                setup.Note(child.At, $"{child.Keyword}: {instead}");
-            }
-        }
+        if (Array.Find(reals, real => Inhibits(real) != Inhibits(reals[0])) is { } other)
+            setup.Note(other.At, "inhibit_on_failure: the servers differ in it; a service has one setting, here that of the first server");
+        return reals.Length > 0 && Inhibits(reals[0]);
+
+        bool Inhibits(Statement real) =>
+            (real.Find("inhibit_on_failure") ?? own.Find("inhibit_on_failure")) is { Words: not [_, "false" or "off" or "no"] };
     }
 
-    private ImportedServer Server(KeepalivedBlock real, KeepalivedBlock server)
+    private ImportedServer Server(Statement real, Statement own, ForwardingMode forwarding)
     {
-        NoteOthers(real);
+        real.Account(KeepalivedVocabulary.RealServer, setup);
+        if ((Method(real.Find("lvs_method") ?? own.Find("lb_kind", "lvs_method")) ?? ForwardingMode.L4) != forwarding)
+            IpvsScheduling.NoteMethods(real.At, setup);
         return new ImportedServer(
-            real.At, real.Words.ElementAtOrDefault(1) ?? "", PortOf(real), ImportText.Number(real.Value("weight")) ?? 1,
-            Check: Check(real, server));
-    }
-
-    private static ushort PortOf(KeepalivedBlock server) =>
-        ImportText.TryPort(server.Words.ElementAtOrDefault(2) ?? "", out ushort port) ? port : (ushort)0;
-
-    private ImportedCheck? Check(KeepalivedBlock real, KeepalivedBlock server)
-    {
-        List<KeepalivedBlock> checks = real.Children.FindAll(
-            c => c.Keyword.EndsWith("_CHECK", StringComparison.Ordinal) || c.Keyword is "HTTP_GET" or "SSL_GET");
-        if (checks.Count == 0)
+            real.At, ImportText.Host(real.Words.ElementAtOrDefault(1) ?? ""), ImportText.Port(real.Words.ElementAtOrDefault(2)),
+            ImportText.Number(real.Value("weight")) ?? 1)
         {
-            return null;
-        }
-
-        KeepalivedBlock check = checks[0];
-        if (checks.Count > 1)
-        {
-            setup.Note(
-                checks[1].At,
-                $"{checks[1].Keyword}: a service has one check, here the first; to combine several, run them by a script of gale-node "
-                + "(exec)");
-        }
-
-        int? retries = ImportText.Number(check.Value("retry", "nb_get_retry") ?? real.Value("retry") ?? server.Value("retry"));
-        ImportedCheck imported = new(ImportText.TryPort(check.Value("connect_port") ?? "", out ushort port) ? port : null)
-        {
-            Interval = ImportText.Seconds(check.Value("delay_loop") ?? real.Value("delay_loop") ?? server.Value("delay_loop")),
-            Timeout = ImportText.Seconds(
-                check.Value("connect_timeout", "misc_timeout") ?? real.Value("connect_timeout") ?? server.Value("connect_timeout")),
-            Fall = retries + 1,
+            Check = new KeepalivedChecks(real, own, setup).Read(),
+            MaxConnections = ImportText.Number(real.Value("uthreshold")) ?? 0,
         };
-        switch (check.Keyword)
-        {
-            case "TCP_CHECK":
-                return imported;
-            case "HTTP_GET" or "SSL_GET":
-                KeepalivedBlock url = check.Find("url") ?? check;
-                if (url.Find("digest", "regex") is { } content)
-                {
-                    setup.Note(
-                        content.At,
-                        $"{content.Keyword}: GaleLB checks the status of the response, not its content; for that, run a script by "
-                        + "gale-node (exec)");
-                }
-
-                return imported with { Path = url.Value("path") ?? "/", IsTls = check.Keyword == "SSL_GET" };
-            default:
-                setup.Note(
-                    check.At,
-                    $"{check.Keyword}: GaleLB opens a TCP connection instead; to run a program, install gale-node on the server (exec)");
-                return imported;
-        }
     }
 }

@@ -3,22 +3,22 @@ using System.Text;
 namespace GaleLb.Cli.Import;
 
 /// <summary>Splits keepalived.conf and the files that it includes into statements and blocks.</summary>
-internal sealed class KeepalivedReader(ImportedSetup setup)
+internal sealed class KeepalivedReader(ImportSource source, ImportedSetup setup)
 {
-    private const int DepthMax = 16;
+    private const int DepthMax = 16, ExpandedMax = 4 * 1024 * 1024;
 
     private readonly Dictionary<string, string> _definitions = new(StringComparer.Ordinal);
-    private readonly Stack<KeepalivedBlock> _open = new([new KeepalivedBlock(default, [])]);
-    private int _depth;
+    private readonly Stack<Statement> _open = new([new Statement(default, [])]);
+    private int _expanded;
 
     /// <summary>Returns a block with all statements outside of braces.</summary>
-    public static KeepalivedBlock Read(string file, string[] lines, ImportedSetup setup)
+    public static Statement Read(string file, string[] lines, ImportSource source, ImportedSetup setup)
     {
-        KeepalivedReader reader = new(setup);
+        KeepalivedReader reader = new(source, setup);
         reader.ReadFile(file, lines);
         while (reader._open.Count > 1)
         {
-            setup.Note(reader._open.Pop().At, "this block is not closed; expected }");
+            setup.Block(reader._open.Pop().At, "this block is not closed; expected }");
         }
 
         return reader._open.Pop();
@@ -32,7 +32,7 @@ internal sealed class KeepalivedReader(ImportedSetup setup)
             List<string> words = Split(lines[i]);
             if (words is [['@', ..] condition, ..])
             {
-                setup.Note(
+                setup.Block(
                     at, $"{condition}: a line with a condition was left out; remove the condition if the line applies, and import again");
             }
             else if (words is [['$', ..] definition, ..] && definition.IndexOf('=', StringComparison.Ordinal) is > 0 and int equals)
@@ -41,11 +41,11 @@ internal sealed class KeepalivedReader(ImportedSetup setup)
             }
             else if (words is ["include" or "includer" or "includem" or "includew" or "includeb" or "includea", var pattern, ..])
             {
-                Include(pattern, at);
+                Include(Expand(pattern, at, depth: 0), at);
             }
             else
             {
-                Add(words.ConvertAll(Expand), at);
+                Add([.. words.SelectMany(word => Expand(word, at, depth: 0) is var text && text != word ? Split(text) : [word])], at);
             }
         }
     }
@@ -61,17 +61,17 @@ internal sealed class KeepalivedReader(ImportedSetup setup)
                 continue;
             }
 
-            List<KeepalivedBlock> siblings = _open.Peek().Children;
+            List<Statement> siblings = _open.Peek().Children;
             if (i > start)
             {
-                siblings.Add(new KeepalivedBlock(at, words[start..i]));
+                siblings.Add(new Statement(at, [.. words[start..i]]));
             }
 
             start = i + 1;
             if (end == "{")
             {
                 // The brace can be on the line after the statement.
-                _open.Push(siblings.Count > 0 ? siblings[^1] : new KeepalivedBlock(at, []));
+                _open.Push(siblings.Count > 0 ? siblings[^1] : new Statement(at, []));
             }
             else if (end == "}" && _open.Count > 1)
             {
@@ -82,45 +82,24 @@ internal sealed class KeepalivedReader(ImportedSetup setup)
 
     private void Include(string pattern, SourceLine at)
     {
-        string path = Path.Combine(Path.GetDirectoryName(at.File) ?? "", pattern);
-        string directory = Path.GetDirectoryName(path) is { Length: > 0 } parent ? parent : ".";
-        string[] files = Directory.Exists(directory) ? Directory.GetFiles(directory, Path.GetFileName(path)) : [];
-        if (files.Length == 0 || _depth == DepthMax)
-        {
-            setup.Note(at, files.Length == 0
-                ? $"include {pattern}: there is no such file; copy it to that place and import again"
-                : $"include {pattern}: more than {DepthMax} files include each other; it was left out");
-            return;
-        }
-
-        _depth++;
-        foreach (string file in files.Order(StringComparer.Ordinal))
-        {
-            try
-            {
-                ReadFile(
-                    Path.GetRelativePath(".", file) is var relative && !relative.StartsWith("..", StringComparison.Ordinal)
-                        ? relative
-                        : file, ImportSource.ReadLines(file));
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                setup.Note(at, $"include {file}: {e.Message}");
-            }
-        }
-
-        _depth--;
+        Action<SourceLine, string> report = pattern.Contains('*', StringComparison.Ordinal) ? setup.Note : setup.Block;
+        if (!source.Include(pattern, Path.GetDirectoryName(at.File) ?? "", at, ReadFile))
+            report(at, $"include {pattern}: there is no such file, so its content is missing; copy it to that place and import again");
     }
 
-    private string Expand(string word)
+    /// <summary>Replaces <c>${NAME}</c>, and <c>$NAME</c> as a whole word, with their definitions.</summary>
+    /// <exception cref="UsageException">The definitions have no end, or stand for too much text.</exception>
+    private string Expand(string word, SourceLine at, int depth)
     {
-        foreach ((string name, string value) in _definitions)
-        {
-            word = word.Replace($"${{{name}}}", value, StringComparison.Ordinal);
-            word = word == $"${name}" ? value : word;
-        }
-
-        return word;
+        if (depth > DepthMax || (depth > 0 && (_expanded += word.Length + 1) > ExpandedMax))
+            throw new UsageException($"{at}: expected definitions at most {DepthMax} deep, and at most 4 MiB of text from them");
+        if (word is ['$', .. string whole] && _definitions.TryGetValue(whole, out string? text))
+            return Expand(text, at, depth + 1);
+        return !word.Contains("${", StringComparison.Ordinal) ? word : string.Concat(word.Split("${").Select((part, i) =>
+            i == 0 ? part
+            : part.Split('}', 2) is [string name, string rest] && _definitions.TryGetValue(name, out string? value)
+                ? Expand(value, at, depth + 1) + rest
+                : "${" + part));
     }
 
     /// <summary>Splits a line at blanks and braces outside of quotation marks, and removes the comment.</summary>

@@ -1,161 +1,159 @@
+using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using GaleLb.Configuration;
-using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
-using GaleLb.State.Forwarding;
+using GaleLb.State.Settings;
 
 namespace GaleLb.Cli.Import;
 
 /// <summary>Writes lb.toml for imported services and their servers.</summary>
-internal sealed class LbTomlWriter(string source, ImportedSetup setup)
+internal static class LbTomlWriter
 {
-    private const int ReplicasMin = 3;
+    private const int ReplicasMin = 3, NetworksMax = 32, AttemptsMax = 4, NotesMax = 100;
 
-    private const ushort Quic = 443;
-
-    /// <summary>Returns a file that gale-lb accepts. Services and servers that it does not accept are left out and noted.</summary>
-    public string Write()
+    /// <summary>
+    /// Returns a file that gale-lb accepts; null if there is no service. Services and servers that it rejects are left out and noted.
+    /// </summary>
+    /// <exception cref="UsageException">gale-lb rejects the file for another reason, such as its size.</exception>
+    public static string? Write(string[] files, ImportedSetup setup)
     {
         ServiceNames.Assign(setup.Services);
-        NoteRanges();
-        while (true)
+        ServiceConversion.AssignMovingAddresses(setup);
+        for (int attempt = 1; setup.Services.Count > 0; attempt++)
         {
-            string text = WriteServices();
-            ConfigurationResult<LoadBalancerOptions> result = ConfigurationFile.ReadLoadBalancer("lb.toml", Encoding.UTF8.GetBytes(text));
-            if (result.Options is not null)
+            ImportedNodes nodes = new(setup);
+            ClusterSettings settings = new(new(), [.. setup.Services.Select(service => ServiceConversion.Of(service, nodes, setup))])
             {
-                return text;
-            }
-
-            if (Find("services") is { Detail: { } why, Index: int service })
-            {
-                setup.Note(setup.Services[service].At, $"the service {setup.Services[service].Name} was left out: {why}");
-                setup.Services.RemoveAt(service);
-            }
-            else if (Find("nodes") is { Detail: { } reason, Index: int node })
-            {
-                ImportedServer server = ImportedNode.Of(setup).Where(n => n.HasPlace).ElementAt(node).First;
-                setup.Note(server.At, $"the server {server.Host} was left out: {reason}");
-                setup.RemoveServer(server.Host);
-            }
-            else
-            {
-                throw new InvalidOperationException($"galectl import wrote an invalid file: {result.Errors[0]}");
-            }
-
-            (string? Detail, int Index) Find(string section) =>
-                result.Errors.FirstOrDefault(e => e.Key.StartsWith($"{section}[", StringComparison.Ordinal)) is { } error
-                    ? (error.Detail, int.Parse(
-                        error.Key.AsSpan(section.Length + 1, error.Key.IndexOf(']', StringComparison.Ordinal) - section.Length - 1)))
-                    : default;
+                Nodes = [.. nodes.Defined.Select(node => node.Definition)],
+                Sources = [.. nodes.Sources.Select(node => node.Source)],
+            };
+            string text = $"{OwnSections(settings, setup)}\n{SettingsWriter.WriteDefinitions(settings)}";
+            ConfigurationMessage[] errors = [.. ConfigurationFile.ReadLoadBalancer("lb.toml", Encoding.UTF8.GetBytes(text)).Errors];
+            if (errors.Length == 0)
+                return Head(files, settings, setup) + text;
+            if (attempt == AttemptsMax || !LeaveOut(errors, nodes, setup))
+                throw new UsageException($"{files[0]}: gale-lb would reject the result: {errors[0].Key}: {errors[0].Detail}");
         }
+
+        return null;
     }
 
-    private ushort NodePort => FreePort(7070);
-
-    private ushort ApiPort => FreePort(5555);
-
-    private ushort ReplicaPort => FreePort(9090);
-
-    /// <summary>Returns the port, or the next one that no service uses.</summary>
-    private ushort FreePort(ushort wanted)
+    /// <summary>Returns false if no error concerns a service or a server.</summary>
+    private static bool LeaveOut(ConfigurationMessage[] errors, ImportedNodes nodes, ImportedSetup setup)
     {
-        ushort port = wanted;
-        while (port < ushort.MaxValue && setup.Services.Exists(service => service.FirstPort <= port && service.LastPort >= port))
+        (int Index, string Why)[] services = Of("services["), servers = services.Length > 0 ? [] : Of("nodes[");
+        foreach ((int index, string why) in services.OrderByDescending(error => error.Index))
         {
-            port++;
+            setup.Block(setup.Services[index].At, $"the service {setup.Services[index].Definition.Name} was left out: {why}");
+            setup.Services.RemoveAt(index);
         }
 
-        return port;
+        ImportedNode[] written = [.. nodes.Defined, .. nodes.Sources];
+        HashSet<ImportedServer> rejected = new(ReferenceEqualityComparer.Instance);
+        foreach ((int index, string why) in servers)
+        {
+            ImportedServer server = written[index].First;
+            Action<SourceLine, string> report = written[index].Servers.All(role => role.IsBackup) ? setup.Note : setup.Block;
+            report(server.At, $"the server {server.Host} was left out: {why}");
+            rejected.UnionWith(written[index].Servers);
+        }
+
+        for (int i = 0; i < setup.Services.Count; i++)
+            setup.Services[i] = setup.Services[i] with { Servers = [.. setup.Services[i].Servers.Where(s => !rejected.Contains(s))] };
+        return services.Length + servers.Length > 0;
+
+        (int Index, string Why)[] Of(string section) =>
+        [
+            .. errors.Where(error => error.Key.StartsWith(section, StringComparison.Ordinal))
+                .Select(error => (Index: int.Parse(error.Key.Split('[', ']')[1], CultureInfo.InvariantCulture), error.Detail))
+                .DistinctBy(error => error.Index),
+        ];
+    }
+
+    private static string Head(string[] files, ClusterSettings settings, ImportedSetup setup)
+    {
+        List<string> lines =
+        [
+            $"Converted from {string.Join(" and ", files.Select(file => ServiceNames.Clean(Path.GetFileName(file))))}.",
+            "Before you use this file, set both interfaces and the addresses of the replicas.",
+        ];
+        if (!settings.Sources.IsEmpty)
+            lines.Add("If servers are behind a router, list the networks of all servers in allowed_nodes of [security].");
+        if (setup.Notes.Where(note => note.IsBlocking).Take(NotesMax).ToArray() is { Length: > 0 } blocking)
+        {
+            lines.AddRange(["", "NOT USABLE AS IT IS. Resolve these notes first:"]);
+            lines.AddRange(
+                blocking.Select(note => $"  {TomlLine.Text($"{Path.GetFileName(note.At.File)}:{note.At.Number}: {note.Text}")}"));
+        }
+
+        return string.Concat(lines.Select(line => $"# {line}".TrimEnd() + "\n")) + "\n";
+    }
+
+    private static string OwnSections(ClusterSettings settings, ImportedSetup setup)
+    {
+        string link = TomlLine.Text(setup.PublicInterface ?? "eth0");
+        string failover = settings.Services.Any(service => !service.Addresses.IsEmpty)
+            ? "# The replicas answer for the addresses of the services. No machine may have them as its own.\nfailover = \"arp\"\n" : "";
+        string security = settings.Sources.IsEmpty && !settings.Nodes.IsEmpty
+            ? $"\n[security]\nallowed_nodes = {TomlLine.List(Networks(settings))}\n" : "";
+        return $"""
+            [private_interface]
+            node_port = {FreePort(7070)}
+            api_port = {FreePort(5555)}
+            load_balancer_port = {FreePort(9090)}
+            net_interface_private = {link}
+
+            [public_interface]
+            net_interface_public = {link}
+            {failover}
+            [load_balancer_quorum]
+            addresses = {TomlLine.Endpoints(Replicas(settings, setup), FreePort(9090))}
+            {security}
+            # As in the original, any number of servers can fail at once, and each returns as soon as it passes its check.
+            [node_health]
+            max_eject_share = 1.0
+            black_list_after_fails = -1
+
+            """;
+
+        ushort FreePort(ushort port)
+        {
+            while (port < ushort.MaxValue && settings.Services.Any(service => service.Port <= port && service.LastPort >= port))
+                port++;
+            return port;
+        }
     }
 
     /// <summary>The addresses from the file, and addresses for documentation in place of missing ones.</summary>
-    private IPAddress[] Replicas
+    private static IPAddress[] Replicas(ClusterSettings settings, ImportedSetup setup)
     {
-        get
-        {
-            HashSet<IPAddress> services = [.. setup.Services.SelectMany(service => service.Addresses)];
-            IPAddress[] known = [.. setup.Replicas.Where(address => !services.Contains(address))];
-            IEnumerable<IPAddress> examples = Enumerable.Range(1, 254).Select(i => new IPAddress([192, 0, 2, (byte)i]))
-                .Where(a => !services.Contains(a) && !known.Contains(a));
-            return [.. known, .. examples.Take(Math.Max(0, ReplicasMin - known.Length))];
-        }
+        HashSet<IPAddress> services = [.. settings.Services.SelectMany(service => service.Addresses)];
+        IPAddress[] known = [.. setup.Replicas.Where(address => !services.Contains(address))];
+        HashSet<IPAddress> taken = [.. services, .. known, .. settings.Nodes.Select(node => node.Address)];
+        IEnumerable<IPAddress> examples = Enumerable.Range(1, 254)
+            .Select(
+                i => IPAddress.Parse(known is [{ AddressFamily: AddressFamily.InterNetworkV6 }, ..] ? $"2001:db8::{i}" : $"192.0.2.{i}"));
+        return [.. known, .. examples.Where(address => !taken.Contains(address)).Take(Math.Max(0, ReplicasMin - known.Length))];
     }
 
-    private string WriteServices()
+    /// <summary>Returns networks around the servers, which may be behind a router: /24 and /64, or wider if these are too many.</summary>
+    private static string[] Networks(ClusterSettings settings)
     {
-        string publicInterface = setup.PublicInterface ?? "eth0";
-        StringBuilder text = new();
-        text.Append(
-            $"""
-            # Converted from {ServiceNames.Clean(Path.GetFileName(source))}.
-            # Before you use this file, set both interfaces and the addresses of the replicas.
-
-            [private_interface]
-            node_port = {NodePort}
-            api_port = {ApiPort}
-            load_balancer_port = {ReplicaPort}
-            net_interface_private = {TomlLine.Text(publicInterface)}
-
-            [public_interface]
-            net_interface_public = {TomlLine.Text(publicInterface)}
-            {(setup.Services.Exists(service => service.Addresses.Count > 0) ? "failover = \"arp\"\n" : "")}
-            [load_balancer_quorum]
-            addresses = {TomlLine.Endpoints(Replicas, ReplicaPort)}
-
-            """);
-        List<ImportedNode> nodes = ImportedNode.Of(setup);
-        foreach (ImportedService service in setup.Services)
+        for (int wider = 0; ; wider++)
         {
-            List<string> backups = [.. nodes.Where(node => node.IsBackupOf(service)).Select(node => node.Names)];
-            text.Append($"\n[[services]]\nname = {TomlLine.Text(service.Name)}\n");
-            text.Append(service.Addresses.Count > 0 ? $"addresses = {TomlLine.Addresses(service.Addresses)}\n" : "");
-            text.Append(
-                service.FirstPort == service.LastPort
-                    ? $"port = {service.FirstPort}\n"
-                    : $"port = \"{service.FirstPort}-{service.LastPort}\"\n");
-            text.Append(service.Protocol == Protocol.Udp ? "protocol = \"udp\"\n" : "");
-            text.Append(
-                service.Forwarding == ForwardingMode.L4 ? "" : $"forwarding = \"{service.Forwarding.ToString().ToLowerInvariant()}\"\n");
-            text.Append(service.IsByLoad ? "scheduler = \"least_load\"\n" : "");
-            text.Append(service.IsHashedBySource || service is { Protocol: Protocol.Udp, FirstPort: Quic } ? "hash = \"source\"\n" : "");
-            text.Append(
-                service.Forwarding == ForwardingMode.L4 && ImportedNode.TargetPort(service) is { } target
-                    ? $"target_port = {target}\n"
-                    : "");
-            text.Append(service.ProxyProtocol ? "proxy_protocol = true\n" : "");
-            text.Append(backups.Count > 0 ? $"backup_nodes = {TomlLine.List(backups)}\n" : "");
-            text.Append(SlowStart(service) is { } start ? $"slow_start = \"{DurationText.Format(start)}\"\n" : "");
-            text.Append(
-                ImportedServiceCheck.Write(service, setup) is { Count: > 0 } check ? $"check = {{ {string.Join(", ", check)} }}\n" : "");
+            string[] networks = [.. settings.Nodes.Select(node => Around(node.Address, wider)).Distinct().Select(net => net.ToString())];
+            if (networks.Length <= NetworksMax)
+                return networks;
         }
 
-        foreach (ImportedNode node in nodes)
+        static IPNetwork Around(IPAddress address, int wider)
         {
-            text.Append($"\n{string.Join('\n', node.Write())}\n");
-        }
-
-        return text.ToString();
-    }
-
-    /// <summary>Returns the longest one of the servers, since a service has one for all of them.</summary>
-    private static TimeSpan? SlowStart(ImportedService service)
-    {
-        double? longest = service.Servers.Max(server => server.SlowStart)?.TotalMilliseconds;
-        return longest >= State.Services.SlowStart.DurationMsMin
-            ? TimeSpan.FromMilliseconds(Math.Min(longest.Value, State.Services.SlowStart.DurationMsMax)) : null;
-    }
-
-    private void NoteRanges()
-    {
-        foreach (ImportedService service in setup.Services.Where(
-            service => service.FirstPort != service.LastPort && service.Servers.Any(server => server.Port > 0)))
-        {
-            setup.Note(
-                service.At,
-                $"{service.Name}: GaleLB sends each port of a range to the same port on the nodes; the servers must listen on "
-                + $"{service.FirstPort}-{service.LastPort}");
+            byte[] bytes = address.GetAddressBytes();
+            int kept = Math.Max(0, (bytes.Length == 4 ? 3 : 8) - wider);
+            bytes.AsSpan(kept).Clear();
+            return new IPNetwork(new IPAddress(bytes), kept * 8);
         }
     }
 }

@@ -1,3 +1,5 @@
+using GaleLb.State.Services;
+
 namespace GaleLb.Cli.Import;
 
 /// <summary>Gives imported services and nodes names that GaleLB accepts.</summary>
@@ -15,8 +17,8 @@ internal static class ServiceNames
         HashSet<string> taken = new(StringComparer.Ordinal);
         for (int i = 0; i < services.Count; i++)
         {
-            ImportedService service = services[i];
-            string byPort = $"{service.Protocol.ToString().ToLowerInvariant()}-{service.FirstPort}";
+            ServiceDefinition service = services[i].Definition;
+            string byPort = $"{service.Protocol.ToString().ToLowerInvariant()}-{service.Port}";
             string name = service.Name.Length > 0 ? Clean(service.Name) : byPort;
             string unique = name;
             for (int number = 2; !taken.Add(unique); number++)
@@ -24,7 +26,7 @@ internal static class ServiceNames
                 unique = $"{name}-{number}";
             }
 
-            services[i] = service with { Name = unique };
+            services[i] = services[i] with { Definition = service with { Name = unique } };
         }
     }
 }

@@ -106,7 +106,8 @@ internal static partial class LoadBalancerSchema
             "After both sides have closed the connection. If source ports run out, new connections can use the port earlier.");
 
         public static readonly ConfigurationKey<TimeSpan> TcpReset = Section.Key("tcp_reset", Duration, "\"10s\"",
-            (o, v) => o with { Closed = v }, "After a RST. If source ports run out, new connections can use the port after 3 s of silence.");
+            (o, v) => o with { Closed = v },
+                "After a RST. If source ports run out, new connections can use the port after 3 s of silence.");
 
         public static readonly ConfigurationKey<TimeSpan> Udp = Section.Key("udp", Duration, "\"2m\"", (o, v) => o with { Udp = v },
             "For a UDP flow with a response. The default is the minimum of RFC 4787.");

@@ -26,7 +26,8 @@ internal sealed class ServiceArrays : IDisposable
     public int Write(ImmutableArray<ServiceRow> services)
     {
         GaleServicePorts ports = default;
-        foreach ((ushort first, ushort last) in services.Where(s => s.Protocol == Protocol.Tcp).Select(s => (s.Port, s.LastPort)).Distinct())
+        foreach ((ushort first, ushort last) in services.Where(
+            s => s.Protocol == Protocol.Tcp).Select(s => (s.Port, s.LastPort)).Distinct())
         {
             for (int port = first; port <= last; port++) ports.Tcp.Add((ushort)port);
         }

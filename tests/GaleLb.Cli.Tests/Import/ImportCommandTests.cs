@@ -6,7 +6,7 @@ namespace GaleLb.Cli.Tests.Import;
 /// <summary>Imports files in the forms in which people write and post them.</summary>
 public sealed class ImportCommandTests
 {
-    private const string Keepalived =
+    internal const string Keepalived =
         """
         ! Configuration File for keepalived
         $VIP=203.0.113.10
@@ -69,7 +69,7 @@ public sealed class ImportCommandTests
         }
         """;
 
-    private const string Haproxy =
+    internal const string Haproxy =
         """
         global
             log /dev/log local0
@@ -103,7 +103,7 @@ public sealed class ImportCommandTests
             server web-1 web-1.example.com:8443 check port 8080 send-proxy
         """;
 
-    private const string Ipvsadm =
+    internal const string Ipvsadm =
         """
         -A -t 203.0.113.10:443 -s wrr -p 300
         -a -t 203.0.113.10:443 -r 10.0.0.1:8443 -m -w 3000
@@ -122,13 +122,22 @@ public sealed class ImportCommandTests
         files.Options.PublicInterface.InterfaceName.Should().Be("ens3");
         files.Options.PublicInterface.Failover.Should().Be(AddressFailover.Arp);
         files.Options.Services.Select(ImportedFiles.Describe).Should().Equal(
-            "tcp-80 203.0.113.10 Tcp/80>80 L2 LeastLoad FiveTuple", "udp-53 2001:db8::10 Udp/53>5353 L4 Maglev Source");
+            "tcp-80 203.0.113.10 Tcp/80>80 L2 Maglev FiveTuple", "udp-53 2001:db8::10 Udp/53>5353 L4 Maglev Source");
         files.Options.Nodes.Select(ImportedFiles.Describe).Should().Equal(
             "10.0.0.1 10.0.0.1:0 100 tcp-80", "10.0.0.2 10.0.0.2:0 100 tcp-80", "10.0.0.99 10.0.0.99:0 100 tcp-80",
             "2001-db8-1--1 2001:db8:1::1:0 100 udp-53");
         files.Options.Services[0].BackupNodes.Should().Equal("10.0.0.99");
         files.Options.Services[0].HealthCheck.Should().Be(
-            new ServiceCheck { Type = CheckType.Http, Path = "/health?full=1", IntervalMs = 6_000, TimeoutMs = 3_000, Fall = 4 });
+            new ServiceCheck
+            {
+                Type = CheckType.Http,
+                Path = "/health?full=1",
+                StatusLast = 200,
+                IntervalMs = 3_000,
+                TimeoutMs = 3_000,
+                Rise = 1,
+                Fall = 4,
+            });
     }
 
     [Fact]
@@ -136,10 +145,8 @@ public sealed class ImportCommandTests
     {
         ImportedFiles files = await ImportedFiles.OfAsync(("keepalived.conf", Keepalived), ("conf.d/dns.conf", Included));
 
-        files.Notes.Select(note => string.Join(' ', note.Split(' ').Take(3))).Should().Equal(
-            "conf.d/dns.conf:2: udp-53: a", "conf.d/dns.conf:3: firewall mark", "conf.d/dns.conf:10: MISC_CHECK: GaleLB",
-            "keepalived.conf:4: notification_email: GaleLB", "keepalived.conf:18: 203.0.113.11 has",
-            "keepalived.conf:21: notify_master: GaleLB");
+        files.Has("", "3: ! firewall mark 7|5: NAT: |10: ! MISC_CHECK: |4: notification_email: |18: 203.0.113.11 has no service"
+            + "|21: notify_master: |25: scheduler wlc: |41: 10.0.0.2 has no check");
     }
 
     [Fact]
@@ -148,21 +155,21 @@ public sealed class ImportCommandTests
         ImportedFiles files = await ImportedFiles.OfAsync(("haproxy.cfg", Haproxy));
 
         files.Options.Services.Select(ImportedFiles.Describe).Should().Equal(
-            "galera 192.0.2.10 Tcp/3306>3306 L4 LeastLoad FiveTuple", "https  Tcp/443>8443 L4 Maglev FiveTuple",
+            "galera 192.0.2.10 Tcp/3306>3306 L4 LeastConnections FiveTuple", "https  Tcp/443>8443 L4 Maglev FiveTuple",
             "https-2 2001:db8::10 Tcp/443>8443 L4 Maglev FiveTuple");
         files.Options.Services.Select(service => service.ProxyProtocol).Should().Equal(false, true, true);
         files.Options.Services[0].BackupNodes.Should().Equal("db3");
         files.Options.Services.Select(service => service.SlowStartMs).Should().Equal(30_000, 0, 0);
-        files.Options.Nodes.Select(ImportedFiles.Describe).Should().Equal(
-            "db1 10.0.0.1:0 10 galera", "db2 10.0.0.2:0 5 galera", "db3 10.0.0.3:0 1 galera");
+        files.Options.Services[0].Nodes.ToString().Should().Be("db1=10,db2=5,db3=1");
         files.Options.Nodes.Select(node => node.MaxConnections).Should().Equal(200, 0, 0);
-        files.Options.Services[0].HealthCheck.Should().Be(new ServiceCheck { IntervalMs = 1_000 });
-        files.Options.Services[1].HealthCheck
-            .Should().Be(new ServiceCheck { Type = CheckType.Http, Port = 8080, Path = "/ready", DrainStatus = 404, TimeoutMs = 2_000 });
-        files.Notes.Select(note => string.Join(' ', note.Split(' ').Take(3))).Should().Equal(
-            "haproxy.cfg:6: listen stats:", "haproxy.cfg:12: option mysql-check:", "haproxy.cfg:20: tcp-request: GaleLB",
-            "haproxy.cfg:21: use_backend: GaleLB", "haproxy.cfg:23: frontend plain", "haproxy.cfg:30: send-proxy: GaleLB",
-            "haproxy.cfg:30: web-1.example.com is");
+        files.Options.Services[0].HealthCheck.Should().Be(
+            new ServiceCheck { Type = CheckType.MySql, User = "haproxy", IntervalMs = 1_000 });
+        files.Options.Services[1].HealthCheck.Should().Be(
+            new ServiceCheck { Type = CheckType.Http, Port = 8080, Path = "/ready", Host = "example.com", DrainStatus = 404,
+                TimeoutMs = 2_000 });
+        files.Has("", "5: a check waits at most*1000 ms|5: a check waits at most*2000 ms|6: listen stats has no servers"
+            + "|19: ! 2001:db8::10: GaleLB does not translate|21: ! use_backend other: |23: ! frontend plain has mode http"
+            + "|30: send-proxy: |30: web-1.example.com: ");
     }
 
     /// <summary>The header of the client's proxy reaches the server, which expects one.</summary>
@@ -187,9 +194,8 @@ public sealed class ImportCommandTests
 
         files.Options.Services.Select(ImportedFiles.Describe).Should().Equal(
             "tcp-443 203.0.113.10 Tcp/443>8443 L4 Maglev Source", "udp-443 2001:db8::10 Udp/443>443 L3 Maglev Source");
-        files.Options.Nodes.Select(node => $"{node.Address} {node.Weight}")
-            .Should().Equal("10.0.0.1 1000", "10.0.0.2 500", "2001:db8:1::1 1");
-        files.Notes.Select(note => note.Split(": ")[1]).Should().Equal("udp-443", "firewall mark 5");
+        files.Options.Services[0].Nodes.ToString().Should().Be("10.0.0.1=1000,10.0.0.2=500");
+        files.Has("", "1: NAT: |1: persistence: *hash|6: ! firewall mark 5");
     }
 
     /// <summary>Many pairs have a page for errors on the balancers themselves.</summary>
@@ -201,7 +207,7 @@ public sealed class ImportCommandTests
 
         files.Options.Nodes.Select(node => node.Name).Should().Equal("10.0.0.1");
         files.Options.Services[0].BackupNodes.Should().BeEmpty();
-        files.Notes.Should().ContainSingle().Which.Should().StartWith("keepalived.conf:2: the server 127.0.0.1 was left out: ");
+        files.Has("", "1: NAT: |2: the server 127.0.0.1 was left out: ");
     }
 
     [Fact]
@@ -217,7 +223,7 @@ public sealed class ImportCommandTests
             """));
 
         files.Notes.Should().BeEmpty();
-        files.Options.Services[0].HealthCheck.Should().Be(new ServiceCheck { Send = "PING\r\n", Expect = "+PONG" });
+        files.Options.Services[0].HealthCheck.Should().Be(new ServiceCheck { Send = "PING\r\n", Expect = "+PONG", TimeoutMs = 2_000 });
     }
 
     [Fact]
@@ -235,9 +241,10 @@ public sealed class ImportCommandTests
              server db db.example.com:5432 check resolvers elsewhere
             """));
 
-        files.Notes.Should().ContainSingle().Which.Should().StartWith("haproxy.cfg:9: db.example.com is a name; write");
+        files.Notes.Should().ContainSingle().Which.Should().StartWith("haproxy.cfg:9: db.example.com: GaleLB asks the name servers");
         files.Options.NodeSources.Select(s => $"{s.Name} {s.Location} {s.Port} {string.Join(',', s.NameServers)}").Should().Equal(
-            "app _web._tcp.service.consul 0 127.0.0.1:8600,[fd00::53]:53", "spare spare.example.com 8080 127.0.0.1:8600,[fd00::53]:53");
+            "app _web._tcp.service.consul 0 127.0.0.1:8600,[fd00::53]:53", "spare spare.example.com 8080 127.0.0.1:8600,[fd00::53]:53",
+            "db db.example.com 5432 ");
         files.Options.Services[0].BackupNodes.Should().Equal("spare-*");
     }
 
@@ -282,10 +289,8 @@ public sealed class ImportCommandTests
                 + "a 10.0.0.1\n"));
 
         files.Options.Services.Select(service => service.Name).Should().Equal("web");
-        files.Notes.Should().HaveCount(2);
-        files.Notes[0].Should().StartWith("haproxy.cfg:2: the service ssh was left out: 22 cannot be a service's port");
-        files.Notes[1].Should().StartWith(
-            "haproxy.cfg:8: the service again was left out: 80 on the replica's own address is already balanced");
+        files.Has(
+            "", "2: ! the service ssh was left out: 22 cannot be|8: ! the service again was left out: 80 on the replica's own address");
     }
 
     [Theory]
@@ -300,11 +305,11 @@ public sealed class ImportCommandTests
     }
 
     [Theory]
-    [InlineData("server { listen 80; }", 2, "expected keepalived.conf, haproxy.cfg or the output of ipvsadm -S -n")]
+    [InlineData("server { listen 80; }", 2, "expected keepalived.conf, haproxy.cfg, nginx.conf or the output of ipvsadm -S -n")]
     [InlineData("IP Virtual Server version 1.2.1 (size=4096)", 2, "this is the output of ipvsadm -L, run ipvsadm -S -n instead")]
     [InlineData("", 2, "expected keepalived.conf")]
     [InlineData("frontend web\n mode http\n bind *:80\n", 1, "has no service that GaleLB can balance")]
-    [InlineData("virtual_server 10.0.0.1 {\n", 1, "f:1: this block is not closed; expected }")]
+    [InlineData("virtual_server 10.0.0.1 {\n", 1, "this block is not closed; expected }")]
     public async Task Import_FileWithoutServices_SaysWhy(string content, int exitCode, string expected)
     {
         GalectlRun run = await ImportedFiles.RunAsync(("f", content));

@@ -10,7 +10,30 @@ namespace GaleLb.Cli.Tests.Import;
 internal sealed record ImportedFiles(GalectlRun Run, LoadBalancerOptions Options)
 {
     /// <summary>The notes, without the directory of the file.</summary>
-    public IReadOnlyList<string> Notes => Run.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    public IReadOnlyList<string> Notes => Run.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries)[..^1];
+
+    public string Verdict => Run.Error.TrimEnd().Split('\n')[^1];
+
+    /// <summary>
+    /// Checks the result of a small file.
+    /// </summary>
+    /// <param name="lines">Beginnings of lines of the result, separated by "|". One that begins with "no " must be missing.</param>
+    /// <param name="notes">A pattern for each note, without the file's name, separated by "|".</param>
+    public void Has(string lines, string notes)
+    {
+        foreach (string line in lines.Split('|', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (line.StartsWith("no ", StringComparison.Ordinal))
+                Run.Output.Should().NotContain($"\n{line[3..]}");
+            else
+                Run.Output.Should().Contain($"\n{line}");
+        }
+
+        string[] patterns = notes.Split('|', StringSplitOptions.RemoveEmptyEntries);
+        Notes.Should().HaveCount(patterns.Length);
+        foreach ((string note, string pattern) in Notes.Zip(patterns))
+            note.Split(':', 2)[1].Replace("must be resolved:", "!", StringComparison.Ordinal).Should().Match($"{pattern}*");
+    }
 
     /// <summary>Imports the first of the files, which must succeed.</summary>
     public static async Task<ImportedFiles> OfAsync(params (string Name, string Content)[] files)
@@ -23,7 +46,10 @@ internal sealed record ImportedFiles(GalectlRun Run, LoadBalancerOptions Options
         return new ImportedFiles(run, result.Options!);
     }
 
-    public static async Task<GalectlRun> RunAsync(params (string Name, string Content)[] files)
+    public static Task<GalectlRun> RunAsync(params (string Name, string Content)[] files) => RunAsync([files[0].Name], files);
+
+    /// <param name="arguments">Options and the names of files.</param>
+    public static async Task<GalectlRun> RunAsync(string[] arguments, params (string Name, string Content)[] files)
     {
         string directory = Directory.CreateTempSubdirectory("galelb-import-").FullName;
         try
@@ -35,7 +61,7 @@ internal sealed record ImportedFiles(GalectlRun Run, LoadBalancerOptions Options
                 await File.WriteAllTextAsync(path, content);
             }
 
-            GalectlRun run = await GalectlRun.OfAsync("import", Path.Combine(directory, files[0].Name));
+            GalectlRun run = await GalectlRun.OfAsync(["import", .. arguments.Select(a => a[0] == '-' ? a : Path.Combine(directory, a))]);
             return run with { Error = run.Error.Replace(directory + "/", "", StringComparison.Ordinal) };
         }
         finally

@@ -62,7 +62,8 @@ public sealed class LeavingNodesTests
             .Should().BeInRange(expected, expected + 130);
 
     private static UseSurvey Survey(NodeUse? other, NodeUse? own = null) =>
-        new([new() { [Name] = own ?? new() }, other is null ? [] : new() { [Name] = other }], IsIncomplete: false, HasEarlierRelease: false);
+        new([new() { [Name] = own ?? new() }, other is null ? [] : new() { [Name] = other }], IsIncomplete: false,
+            HasEarlierRelease: false);
 
     private static async Task<int> RemovedAtAsync(Func<int, UseSurvey> survey, string service = "", bool isDown = false)
     {

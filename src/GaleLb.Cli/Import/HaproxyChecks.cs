@@ -1,0 +1,121 @@
+using System.Buffers.Binary;
+using System.Text;
+using GaleLb.State.Services;
+
+namespace GaleLb.Cli.Import;
+
+/// <summary>Reads the health check of a backend. Of several kinds, the last one counts.</summary>
+internal sealed class HaproxyChecks
+{
+    public static readonly string[] Kinds =
+    [
+        "httpchk", "tcp-check", "redis-check", "mysql-check", "pgsql-check", "ldap-check", "smtpchk", "ssl-hello-chk", "external-check",
+        "spop-check",
+    ];
+
+    private readonly ImportedSetup _setup;
+    private readonly ServiceCheck _check;
+    private readonly HaproxyLine? _timeoutLine;
+    private readonly TimeSpan? _timeout;
+
+    public HaproxyChecks(HaproxySection back, ImportedSetup setup)
+    {
+        _setup = setup;
+        _timeoutLine = back.Last("timeout", "check");
+        _timeout = _timeoutLine is null ? null : HaproxyServers.Time(_timeoutLine, setup);
+        HaproxyLine? kind = back.All.LastOrDefault(line => line.Words is ["option", var name, ..] && Kinds.Contains(name));
+        _check = kind?.Words[1..] switch
+        {
+            null => ServiceCheck.Default,
+            ["httpchk", ..] => new HaproxyCheckRules(setup).Http(back, kind),
+            ["tcp-check", ..] => new HaproxyCheckRules(setup).Tcp(back),
+            ["redis-check", ..] => ServiceCheck.Default with { Send = "PING\r\n", Expect = "+PONG" },
+            ["mysql-check", "user", var user, ..] => new ServiceCheck { Type = CheckType.MySql, User = user },
+            ["mysql-check", ..] => Weaker(kind),
+            ["pgsql-check", "user", var user, ..] => Postgres(user),
+            // An anonymous bind of version 3, and the result code for success (RFC 4511, section 4.2).
+            ["ldap-check", ..] => ServiceCheck.Default.Talking(
+                new(CheckStepKind.SendHex, "300c020101600702010304008000"), new(CheckStepKind.ExpectHex, "0a0100")),
+            ["smtpchk", "EHLO" or "HELO", var domain, ..] => ImportedChecks.Smtp(kind.Words[2], domain),
+            ["smtpchk", ..] => ImportedChecks.Smtp("HELO", "localhost"),
+            ["ssl-hello-chk", ..] => new ServiceCheck { Type = CheckType.Tls, Verify = false },
+            _ => Unknown(kind),
+        };
+    }
+
+    /// <param name="verifies">Whether certificates of servers are verified by default.</param>
+    public ServiceCheck Of(HaproxyServer server, bool verifies)
+    {
+        SourceLine at = server.Imported.At;
+        ServiceCheck check = _check;
+        if (check.Port == 0 && server.Parse<ushort>("port", text => ImportText.TryPort(text, out ushort n) ? n : null, _setup) is { } port)
+            check = check with { Port = port };
+        if (server.Value("addr") is { } address && ImportText.Host(address) != server.Imported.Host)
+            _setup.Block(at, $"addr {address}: GaleLB checks a server only at its own address, so it asks another program");
+        if (server.Has("check-send-proxy") && (server.ProxyOption is null || (check.Port != 0 && check.Port != server.Imported.Port)))
+            _setup.Block(at, "check-send-proxy: a check sends the header only to a port that gets it from a service, so this one may fail");
+        bool followsServer = server.Has("ssl") && !server.Has("port") && !server.Has("addr") && !server.Has("no-check-ssl");
+        if ((check.UsesTls && check.Verify) || (!check.UsesTls && (server.Has("check-ssl") || followsServer)))
+            check = WithTls(check, server, verifies);
+        TimeSpan interval = server.Parse("inter", text => ImportText.Time(text, "ms"), _setup) ?? TimeSpan.FromSeconds(2);
+        return check.Timed(
+            interval, _timeout ?? interval, server.Parse("rise", ImportText.Number, _setup) ?? 2,
+            server.Parse("fall", ImportText.Number, _setup) ?? 3, _timeoutLine?.At ?? at, _setup);
+    }
+
+    private ServiceCheck WithTls(ServiceCheck check, HaproxyServer server, bool verifies)
+    {
+        if (check.Type == CheckType.MySql)
+        {
+            _setup.Note(server.Imported.At, "the check of MySQL does not use TLS; a server that demands it fails");
+            return check;
+        }
+
+        verifies = server.Value("verify") is { } verify ? verify != "none" : verifies;
+        check = check with
+        {
+            Type = check.IsHttp ? CheckType.Https : CheckType.Tls,
+            Host = check.Host.Length > 0 ? check.Host : server.Value("check-sni") ?? server.Value("verifyhost") ?? "",
+            Verify = verifies && server.Has("ca-file"),
+            CaFile = verifies ? Secret(server, "ca-file") : "",
+            CertFile = Secret(server, "crt"),
+            KeyFile = Secret(server, "crt"),
+        };
+        if (check is { Verify: true, Host: "" })
+            _setup.Note(server.Given["ca-file"].At, "the check also demands that the certificate names the server's address; set host");
+        return check;
+    }
+
+    /// <summary>Returns the name of a file in GaleLB's directory of secrets; empty if the option is missing.</summary>
+    private string Secret(HaproxyServer server, string option)
+    {
+        if (server.Value(option) is not { } path || path == "@system-ca")
+            return "";
+        _setup.Note(
+            server.Given[option].At, $"{option} {path}: copy this file to /etc/gale-lb/secrets on all replicas, or the check fails");
+        return Path.GetFileName(path);
+    }
+
+    /// <summary>A StartupMessage of protocol 3.0, and the beginning of a request for authentication.</summary>
+    private static ServiceCheck Postgres(string user)
+    {
+        byte[] message = [0, 0, 0, 0, 0, 3, 0, 0, .. Encoding.UTF8.GetBytes($"user\0{user}\0\0")];
+        BinaryPrimitives.WriteInt32BigEndian(message, message.Length);
+        return ServiceCheck.Default.Talking(
+            new(CheckStepKind.SendHex, Convert.ToHexStringLower(message)), new(CheckStepKind.ExpectHex, "52000000"));
+    }
+
+    private ServiceCheck Weaker(HaproxyLine kind)
+    {
+        _setup.Note(kind.At, "option mysql-check without a user: GaleLB only connects, so a server that greets with an error passes; "
+            + "type = \"mysql\" with a user logs in");
+        return ServiceCheck.Default;
+    }
+
+    private ServiceCheck Unknown(HaproxyLine kind)
+    {
+        _setup.Block(kind.At, $"option {kind.Words[1]}: GaleLB only connects, so {ImportedChecks.WrongServers}; use another type of check, "
+            + "or run the program by gale-node (exec)");
+        return ServiceCheck.Default;
+    }
+}

@@ -1,0 +1,159 @@
+using System.Net;
+using GaleLb.State.Blocks;
+using GaleLb.State.Services;
+
+namespace GaleLb.Cli.Import;
+
+/// <summary>Reads the rules of a proxy that GaleLB can follow: by the address that a client connects to, and by the client's own.</summary>
+internal sealed class HaproxyRules(HaproxySection proxy, ImportedSetup setup)
+{
+    private const int RulesMax = 1_000;
+
+    private readonly ILookup<string, string[]> _acls = proxy.All.Where(line => line.Words is ["acl", _, _, ..])
+        .ToLookup(line => line.Words[1], line => line.Words[2..], StringComparer.Ordinal);
+
+    private readonly HaproxyLine[] _choices = Limited(proxy, "use_backend");
+    private readonly HaproxyLine[] _requests = Limited(proxy, "tcp-request");
+
+    /// <summary>Returns the first <c>use_backend</c> that holds for all clients of a bind; null if there is none.</summary>
+    public HaproxyLine? FindBackend(HaproxyBind bind)
+    {
+        foreach (HaproxyLine choice in _choices)
+        {
+            bool? holds =
+                choice.Words.Length == 2 ? true : Terms(choice.Words[2..])?.Aggregate((bool?)true, (all, t) => all & Holds(t, bind));
+            if (holds == true && !choice.Words[1].Contains('%', StringComparison.Ordinal))
+                return choice;
+            if (holds != false)
+            {
+                setup.Block(choice.At, $"use_backend {choice.Words[1]}: GaleLB does not choose servers by content, so these clients reach "
+                    + "other servers or none; give this backend an address or a port of its own");
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the service with the networks that may use it, and with the limits of a client.</summary>
+    public ServiceDefinition Restrict(ServiceDefinition service)
+    {
+        // Each stage has rules of its own, and a client must pass all stages.
+        foreach (IGrouping<string, HaproxyLine> stage in _requests.Where(rule => rule.Words.Length > 2).GroupBy(rule => rule.Words[1]))
+        {
+            List<ClientPrefix> accepted = [];
+            bool isKnown = true;
+            foreach (HaproxyLine rule in stage.Where(rule => rule.Words[1] != "inspect-delay"))
+            {
+                Term[]? terms = Terms(rule.Words[3..]);
+                if (rule.Words[2] == "accept")
+                {
+                    ClientPrefix[]? networks = terms is [{ IsNot: false } only] ? Networks(only) : null;
+                    accepted.AddRange(networks ?? []);
+                    isKnown &= networks is not null;
+                }
+                else if (rule.Words[2] is "reject" or "silent-drop")
+                {
+                    service = (isKnown && terms is not null ? Reject(service, terms, accepted, rule.At) : null) ?? Unknown(service, rule);
+                }
+                else if (rule.Words[2].Split('(')[0] is not ("capture" or "set-log-level" or "set-var" or ['t', 'r', 'a', 'c', 'k', ..]))
+                {
+                    setup.Block(rule.At, $"tcp-request {rule.Words[2]}: GaleLB runs no such rule, so connections go on without it");
+                }
+            }
+        }
+
+        return service;
+    }
+
+    private static HaproxyLine[] Limited(HaproxySection proxy, string keyword) =>
+        proxy.All.Where(line => line.Words.Length > 1 && line.Words[0] == keyword).ToArray() is { Length: <= RulesMax } lines
+            ? lines : throw new UsageException($"{proxy.At}: expected at most {RulesMax} lines with {keyword}");
+
+    private ServiceDefinition Unknown(ServiceDefinition service, HaproxyLine rule)
+    {
+        setup.Block(rule.At, "tcp-request: GaleLB cannot express this rule, so the clients that it rejects are admitted; see allow and "
+            + "client_limits in [[services]], and galectl block");
+        return service;
+    }
+
+    /// <summary>Returns null if the service cannot reject the same clients.</summary>
+    private ServiceDefinition? Reject(ServiceDefinition service, Term[] terms, List<ClientPrefix> accepted, SourceLine at)
+    {
+        ClientPrefix[]?[] exempt = [.. terms.Where(term => term.IsNot).Select(Networks)];
+        if (exempt.Contains(null))
+            return null;
+        ClientPrefix[] admitted = [.. accepted.Concat(exempt.SelectMany(networks => networks!)).Distinct()];
+        Term[] others = Array.FindAll(terms, term => !term.IsNot);
+        if (others.Length == 0)
+            return admitted.Length > 0 && service.Allow.IsEmpty ? service with { Allow = [.. admitted] } : null;
+        if (others is not [{ Tests: [[string counter, "gt" or "ge", string number] test] }] || ImportText.Number(number) is not int limit)
+            return null;
+        // A tracked counter already includes the connection that the rule is about.
+        bool isTracked = _requests.Any(rule => rule.Words is [_, _, ['t', 'r', 'a', 'c', 'k', ..], "src", ..]);
+        limit -= test[1] == "ge" ? 1 : 0;
+        ClientLimits limits = (service.ClientLimits ?? new(0, 0)) with { Except = [.. admitted] };
+        counter = counter.Split('(')[0];
+        if (!isTracked || limit < 1 || (service.ClientLimits is { } former && !former.Except.SequenceEqual(admitted)))
+            return null;
+        if (counter.EndsWith("_conn_cur", StringComparison.Ordinal))
+            return service with { ClientLimits = limits with { Connections = (uint)limit } };
+        if (!counter.EndsWith("_conn_rate", StringComparison.Ordinal) || RatePeriod() is not { TotalSeconds: > 0 and double seconds })
+            return null;
+        uint perSecond = (uint)Math.Min(Math.Ceiling(limit / seconds), ClientLimits.LimitMax);
+        setup.Note(
+            at, $"GaleLB counts in each second, and admits {perSecond} connections; a client that opens more at once must repeat them");
+        return service with { ClientLimits = limits with { PerSecond = perSecond } };
+    }
+
+    private TimeSpan? RatePeriod() => ImportText.Time(
+        proxy.Last("stick-table")?.Words.SelectMany(word => word.Split(',')).Select(stored => stored.Split('(', ')'))
+            .FirstOrDefault(stored => stored is ["conn_rate", _, _])?[1], "ms");
+
+    /// <summary>Returns the terms that must all hold; none without a condition, and null if it has another form.</summary>
+    private Term[]? Terms(string[] words)
+    {
+        List<Term> terms = [];
+        bool isNot = false;
+        for (int i = 1; i < words.Length; i++)
+        {
+            string name = words[i].TrimStart('!');
+            isNot ^= (words[i].Length - name.Length) % 2 == 1;
+            if (name.Length == 0)
+                continue;
+            int end = name == "{" ? Array.IndexOf(words, "}", i) : i;
+            if (end < 0 || (name != "{" && !_acls.Contains(name)))
+                return null;
+            terms.Add(new(isNot, name == "{" ? [words[(i + 1)..end]] : [.. _acls[name]]));
+            (i, isNot) = (end, false);
+        }
+
+        return words switch
+        {
+            [] or ["if", _, ..] => [.. terms],
+            ["unless", ..] when terms is [var only] => [only with { IsNot = !only.IsNot }],
+            _ => null,
+        };
+    }
+
+    /// <summary>Whether a term holds for the clients of a bind; null if that depends on more.</summary>
+    private static bool? Holds(Term term, HaproxyBind bind) =>
+        term.IsNot ^ term.Tests.Aggregate((bool?)false, (any, test) => any | test switch
+    {
+        ["dst_port", .. var ports] when bind.First == bind.Last && ports.All(port => port == "eq" || ImportText.TryPort(port, out _)) =>
+            ports.Contains($"{bind.First}"),
+        ["dst", .. var addresses] when bind.Address is { } own && addresses.All(address => IPAddress.TryParse(address, out _)) =>
+            addresses.Select(IPAddress.Parse).Contains(own),
+        _ => null,
+    });
+
+    /// <summary>Returns the networks of a term that tests nothing but the client's address; null for other terms.</summary>
+    private static ClientPrefix[]? Networks(Term term)
+    {
+        ClientPrefix?[] networks =
+            [.. term.Tests.SelectMany(test => test is ["src", _, ..] ? test[1..].Select(ImportText.Network) : [null])];
+        return networks.Contains(null) ? null : [.. networks.OfType<ClientPrefix>()];
+    }
+
+    /// <param name="Tests">The term holds if one of them does.</param>
+    private sealed record Term(bool IsNot, string[][] Tests);
+}

@@ -1,0 +1,158 @@
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
+
+namespace GaleLb.Cli.Import;
+
+/// <summary>Turns the settings that other balancers have for each server into those of the service.</summary>
+internal static class ServiceConversion
+{
+    private const ushort Quic = 443;
+
+    /// <summary>Gives the addresses that VRRP moves to the services that listen on all addresses of their machine.</summary>
+    public static void AssignMovingAddresses(ImportedSetup setup)
+    {
+        for (int i = 0; i < setup.Services.Count; i++)
+        {
+            ImportedService service = setup.Services[i];
+            if (!service.Definition.Addresses.IsEmpty)
+                continue;
+            HashSet<AddressFamily> families = Families(service);
+            IEnumerable<IPAddress> addresses = setup.MovingAddresses.Select(moving => moving.Address)
+                .Where(address => families.Count == 0 || families.Contains(address.AddressFamily));
+            setup.Services[i] = service.On(service.At, addresses, service.Definition.Port, service.Definition.LastPort);
+        }
+
+        HashSet<IPAddress> served = [.. setup.Services.SelectMany(service => service.Definition.Addresses)];
+        foreach ((IPAddress address, SourceLine at) in setup.MovingAddresses.Where(moving => !served.Contains(moving.Address)))
+        {
+            setup.Note(at, $"{address} has no service, and GaleLB moves only the addresses of services; import the file of the balancer "
+                + "together with this one, or keep keepalived for this address");
+        }
+    }
+
+    public static ServiceDefinition Of(ImportedService service, ImportedNodes nodes, ImportedSetup setup)
+    {
+        ServiceDefinition definition = service.Definition;
+        ushort? target = ImportedNodes.TargetPort(service);
+        string[] backups = [.. service.Servers.Where(server => server.IsBackup).Select(server => nodes.Of(server).Names).Distinct()];
+        NoteServers(service, setup);
+        return definition with
+        {
+            TargetPort = target ?? definition.Port,
+            TargetPortSet = target is not null,
+            Hash = definition is { Protocol: Protocol.Udp, Port: Quic, Scheduler: Scheduler.Maglev } ? HashPolicy.Source : definition.Hash,
+            Nodes = List(service, nodes),
+            BackupNodes = [.. backups],
+            BackupUse = backups.Length > 1 ? definition.BackupUse : BackupUse.All,
+            IdleTimeoutMs = definition.Forwarding == ForwardingMode.L4 ? definition.IdleTimeoutMs : 0,
+            SlowStartMs = SlowStartOf(service, setup),
+            HealthCheck = CheckOf(service, target, setup) is { } check && check != ServiceCheck.Default ? check : null,
+        };
+    }
+
+    private static HashSet<AddressFamily> Families(ImportedService service) =>
+    [
+        .. service.Servers.Select(server => ImportText.TryAddress(server.Host, out IPAddress? address) ? address.AddressFamily
+            : server.Family == SourceFamily.IPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork),
+    ];
+
+    private static void NoteServers(ImportedService service, ImportedSetup setup)
+    {
+        ServiceDefinition definition = service.Definition;
+        HashSet<AddressFamily> families = Families(service);
+        if (service.Servers.All(server => server.Weight == 0))
+        {
+            setup.Block(service.At, $"{definition.Name} has no server that takes connections");
+        }
+        else if (definition.Forwarding == ForwardingMode.L4
+            && definition.Addresses.FirstOrDefault(address => !families.Contains(address.AddressFamily)) is { } other)
+        {
+            setup.Block(service.At, $"{other}: GaleLB does not translate between IPv4 and IPv6, and no server has this version");
+        }
+
+        if (definition.IsRange && service.Servers.Any(server => server.Port > 0))
+        {
+            setup.Block(service.At, $"{definition.Name}: GaleLB sends each port of a range to the same port on the servers, which must "
+                + $"listen on {definition.Port}-{definition.LastPort}");
+        }
+    }
+
+    /// <summary>Lists the nodes if their order or their weights matter. A server that occurs twice has both weights.</summary>
+    private static NodeList List(ImportedService service, ImportedNodes nodes)
+    {
+        (string Name, long Weight)[] weights = [.. service.Servers.GroupBy(server => nodes.Of(server).Names, StringComparer.Ordinal)
+            .Select(same => (same.Key, same.Sum(server => (long)server.Weight)))];
+        long heaviest = weights.Select(node => node.Weight).DefaultIfEmpty().Max();
+        bool isFirst = service.Definition.Scheduler == Scheduler.First;
+        bool areEqual = isFirst || weights.All(node => node.Weight == heaviest || node.Weight == 0);
+        if (areEqual && !isFirst && weights.All(node => node.Weight > 0))
+            return NodeList.None;
+        return new NodeList(
+            [.. weights.Select(node => new ListedNode(node.Name, node.Weight == 0 ? 0 : areEqual ? null : Scale(node.Weight)))]);
+
+        ushort Scale(long weight) =>
+            (ushort)(heaviest <= NodeDescription.WeightMax ? weight : Math.Max(1, weight * NodeDescription.WeightMax / heaviest));
+    }
+
+    private static long SlowStartOf(ImportedService service, ImportedSetup setup)
+    {
+        if (service.Servers.MaxBy(server => server.SlowStart) is not { SlowStart.TotalMilliseconds: > 0 and double longest } slowest
+            || service.Definition.Scheduler == Scheduler.First)
+        {
+            return 0;
+        }
+
+        long duration = (long)Math.Clamp(longest, SlowStart.DurationMsMin, SlowStart.DurationMsMax);
+        if (service.Servers.Any(server => !server.IsBackup && server.SlowStart.TotalMilliseconds != duration))
+            setup.Note(slowest.At, $"slow start: a service has one for all its servers, here {duration} ms");
+        return duration;
+    }
+
+    /// <summary>GaleLB checks all nodes of a service in the same way.</summary>
+    private static ServiceCheck? CheckOf(ImportedService service, ushort? target, ImportedSetup setup)
+    {
+        ServiceDefinition definition = service.Definition;
+        ImportedServer[] servers = [.. service.Servers.Where(server => server.Check is not null).OrderBy(server => server.IsBackup)];
+        if (servers.Length == 0)
+            return null;
+        bool isOwnPort = servers.All(server => server.Check!.Port == 0 || server.Check.Port == Receiving(server));
+        ServiceCheck check = Of(servers[0]);
+        if (Array.Find(servers, server => WithoutTimes(Of(server)) != WithoutTimes(check)) is { } other)
+            setup.Block(other.At, $"{other.Host} has another check than {servers[0].Host}; a service has one, so it gets that too");
+        else if (Array.Find(servers, server => Of(server) != check) is { } slower)
+            setup.Note(slower.At, $"{slower.Host} has other times and counts for its check; it gets those of {servers[0].Host}");
+        if (WithoutTimes(check) != ServiceCheck.Default && service.Servers.FirstOrDefault(server => server.Check is null) is { } idle)
+            setup.Note(idle.At, $"{idle.Host} has no check; GaleLB checks it as the other servers, and uses it only if it passes");
+        if ((definition with { HealthCheck = check }).CheckPortFault is not null)
+        {
+            if (definition.Forwarding == ForwardingMode.L4 && target is null && service.Servers.Any(server => server.Port > 0))
+            {
+                setup.Block(servers[0].At, "this check needs one port for all servers, so it was left out; name a port in check");
+                return null;
+            }
+
+            check = check with { Port = target ?? definition.Port };
+        }
+
+        if (check.Check() is not { } wrong)
+            return check;
+        setup.Block(servers[0].At, $"the check was left out, so servers that fail it get connections: {wrong.Field}: {wrong.Message}");
+        return null;
+
+        int Receiving(ImportedServer server) =>
+            definition.Forwarding == ForwardingMode.L4 && server.Port > 0 ? server.Port : definition.Port;
+
+        ServiceCheck Of(ImportedServer server) =>
+            server.Check! with { Port = isOwnPort ? (ushort)0 : server.Check.Port > 0 ? server.Check.Port : (ushort)Receiving(server) };
+    }
+
+    private static ServiceCheck WithoutTimes(ServiceCheck check)
+    {
+        ServiceCheck usual = ServiceCheck.Default;
+        return check with { IntervalMs = usual.IntervalMs, TimeoutMs = usual.TimeoutMs, Rise = usual.Rise, Fall = usual.Fall };
+    }
+}

@@ -1,0 +1,31 @@
+namespace GaleLb.Cli.Import;
+
+/// <summary>A statement of keepalived.conf or nginx.conf with the statements in its braces.</summary>
+internal sealed record Statement(SourceLine At, string[] Words)
+{
+    public List<Statement> Children { get; } = [];
+
+    public string Keyword => Words.Length > 0 ? Words[0] : "";
+
+    /// <summary>Returns the first argument of a statement, by any of its names; null if there is none.</summary>
+    public string? Value(params string[] names) => Find(names) is { Words: [_, string value, ..] } ? value : null;
+
+    public Statement? Find(params string[] names) => Children.FindLast(child => names.Contains(child.Keyword, StringComparer.Ordinal));
+
+    public IEnumerable<Statement> All(string keyword) => Children.Where(child => child.Keyword == keyword);
+
+    /// <summary>Returns the block without some of its statements, so that searches in it are quick.</summary>
+    public Statement Without(params string[] keywords)
+    {
+        Statement rest = new(At, Words);
+        rest.Children.AddRange(Children.Where(child => !keywords.Contains(child.Keyword)));
+        return rest;
+    }
+
+    /// <summary>Accounts for the statements in the braces.</summary>
+    public void Account(Vocabulary vocabulary, ImportedSetup setup)
+    {
+        foreach (Statement child in Children)
+            vocabulary.Account(child.Keyword, child.At, setup);
+    }
+}
