@@ -1,3 +1,4 @@
+using System.Text;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
@@ -29,18 +30,19 @@ public sealed class ApplyTests : BareReplicaTests
         (await GalectlAsync(1, "services")).Output.Should().Contain("db").And.NotContain("default");
     }
 
-    /// <summary>Each file has a service and a node of its own number, which a mixture would not.</summary>
+    /// <summary>All names in a file begin with its number. Whether an apply succeeds depends on the moment of the kill.</summary>
     [RootFact]
     [Trait("Category", "Long")]
     public async Task Apply_LargeFilesWhileLeadersAreKilled_LeavesOneOfThemWhole()
     {
         await StartAsync();
-        for (var round = 0; round < 4; round++)
+        await Replicas.Api(1).OrderAsync(HttpMethod.Put, "/api/v1/config", Encoding.UTF8.GetBytes(Large(0)));
+        for (var round = 1; round < 4; round++)
         {
             var leader = (await Task.WhenAll(Cluster.AllReplicas.Select(replica => Replicas.Api(replica).StatusAsync()))).ToList()
                 .FindIndex(status => status.IsLeader) + 1;
             var applying = GalectlAsync((leader % 3) + 1, "apply", await WriteAsync(Large(round)), "--force", "--timeout", "60s");
-            if (round > 0 && leader > 0)
+            if (leader > 0)
             {
                 await Task.WhenAny(applying, Task.Delay(TimeSpan.FromMilliseconds(400 * round)));
                 Replicas.Process(leader).Kill();
@@ -48,8 +50,7 @@ public sealed class ApplyTests : BareReplicaTests
                 await Replicas.RestartAsync(leader, Settings("1s"));
             }
 
-            var result = await applying;
-            (round > 0 || result.ExitCode == 0).Should().BeTrue(result.ToString());
+            await applying;
             await Replicas.AgreeAsync(1, 2, 3);
             foreach (var replica in Cluster.AllReplicas)
             {
@@ -63,7 +64,7 @@ public sealed class ApplyTests : BareReplicaTests
         static string Large(int round) => string.Concat(
             Enumerable.Range(0, 500).Select(i => $"[[services]]\nname = 'r{round}-s{i}'\nport = {20000 + i}\nprotocol = 'udp'\n").Concat(
                 Enumerable.Range(0, 1000).Select(
-                    i => $"[[nodes]]\nname = 'r{round}-n{i}'\nip = '{Topology.NodeAddress(1)}'\nport = {30000 + i}\nweight = 0\n"
+                    i => $"[[nodes]]\nname = 'r{round}-n{i}'\nip = '10.98.2.{20 + (i / 5)}'\nport = {30000 + i}\nweight = 0\n"
                         + $"services = ['r{round}-s{i % 500}']\n")));
     }
 
