@@ -75,11 +75,12 @@ internal sealed class FileReloader(
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
-        bool hasChanged = _file.HasChanged;
-        if ((!hasChanged && HasSameDefinitions(_compared, machine.State)) || !await _turn.WaitAsync(0, stop))
-            return;
+        await _turn.WaitAsync(stop);
         try
         {
+            bool hasChanged = _file.HasChanged;
+            if (!hasChanged && HasSameDefinitions(_compared, machine.State))
+                return;
             // A large file takes longer than the thread of the rounds may wait.
             await Task.Run(
                 () =>
