@@ -6,7 +6,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.Rules;
 
-/// <summary>Rows of docs/node-lifecycle.md in which a node is not blacklisted, because a service would have no other node.</summary>
+/// <summary>Rows of docs/internals/node-transitions.md in which the last node of a service is not blacklisted.</summary>
 public sealed class LastNodeTests
 {
     private static readonly NodeHealthSettings OneFail = new() { BlackListAfterFails = 1, MaxEjectSharePermille = 1000 };

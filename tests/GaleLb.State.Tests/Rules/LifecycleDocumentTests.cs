@@ -9,8 +9,8 @@ public sealed partial class LifecycleDocumentTests
     public void Table_EveryRow_NamesATestThatExists()
     {
         // The document has two kinds of rows: | from | what happens | to | fails | `test` | and | what | outcome | `test` |
-        string[][] rows = [.. File.ReadAllLines(Path.Combine(Repository.Root, "docs", "node-lifecycle.md"))
-            .Where(l => l.StartsWith('|')).Select(l => l.Trim('|').Split('|', StringSplitOptions.TrimEntries)).Where(c => c.Length != 4)];
+        string[][] rows = [.. File.ReadAllLines(Path.Combine(Repository.Root, "docs", "internals", "node-transitions.md"))
+            .Where(l => l.StartsWith('|')).Select(l => l.Trim('|').Split('|', StringSplitOptions.TrimEntries))];
         string[] named = [.. rows.Where(c => c[^1] is not "Test" && !c[^1].StartsWith("--", StringComparison.Ordinal))
             .SelectMany(c => c[^1].Split(", "))];
         HashSet<string> tests = [.. new[] { "tests", "e2e" }

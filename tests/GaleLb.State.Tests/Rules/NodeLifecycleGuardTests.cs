@@ -4,7 +4,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.Rules;
 
-/// <summary>Rows of docs/node-lifecycle.md in which a guard applies.</summary>
+/// <summary>Rows of docs/internals/node-transitions.md in which a guard applies.</summary>
 public sealed class NodeLifecycleGuardTests
 {
     private static readonly NodeHealthSettings NeverBlacklist = new() { BlackListAfterFails = -1, MaxEjectSharePermille = 1000 };

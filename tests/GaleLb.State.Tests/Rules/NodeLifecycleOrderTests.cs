@@ -8,7 +8,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.Rules;
 
-/// <summary>Rows of docs/node-lifecycle.md that start or end with a request of an operator.</summary>
+/// <summary>Rows of docs/internals/node-transitions.md that start or end with a request of an operator.</summary>
 public sealed class NodeLifecycleOrderTests
 {
     private static readonly NodeHealthSettings TwoFails = new() { BlackListAfterFails = 2, BlackListExpiryMs = 60_000 };

@@ -8,7 +8,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.Rules;
 
-/// <summary>Rows of docs/node-lifecycle.md about heartbeats and missing heartbeats. The document names the test of each row.</summary>
+/// <summary>Rows of docs/internals/node-transitions.md about heartbeats and missing heartbeats.</summary>
 public sealed class NodeLifecycleTests
 {
     private static readonly NodeHealthSettings NeverBlacklist = new() { BlackListAfterFails = -1, MaxEjectSharePermille = 1000 };
