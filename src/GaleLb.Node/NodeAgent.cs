@@ -39,6 +39,7 @@ internal sealed class NodeAgent(
     // The limits of the connect timeout. The maximum also applies until the cluster's interval is known.
     private static readonly TimeSpan ConnectTimeoutMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ConnectTimeoutMin = TimeSpan.FromMilliseconds(500);
+    private readonly Lock _reporting = new();
     private readonly ReplicaSelector _selector = new(options.LoadBalancers.Length, random);
     private readonly Dictionary<LoadBalancerAddress, string> _failures = [];
     private volatile Channel<NodeEvent> _events = Channel.CreateUnbounded<NodeEvent>();
@@ -144,8 +145,8 @@ internal sealed class NodeAgent(
             Progress.Expect(options.HealthCheck.Timeout);
             // Configure the host first, because the check may use the service addresses, and replicas may route packets here afterwards.
             TakeServices(own, config.Services);
-            Channel<NodeEvent> events = _events = Channel.CreateUnbounded<NodeEvent>();
-            ServiceReport report = await CheckAsync(checks, config, own, giveUp);
+            Channel<NodeEvent> events = Channel.CreateUnbounded<NodeEvent>();
+            ServiceReport report = await CheckAsync(checks, config, own, events, giveUp);
             using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = client.Heartbeat(
                 metadata, cancellationToken: giveUp);
             HeartbeatSession session = new(interval, report, _isLeaving);
@@ -209,7 +210,7 @@ internal sealed class NodeAgent(
                 {
                     GetConfigResponse next = await AskConfigAsync(ended.Token);
                     TakeServices(own, next.Services);
-                    events.Writer.TryWrite(new NodeEvent.Reported(await CheckAsync(checks, next, own, ended.Token)));
+                    await CheckAsync(checks, next, own, events, ended.Token);
                     config = next;
                 }
                 catch (Exception e) when (ended.IsCancellationRequested && e is OperationCanceledException or RpcException)
@@ -235,12 +236,24 @@ internal sealed class NodeAgent(
         return false;
     }
 
-    /// <summary>Starts the checks of a configuration, and returns the first report for it.</summary>
-    private async Task<ServiceReport> CheckAsync(NodeChecks checks, GetConfigResponse config, IPAddress own, CancellationToken cancellation)
+    /// <summary>Starts the checks of a configuration, and returns the first report for it. All reports go to a stream's events.</summary>
+    private async Task<ServiceReport> CheckAsync(
+        NodeChecks checks, GetConfigResponse config, IPAddress own, Channel<NodeEvent> events, CancellationToken cancellation)
     {
-        ServiceReport report = await checks.UseAsync(config.Services, own, cancellation);
-        Volatile.Write(ref _checksIndex, config.ChecksIndex);
-        return WithUnheld(report) with { ChecksIndex = config.ChecksIndex };
+        await checks.UseAsync(config.Services, own, cancellation);
+        lock (_reporting)
+        {
+            // Results that have arrived meanwhile name the former index. They must not reach a new stream, nor be the last of an old one.
+            (_events, _checksIndex) = (events, config.ChecksIndex);
+            return Queue(checks.Latest);
+        }
+    }
+
+    private ServiceReport Queue(ServiceReport report)
+    {
+        report = WithUnheld(report) with { ChecksIndex = _checksIndex };
+        _events.Writer.TryWrite(new NodeEvent.Reported(report));
+        return report;
     }
 
     /// <summary>Adds services to the report for which this host is not configured, so that they are not routed to this node.</summary>
@@ -276,7 +289,8 @@ internal sealed class NodeAgent(
     {
         log.Checked(_report, report);
         _report = report;
-        _events.Writer.TryWrite(new NodeEvent.Reported(WithUnheld(report) with { ChecksIndex = Volatile.Read(ref _checksIndex) }));
+        lock (_reporting)
+            Queue(report);
     }
 
     private void TakeAnswer(LoadBalancerAddress replica, GetConfigResponse config, HeartbeatSession session, HeartbeatResponse response)

@@ -59,6 +59,19 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task RunAsync_StartsAfterAServiceHasChanged_NamesThatIndexInLaterHeartbeatsToo()
+    {
+        _first.Config = new(_first.Config) { ChecksIndex = 7 };
+        await using Running node = Start(_first);
+        await _first.NextAsync();
+        await node.AnsweredAsync(1);
+
+        _time.Advance(Second);
+
+        (await _first.NextAsync()).ChecksIndex.Should().Be(7);
+    }
+
+    [Fact]
     public async Task RunAsync_TargetPortChanges_ReportsTheFirstFailureThereWithTheIndexOfTheChange()
     {
         using LocalPort closed = new();

@@ -27,6 +27,9 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     private ImmutableArray<PortRange> _proxyPorts;
     private Running? _running;
 
+    /// <summary>The last result of the check that <see cref="UseAsync"/> has started.</summary>
+    public ServiceReport Latest => _running!.Latest;
+
     /// <summary>Starts the check for these services, unless it is already running, and waits for its first result.</summary>
     /// <param name="own">The node's own address.</param>
     public async Task<ServiceReport> UseAsync(
