@@ -5,7 +5,8 @@
 # One replica in a network namespace gets services, nodes, writes of each kind and enough entries for a snapshot. PORTS='"10000-10999"' gives one
 # service a range of ports, which state version 4 brought, and SCHEDULER=least_load another one that scheduler, of version 5. FAILOVER=arp
 # assigns service addresses to the replica, also of version 5. CHECKS=1 adds what version 7 brought: in the snapshot, a node has left UDP
-# services, and a new and a changed service wait for their checks. The log after it has their results and a confirmed failure.
+# services, and a new and a changed service wait for their checks; one has a policy and a dialogue, and one a group. The log after it has
+# their results and a confirmed failure.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -70,6 +71,9 @@ if [[ -n ${CHECKS:-} ]]; then
 	in_ns node-1 "$bin/gale-node" --config "$work/node-1.toml" >"$work/node-1.log" 2>&1 &
 	nodes[1]=$!
 	within 30 shows nodes '.nodes[0].services != []'
+	api services --json '{"name":"sql","port":3306,"scheduler":"first","nodes":["sql-*"],"failback":false,"flow_grace":"0s","idle_timeout":"1h",
+		"client_limits":{"connections":9},"check":{"steps":[{"send_hex":"00"},{"expect":"{"}]}}'
+	api groups/team -X PUT --json '{"services":[{"name":"shop","port":8443,"scheduler":"least_connections"}]}'
 	# min_routable keeps the silent node, so the services wait for its results.
 	kill -STOP "${nodes[1]}"
 	api services --json '{"name":"mail","port":25}'

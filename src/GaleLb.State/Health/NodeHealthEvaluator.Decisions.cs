@@ -154,7 +154,9 @@ public sealed partial class NodeHealthEvaluator
     private NodeDecision? DecideServices(NodeRecord record, NodeInstance holder)
     {
         Heartbeat last = Counted(holder, record)!;
-        ImmutableArray<string> reported = last.NotServing;
+        // gale-node also checks services whose lists leave it out.
+        ImmutableArray<string> reported =
+            last.NotServing.RemoveAll(name => _state.FindService(name)?.Definition.Admits(record.Name) == false);
         ImmutableArray<string> asking = _state.StateVersion >= NodeDrainRequests.VersionMin ? last.Draining : [];
         if (asking.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
             return null;

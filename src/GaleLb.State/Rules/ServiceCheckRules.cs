@@ -34,16 +34,13 @@ internal static class ServiceCheckRules
         return after with { CheckChange = t.Index, Pending = fits && before.Pending is not { IsNew: true } ? kept : PendingCheck.New };
     }
 
-    /// <summary>
-    /// Keeps defined nodes that a changed list has added out of the ring until they are checked. Other nodes check all services that they
-    /// are for.
-    /// </summary>
+    /// <summary>Keeps nodes that a changed list has added out of the ring until they are checked.</summary>
     public static void AwaitListed(Transition t, ServiceRecord former)
     {
         ServiceRecord service = t.State.Services[former.Name];
         if (service.Definition.EffectiveCheck is null || t.State.StateVersion < ServiceDefinition.PolicyVersionMin)
             return;
-        NodeRecord[] added = [.. t.State.Nodes.Values.Where(node => node.IsDefined && service.Includes(node) && !former.Includes(node))];
+        NodeRecord[] added = [.. t.State.Nodes.Values.Where(node => service.Includes(node) && !former.Includes(node))];
         if (added.Length == 0)
             return;
         t.PutService(service with { CheckChange = t.Index });

@@ -77,6 +77,7 @@ public sealed class NodeListTests
         _cluster.Apply(new ReplaceService(Cluster.Web with { Nodes = List("node-1"), SlowStartMs = 1_000 }));
 
         _cluster.Wait(2_000).Apply(new ReplaceService(Cluster.Web with { Nodes = List("node-1", "node-2"), SlowStartMs = 1_000 }));
+        _cluster.Apply(new NodeServiceHealth("node-2", _cluster.Seen("node-2"), []));
 
         Percents("web").Should().Equal("node-1 83", "node-2 17");
     }
@@ -105,6 +106,27 @@ public sealed class NodeListTests
         nodes.Finds = (_, _, _) => Finding.Passes;
         nodes.Run(5);
         nodes.Simulation.State.Services["web"].Input.Nodes.Should().Be(2);
+    }
+
+    [Fact]
+    public void Decide_AgentFailsAServiceThatDoesNotListIt_IsNotFailingUntilItJoins()
+    {
+        ServiceDefinition other = Cluster.Service("other", 81);
+        HealthSimulation simulation = new(health: null, Cluster.Web, other);
+        simulation.Apply(new ReplaceService(other with { Nodes = List("n2") }));
+        simulation.AddRoutable(2);
+        simulation["n1"].NotServing = ["other"];
+        simulation.Run(5);
+        simulation.Record("n1").NotServing.Should().BeEmpty();
+
+        simulation.Apply(new ReplaceService(other));
+        simulation.State.Services["other"].Input.Nodes.Should().Be(1);
+        simulation.Run(5);
+        simulation.State.Services["other"].Input.Nodes.Should().Be(1);
+
+        simulation["n1"].NotServing = [];
+        simulation.Run(5);
+        simulation.State.Services["other"].Input.Nodes.Should().Be(2);
     }
 
     [Fact]
