@@ -42,7 +42,7 @@ public sealed class FlowListingTests
     {
         using FlowTable table = Create(100);
         ushort port = 20_000;
-        foreach (GaleFlowState state in Enum.GetValues<GaleFlowState>().Where(s => s is not (GaleFlowState.None or GaleFlowState.States)))
+        foreach (GaleFlowState state in Enum.GetValues<GaleFlowState>().Where(s => s != GaleFlowState.None))
             Put("203.0.113.9", state);
         Put("2001:db8::1", GaleFlowState.Established);
         Put("2001:db8::2", GaleFlowState.Established);
