@@ -2,9 +2,17 @@ using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
 
+/// <summary>The test takes minutes, in which a busy machine must not get a node blacklisted: that ends its connections.</summary>
+public sealed class UpgradePageFixture : ReleasedClusterFixture
+{
+    public override bool HasFailover => true;
+
+    protected override string[] Settings => [.. base.Settings, .. Timeouts.Generous, "GALE_ELECTION_TIMEOUT=1s"];
+}
+
 /// <summary>Runs the commands of docs/operations/upgrade.md with the last release, which only <c>./build.sh upgrade</c> builds.</summary>
 [Trait("Category", "Release")]
-public sealed class UpgradePageTests(FailoverReleaseFixture fixture) : ManualPageTests(fixture), IClassFixture<FailoverReleaseFixture>
+public sealed class UpgradePageTests(UpgradePageFixture fixture) : ManualPageTests(fixture), IClassFixture<UpgradePageFixture>
 {
     public const string Name = "upgrade.md";
 

@@ -153,7 +153,7 @@ public sealed class DamageTests
             ReplicaStore store = OpenWithOthers(copy);
 
             store.Self.Should().Be(before.Self);
-            store.Report.Damage.Should().Contain(Segment);
+            store.Report.Damage.Should().Contain(Segment).And.NotContain("replace this member", "the replica repairs itself");
             store.Recovery.Should().BeEquivalentTo(new RaftRecovery { HardState = written, Loss = LogLoss.Certain });
             Content(copy, "damaged-1-" + Segment).Should().HaveCount(damaged.Length).And.NotEqual(damaged);
             OpenWithOthers(copy).Recovery.Loss.Should().Be(LogLoss.Certain, "it stays so until the others have made it whole");

@@ -84,6 +84,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             Refusals = Refusals,
             Certificate = () => Certificate,
             Fitness = () => Fitness,
+            IsStopping = () => IsStopping,
             Watching = watching,
         };
         _rest = new RestModule(rest, _cluster, _plane, _nodes, Time, NullLoggerFactory.Instance);
@@ -100,6 +101,8 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     /// <summary>The result of the certificate check, or null if the replica has no certificate.</summary>
     public CertificateHealth? Certificate { get; set; }
+
+    public bool IsStopping { get; set; }
 
     public FitnessView Fitness { get; set; } = FitnessView.Empty;
 

@@ -50,7 +50,10 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public ApplyResult Apply(ForwardingTable table) => inner.Apply(table);
 
-    public Counters ReadCounters() => Counted ?? inner.ReadCounters();
+    /// <summary>Whether the maps are closed, as while the replica stops.</summary>
+    public bool IsClosed { get; set; }
+
+    public Counters ReadCounters() => IsClosed ? throw new ObjectDisposedException("BpfFd") : Counted ?? inner.ReadCounters();
 
     public ImmutableArray<ServiceCounter> ReadServiceCounters() => inner.ReadServiceCounters();
 
