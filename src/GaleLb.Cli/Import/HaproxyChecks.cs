@@ -24,6 +24,12 @@ internal sealed class HaproxyChecks
         _timeoutLine = back.Last("timeout", "check");
         _timeout = _timeoutLine is null ? null : HaproxyServers.Time(_timeoutLine, setup);
         HaproxyLine? kind = back.All.LastOrDefault(line => line.Words is ["option", var name, ..] && Kinds.Contains(name));
+        foreach (HaproxyLine line in back.All.Where(line => line.HasVariable
+            && (line == kind || (line.Words[0], kind?.Words[1]) is ("tcp-check", "tcp-check") or ("http-check", "httpchk"))))
+        {
+            setup.Block(line.At, "a variable of the environment is not replaced, so the check fails; write its value in the result");
+        }
+
         _check = kind?.Words[1..] switch
         {
             null => ServiceCheck.Default,

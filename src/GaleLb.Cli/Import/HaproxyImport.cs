@@ -40,7 +40,8 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
     {
         if (proxy.Last("mode")?.Words[1] is not (not "tcp" and string mode))
             return true;
-        if (proxy.Lines.Exists(line => line.Words[0] is "server" or "server-template" or "default_backend" or "use_backend" or "redirect"))
+        if (proxy.Lines.Exists(line => line.Words[0] is "server" or "server-template" or "default_backend" or "use_backend" or "redirect"
+            || line.Words is ["http-request", "redirect" or "return", ..]))
         {
             setup.Block(proxy.At, $"{proxy.Kind} {proxy.Name} has mode {mode} and was left out, because GaleLB does not read HTTP. If it "
                 + "needs no HTTP rules, set mode tcp and import again. Otherwise run HAProxy on the nodes");
@@ -206,7 +207,7 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
         foreach (HaproxyLine stick in back.Lines.Where(line => line.Words[0] == "stick"))
             service = Stick(stick, service);
         if (servers.FirstOrDefault(server => server.Value("on-marked-up") is not null) is not { } returning
-            || service.Definition.Scheduler == Scheduler.First)
+            || service.Definition.Scheduler == Scheduler.First || !servers.Any(server => server.Imported.IsBackup))
         {
             return service;
         }

@@ -53,7 +53,7 @@ internal sealed class HaproxyRules(HaproxySection proxy, ImportedSetup setup)
                 }
                 else if (rule.Words[2] is "reject" or "silent-drop")
                 {
-                    service = (isKnown && terms is not null ? Reject(service, terms, accepted, rule.At) : null) ?? Unknown(service, rule);
+                    service = (isKnown && terms is not null ? Reject(service, terms, accepted, rule) : null) ?? Unknown(service, rule);
                 }
                 else if (rule.Words[2].Split('(')[0] is not ("capture" or "set-log-level" or "set-var" or ['t', 'r', 'a', 'c', 'k', ..]))
                 {
@@ -77,7 +77,7 @@ internal sealed class HaproxyRules(HaproxySection proxy, ImportedSetup setup)
     }
 
     /// <summary>Returns null if the service cannot reject the same clients.</summary>
-    private ServiceDefinition? Reject(ServiceDefinition service, Term[] terms, List<ClientPrefix> accepted, SourceLine at)
+    private ServiceDefinition? Reject(ServiceDefinition service, Term[] terms, List<ClientPrefix> accepted, HaproxyLine rule)
     {
         ClientPrefix[]?[] exempt = [.. terms.Where(term => term.IsNot).Select(Networks)];
         if (exempt.Contains(null))
@@ -88,9 +88,11 @@ internal sealed class HaproxyRules(HaproxySection proxy, ImportedSetup setup)
             return admitted.Length > 0 && service.Allow.IsEmpty ? service with { Allow = [.. admitted] } : null;
         if (others is not [{ Tests: [[string counter, "gt" or "ge", string number] test] }] || ImportText.Number(number) is not int limit)
             return null;
-        // A tracked counter already includes the connection that the rule is about.
-        bool isTracked = _requests.Any(rule => rule.Words is [_, _, ['t', 'r', 'a', 'c', 'k', ..], "src", ..]);
-        limit -= test[1] == "ge" ? 1 : 0;
+        HaproxyLine? track = Array.Find(_requests, line => line.Words is [_, _, ['t', 'r', 'a', 'c', 'k', ..], "src", ..]);
+        // A counter includes the connection that the rule is about only if tracking has begun. Before that, only src_* has a value.
+        bool isCounted = track is not null && Turn(track).CompareTo(Turn(rule)) < 0;
+        bool isTracked = isCounted || (track is not null && counter.StartsWith("src_", StringComparison.Ordinal));
+        limit += (isCounted ? 0 : 1) - (test[1] == "ge" ? 1 : 0);
         ClientLimits limits = (service.ClientLimits ?? new(0, 0)) with { Except = [.. admitted] };
         counter = counter.Split('(')[0];
         if (!isTracked || limit < 1 || (service.ClientLimits is { } former && !former.Except.SequenceEqual(admitted)))
@@ -101,9 +103,13 @@ internal sealed class HaproxyRules(HaproxySection proxy, ImportedSetup setup)
             return null;
         uint perSecond = (uint)Math.Min(Math.Ceiling(limit / seconds), ClientLimits.LimitMax);
         setup.Note(
-            at, $"GaleLB counts in each second, and admits {perSecond} connections; a client that opens more at once must repeat them");
+            rule.At, $"GaleLB counts in each second, and admits {perSecond} connections; a client that opens more must repeat them");
         return service with { ClientLimits = limits with { PerSecond = perSecond } };
     }
+
+    /// <summary>When HAProxy runs a rule: by its stage, and then by its line.</summary>
+    private (int Stage, int Line) Turn(HaproxyLine rule) =>
+        (rule.Words[1] switch { "connection" => 0, "session" => 1, _ => 2 }, Array.IndexOf(_requests, rule));
 
     private TimeSpan? RatePeriod() => ImportText.Time(
         proxy.Last("stick-table")?.Words.SelectMany(word => word.Split(',')).Select(stored => stored.Split('(', ')'))
@@ -138,13 +144,13 @@ internal sealed class HaproxyRules(HaproxySection proxy, ImportedSetup setup)
     /// <summary>Whether a term holds for the clients of a bind; null if that depends on more.</summary>
     private static bool? Holds(Term term, HaproxyBind bind) =>
         term.IsNot ^ term.Tests.Aggregate((bool?)false, (any, test) => any | test switch
-    {
-        ["dst_port", .. var ports] when bind.First == bind.Last && ports.All(port => port == "eq" || ImportText.TryPort(port, out _)) =>
-            ports.Contains($"{bind.First}"),
-        ["dst", .. var addresses] when bind.Address is { } own && addresses.All(address => IPAddress.TryParse(address, out _)) =>
-            addresses.Select(IPAddress.Parse).Contains(own),
-        _ => null,
-    });
+        {
+            ["dst_port", .. var ports] when bind.First == bind.Last && ports.All(port => port == "eq" || ImportText.TryPort(port, out _)) =>
+                ports.Contains($"{bind.First}"),
+            ["dst", .. var addresses] when bind.Address is { } own && addresses.All(address => IPAddress.TryParse(address, out _)) =>
+                addresses.Select(IPAddress.Parse).Contains(own),
+            _ => null,
+        });
 
     /// <summary>Returns the networks of a term that tests nothing but the client's address; null for other terms.</summary>
     private static ClientPrefix[]? Networks(Term term)

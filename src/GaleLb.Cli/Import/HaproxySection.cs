@@ -4,7 +4,11 @@ using System.Text;
 namespace GaleLb.Cli.Import;
 
 /// <summary>A line of haproxy.cfg with at least one word.</summary>
-internal sealed record HaproxyLine(SourceLine At, string[] Words);
+internal sealed record HaproxyLine(SourceLine At, string[] Words)
+{
+    /// <summary>Whether HAProxy replaces a part of the line with a variable of its environment.</summary>
+    public bool HasVariable { get; init; }
+}
 
 /// <summary>A section of haproxy.cfg, such as <c>backend web</c>, with its lines.</summary>
 /// <param name="defaults">The section from which it inherits; null for none.</param>
@@ -54,7 +58,7 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
         for (int i = 0; i < lines.Length; i++)
         {
             SourceLine at = new(file, i + 1);
-            if (Split(lines[i]) is not [string first, ..] words)
+            if (Split(lines[i], out bool hasVariable) is not [string first, ..] words)
                 continue;
             if (first is ".if" or ".elif" or ".else")
             {
@@ -70,7 +74,7 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
             }
             else if (first[0] != '.' && sections.Count > 0)
             {
-                sections[^1].Lines.Add(new(at, words));
+                sections[^1].Lines.Add(new(at, words) { HasVariable = hasVariable });
             }
             else if (first[0] != '.')
             {
@@ -80,8 +84,9 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
     }
 
     /// <summary>Splits a line as HAProxy does: with quotation marks, backslashes and comments.</summary>
-    private static string[] Split(string line)
+    private static string[] Split(string line, out bool hasVariable)
     {
+        hasVariable = false;
         List<string> words = [];
         StringBuilder word = new();
         char quote = '\0';
@@ -94,6 +99,7 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
             }
             else if (quote != '\0' && c != '\n')
             {
+                hasVariable |= quote == '"' && c == '$' && i + 1 < line.Length && line[i + 1] is '{' or '_' or (>= 'A' and <= 'z');
                 if (c == quote)
                 {
                     quote = '\0';

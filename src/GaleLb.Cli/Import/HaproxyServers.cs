@@ -99,6 +99,7 @@ internal sealed class HaproxyServers(List<HaproxySection> sections, ImportedSetu
                 SlowStart = server.Parse("slowstart", text => ImportText.Time(text, "ms"), setup) ?? TimeSpan.Zero,
                 MaxConnections = server.Parse("maxconn", ImportText.Number, setup) ?? 0,
                 NameServers = server.Value("resolvers") is { } resolvers ? NameServers(resolvers) : [],
+                Hold = server.Value("resolvers") is { } asked ? Hold(asked) : TimeSpan.Zero,
                 Family = server.Value("resolve-prefer") == "ipv6" || address.StartsWith("ipv6@", StringComparison.Ordinal)
                     ? SourceFamily.IPv6 : SourceFamily.IPv4,
                 IsBackup = server.Has("backup"),
@@ -106,7 +107,10 @@ internal sealed class HaproxyServers(List<HaproxySection> sections, ImportedSetu
         };
     }
 
-    /// <summary>Returns the servers of a <c>resolvers</c> section. Its other lines only say how patiently they are asked.</summary>
+    private TimeSpan Hold(string name) => _named[name].Where(section => section.Kind == "resolvers").SelectMany(section => section.Lines)
+        .LastOrDefault(line => line.Words is ["hold", "obsolete", _]) is { } hold ? Time(hold, setup) ?? TimeSpan.Zero : TimeSpan.Zero;
+
+    /// <summary>Returns the servers of a <c>resolvers</c> section. Its timeouts only say how patiently they are asked.</summary>
     private IPEndPoint[] NameServers(string name)
     {
         List<IPEndPoint> servers = [];

@@ -4,7 +4,7 @@ namespace GaleLb.Cli.Import;
 internal static class HaproxyVocabulary
 {
     public const string TlsOptions = """
-        alpn npn allow-0rtt ca-* crl-file crt crt-* ciphers ciphersuites curves ecdhe force-* generate-certificates no-ca-names no-sslv3
+        alpn npn allow-0rtt ca-* crt crt-* ciphers ciphersuites curves ecdhe force-* generate-certificates no-ca-names no-sslv3
         no-tls* prefer-client-ciphers ssl-max-ver ssl-min-ver strict-sni tls-* verify
         """;
 
@@ -40,28 +40,31 @@ internal static class HaproxyVocabulary
     public static readonly Vocabulary Proxy = new Vocabulary()
         .Harmless("""
             backlog bind-process capture compression cookie declare description dynamic-cookie-key error-log-format errorfile* errorloc*
-            external-check force-persist fullconn guid hash-type http-after-response http-error http-request http-response http-reuse
-            http-send-name-header id ignore-persist log log-* max-keep-alive-queue monitor monitor-uri redirect req* retries retry-on rsp*
+            external-check fullconn guid hash-type http-after-response http-error http-request http-response http-reuse
+            http-send-name-header id log log-* max-keep-alive-queue monitor monitor-uri redirect req* retries retry-on rsp*
             stats stick-table unique-id-* use-fcgi-app contimeout
             option:abortonclose option:accept-* option:checkcache option:contstats option:disable-h2-upgrade option:dontlog*
             option:forceclose option:forwardfor option:forwarded option:h1-* option:http-* option:httpclose option:httplog option:httpslog
-            option:idle-close-on-response option:independent-streams option:log* option:nolinger option:originalto
+            option:idle-close-on-response option:independent-streams option:log* option:originalto
             option:prefer-last-server option:redispatch option:socket-stats option:splice-* option:tcp-smart-* option:tcplog redispatch
-            timeout:connect timeout:client-fin timeout:server-fin timeout:http-* timeout:queue timeout:tarpit
+            timeout:connect timeout:http-* timeout:queue timeout:tarpit
             """)
         .Noted("maxconn rate-limit", NoLimit)
         .Noted("option:tcpka option:clitcpka option:srvtcpka clitcpka-* srvtcpka-*", NoKeepalive)
         .Noted("email-alert", "GaleLB sends no mail; use its alert rules for Prometheus")
         .Noted("load-server-state-from-file server-state-file-name", "the saved states of servers are not read; drain those servers again")
         .Noted("source", "servers see the address of a replica; see source_addresses and source_nat in [data_plane]")
-        .Noted("option:persist", "GaleLB sends no connection to a server that is down")
+        .Noted("option:persist force-persist", "GaleLB sends no connection to a server that is down")
+        .Noted("ignore-persist", "GaleLB makes no exception, so these clients stay with their server too")
+        .Noted("option:nolinger", "GaleLB resets no connection that one side closes")
+        .Noted("timeout:client-fin timeout:server-fin", "GaleLB keeps a half-closed connection as long as an open one")
         .Noted("filter tcp-response", "GaleLB does not read the data of connections, so this is not applied")
         .Noted("persist", "GaleLB does not read RDP, so clients do not return to their server; hash = \"source\" keeps them by address")
         .Blocking("use-server", "GaleLB does not choose servers by rules, so clients reach other servers; add a service for each server")
         .Blocking("dispatch transparent option:transparent", "GaleLB sends connections only to nodes; add server lines");
 
     public static readonly Vocabulary Bind = new Vocabulary()
-        .Harmless($"backlog defer-accept guid id name nice process shards tfo thread transparent v4v6 v6only {TlsOptions}")
+        .Harmless($"backlog defer-accept guid id name nice process shards tfo thread transparent v4v6 v6only crl-file {TlsOptions}")
         .Noted("maxconn", NoLimit)
         .Noted("interface namespace", "GaleLB serves on its one public interface")
         .Noted("mss tcp-ut", "GaleLB does not end TCP itself; set this on the servers")
@@ -74,6 +77,7 @@ internal static class HaproxyVocabulary
             """)
         .Noted("fastinter downinter", "GaleLB checks at one interval, so a server goes or returns at another pace")
         .Noted("observe", "GaleLB judges a server by its check, and by handshakes that it does not answer")
+        .Noted("crl-file", "the check does not ask whether a certificate is revoked")
         .Noted("minconn", "the limit of connections does not follow the load; it is maxconn at all times")
         .Noted("non-stick", "clients can stay with this server as with the others")
         .Noted("resolve-net", "all addresses of the name count; allowed_nodes in [security] limits them")

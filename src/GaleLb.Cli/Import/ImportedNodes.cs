@@ -26,6 +26,7 @@ internal sealed record ImportedNode(
         MaxConnections = MaxConnections,
         UsesMachineServers = First.NameServers.Count == 0,
         Family = First.Family,
+        HoldMs = (long)Math.Min(First.Hold.TotalMilliseconds, NodeSource.HoldMsMax),
     };
 }
 
@@ -45,6 +46,9 @@ internal sealed class ImportedNodes
             foreach (IGrouping<ushort, Role> roles in host.GroupBy(role => role.OwnPort ?? first))
                 Add([.. roles], roles.Key, setup);
         }
+
+        for (int i = 0; i < Sources.Count; i++)
+            Sources[i] = Distinguished(Sources[i]);
     }
 
     public List<ImportedNode> Defined { get; } = [];
@@ -89,6 +93,24 @@ internal sealed class ImportedNodes
             setup.Block(first.At, $"{first.Host}: GaleLB uses neither /etc/hosts nor search domains; write the address or the whole name");
     }
 
+    /// <summary>Renames a source whose pattern would also stand for other nodes, as db-* does for db-spare.</summary>
+    private ImportedNode Distinguished(ImportedNode source)
+    {
+        while (HasLongerName($"{source.Name}-"))
+        {
+            string name = $"{source.Name}_";
+            while (!_names.Add(name))
+                name += "_";
+            source = source with { Name = name };
+        }
+
+        foreach (ImportedServer server in source.Servers)
+            _ofServer[server] = source;
+        return source;
+
+        bool HasLongerName(string start) => _names.Any(name => name.StartsWith(start, StringComparison.Ordinal));
+    }
+
     /// <summary>Returns the sum of the limits for each service, because a node has one for all of them; 0 for no limit.</summary>
     private static uint Limit(Role[] roles, ImportedSetup setup)
     {
@@ -99,8 +121,8 @@ internal sealed class ImportedNodes
         long sum = servers.Any(server => server.MaxConnections == 0) ? 0 : servers.Sum(server => (long)server.MaxConnections);
         if (sum != limited.MaxConnections)
         {
-            setup.Note(limited.At, $"the limit of {limited.MaxConnections} connections of {limited.Host}: a node has one limit for all its "
-                + $"services with NAT, here {(sum == 0 ? "none" : sum)}");
+            setup.Note(limited.At, $"limit of {limited.MaxConnections} connections: a node has one limit for all its services with NAT, "
+                + $"here {(sum == 0 ? "none" : sum)}");
         }
 
         return (uint)Math.Min(sum, NodeDescription.ConnectionsMax);

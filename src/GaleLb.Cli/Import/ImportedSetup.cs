@@ -15,6 +15,23 @@ internal readonly record struct SourceLine(string File, int Number)
 /// <param name="IsBlocking">Whether clients would get no answer, reach the wrong servers, or be admitted although they were not.</param>
 internal sealed record ImportNote(SourceLine At, string Text, bool IsBlocking)
 {
+    private const int RepeatsMax = 20;
+
+    /// <summary>The word or the host before the first colon; empty if there is none.</summary>
+    public string Subject => Text[..Math.Max(0, Text.IndexOf(": ", StringComparison.Ordinal))];
+
+    public string Consequence => Text[Subject.Length..];
+
+    /// <summary>Returns the note with the lines of others that have the same consequence, and with their other subjects.</summary>
+    public ImportNote Joined(ImportNote[] others)
+    {
+        IEnumerable<string> lines = others.Take(RepeatsMax)
+            .Select(other => other.Subject == Subject ? $"{other.At.Number}" : $"{other.At.Number} ({other.Subject})");
+        string more = others.Length > RepeatsMax ? $" and {others.Length - RepeatsMax} more" : "";
+        return others.Length == 0 ? this
+            : this with { Text = $"{Text}. Also in {(others.Length == 1 ? "line" : "lines")} {string.Join(", ", lines)}{more}" };
+    }
+
     public override string ToString() => $"{At}: {(IsBlocking ? "must be resolved: " : "")}{Text}";
 }
 
@@ -38,6 +55,9 @@ internal sealed record ImportedServer(SourceLine At, string Host, ushort Port, i
 
     public SourceFamily Family { get; init; } = SourceFamily.IPv4;
 
+    /// <summary>How long an address of the host is still used after it has left the answers.</summary>
+    public TimeSpan Hold { get; init; }
+
     /// <summary>The server gets connections only while no other can.</summary>
     public bool IsBackup { get; init; }
 }
@@ -58,6 +78,10 @@ internal sealed record ImportedService(SourceLine At, ServiceDefinition Definiti
         [.. Servers.OrderBy(server => (server.Weight == 0, server.IsBackup)).Select((server, i) => server with { IsBackup = i > 0 })]);
 }
 
+/// <summary>An address that VRRP moves between the load balancers.</summary>
+/// <param name="Interface">Its name and the line that has it; null if there is none.</param>
+internal sealed record MovingAddress(IPAddress Address, SourceLine At, (string Name, SourceLine At)? Interface);
+
 /// <summary>What the files of other load balancers contain, as far as GaleLB can express it.</summary>
 internal sealed class ImportedSetup
 {
@@ -69,8 +93,9 @@ internal sealed class ImportedSetup
 
     public List<ImportedService> Services { get; } = [];
 
-    /// <summary>In the order of files and lines.</summary>
-    public IEnumerable<ImportNote> Notes => _notes.OrderBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number);
+    /// <summary>In the order of files and lines. Each consequence occurs once for a file.</summary>
+    public IEnumerable<ImportNote> Notes => _notes.OrderBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number)
+        .GroupBy(note => (note.At.File, note.Consequence, note.IsBlocking)).Select(same => same.First().Joined([.. same.Skip(1)]));
 
     /// <summary>The interface of the service addresses; null if no file names it.</summary>
     public string? PublicInterface { get; set; }
@@ -78,8 +103,7 @@ internal sealed class ImportedSetup
     /// <summary>The addresses of the load balancers; empty if no file lists them.</summary>
     public List<IPAddress> Replicas { get; } = [];
 
-    /// <summary>The addresses that VRRP moves between the load balancers.</summary>
-    public List<(IPAddress Address, SourceLine At)> MovingAddresses { get; } = [];
+    public List<MovingAddress> MovingAddresses { get; } = [];
 
     /// <exception cref="UsageException">No cluster can have so many services or servers.</exception>
     public void Add(ImportedService service)

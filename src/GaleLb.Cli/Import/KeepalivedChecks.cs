@@ -114,7 +114,9 @@ internal sealed class KeepalivedChecks(Statement real, Statement inherited, Impo
         TimeSpan interval = ImportText.Seconds(Value(check, "delay_loop")) ?? TimeSpan.FromSeconds(60);
         TimeSpan timeout = ImportText.Seconds(Value(check, "connect_timeout")) ?? TimeSpan.FromSeconds(5);
         TimeSpan pause = ImportText.Seconds(Value(check, "delay_before_retry")) ?? TimeSpan.FromSeconds(1);
-        int retries = ImportText.Number(Value(check, "retry", "nb_get_retry")) ?? (check.Keyword == "DNS_CHECK" ? 3 : 1);
+        // Only the checks of HTTP know the old name. keepalived skips it in others.
+        string? given = check.Keyword is "HTTP_GET" or "SSL_GET" ? check.Value("retry", "nb_get_retry") : null;
+        int retries = ImportText.Number(given ?? Value(check, "retry")) ?? (check.Keyword == "DNS_CHECK" ? 3 : 1);
         if (retries > 0)
             interval = TimeSpan.FromTicks(Math.Min(interval.Ticks, Math.Max(pause.Ticks, timeout.Ticks)));
         return kind.Timed(interval, timeout, rise: 1, fall: Math.Min(retries, int.MaxValue - 1) + 1, check.At, setup);

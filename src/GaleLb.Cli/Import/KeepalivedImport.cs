@@ -46,20 +46,11 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
                 continue;
             }
 
-            setup.MovingAddresses.Add((address, moving.At));
-            if (moving.Words.SkipWhile(word => word != "dev").ElementAtOrDefault(1) is { } device)
-                UseInterface(device, moving.At);
-            else if (instance.Find("interface") is { Words: [_, string name, ..] } line)
-                UseInterface(name, line.At);
+            setup.MovingAddresses.Add(new(
+                address, moving.At,
+                moving.Words.SkipWhile(word => word != "dev").ElementAtOrDefault(1) is { } device ? (device, moving.At)
+                : instance.Find("interface") is { Words: [_, string name, ..] } line ? (name, line.At) : null));
         }
-    }
-
-    private void UseInterface(string name, SourceLine at)
-    {
-        if (name.Length > 15 || name is "" or "." or ".." || !name.All(c => c is > ' ' and < '\x7F' and not ('/' or ':' or '$')))
-            setup.Block(at, $"interface {name}: expected the name of an interface, such as eth0; set it in the result");
-        else if ((setup.PublicInterface ??= name) != name)
-            setup.Block(at, $"interface {name}: GaleLB has one public interface, here {setup.PublicInterface}; use a second cluster");
     }
 
     private void AddServices(Statement server)

@@ -30,9 +30,16 @@ internal static class LbTomlWriter
                 Sources = [.. nodes.Sources.Select(node => node.Source)],
             };
             string text = $"{OwnSections(settings, setup)}\n{SettingsWriter.WriteDefinitions(settings)}";
+            string whole = Head(files, settings, setup) + text;
+            if (Encoding.UTF8.GetByteCount(whole) > ConfigurationFile.BytesMax)
+            {
+                throw new UsageException($"{files[0]}: with {settings.Nodes.Length} servers, lb.toml would be larger than its limit of "
+                    + $"{ConfigurationFile.BytesMax / (1024 * 1024)} MiB; import fewer services, or let gale-node register servers");
+            }
+
             ConfigurationMessage[] errors = [.. ConfigurationFile.ReadLoadBalancer("lb.toml", Encoding.UTF8.GetBytes(text)).Errors];
             if (errors.Length == 0)
-                return Head(files, settings, setup) + text;
+                return whole;
             if (attempt == AttemptsMax || !LeaveOut(errors, nodes, setup))
                 throw new UsageException($"{files[0]}: gale-lb would reject the result: {errors[0].Key}: {errors[0].Detail}");
         }

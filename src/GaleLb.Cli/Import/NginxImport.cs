@@ -20,12 +20,12 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
         .Harmless("""
             access_log allow deny error_log geo geoip_* limit_conn limit_conn_log_level limit_conn_zone listen log_format map map_hash_*
             match open_log_file_cache preread_* proxy_buffer_size proxy_connect_timeout proxy_next_upstream* proxy_pass proxy_protocol
-            proxy_protocol_timeout proxy_responses proxy_ssl proxy_ssl_* proxy_timeout resolver resolver_timeout server set split_clients
+            proxy_protocol_timeout proxy_ssl proxy_ssl_* proxy_timeout resolver resolver_timeout server set split_clients
             ssl_* status_zone tcp_nodelay upstream variables_hash_* proxy_half_close
             """)
         .Noted("proxy_bind", "servers see the address of a replica; see source_addresses and source_nat in [data_plane]")
         .Noted("proxy_download_rate proxy_upload_rate", "GaleLB does not limit the speed of a connection")
-        .Noted("proxy_requests", "GaleLB sends all packets of a UDP flow to one node")
+        .Noted("proxy_requests proxy_responses", "GaleLB sends all packets of a UDP flow to one node")
         .Noted("proxy_socket_keepalive", "GaleLB sends no keepalive packets; clients and servers must send their own")
         .Blocking("health_check", $"this check is not converted, so {ImportedChecks.WrongServers}; write it as check")
         .Blocking(

@@ -27,10 +27,17 @@ internal static class ServiceConversion
         }
 
         HashSet<IPAddress> served = [.. setup.Services.SelectMany(service => service.Definition.Addresses)];
-        foreach ((IPAddress address, SourceLine at) in setup.MovingAddresses.Where(moving => !served.Contains(moving.Address)))
+        foreach (MovingAddress moving in setup.MovingAddresses)
         {
-            setup.Note(at, $"{address} has no service, and GaleLB moves only the addresses of services; import the file of the balancer "
-                + "together with this one, or keep keepalived for this address");
+            if (!served.Contains(moving.Address))
+            {
+                setup.Note(moving.At, $"{moving.Address}: no service has this address, and GaleLB moves no others; import the file of the "
+                    + "balancer together with this one, or keep keepalived for this address");
+            }
+            else if (moving.Interface is { } link)
+            {
+                UseInterface(link.Name, link.At, setup);
+            }
         }
     }
 
@@ -40,11 +47,14 @@ internal static class ServiceConversion
         ushort? target = ImportedNodes.TargetPort(service);
         string[] backups = [.. service.Servers.Where(server => server.IsBackup).Select(server => nodes.Of(server).Names).Distinct()];
         NoteServers(service, setup);
+        bool isQuic = definition is { Protocol: Protocol.Udp, Port: Quic, Scheduler: Scheduler.Maglev, Hash: not HashPolicy.Source };
+        if (isQuic)
+            setup.Note(service.At, "UDP port 443: hash = \"source\" keeps each client with one server, so that QUIC can change its port");
         return definition with
         {
             TargetPort = target ?? definition.Port,
             TargetPortSet = target is not null,
-            Hash = definition is { Protocol: Protocol.Udp, Port: Quic, Scheduler: Scheduler.Maglev } ? HashPolicy.Source : definition.Hash,
+            Hash = isQuic ? HashPolicy.Source : definition.Hash,
             Nodes = List(service, nodes),
             BackupNodes = [.. backups],
             BackupUse = backups.Length > 1 ? definition.BackupUse : BackupUse.All,
@@ -52,6 +62,14 @@ internal static class ServiceConversion
             SlowStartMs = SlowStartOf(service, setup),
             HealthCheck = CheckOf(service, target, setup) is { } check && check != ServiceCheck.Default ? check : null,
         };
+    }
+
+    private static void UseInterface(string name, SourceLine at, ImportedSetup setup)
+    {
+        if (name.Length > 15 || name is "" or "." or ".." || !name.All(c => c is > ' ' and < '\x7F' and not ('/' or ':' or '$')))
+            setup.Block(at, $"interface {name}: expected the name of an interface, such as eth0; set it in the result");
+        else if ((setup.PublicInterface ??= name) != name)
+            setup.Block(at, $"interface {name}: GaleLB has one public interface, here {setup.PublicInterface}; use a second cluster");
     }
 
     private static HashSet<AddressFamily> Families(ImportedService service) =>

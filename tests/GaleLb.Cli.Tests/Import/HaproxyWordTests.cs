@@ -12,7 +12,7 @@ public sealed class HaproxyWordTests
     [InlineData(
         "option httpchk;http-check connect ssl port 81;http-check send meth GET uri /up hdr Host a.example;http-check expect status 401",
         "check verify none", Https + "port = 81, path = \"/up\", host = \"a.example\", verify = false, status = 401", "")]
-    [InlineData("option httpchk GET /", "check check-ssl ca-file /etc/ca.pem check-sni a.example", Https + "host", "4: ca-file|5: ca-file")]
+    [InlineData("option httpchk GET /", "check check-ssl ca-file /etc/ca.pem check-sni a.example", Https + "host", "4: ca-file*line 5")]
     [InlineData("option httpchk /x;option ssl-hello-chk", "check", "check = { type = \"tls\", verify = false", "")]
     [InlineData("option httpchk", "check", Http + "method = \"OPTIONS\"", "")]
     [InlineData("option httpchk OPTIONS/replica", "check port 8008", Http + "port = 8008, path = \"/replica\"", "3: HAProxy asks for")]
@@ -54,8 +54,15 @@ public sealed class HaproxyWordTests
     [InlineData(
         "tcp-request connection track-sc0 src;tcp-request connection reject if { sc0_conn_cur gt 10 } !{ src 10.1.0.1 }", "",
         "client_limits = { connections = 10, except = [\"10.1.0.1/32\"] }", "")]
+    [InlineData(
+        "tcp-request connection reject if { src_conn_cur ge 10 };tcp-request connection track-sc1 src", "",
+        "client_limits = { connections = 10 }", "")]
+    [InlineData("#", "on-marked-up shutdown-backup-sessions", "no scheduler", "")]
     [InlineData("option tcpka;no option tcpka;option tcplog;log global;retries 2;option forwardfor", "", "", "")]
-    [InlineData("frobnicate;option magic", "", "", "3: frobnicate: *not know|4: option magic: *not know")]
+    [InlineData("frobnicate;option magic", "", "", "3: frobnicate: *not know*. Also in line 4 (option magic)")]
+    [InlineData("timeout client-fin 1s;option nolinger;ignore-persist if x", "", "", "3: timeout client-fin|4: option nol|5: ignore-")]
+    [InlineData("option tcp-check;tcp-check send \"GET ${KEY}\"", "check", "", "4: ! a variable of the environment")]
+    [InlineData("option tcp-check;tcp-check send \"$4 \\$A\";tcp-check expect string '$A';log \"${HOST}\"", "check", "", "")]
     [InlineData("default-server magic", "", "", "3: magic: *not know")]
     [InlineData("default-server weight heavy", "", "", "3: ! weight heavy")]
     [InlineData("bind :443 ssl crt /etc/site.pem", "", "", "3: ! ssl")]
@@ -77,6 +84,12 @@ public sealed class HaproxyWordTests
     [InlineData(
         "frontend f;bind :1,:2;acl two dst_port 2;use_backend b if two;default_backend c;backend b;server x 10.0.0.1:7;backend c;"
         + "server y 10.0.0.2:8", "port = 1\ntarget_port = 8|port = 2\ntarget_port = 7", "")]
+    [InlineData(
+        "listen c;bind :1;server db a.example backup;server db-main b.example", "backup_nodes = [\"db_-*\"]|name = \"db_\"",
+        "3: a.example: *line 4 (b.example)")]
+    [InlineData(
+        "resolvers r;nameserver n 10.0.0.53:53;hold obsolete 30s;listen c;bind :1;server a a.example resolvers r", "hold = \"30s\"", "")]
+    [InlineData("listen c;bind :1;server a 10.0.0.1;frontend f;mode http;bind :80;http-request redirect scheme https", "", "4: ! frontend")]
     [InlineData("listen c;bind :1", "# NOT USABLE AS IT IS", "2: ! c has no server")]
     public async Task Import_Sections_AreCombinedAsHaproxyDoes(string file, string lines, string notes) =>
         (await ImportAsync(file)).Has(lines, notes);

@@ -145,7 +145,7 @@ public sealed class ImportCommandTests
     {
         ImportedFiles files = await ImportedFiles.OfAsync(("keepalived.conf", Keepalived), ("conf.d/dns.conf", Included));
 
-        files.Has("", "3: ! firewall mark 7|5: NAT: |10: ! MISC_CHECK: |4: notification_email: |18: 203.0.113.11 has no service"
+        files.Has("", "3: ! firewall mark 7|5: NAT: |10: ! MISC_CHECK: |4: notification_email: |18: 203.0.113.11: no service"
             + "|21: notify_master: |25: scheduler wlc: |41: 10.0.0.2 has no check");
     }
 
@@ -165,8 +165,15 @@ public sealed class ImportCommandTests
         files.Options.Services[0].HealthCheck.Should().Be(
             new ServiceCheck { Type = CheckType.MySql, User = "haproxy", IntervalMs = 1_000 });
         files.Options.Services[1].HealthCheck.Should().Be(
-            new ServiceCheck { Type = CheckType.Http, Port = 8080, Path = "/ready", Host = "example.com", DrainStatus = 404,
-                TimeoutMs = 2_000 });
+            new ServiceCheck
+            {
+                Type = CheckType.Http,
+                Port = 8080,
+                Path = "/ready",
+                Host = "example.com",
+                DrainStatus = 404,
+                TimeoutMs = 2_000
+            });
         files.Has("", "5: a check waits at most*1000 ms|5: a check waits at most*2000 ms|6: listen stats has no servers"
             + "|19: ! 2001:db8::10: GaleLB does not translate|21: ! use_backend other: |23: ! frontend plain has mode http"
             + "|30: send-proxy: |30: web-1.example.com: ");
@@ -195,7 +202,7 @@ public sealed class ImportCommandTests
         files.Options.Services.Select(ImportedFiles.Describe).Should().Equal(
             "tcp-443 203.0.113.10 Tcp/443>8443 L4 Maglev Source", "udp-443 2001:db8::10 Udp/443>443 L3 Maglev Source");
         files.Options.Services[0].Nodes.ToString().Should().Be("10.0.0.1=1000,10.0.0.2=500");
-        files.Has("", "1: NAT: |1: persistence: *hash|6: ! firewall mark 5");
+        files.Has("", "1: NAT: |1: persistence: *hash|4: UDP port 443: |6: ! firewall mark 5");
     }
 
     /// <summary>Many pairs have a page for errors on the balancers themselves.</summary>

@@ -22,7 +22,7 @@ public sealed class KeepalivedWordTests
     [InlineData("persistence_timeout 50", "", "hash = \"source\"", "4: persistence: *not by a table")]
     [InlineData("inhibit_on_failure", "", "flow_grace = \"forever\"", "")]
     [InlineData("#", "lvs_method TUN", "forwarding = \"l3\"", "8: ! this server has another forwarding method")]
-    [InlineData("frobnicate", "magic", "", "4: frobnicate: *not know|6: magic: *not know")]
+    [InlineData("frobnicate", "magic", "", "4: frobnicate: *not know*line 6 (magic)")]
     public async Task Import_Setting_IsConvertedOrNoted(string service, string server, string lines, string notes) =>
         (await ImportAsync(service, $"{server};}};real_server 10.0.0.2 80 {{;weight 20")).Has(lines, notes);
 
@@ -37,6 +37,7 @@ public sealed class KeepalivedWordTests
         "protocol UDP;delay_loop 2", "TCP_CHECK {;connect_timeout 2;}", "check = { port = 80, timeout = \"2s\", rise = 1, fall = 2 }", "")]
     [InlineData("protocol UDP", "DNS_CHECK {;}", "check = { type = \"dns\", query = \".\", query_type = \"SOA\"", "6: DNS_CHECK")]
     [InlineData("protocol UDP", "UDP_CHECK {;payload a 0b1;}", "check = { type = \"udp\", steps = [{ send_hex = \"0a0b01\" }]", "")]
+    [InlineData("#", "TCP_CHECK {;nb_get_retry 5;}", "check = { interval = \"5s\", timeout = \"5s\", rise = 1, fall = 2 }", "")]
     [InlineData("#", "TCP_CHECK {;};HTTP_GET {;}", Http, "")]
     [InlineData("#", "TCP_CHECK {;};MISC_CHECK {;misc_path /bin/true;}", "", "8: ! MISC_CHECK")]
     [InlineData("#", "TCP_CHECK {;connect_ip 10.0.0.7;}", "", "7: ! connect_ip")]
@@ -47,6 +48,12 @@ public sealed class KeepalivedWordTests
     public async Task Import_AliasInPlaceOfAnInterface_NamesTheLine() =>
         (await ImportAsync("#", "};};vrrp_instance a {;interface eth0:1;virtual_ipaddress {;203.0.113.10")).Has(
             "", "9: ! interface eth0:1");
+
+    /// <summary>With NAT, keepalived also moves the address of the servers' gateway.</summary>
+    [Fact]
+    public async Task Import_AddressWithoutAService_DoesNotDecideTheInterface() =>
+        (await ImportAsync("#", "};};vrrp_instance a {;interface eth1;virtual_ipaddress {;10.0.0.254;203.0.113.10 dev eth2")).Has(
+            "net_interface_public = \"eth2\"", "11: 10.0.0.254: no service");
 
     private static Task<ImportedFiles> ImportAsync(string service, string server) => ImportedFiles.OfAsync((
         "keepalived.conf",

@@ -18,7 +18,8 @@ public sealed class NginxWordTests
     [InlineData("", "listen 1; limit_conn addr 5;", "client_limits = { connections = 5 }", "")]
     [InlineData("", "listen 1; proxy_protocol on;", "proxy_protocol = true", "3: proxy_protocol: *version 2")]
     [InlineData("", "listen 1 ssl; ssl_certificate '/a b';", "", "3: ! ssl")]
-    [InlineData("magic;", "listen 1; frobnicate;", "", "2: magic: *not know|3: frobnicate: *not know")]
+    [InlineData("magic;", "listen 1; frobnicate;", "", "2: magic: *not know*line 3 (frobnicate)")]
+    [InlineData("", "listen 53 udp; proxy_responses 1;", "", "3: proxy_responses: ")]
     public async Task Import_Setting_IsConvertedOrNoted(string upstream, string server, string lines, string notes) =>
         (await ImportedFiles.OfAsync(("nginx.conf", $$"""
             stream { limit_conn_zone $binary_remote_addr zone=addr:1m; # a comment; with {

@@ -42,6 +42,7 @@ public sealed class VerdictTests
     [Theory]
     [InlineData("services", "f:513: is one service too many")]
     [InlineData("nodes", "f:16385: is one server too many")]
+    [InlineData("size", "lb.toml would be larger than its limit of 1 MiB")]
     [InlineData("circle", "includes itself")]
     [InlineData("definitions", "at most 4 MiB of text")]
     [InlineData("own definition", "at most 16 deep")]
@@ -50,8 +51,8 @@ public sealed class VerdictTests
         string content = what switch
         {
             "services" => string.Concat(Enumerable.Range(1, 600).Select(port => $"-A -t 10.1.0.1:{port}\n")),
-            "nodes" => "-A -t 10.1.0.1:1\n" + string.Concat(
-                Enumerable.Range(0, 17_000).Select(n => $"-a -t 10.1.0.1:1 -r 10.2.{n / 256}.{n % 256}\n")),
+            "nodes" or "size" => "-A -t 10.1.0.1:1\n" + string.Concat(
+                Enumerable.Range(0, what == "size" ? 16_000 : 17_000).Select(n => $"-a -t 10.1.0.1:1 -r 10.2.{n / 256}.{n % 256}\n")),
             "circle" => "include *\n" + Service,
             "definitions" =>
                 string.Concat(Enumerable.Range(1, 12).Select(n => $"$V{n}={string.Concat(Enumerable.Repeat($"${{V{n + 1}}}", 10))}\n"))
