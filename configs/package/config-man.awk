@@ -25,8 +25,8 @@ BEGIN {
 	print "An unknown key is an error that names the nearest known one."
 	print ".Ql " program " --config FILE --check-config\nchecks a file and reports every error with its line."
 	print ".Pp\nA duration has whole numbers with the units d, h, m, s and ms, the largest first: \\(dq500ms\\(dq, \\(dq1m30s\\(dq, \\(dq24h\\(dq."
-	print ".Pp\nA key that is changed by restart is read when this process starts."
-	print "For a key that is changed by the API, the file only sets the first value of a new cluster.\nAfter that, REST or galectl changes the value for all replicas at once."
+	print ".Pp\nA changed key takes effect when the process restarts, unless its section calls it shared."
+	print "A shared key has one value for the whole cluster, which galectl apply, a reload or a command changes at once."
 }
 
 /^## / { mine = ($0 == "## " program); next }
@@ -49,11 +49,9 @@ BEGIN {
 	key = $1
 	gsub(/`/, "", key)
 	print ".It Ic " key
-	# The node's table has one column less: nothing of it is compared.
 	print roff($NF)
 	print ".Pp\nExpected: " roff($2) "."
 	print ($3 ~ /required/ ? "It is required." : "Default: " roff($3) ".")
-	print "Changed by " ($4 == "API" ? "the API" : $4) "." (($5 == "yes") ? "\nCompared between replicas." : "")
 	next
 }
 

@@ -25,13 +25,12 @@ internal static class ConfigurationReference
 
                 FILE:LINE:COLUMN: KEY: what is wrong; what was expected
 
-            The columns of the tables:
+            A duration has whole numbers with the units `d`, `h`, `m`, `s` and `ms`, the largest unit first: `"500ms"`, `"1m30s"`,
+            `"24h"`.
 
-            - **Expected**: a duration has whole numbers with the units `d`, `h`, `m`, `s` and `ms`, the largest unit first:
-              `"500ms"`, `"1m30s"`, `"24h"`.
-            - **Changed by**: for *restart*, change the file and restart this process. For *API*, the value is the same for
-              the whole cluster: [`galectl apply`, a reload](operations/changes.md) or a command changes it at once.
-            - **Compared**: whether replicas compare the value and report differences (see `enforce_single_configuration`).
+            A changed key takes effect when its process restarts, unless its section calls it *shared*. A shared key has one value
+            for the whole cluster, which [`galectl apply`, a reload](operations/changes.md) or a command changes at once. Replicas
+            compare most shared keys of their files and report differences (see `enforce_single_configuration`).
 
             """);
         WriteProgram(text, "gale-lb", LoadBalancerSchema.Sections);
@@ -44,16 +43,28 @@ internal static class ConfigurationReference
         text.Append($"\n## {program}\n");
         foreach (ConfigurationSection section in sections)
         {
-            text.Append($"\n### `{section.Header}`\n\n{Wrap(section.Description)}\n");
-            text.Append("| Key | Expected | Default | Changed by | Compared | Meaning |\n|---|---|---|---|---|---|\n");
+            text.Append($"\n### `{section.Header}`\n\n{Wrap(section.Description + DescribeShared(section.Keys))}\n");
+            text.Append("| Key | Expected | Default | Meaning |\n|---|---|---|---|\n");
             foreach (ConfigurationKey key in section.Keys)
             {
                 string defaultText = key.HasLiteralDefault ? $"`{key.DefaultText}`" : key.DefaultText ?? "**required**";
-                text.Append(
-                    $"| `{key.Name}` | {Cell(key.TypeName)} | {defaultText} | {(key.Change == KeyChange.Restart ? "restart" : "API")} | "
-                    + $"{(key.InDigest ? "yes" : "no")} | {Cell(key.Description)} |\n");
+                text.Append($"| `{key.Name}` | {Cell(key.TypeName)} | {defaultText} | {Cell(key.Description)} |\n");
             }
         }
+    }
+
+    private static string DescribeShared(IEnumerable<ConfigurationKey> keys)
+    {
+        ConfigurationKey[] all = [.. keys];
+        ConfigurationKey[] shared = Array.FindAll(all, key => key.Change != KeyChange.Restart);
+        all.Except(shared).Should().NotContain(key => key.InDigest, "the reference says that replicas compare only shared keys");
+        if (shared.Length == 0)
+            return "";
+        ConfigurationKey[] uncompared = Array.FindAll(shared, key => !key.InDigest);
+        return (shared.Length == all.Length ? " All keys are shared." : $" Shared: {Names(shared)}.")
+            + (uncompared.Length == 0 ? "" : $" Replicas do not compare {Names(uncompared)}.");
+
+        static string Names(ConfigurationKey[] named) => string.Join(", ", named.Select(key => $"`{key.Name}`"));
     }
 
     private static string Wrap(string text) =>

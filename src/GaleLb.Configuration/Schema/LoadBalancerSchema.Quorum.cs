@@ -14,7 +14,7 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<bool> EnforceSingleConfiguration = Section.Key("enforce_single_configuration",
             ValueKinds.Boolean, "false", (o, v) => o with { EnforceSingleConfiguration = v },
-            "Whether replicas with different settings are rejected. This applies to the keys marked as compared. If false, the "
+            "Whether replicas with different settings are rejected. This applies to the keys that they compare. If false, the "
             + "settings in the cluster's log apply, and `galectl status` shows the differences.");
 
         public static readonly ConfigurationKey<bool> IsWitness = Section.Key("role",
