@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-"""The hash over a packet's addresses and ports, from its description in docs/packet-walk.md."""
+"""The hash over a packet's addresses and ports, from its description in docs/internals/packet-walk.md."""
 import struct
 
 from world import address

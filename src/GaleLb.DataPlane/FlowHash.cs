@@ -5,7 +5,7 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.DataPlane;
 
 /// <summary>
-/// Computes the ring slot that the packet programs choose for a new flow. Must not change: docs/packet-walk.md describes it.
+/// Computes the ring slot that the packet programs choose for a new flow. Must not change: docs/internals/packet-walk.md describes it.
 /// </summary>
 public static class FlowHash
 {

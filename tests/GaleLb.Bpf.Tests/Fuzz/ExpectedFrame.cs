@@ -4,7 +4,7 @@ using static System.Buffers.Binary.BinaryPrimitives;
 
 namespace GaleLb.Bpf.Tests.Fuzz;
 
-/// <summary>Builds expected frames independently of the packet programs, as docs/packet-walk.md describes them.</summary>
+/// <summary>Builds expected frames independently of the packet programs, as docs/internals/packet-walk.md describes them.</summary>
 internal static class ExpectedFrame
 {
     private const int FrameMin = 60;

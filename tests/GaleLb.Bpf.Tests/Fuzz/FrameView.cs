@@ -11,7 +11,7 @@ internal enum FragmentKind
 
 /// <summary>
 /// The positions and values of a frame's headers, parsed independently of the packet programs. Like them, it supports at most two VLAN tags
-/// and, of the IPv6 extension headers, only the fragment header (docs/packet-walk.md).
+/// and, of the IPv6 extension headers, only the fragment header (docs/internals/packet-walk.md).
 /// </summary>
 internal readonly record struct FrameView
 {

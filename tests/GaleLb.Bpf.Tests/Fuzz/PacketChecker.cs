@@ -9,7 +9,7 @@ namespace GaleLb.Bpf.Tests.Fuzz;
 internal readonly record struct Translation(UInt128 Source, ushort SourcePort, UInt128 Node, ushort NodePort);
 
 /// <summary>
-/// Checks the result of a program against the rules of docs/packet-walk.md for one session. It uses only the content of the maps and the
+/// Checks the results of one session against docs/internals/packet-walk.md. It uses only the content of the maps and the
 /// earlier results, and shares no code with the programs.
 /// </summary>
 internal sealed partial class PacketChecker(FuzzWorld world)

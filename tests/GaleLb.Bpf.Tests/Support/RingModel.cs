@@ -3,7 +3,7 @@ using System.Net;
 
 namespace GaleLb.Bpf.Tests.Support;
 
-/// <summary>A second implementation of the slot selection, written from its description in docs/packet-walk.md.</summary>
+/// <summary>A second implementation of the slot selection, written from its description in docs/internals/packet-walk.md.</summary>
 public static class RingModel
 {
     private const int Slots = 65_537;
