@@ -4,7 +4,7 @@
 
 gale_clients_port: 8080
 
-# Compared between replicas: in a founded cluster they are changed by orders, a file alone changes nothing.
+# The same for the whole cluster. After a change, the playbook reloads the replicas.
 gale_node_health:
   checks_before_routing: 3
   checks_timeout: 5s
