@@ -29,7 +29,10 @@ internal static class StateInvariants
         int Count(NodeState of) => nodes.Count(n => n.State == of);
         NodeTally expected = new(
             nodes.Length, Count(NodeState.Probing), Count(NodeState.Routable), Count(NodeState.Draining), Count(NodeState.Blacklisted),
-            Count(NodeState.Down), nodes.Count(n => n.IsSuspect), nodes.Count(n => n.InRing));
+            Count(NodeState.Down), nodes.Count(n => n.IsSuspect), nodes.Count(n => n.InRing))
+        {
+            Failing = nodes.Count(n => n.State == NodeState.Routable && n.NotServing.Except(n.DrainRequests).Any()),
+        };
         if (state.Tally != expected)
             Assert.Fail($"tally {state.Tally} but {expected}");
     }
