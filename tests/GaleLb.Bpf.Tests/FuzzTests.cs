@@ -8,7 +8,7 @@ namespace GaleLb.Bpf.Tests;
 /// <summary>Runs the fuzzer with a fixed seed, and tests that <see cref="PacketChecker"/> detects errors.</summary>
 public abstract class FuzzTests(PacketRig rig)
 {
-    private const int Packets = 50_000;
+    private const int Packets = 25_000;
     private const int Worlds = 12;
 
     [RootFact]

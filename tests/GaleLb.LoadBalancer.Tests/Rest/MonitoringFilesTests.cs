@@ -26,7 +26,7 @@ public sealed partial class MonitoringFilesTests
     public async Task Alerts_FireForTheirCausesAlone()
     {
         (int exitCode, string output) = await ToolFactAttribute.RunAsync(
-            "promtool", "test", "rules", Path.Combine(Folder, "alerts.test.yml"));
+            "promtool", "test", "rules", Path.Combine(Folder, "alerts.test.yml"), Path.Combine(Folder, "alerts-day.test.yml"));
 
         exitCode.Should().Be(0, output);
     }
