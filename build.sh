@@ -39,7 +39,7 @@ usage: ./build.sh VERB [arguments]
                                 over cards, by QEMU
   bench NAME [--quick] [--json FILE]
                                 a benchmark; --quick: only to see that it works
-  guides [NAME...] [--config FILE]
+  guides [NAME...] [--config FILE | --import]
                                 the files of configs/examples with real servers, beside HAProxy; gets its packages itself; needs root.
                                 --config: another lb.toml for one guide
   sim [--seeds N] [--seed S]    the deterministic simulator of address leases; sim --help lists all options

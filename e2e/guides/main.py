@@ -5,9 +5,10 @@ import importlib
 import pathlib
 import shutil
 import signal
+import subprocess
 import sys
 
-from balancers import Gale
+from balancers import OTHERS, Gale
 from lab import ROOT, Lab, Stuck
 from report import Report
 
@@ -18,6 +19,7 @@ def main() -> int:
     usage.add_argument("--prefix", required=True)
     usage.add_argument("--usr", type=pathlib.Path, required=True)
     usage.add_argument("--config", type=pathlib.Path)
+    usage.add_argument("--import", dest="imported", action="store_true")
     usage.add_argument("--json", type=pathlib.Path)
     usage.add_argument("--quick", action="store_true")
     options = usage.parse_args()
@@ -28,6 +30,9 @@ def main() -> int:
         shutil.rmtree(logs)
     logs.mkdir(parents=True)
     print(f"\n{options.name}", flush=True)
+    if options.imported:
+        options.config = logs / "imported.toml"
+        options.config.write_bytes(subprocess.check_output([ROOT / "bin/galectl", "import", "--strict", OTHERS / f"{options.name}.cfg"]))
     report = Report()
     with Lab(options.prefix, options.usr, logs) as lab:
         # The clients' libraries exist only now, with the packages over /usr.

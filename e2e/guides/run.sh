@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # e2e/guides/run.sh - runs the files of configs/examples with real servers, beside HAProxy. Needs root.
 #
-#   run.sh [NAME...] [--config FILE] [--quick] [--json FILE] [--unpack]
+#   run.sh [NAME...] [--config FILE | --import] [--quick] [--json FILE] [--unpack]
 #
 # NAME is a page of docs/guides: postgresql, redis, galera, nginx, unbound, mosquitto or consul. The default is all of them.
 # Three replicas get configs/examples/NAME.toml with their own interfaces and addresses. HAProxy gets e2e/guides/others/NAME.cfg.
 # Both have their own clients and share the servers. Logs stay in .build/guides/NAME.
 #
 # --config FILE  another lb.toml for one guide, with the same ports and servers
+# --import       the result of galectl import for HAProxy's file, in place of each example
 # --quick        for redis: without Sentinel and HAProxy, and without limits of time
 # --json FILE    writes the figures of one guide to a file
 # --unpack       only gets the packages
@@ -31,7 +32,7 @@ die() { # STATUS MESSAGE
 	exit "$1"
 }
 
-names=() options=() unpack=false
+names=() options=() unpack=false import=false
 while (($#)); do
 	case $1 in
 	--config | --json)
@@ -41,8 +42,9 @@ while (($#)); do
 		shift
 		;;
 	--quick) options+=(--quick) ;;
+	--import) import=true ;;
 	--unpack) unpack=true ;;
-	-*) die 2 "unknown option $1; --config, --quick, --json and --unpack are known" ;;
+	-*) die 2 "unknown option $1; --config, --import, --quick, --json and --unpack are known" ;;
 	*)
 		[[ -n $1 && -n ${packages[$1]:-} ]] || die 2 "there is no guide $1; names: ${all[*]}"
 		names+=("$1")
@@ -52,6 +54,8 @@ while (($#)); do
 done
 ((${#options[@]} == 0 || ${#names[@]} == 1)) || die 2 "${options[0]} needs the name of one guide"
 [[ " ${options[*]} " != *" --quick "* || ${names[0]} == redis ]] || die 2 "--quick is only for redis"
+[[ " ${options[*]} " != *" --config "* ]] || ! $import || die 2 "--config and --import exclude each other"
+! $import || options+=(--import)
 ((${#names[@]})) || names=("${all[@]}")
 ((EUID == 0)) || die 1 "needs root, for network namespaces: sudo ./build.sh guides"
 cd "$root"
