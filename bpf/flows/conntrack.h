@@ -90,13 +90,16 @@ static __always_inline int flow_settle(__u8 state, __u32 now_ms)
 
 /*
  * Handles a datagram of the half-open flow that was found last. Most UDP flows are brief exchanges, such as DNS. They stay half-open, so
- * that others can take their ports. An answered flow that goes on is confirmed.
+ * that others can take their ports. An answered flow that goes on is confirmed, except at the port of DNS: a busy resolver draws the same
+ * port again within seconds, and its unrelated look-ups would pass for one lasting flow.
  */
 static __always_inline void flow_note_datagram(const struct packet *packet, const struct gale_flow *flow, __u32 now_ms)
 {
 	if (packet->traits & PACKET_FRAGMENT_LATER)
 		return;
-	if (flow->fin_node && (1 + flow->fin_client + flow->fin_node >= BRIEF_DATAGRAMS || ms_since(flow->created_ms, now_ms) >= BRIEF_MS))
+	if (flow->fin_node &&
+	    (1 + flow->fin_client + flow->fin_node >= BRIEF_DATAGRAMS || ms_since(flow->created_ms, now_ms) >= BRIEF_MS) &&
+	    (flow->direction & GALE_FLOW_REVERSE ? flow->source_port : packet->key.destination_port) != bpf_htons(PORT_DNS))
 		flow_settle(GALE_FLOW_UDP, now_ms);
 	else
 		flow_change(FLOW_DATAGRAM, flow->direction & GALE_FLOW_REVERSE, now_ms);

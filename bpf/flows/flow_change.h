@@ -275,10 +275,13 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 		}
 	} else if (change == FLOW_DATAGRAM) {
 		if (slot->state == GALE_FLOW_UDP_ONE_WAY) {
+			/* At their limits, the counts keep their difference, which tells whether an answer is outstanding. */
 			if (value == GALE_FLOW_REVERSE)
-				slot->fin_node++;
+				slot->fin_node += slot->fin_node <= BRIEF_DATAGRAMS;
 			else if (slot->fin_client < BRIEF_DATAGRAMS)
 				slot->fin_client++;
+			else if (slot->fin_node > 1)
+				slot->fin_node--;
 			slot->last_seen_ms = now_ms;
 			*mark_at(set->rank, slot_number) = flow_rank(slot->state, now_ms);
 		}

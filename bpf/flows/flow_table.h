@@ -79,6 +79,7 @@ enum {
 	/* A UDP flow is a brief exchange, such as the questions for all kinds of addresses of a name, until it exceeds one of these. */
 	BRIEF_MS = 2000,
 	BRIEF_DATAGRAMS = 6,
+	PORT_DNS = 53,
 	/* Most clients in the world finish a handshake in this time. */
 	HANDSHAKE_MS = 500,
 };

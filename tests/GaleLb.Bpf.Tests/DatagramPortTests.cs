@@ -12,7 +12,10 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
     private const uint QuestionMs = 6_100;
 
     private bool _ipv4 = true;
+    private ushort _port = 80;
     private (ulong Answered, ulong Waiting) _before;
+
+    private IPEndPoint Service => new(World.Vip(_ipv4).Address, _port);
 
     [RootTheory]
     [InlineData(true, 1)]
@@ -30,6 +33,25 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
 
         Answer(waiting).Should().Be(World.Client(ipv4, 0));
         Reused().Should().Be(((ulong)(Others - Ports + 1), 0ul));
+    }
+
+    /// <summary>glibc draws a port for each look-up, so a busy client has soon used each of its ports many times.</summary>
+    [RootFact]
+    public void Question_ClientsOfDnsHaveUsedTheirPortsAgain_TakesAnAnsweredOne()
+    {
+        SetUp();
+        _port = 53;
+        rig.Map("services").Update(
+            new GaleServiceKey { Address = GaleAddress.From(Service.Address), Port = new Be16(_port), Protocol = PacketBuilder.Udp },
+            new GaleService { ServiceId = 1, TargetPort = new Be16(8080) });
+        for (int lookUp = 0; lookUp < 130 * Ports; lookUp++) Exchange(lookUp % Ports, questions: 2, answers: 2);
+        rig.Flows(halfOpen: false).Should().BeEmpty();
+        ParsedFrame waiting = Exchange(0, questions: 2, answers: 1);
+
+        for (int client = Ports; client < 3 * Ports; client++) Exchange(client, questions: 2, answers: 2);
+
+        Answer(waiting).Should().Be(World.Client(_ipv4, 0));
+        Reused().Should().Be((2ul * Ports, 0ul));
     }
 
     [RootFact]
@@ -140,7 +162,7 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
     }
 
     private ParsedFrame Ask(int client) => ParsedFrame.From(
-        rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(World.Client(_ipv4, client), World.Vip(_ipv4), PacketBuilder.Udp)).Frame);
+        rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(World.Client(_ipv4, client), Service, PacketBuilder.Udp)).Frame);
 
     /// <summary>Returns the client that gets the node's datagram.</summary>
     private IPEndPoint Answer(ParsedFrame atNode) => ParsedFrame.From(
