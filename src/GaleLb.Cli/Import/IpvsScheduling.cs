@@ -42,8 +42,11 @@ internal static class IpvsScheduling
                 if (service.Servers.FirstOrDefault(server => server.MaxConnections > 0) is { } limited)
                     setup.Note(limited.At, "scheduler fo: clients wait while a server is at its limit, and do not go to the next one");
                 ImportedService ordered = (service with { Servers = [.. service.Servers.OrderByDescending(s => s.Weight)] }).InOrder();
-                return ordered with { Servers =
-                    [.. ordered.Servers.Select(server => server with { Weight = Math.Min(server.Weight, 1) })] };
+                return ordered with
+                {
+                    Servers =
+                    [.. ordered.Servers.Select(server => server with { Weight = Math.Min(server.Weight, 1) })]
+                };
             default:
                 setup.Block(at, $"scheduler {scheduler}: GaleLB has no such scheduler, so all servers get connections by their weights");
                 return service;
