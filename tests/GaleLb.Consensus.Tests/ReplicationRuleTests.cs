@@ -163,6 +163,9 @@ public sealed class ReplicationRuleTests
     {
         await using ScriptedMember member = await StartAsync();
         await member.ElectAsync();
+        // The beats take no real time. A sync that lasts through them is a stalled disk, for which a leader steps down.
+        await member.UntilAsync(() => member.Replica.Status.LastIndex == new LogIndex(2));
+        await member.Node.Engine.Log.DurableAsync(new LogIndex(2)).WaitAsync(Patience);
         CalledMessage[] Naming(ulong index) =>
             [.. member.Sent.Where(call => call.To == Second && call.Body is AppendRequest append && append.PreviousIndex.Value == index)];
 
