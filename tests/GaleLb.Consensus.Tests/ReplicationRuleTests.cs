@@ -163,9 +163,6 @@ public sealed class ReplicationRuleTests
     {
         await using ScriptedMember member = await StartAsync();
         await member.ElectAsync();
-        // The beats take no real time. A sync that lasts through them is a stalled disk, for which a leader steps down.
-        await member.UntilAsync(() => member.Replica.Status.LastIndex == new LogIndex(2));
-        await member.Node.Engine.Log.DurableAsync(new LogIndex(2)).WaitAsync(Patience);
         CalledMessage[] Naming(ulong index) =>
             [.. member.Sent.Where(call => call.To == Second && call.Body is AppendRequest append && append.PreviousIndex.Value == index)];
 
@@ -174,6 +171,8 @@ public sealed class ReplicationRuleTests
             member.Beat();
             Naming(0).Should().HaveCount(beat);
             member.Accept(Naming(0)[^1]);
+            // The beats take no real time. A sync that lasts through them is a stalled disk, for which a leader steps down.
+            await member.UntilAsync(() => member.Node.Engine.Log.DiskBusy == TimeSpan.Zero);
         }
 
         await member.UntilAsync(() =>
