@@ -16,6 +16,10 @@ public sealed record DryRunDocument : AnswerDocument
     /// <summary>Present if the request applies a file or a group.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ChangesDocument? Report { get; set; }
+
+    /// <summary>Present if the request claims addresses: what each claim has got, in the order of the request.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<ClaimDocument>? Addresses { get; set; }
 }
 
 /// <summary>Slots of one service's ring that move to another node.</summary>

@@ -27,4 +27,8 @@ public sealed record OrderDocument
     /// <summary>Present if the request applies a file or a group.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ChangesDocument? Report { get; set; }
+
+    /// <summary>Present if the request claims addresses: what each claim has got, in the order of the request.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<ClaimDocument>? Addresses { get; set; }
 }
