@@ -25,6 +25,14 @@ public static class ConfigurationFile
     /// <summary>Reads gale-node's file. Never throws because of the file or its content: the result contains the errors.</summary>
     public static ConfigurationResult<NodeOptions> LoadNode(string path) => Load(path, NodeReader.Read, out _);
 
+    /// <summary>Reads gale-kube's file. Never throws because of the file or its content: the result contains the errors.</summary>
+    public static ConfigurationResult<KubeOptions> LoadKube(string path) =>
+        Load(path, (root, report) => KubeReader.Read(root, report, path), out _);
+
+    /// <summary>Checks the content of gale-kube's file as if it were at <paramref name="path"/>.</summary>
+    public static ConfigurationResult<KubeOptions> ReadKube(string path, ReadOnlySpan<byte> utf8) =>
+        Read(path, utf8, (root, report) => KubeReader.Read(root, report, path));
+
     /// <summary>Checks the content of gale-lb's file. Messages refer to the file as <paramref name="name"/>.</summary>
     public static ConfigurationResult<LoadBalancerOptions> ReadLoadBalancer(string name, ReadOnlySpan<byte> utf8) =>
         Read(name, utf8, LoadBalancerReader.Read);

@@ -17,8 +17,8 @@ internal static class ConfigurationReference
             <!-- Generated from the declarations in src/GaleLb.Configuration/Schema; a test compares. To write it again:
                  GALELB_WRITE_DOCS=1 ./build.sh test Configuration -->
 
-            `gale-lb` and `gale-node` each read one file in TOML 1.0 or 1.1, given by `--config FILE`. A file has at most 1 MiB.
-            [configs](../configs) has samples with all keys.
+            `gale-lb`, `gale-node` and `gale-kube` each read one file in TOML 1.0 or 1.1, given by `--config FILE`. A file has at
+            most 1 MiB. [configs](../configs) has samples with all keys.
 
             `--check-config` checks the file without starting anything. The exit code is 0 for a valid file and 2 for an invalid
             one. The check does not look at the machine, such as its interfaces. It reports all errors at once, also unknown keys:
@@ -35,6 +35,7 @@ internal static class ConfigurationReference
             """);
         WriteProgram(text, "gale-lb", LoadBalancerSchema.Sections);
         WriteProgram(text, "gale-node", NodeSchema.Sections);
+        WriteProgram(text, "gale-kube", KubeSchema.Sections);
         return text.ToString();
     }
 
@@ -43,7 +44,8 @@ internal static class ConfigurationReference
         text.Append($"\n## {program}\n");
         foreach (ConfigurationSection section in sections)
         {
-            text.Append($"\n### `{section.Header}`\n\n{Wrap(section.Description + DescribeShared(section.Keys))}\n");
+            text.Append(section.Name.Length > 0 ? $"\n### `{section.Header}`\n" : "");
+            text.Append($"\n{Wrap(section.Description + DescribeShared(section.Keys))}\n");
             text.Append("| Key | Expected | Default | Meaning |\n|---|---|---|---|\n");
             foreach (ConfigurationKey key in section.Keys)
             {

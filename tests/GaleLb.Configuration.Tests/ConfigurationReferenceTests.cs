@@ -25,8 +25,11 @@ public sealed class ConfigurationReferenceTests
         .. NodeSchema.Sections.SelectMany(s => s.Keys.Select(k => $"gale-node {s.Name} {k.Name}")),
     ];
 
+    public static TheoryData<string> KubeKeys => [.. KubeSchema.Section.Keys.Select(k => $"gale-kube  {k.Name}")];
+
     [Theory]
     [MemberData(nameof(AllKeys))]
+    [MemberData(nameof(KubeKeys))]
     public void Key_EveryOne_SaysWhatItIs(string key)
     {
         ConfigurationKey declared = Declared(key);
@@ -40,7 +43,12 @@ public sealed class ConfigurationReferenceTests
     internal static ConfigurationKey Declared(string key)
     {
         string[] parts = key.Split(' ');
-        IReadOnlyList<ConfigurationSection> sections = parts[0] == "gale-lb" ? LoadBalancerSchema.Sections : NodeSchema.Sections;
+        IReadOnlyList<ConfigurationSection> sections = parts[0] switch
+        {
+            "gale-lb" => LoadBalancerSchema.Sections,
+            "gale-node" => NodeSchema.Sections,
+            _ => KubeSchema.Sections,
+        };
         return sections.Single(s => s.Name == parts[1]).Keys.Single(k => k.Name == parts[2]);
     }
 }

@@ -38,7 +38,7 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
             {
                 report.Error(entry.Position, UnknownKey.Join(path, entry.Key), $"unknown key; {Hint(entry.Key, section, all)}");
             }
-            else if (key.TryRead(entry.Value, $"{path}.{key.Name}", report, out object? value))
+            else if (key.TryRead(entry.Value, values.PathOf(key), report, out object? value))
             {
                 values._values.Add(key, value);
             }
@@ -49,7 +49,7 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
             if (key.Required && key != optional && !values.IsWritten(key))
             {
                 string where = values.IsPresent ? "is missing" : $"is missing, there is no {section.Header}";
-                report.Error(values.Position, $"{path}.{key.Name}", $"{where}; expected {key.TypeName}");
+                report.Error(values.Position, values.PathOf(key), $"{where}; expected {key.TypeName}");
             }
         }
 
@@ -109,7 +109,7 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
     public void Warn(ConfigurationKey key, int item, string detail, string part = "") =>
         report.Warn(PositionOf(key, item), $"{PathOf(key)}[{item}]{part}", detail);
 
-    public string PathOf(ConfigurationKey key) => $"{Path}.{key.Name}";
+    public string PathOf(ConfigurationKey key) => UnknownKey.Join(Path, key.Name);
 
     /// <summary>
     /// Whether the file has an invalid value for the key. Its error was reported, so that rules about the key are not checked.

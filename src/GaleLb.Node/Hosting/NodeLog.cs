@@ -1,29 +1,13 @@
 using GaleLb.Configuration;
+using GaleLb.Executable;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Rpc.V1;
 
 namespace GaleLb.Node.Hosting;
 
 /// <summary>Logs changes of state, but not single heartbeats. Thread-safe.</summary>
-internal sealed class NodeLog(TextWriter output, TimeProvider time)
+internal sealed class NodeLog(TextWriter output, TimeProvider time) : LineLog(output, time)
 {
-    private readonly TextWriter _output = TextWriter.Synchronized(output);
-
-    public void Write(string line)
-    {
-        string stamp = time.GetUtcNow().ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'");
-        try
-        {
-            // Write each line with one call, so that lines of several threads do not mix.
-            _output.Write($"{stamp} {PrintableText.Of(line)}\n");
-            _output.Flush();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // If the disk is full, lose the line, but keep the node running.
-        }
-    }
-
     public void Checked(ServiceReport? before, ServiceReport now)
     {
         string failing = now.NotServing.IsEmpty ? "" : $" but for {string.Join(", ", now.NotServing)}";

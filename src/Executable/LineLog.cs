@@ -1,0 +1,24 @@
+using GaleLb.Configuration;
+
+namespace GaleLb.Executable;
+
+/// <summary>The log of gale-node and gale-kube: one line with a timestamp for each message. Thread-safe.</summary>
+internal class LineLog(TextWriter output, TimeProvider time)
+{
+    private readonly TextWriter _output = TextWriter.Synchronized(output);
+
+    public void Write(string line)
+    {
+        string stamp = time.GetUtcNow().ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'");
+        try
+        {
+            // Write each line with one call, so that lines of several threads do not mix.
+            _output.Write($"{stamp} {PrintableText.Of(line)}\n");
+            _output.Flush();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // If the disk is full, lose the line, but keep the program running.
+        }
+    }
+}

@@ -1,0 +1,30 @@
+using System.Collections.Immutable;
+
+namespace GaleLb.Configuration.Options;
+
+/// <summary>A valid configuration of gale-kube, with defaults for missing keys.</summary>
+public sealed record KubeOptions
+{
+    public string Kubeconfig { get; init; } = "";
+
+    /// <summary>Null for the kubeconfig's current context.</summary>
+    public string? Context { get; init; }
+
+    /// <summary>The pools that new addresses come from, in order.</summary>
+    public ImmutableArray<string> Pools { get; init; } = [];
+
+    /// <summary>The group of services and nodes that this instance writes.</summary>
+    public string Group { get; init; } = "";
+
+    public string Class { get; init; } = "galelb.io/lb";
+    public bool WithoutClass { get; init; }
+    public bool IgnoreExcludeLabel { get; init; }
+    public ushort NodeCheckPort { get; init; } = 10256;
+
+    /// <summary>Empty if the check only connects.</summary>
+    public string NodeCheckPath { get; init; } = "/healthz";
+
+    public Uri Api { get; init; } = new("http://127.0.0.1:5555");
+    public string? TokenFile { get; init; }
+    public string? CaFile { get; init; }
+}
