@@ -115,7 +115,7 @@ internal sealed class Replicas : IDisposable
     }
 
     /// <summary>Sends a write request and returns its index.</summary>
-    public async Task<long> OrderAsync(int replica, string path)
+    public async Task<long> WriteAsync(int replica, string path)
     {
         using HttpResponseMessage answer = await _http.PostAsync(UriOf(replica, path), content: null);
         string text = await answer.Content.ReadAsStringAsync();

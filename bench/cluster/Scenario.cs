@@ -5,7 +5,7 @@ namespace GaleLb.Bench.Cluster;
 /// <summary>The steps of the benchmark with a large cluster. Each step ends when the cluster is stable again.</summary>
 internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, TimeSpan steady, TimeSpan idle)
 {
-    private const int Orders = 100;
+    private const int Writes = 100;
     private const int Hurried = 300;
     private const int Singles = 50;
     private const int Together = 1_000;
@@ -23,7 +23,7 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
         await replicas.LeaderAsync(Replicas.All);
         await RegisterAsync();
         await RestAsync(Settling);
-        await OrderAsync(Orders);
+        await WriteAsync(Writes);
         await SaturateAsync();
         await LoseSinglesAsync();
         await LoseTogetherAsync();
@@ -39,7 +39,7 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
         await replicas.LeaderAsync(Replicas.All);
         await RegisterAsync();
         await RestAsync(settling: TimeSpan.Zero);
-        await OrderAsync(orders: 4);
+        await WriteAsync(writes: 4);
     }
 
     private async Task RegisterAsync()
@@ -70,15 +70,15 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
     /// Drains and undrains nodes through each replica in turn. Measures the time of the request, and the time until the kernels use the
     /// change.
     /// </summary>
-    private async Task OrderAsync(int orders)
+    private async Task WriteAsync(int writes)
     {
-        Say($"{orders} orders, each until all kernels go by it");
+        Say($"{writes} orders, each until all kernels go by it");
         List<double> acknowledged = [], inKernels = [];
-        for (int order = 0; order < orders; order++)
+        for (int write = 0; write < writes; write++)
         {
-            int through = order % Replicas.Count + 1;
+            int through = write % Replicas.Count + 1;
             long started = Stopwatch.GetTimestamp();
-            long index = await replicas.OrderAsync(through, $"nodes/{Fleet.NameOf(order / 2)}/{(order % 2 == 0 ? "drain" : "undrain")}");
+            long index = await replicas.WriteAsync(through, $"nodes/{Fleet.NameOf(write / 2)}/{(write % 2 == 0 ? "drain" : "undrain")}");
             long answered = Stopwatch.GetTimestamp();
             await Task.WhenAll(Replicas.All.Select(async replica =>
             {
@@ -93,7 +93,7 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
 
         report.Add("an order, until it is committed and answered", "ms", acknowledged);
         report.Add("the same order, from its answer until all three kernels go by it", "ms", inKernels);
-        report.Add("the same, p99", "ms", inKernels.Order().ElementAt((int)((orders - 1) * 0.99)));
+        report.Add("the same, p99", "ms", inKernels.Order().ElementAt((int)((writes - 1) * 0.99)));
     }
 
     /// <summary>
@@ -264,9 +264,9 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
         double[] idleShares =
             [.. Replicas.All.Select(r => (replicas.ProcessorTime(r) - before[r - 1]) / Stopwatch.GetElapsedTime(started))];
 
-        await AddCostOfAsync("a drain", async order =>
+        await AddCostOfAsync("a drain", async write =>
         {
-            await replicas.OrderAsync(leader, $"nodes/{Fleet.NameOf(order / 2)}/{(order % 2 == 0 ? "drain" : "undrain")}");
+            await replicas.WriteAsync(leader, $"nodes/{Fleet.NameOf(write / 2)}/{(write % 2 == 0 ? "drain" : "undrain")}");
             // Replicas would make one table of several orders that come at once.
             await Task.Delay(150);
         });
@@ -276,13 +276,13 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
         {
             TimeSpan[] first = [.. Replicas.All.Select(replicas.ProcessorTime)];
             long begun = Stopwatch.GetTimestamp();
-            for (int i = 0; i < Orders; i++)
+            for (int i = 0; i < Writes; i++)
                 await act(i);
             TimeSpan took = Stopwatch.GetElapsedTime(begun);
             report.Add(
                 $"{what}: processor time of a replica", "ms",
                 Replicas.All.Select(
-                    r => (replicas.ProcessorTime(r) - first[r - 1] - (took * idleShares[r - 1])).TotalMilliseconds / Orders));
+                    r => (replicas.ProcessorTime(r) - first[r - 1] - (took * idleShares[r - 1])).TotalMilliseconds / Writes));
         }
     }
 

@@ -37,7 +37,7 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
     public abstract IPEndPoint Endpoint(int replica);
 
     /// <summary>Returns the HTTP request that sets a key, as bytes.</summary>
-    public abstract byte[] Order(int key);
+    public abstract byte[] Write(int key);
 
     /// <summary>
     /// Recreates the directories and starts all processes. Returns after one has become leader and a write was acknowledged.
@@ -109,7 +109,7 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
         {
             using HttpConnection connection = new(Endpoint(replica));
             await connection.ConnectAsync(timeout.Token);
-            return (await connection.CallAsync(Order(0), timeout.Token)).Status == 200;
+            return (await connection.CallAsync(Write(0), timeout.Token)).Status == 200;
         }
         catch (Exception error) when (error is IOException or SocketException or OperationCanceledException)
         {

@@ -17,7 +17,7 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
 
     public override IPEndPoint Endpoint(int replica) => new(Site.Address(replica), 2379);
 
-    public override byte[] Order(int key) => Put($"key-{key % Keys}");
+    public override byte[] Write(int key) => Put($"key-{key % Keys}");
 
     private static byte[] Put(string key) => HttpConnection.Request(
         "POST", "/v3/kv/put", "", $$"""{"key":"{{Convert.ToBase64String(Encoding.ASCII.GetBytes(key))}}","value":"{{Value}}"}""");

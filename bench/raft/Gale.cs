@@ -22,7 +22,7 @@ internal sealed class Gale(Site site, TimeSpan election) : Contender(site, elect
 
     public override IPEndPoint Endpoint(int replica) => new(Site.Address(replica), 5555);
 
-    public override byte[] Order(int key) => HttpConnection.Request(
+    public override byte[] Write(int key) => HttpConnection.Request(
         "POST", "/api/v1/blocks", $"Authorization: Bearer {Token}\r\n",
         $$"""{"cidr":"198.51.100.{{key % Keys}}/32","reason":"{{Value}}"}""");
 

@@ -32,13 +32,13 @@ internal static class Load
     {
         using HttpConnection connection = new(contender.Endpoint(leader));
         await connection.ConnectAsync(CancellationToken.None);
-        byte[] order = contender.Order(client);
+        byte[] write = contender.Write(client);
         List<double> times = [];
         int failures = 0;
         for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < duration;)
         {
             long sent = Stopwatch.GetTimestamp();
-            if ((await connection.CallAsync(order, CancellationToken.None)).Status == 200)
+            if ((await connection.CallAsync(write, CancellationToken.None)).Status == 200)
                 times.Add(Stopwatch.GetElapsedTime(sent).TotalMicroseconds);
             else
                 failures++;

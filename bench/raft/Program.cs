@@ -25,7 +25,7 @@ string[] parts = isQuick && options.Text("--only") is null
 
 Report report = new();
 if (parts.Contains("orders"))
-    await Orders.MeasureAsync(site, report, rounds, seconds, warmUp: TimeSpan.FromSeconds(isQuick ? 0.2 : 20));
+    await Writes.MeasureAsync(site, report, rounds, seconds, warmUp: TimeSpan.FromSeconds(isQuick ? 0.2 : 20));
 if (parts.Contains("failover"))
 {
     foreach (int milliseconds in new[] { 1000, 300 })

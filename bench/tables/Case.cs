@@ -21,12 +21,12 @@ internal sealed class Case(Report report, string pins, int rounds, int warmUps)
         List<double> derived = [], written = [], total = [], operations = [];
         for (int round = -warmUps; round < rounds; round++)
         {
-            foreach (Command order in new Command[] { new DrainNode(Replica.NodeName(round + warmUps), Force: false), new UndrainNode(
+            foreach (Command command in new Command[] { new DrainNode(Replica.NodeName(round + warmUps), Force: false), new UndrainNode(
                 Replica.NodeName(round + warmUps)) })
             {
                 await Task.Delay(Rest);
                 long started = Stopwatch.GetTimestamp();
-                replica.Commit(order);
+                replica.Commit(command);
                 var table = replica.Derive();
                 double derivedAfter = Stopwatch.GetElapsedTime(started).TotalMilliseconds;
                 ApplyResult result = plane.Apply(table);

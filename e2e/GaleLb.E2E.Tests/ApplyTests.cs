@@ -36,7 +36,7 @@ public sealed class ApplyTests : BareReplicaTests
     public async Task Apply_LargeFilesWhileLeadersAreKilled_LeavesOneOfThemWhole()
     {
         await StartAsync();
-        await Replicas.Api(1).OrderAsync(HttpMethod.Put, "/api/v1/config", Encoding.UTF8.GetBytes(Large(0)));
+        await Replicas.Api(1).WriteAsync(HttpMethod.Put, "/api/v1/config", Encoding.UTF8.GetBytes(Large(0)));
         for (var round = 1; round < 4; round++)
         {
             var leader = (await Task.WhenAll(Cluster.AllReplicas.Select(replica => Replicas.Api(replica).StatusAsync()))).ToList()

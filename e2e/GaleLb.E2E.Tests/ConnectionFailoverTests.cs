@@ -50,7 +50,7 @@ public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
     public Task Disconnect_OfOneNode_CountsNoCopiesAndLeavesTheOthers() => ObserveAsync(async () =>
     {
         await Cluster.WaitForSourcesAsync(Cluster.AllReplicas);
-        await Cluster.Api(1).OrderAsync(HttpMethod.Delete, $"/api/v1/connections?service={Cluster.Service}");
+        await Cluster.Api(1).WriteAsync(HttpMethod.Delete, $"/api/v1/connections?service={Cluster.Service}");
         await using var held = new HeldConnections(Pause);
         var names = await held.OpenCopiedAsync(Held, MovingAddresses.Services, Cluster, Cluster.AllReplicas);
         await Eventually.HoldsAsync("each connection counts once", async () =>

@@ -65,7 +65,7 @@ public sealed class ConsensusEngineTests : BareReplicaTests
         }
     }
 
-    private async Task BlockAsync(string cidr) => await Replicas.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr });
+    private async Task BlockAsync(string cidr) => await Replicas.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr });
 
     private async Task<string[]> BlockedAsync(int replica) =>
         [.. (await Replicas.Api(replica).GetAsync("/api/v1/blocks")).GetProperty("blocks").EnumerateArray()

@@ -33,7 +33,7 @@ public sealed class ConsensusFaultTests(FaultyClusterFixture fixture, ITestOutpu
     [RootFact]
     public Task Leader_WithoutSpace_StepsDownAndGoesOnOnceThereIsSome() => ObserveAsync(async () =>
     {
-        await using var clients = await OrderClients.StartAsync(Cluster, seed: 2, Clients);
+        await using var clients = await WritingClients.StartAsync(Cluster, seed: 2, Clients);
         var full = await new ReplicaFaults(Cluster, new Random(2)).LeaderAsync();
         var told = Cluster.Replica(full).Log.Length;
         bool Said(string what) => Cluster.Replica(full).Log[told..].Contains(what, StringComparison.Ordinal);
@@ -60,16 +60,16 @@ public sealed class ConsensusFaultTests(FaultyClusterFixture fixture, ITestOutpu
     [RootFact]
     public Task LocalReads_AtAReplicaCutOff_AreFoundOut() => ObserveAsync(async () =>
     {
-        await using var clients = await OrderClients.StartAsync(Cluster, seed: 3, clients: 0, consistency: "local");
+        await using var clients = await WritingClients.StartAsync(Cluster, seed: 3, clients: 0, consistency: "local");
         var leader = await new ReplicaFaults(Cluster, new Random(3)).LeaderAsync();
         var others = Cluster.AllReplicas.Remove(leader);
         await Partition.CutBothAsync(others[0], leader);
         await Partition.CutBothAsync(others[0], others[1]);
         try
         {
-            for (var order = 0; order < 20; order++)
+            for (var write = 0; write < 20; write++)
             {
-                await Eventually.HoldsAsync("the majority takes a write", () => clients.OrderAsync("client", leader));
+                await Eventually.HoldsAsync("the majority takes a write", () => clients.WriteAsync("client", leader));
                 await Eventually.HoldsAsync("a local read needs nobody else", () => clients.ReadAsync("client", others[0]));
             }
         }
@@ -83,11 +83,11 @@ public sealed class ConsensusFaultTests(FaultyClusterFixture fixture, ITestOutpu
     });
 
     private Task RunAsync(
-        Func<OrderClients, Task<ReplicaFault>> fault, [System.Runtime.CompilerServices.CallerMemberName] string name = "") =>
+        Func<WritingClients, Task<ReplicaFault>> fault, [System.Runtime.CompilerServices.CallerMemberName] string name = "") =>
         ObserveAsync(
             async () =>
             {
-                await using var clients = await OrderClients.StartAsync(Cluster, seed: 5, Clients);
+                await using var clients = await WritingClients.StartAsync(Cluster, seed: 5, Clients);
                 await ProgressAsync(clients, "orders are acknowledged before the fault");
                 await SufferAsync(await fault(clients), TimeSpan.Zero, clients);
                 await EndAsync(clients);

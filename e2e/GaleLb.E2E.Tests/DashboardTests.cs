@@ -68,7 +68,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await page.ClickAsync("Close", "dialog button");
         await page.SeesAsync("draining", "[role=row]");
         (await Cluster.Api(1).RingAsync(Cluster.Service)).Should().NotContainKey("node-1");
-        await Cluster.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/nodes/node-1/undrain");
+        await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/nodes/node-1/undrain");
     });
 
     [BrowserFact]
@@ -133,7 +133,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         using var node = Daemon.Start(
             Topology.Node(spare), Path.Combine(Cluster.Directory, "hostile.log"), Cluster.Binary("gale-node"), "--config", config);
         await Cluster.WaitForRoutableAsync(Cluster.Shape.Nodes.Length + 1, Cluster.AllReplicas);
-        await Cluster.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/blacklist", new { node = HostileName, reason = Hostile });
+        await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/blacklist", new { node = HostileName, reason = Hostile });
 
         await BrowseOnAsync(Cluster.AllReplicas, async page =>
         {
@@ -149,8 +149,8 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         });
 
         node.Kill();
-        await Cluster.Api(1).OrderAsync(HttpMethod.Delete, $"/api/v1/blacklist/{HostileName}");
-        await Cluster.Api(1).OrderAsync(HttpMethod.Delete, $"/api/v1/nodes/{HostileName}");
+        await Cluster.Api(1).WriteAsync(HttpMethod.Delete, $"/api/v1/blacklist/{HostileName}");
+        await Cluster.Api(1).WriteAsync(HttpMethod.Delete, $"/api/v1/nodes/{HostileName}");
     });
 
     /// <summary>Creates the pictures for the documentation: <c>sudo ./build.sh e2e Category=Pictures</c>.</summary>

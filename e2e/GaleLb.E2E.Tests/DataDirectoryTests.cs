@@ -18,15 +18,15 @@ public sealed class DataDirectoryTests : BareReplicaTests
         await Eventually.HoldsAsync(
             "a node is routable, so that there is a ring", async () => (await Replicas.Api(1).StatusAsync()).Routable == 1);
         List<ulong> indexes = [];
-        for (var order = 1; order <= 3; order++)
+        for (var write = 1; write <= 3; write++)
         {
             indexes.Add(
-                (await Replicas.Api(order).OrderAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = $"203.0.113.{order}" }))
+                (await Replicas.Api(write).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = $"203.0.113.{write}" }))
                     .GetProperty("index").GetUInt64());
         }
 
         indexes.Add(
-            (await Replicas.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/nodes/node-1/drain?force=true")).GetProperty("index").GetUInt64());
+            (await Replicas.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/nodes/node-1/drain?force=true")).GetProperty("index").GetUInt64());
         await Replicas.AgreeAsync([.. Cluster.AllReplicas]);
 
         var copy = await CopyAsync(2);
@@ -47,7 +47,7 @@ public sealed class DataDirectoryTests : BareReplicaTests
     public async Task Backup_OfAllStoppedReplicas_PutBackTogether_IsTheClusterOfThen()
     {
         await StartAllAsync();
-        await Replicas.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.1", reason = "before" });
+        await Replicas.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.1", reason = "before" });
         await StopAllAsync();
         foreach (var replica in Cluster.AllReplicas)
         {
@@ -55,7 +55,7 @@ public sealed class DataDirectoryTests : BareReplicaTests
         }
 
         await StartAllAsync();
-        await Replicas.Api(2).OrderAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.2", reason = "after" });
+        await Replicas.Api(2).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.2", reason = "after" });
         await StopAllAsync();
         foreach (var replica in Cluster.AllReplicas)
         {
@@ -66,7 +66,7 @@ public sealed class DataDirectoryTests : BareReplicaTests
         await StartAllAsync();
 
         (await BlockedAsync(3)).Should().Equal("203.0.113.1/32");
-        await Replicas.Api(3).OrderAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.3", reason = "since" });
+        await Replicas.Api(3).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.3", reason = "since" });
         (await BlockedAsync(1)).Should().Equal("203.0.113.1/32", "203.0.113.3/32");
     }
 

@@ -34,7 +34,7 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
 
         using var again = StartServer();
         await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);
-        await Cluster.Api(3).OrderAsync(HttpMethod.Post, $"{Path}/drain");
+        await Cluster.Api(3).WriteAsync(HttpMethod.Post, $"{Path}/drain");
         await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
         (await Cluster.Api(2).GetAsync(Path)).GetProperty("state").GetString().Should().Be("draining");
     });
@@ -50,7 +50,7 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         (await refused.Content.ReadAsStringAsync())
             .Should().Contain(
                 $"nodes 'node-4' and 'node-5' would both serve 'default' at {Topology.NodeAddress(Defined)}:{Topology.ClientsPort}");
-        await Cluster.Api(1).OrderAsync(
+        await Cluster.Api(1).WriteAsync(
             HttpMethod.Put, Second, new { address = $"{Topology.NodeAddress(Defined)}", port = Topology.ClientsPort + 1 });
         await Cluster.WaitForRoutableAsync(5, Cluster.AllReplicas);
         await using var held = new HeldConnections(pause: TimeSpan.FromMilliseconds(500));
@@ -64,13 +64,13 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         connections.Select(connection => connection.Node).Distinct().Should().HaveCount(5);
         connections.Should().OnlyContain(connection => connection.Failure == null == (connection.Node != "node-5"));
         (await ClientRequests.ManyAsync(2, 200)).Should().OnlyContain(answer => answer.Failure == null && answer.Node != "node-5");
-        await Cluster.Api(1).OrderAsync(HttpMethod.Delete, Second);
+        await Cluster.Api(1).WriteAsync(HttpMethod.Delete, Second);
     });
 
     [RootFact]
     public Task Node_AsksForADrain_KeepsItsConnectionsAndGetsNoNewOnes() => WithNodeAsync(async server =>
     {
-        await Cluster.Api(1).OrderAsync(
+        await Cluster.Api(1).WriteAsync(
             HttpMethod.Put, $"/api/v1/services/{Cluster.Service}",
             new
             {
@@ -114,15 +114,15 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         const int Closed = 9;
         string[] others = ["node-1", "node-2", "node-3"];
 
-        await Cluster.Api(2).OrderAsync(HttpMethod.Post, $"/api/v1/services{Wait}", Second(Closed));
+        await Cluster.Api(2).WriteAsync(HttpMethod.Post, $"/api/v1/services{Wait}", Second(Closed));
         (await Cluster.Api(3).RingAsync("second")).Keys.Should().BeEquivalentTo(others);
 
-        await Cluster.Api(3).OrderAsync(HttpMethod.Put, Service + Wait, Second(Topology.ClientsPort));
+        await Cluster.Api(3).WriteAsync(HttpMethod.Put, Service + Wait, Second(Topology.ClientsPort));
         (await Cluster.Api(1).RingAsync("second")).Keys.Should().BeEquivalentTo([.. others, "node-4"]);
 
-        await Cluster.Api(1).OrderAsync(HttpMethod.Put, Service + Wait, Second(Closed));
+        await Cluster.Api(1).WriteAsync(HttpMethod.Put, Service + Wait, Second(Closed));
         (await Cluster.Api(2).RingAsync("second")).Keys.Should().BeEquivalentTo(others);
-        await Cluster.Api(1).OrderAsync(HttpMethod.Delete, Service);
+        await Cluster.Api(1).WriteAsync(HttpMethod.Delete, Service);
 
         static object Second(int targetPort) => new { name = "second", port = 81, target_port = targetPort };
     });
@@ -132,7 +132,7 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
     public Task Node_BackupOfTheService_AnswersWhileNoOtherCan() => WithNodeAsync(async _ =>
     {
         string[] others = ["node-1", "node-2", "node-3"];
-        await Cluster.Api(1).OrderAsync(
+        await Cluster.Api(1).WriteAsync(
             HttpMethod.Put, $"/api/v1/services/{Cluster.Service}",
             new { port = Topology.ClientsPort, check = Check, backup_nodes = new[] { "node-4" } });
         await AnswerAsync("the others answer", answer => answer.Node != "node-4");
@@ -140,14 +140,14 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         await using var load = ClientRequests.LoadThrough(1);
         foreach (var node in others)
         {
-            await Cluster.Api(1).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/{node}/drain?force=true");
+            await Cluster.Api(1).WriteAsync(HttpMethod.Post, $"/api/v1/nodes/{node}/drain?force=true");
         }
 
         await AnswerAsync("the backup node answers", answer => answer.Node == "node-4");
         (await Cluster.Api(2).GetAsync($"/api/v1/services/{Cluster.Service}")).GetProperty("on_backup").GetBoolean().Should().BeTrue();
         foreach (var node in others)
         {
-            await Cluster.Api(1).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/{node}/undrain");
+            await Cluster.Api(1).WriteAsync(HttpMethod.Post, $"/api/v1/nodes/{node}/undrain");
         }
 
         await AnswerAsync("the others answer again", answer => answer.Node != "node-4");
@@ -161,7 +161,7 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
     public Task Node_HasMaxConnections_GetsNewOnesAfterOthersHaveEnded() => WithNodeAsync(async _ =>
     {
         const int Limit = 5;
-        await Cluster.Api(1).OrderAsync(
+        await Cluster.Api(1).WriteAsync(
             HttpMethod.Put, Path, new { address = $"{Topology.NodeAddress(Defined)}", max_connections = Limit });
         for (var round = 0; round < 2; round++)
         {
@@ -245,9 +245,9 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
     {
         using var server = StartServer();
         await Cluster.WaitForServerAsync(Defined, new IPEndPoint(Topology.NodeAddress(Defined), Topology.ClientsPort));
-        await Cluster.Api(1).OrderAsync(
+        await Cluster.Api(1).WriteAsync(
             HttpMethod.Put, $"/api/v1/services/{Cluster.Service}", new { port = Topology.ClientsPort, check = Check });
-        await Cluster.Api(2).OrderAsync(HttpMethod.Put, Path, new { address = $"{Topology.NodeAddress(Defined)}" });
+        await Cluster.Api(2).WriteAsync(HttpMethod.Put, Path, new { address = $"{Topology.NodeAddress(Defined)}" });
         try
         {
             await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);

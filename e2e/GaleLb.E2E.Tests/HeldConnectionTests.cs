@@ -17,10 +17,10 @@ public sealed class HeldConnectionTests(ClusterFixture fixture) : ClusterTests(f
         await Cluster.StartNodeAsync(4);
         await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);
         await held.OpenAsync(Later, Cluster.AllReplicas);
-        await OrderAsync("drain");
+        await WriteAsync("drain");
         await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
         await held.EachAnswersAsync();
-        await OrderAsync("undrain");
+        await WriteAsync("undrain");
         await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);
         Cluster.KillNode(1);
         await Cluster.WaitForRoutableAsync(3, Cluster.AllReplicas);
@@ -38,5 +38,5 @@ public sealed class HeldConnectionTests(ClusterFixture fixture) : ClusterTests(f
         connections.Select(c => c.Node).Distinct().Should().HaveCount(4);
     });
 
-    private async Task OrderAsync(string order) => await Cluster.Api(2).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/node-2/{order}");
+    private async Task WriteAsync(string write) => await Cluster.Api(2).WriteAsync(HttpMethod.Post, $"/api/v1/nodes/node-2/{write}");
 }

@@ -60,16 +60,16 @@ public sealed class MutualTlsTests(SecuredClusterFixture fixture) : ClusterTests
     [RootFact]
     public Task Token_OfACaller_GoesAsFarAsItsRole() => ObserveAsync(async () =>
     {
-        const string order = "/api/v1/nodes/node-2/weight";
+        const string write = "/api/v1/nodes/node-2/weight";
         var none = Cluster.Credentials.Caller();
 
         (await CallAsync("https", Topology.ApiPort, "/api/v1/nodes", none, "nobody's")).Should().Be("401");
         (await CallAsync("https", Topology.ApiPort, "/api/v1/nodes", none, Credentials.ReadToken)).Should().Be("200");
-        (await OrderAsync(order, none, token: null)).Should().Be("401");
-        (await OrderAsync(order, Cluster.Credentials.Caller(Cluster.Credentials.Authority), token: null))
+        (await WriteAsync(write, none, token: null)).Should().Be("401");
+        (await WriteAsync(write, Cluster.Credentials.Caller(Cluster.Credentials.Authority), token: null))
             .Should().Be("403", "a certificate alone reads");
-        (await OrderAsync(order, none, Credentials.ReadToken)).Should().Be("403");
-        (await OrderAsync(order, none, Credentials.OrderToken)).Should().Be("200");
+        (await WriteAsync(write, none, Credentials.ReadToken)).Should().Be("403");
+        (await WriteAsync(write, none, Credentials.WriteToken)).Should().Be("200");
     });
 
     [RootFact]
@@ -135,7 +135,7 @@ public sealed class MutualTlsTests(SecuredClusterFixture fixture) : ClusterTests
     private Task<string> ReadsAsync(int replica, string authority) =>
         CallAsync("https", Topology.ApiPort, "/api/v1/status", Cluster.Credentials.Caller(authority), replica: replica);
 
-    private static Task<string> OrderAsync(string path, SslClientAuthenticationOptions tls, string? token) =>
+    private static Task<string> WriteAsync(string path, SslClientAuthenticationOptions tls, string? token) =>
         CallAsync("https", Topology.ApiPort, path, tls, token, body: "{\"weight\": 100}");
 
     /// <summary>Returns the sum over all reasons, as lb-1 counts them for a port.</summary>

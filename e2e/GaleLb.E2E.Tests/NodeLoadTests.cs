@@ -16,7 +16,7 @@ public sealed class NodeLoadTests(ClusterFixture fixture) : ClusterTests(fixture
                 new IPEndPoint(Topology.NodeAddress(node), Topology.ClientsPort), CancellationToken.None));
         try
         {
-            await Cluster.Api(1).OrderAsync(
+            await Cluster.Api(1).WriteAsync(
                 HttpMethod.Put, $"/api/v1/services/{Cluster.Service}", new { port = Topology.ClientsPort, scheduler = "least_load" });
 
             await Eventually.HoldsAsync(

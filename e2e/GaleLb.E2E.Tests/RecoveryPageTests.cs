@@ -27,11 +27,11 @@ public sealed class RecoveryPageTests(RecoveryPageFixture fixture) : ManualPageT
     public Task Procedures_TypedAsTheyStand_DoWhatThePageSays() => ObserveAsync(async () =>
     {
         await WaitForVotersAsync();
-        await Cluster.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/services", new { name = "db", port = 5432 });
-        await Cluster.Api(1).OrderAsync(HttpMethod.Put, "/api/v1/nodes/node-1/weight", new { weight = 7 });
-        await Cluster.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/nodes/node-2/drain?force=true");
-        await Cluster.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/blacklist?force=true", new { node = "node-3", duration = "2h" });
-        await Cluster.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.0/24", duration = "2h" });
+        await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/services", new { name = "db", port = 5432 });
+        await Cluster.Api(1).WriteAsync(HttpMethod.Put, "/api/v1/nodes/node-1/weight", new { weight = 7 });
+        await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/nodes/node-2/drain?force=true");
+        await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/blacklist?force=true", new { node = "node-3", duration = "2h" });
+        await Cluster.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.0/24", duration = "2h" });
         var decisions = await DecisionsAsync(1);
 
         await UnnoticedAsync(async () =>
@@ -50,7 +50,7 @@ public sealed class RecoveryPageTests(RecoveryPageFixture fixture) : ManualPageT
         await Page.RunAsync("Every day", [3]);
         Directory.GetFiles(Path.Combine(Page.Backups, "gale-lb")).Should().ContainSingle()
             .Which.Should().MatchRegex(@"/[A-Z][a-z]{2}\.backup$");
-        await Cluster.Api(1).OrderAsync(HttpMethod.Delete, "/api/v1/services/db");
+        await Cluster.Api(1).WriteAsync(HttpMethod.Delete, "/api/v1/services/db");
         (await Page.TryAsync(1, "galectl restore /var/backups/gale-lb.backup")).Errors.Should().Contain("the cluster is in use");
         await Page.RunAsync("Undoing changes", [1]);
     }

@@ -52,9 +52,9 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         await Cluster.MendAsync();
         (await Cluster.Api(3).NodeAsync("node-2"))!.State
             .Should().Be("routable", "an order that was answered with 503 is not carried out later");
-        foreach (var order in new[] { "drain", "undrain" })
+        foreach (var write in new[] { "drain", "undrain" })
         {
-            using var taken = await Cluster.Api(3).SendWithLeaderAsync(HttpMethod.Post, $"/api/v1/nodes/node-2/{order}");
+            using var taken = await Cluster.Api(3).SendWithLeaderAsync(HttpMethod.Post, $"/api/v1/nodes/node-2/{write}");
             taken.StatusCode.Should().Be(HttpStatusCode.OK, "a majority is back");
         }
 
@@ -119,9 +119,9 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
 
         Cluster.Replica(old).Kill();
         await Cluster.WaitForLeaderAsync(survivors);
-        foreach (var order in new[] { "drain", "undrain", "drain", "undrain" })
+        foreach (var write in new[] { "drain", "undrain", "drain", "undrain" })
         {
-            await Cluster.Api(survivors[1]).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/node-1/{order}");
+            await Cluster.Api(survivors[1]).WriteAsync(HttpMethod.Post, $"/api/v1/nodes/node-1/{write}");
         }
 
         await Cluster.MendAsync();
@@ -146,12 +146,12 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
         (await Cluster.WaitForLeaderAsync(Cluster.AllReplicas)).Should().Be(successor);
 
         var events = (await Cluster.Api(2).GetAsync("/api/v1/events")).GetProperty("events").EnumerateArray().ToList();
-        var order = events.Last(e => e.GetProperty("kind").GetString() == "member_ordered");
-        var index = order.GetProperty("index").GetUInt64();
+        var write = events.Last(e => e.GetProperty("kind").GetString() == "member_ordered");
+        var index = write.GetProperty("index").GetUInt64();
 
-        order.GetProperty("origin").GetString().Should().Be("rest 127.0.0.1");
-        order.GetProperty("cause").GetString().Should().StartWith("hand leadership to 10.98.2.");
-        order.GetProperty("subject").GetString().Should().Be(id);
+        write.GetProperty("origin").GetString().Should().Be("rest 127.0.0.1");
+        write.GetProperty("cause").GetString().Should().StartWith("hand leadership to 10.98.2.");
+        write.GetProperty("subject").GetString().Should().Be(id);
         var states = await Task.WhenAll(
             Cluster.AllReplicas.Select(replica => Cluster.Api(replica).GetTextAsync($"/api/v1/state?index={index}")));
         states.Distinct(StringComparer.Ordinal).Should().ContainSingle("a state is a function of the log").Which
@@ -215,7 +215,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
             await Topology.Replica(3).SetAsync("net.ipv4.ip_local_port_range", $"1024 {ushort.MaxValue - Ports}");
             foreach (var node in new[] { 2, 3 })
             {
-                await Cluster.Api(1).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/node-{node}/drain");
+                await Cluster.Api(1).WriteAsync(HttpMethod.Post, $"/api/v1/nodes/node-{node}/drain");
             }
 
             // A client that has closed answers a late duplicate segment with a RST. It must not end TIME_WAIT on the node.
@@ -238,7 +238,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
             await StopAndDetachAsync(3);
             foreach (var node in new[] { 2, 3 })
             {
-                await Cluster.Api(1).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/node-{node}/undrain");
+                await Cluster.Api(1).WriteAsync(HttpMethod.Post, $"/api/v1/nodes/node-{node}/undrain");
             }
         }
     });

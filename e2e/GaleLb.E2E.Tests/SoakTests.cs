@@ -145,14 +145,14 @@ public sealed class SoakTests(SoakedClusterFixture fixture) : ClusterTests(fixtu
                 $"what {name} serves is killed", node, EndsHeld: true, FailsNew: true, () => Campaign.Done(Cluster.NodeService(node).Kill),
                 () => Cluster.StartNodeAsync(node)),
             2 => new($"{name} is banned", node, EndsHeld: true, FailsNew: true,
-                () => OrderAsync(HttpMethod.Post, "blacklist", new { node = name }),
-                () => OrderAsync(HttpMethod.Delete, $"blacklist/{name}")),
+                () => WriteAsync(HttpMethod.Post, "blacklist", new { node = name }),
+                () => WriteAsync(HttpMethod.Delete, $"blacklist/{name}")),
             3 => new(
                 $"{name} is unplugged", node, EndsHeld: false, FailsNew: true, () => Topology.PlugAsync(name, plugged: false),
                 () => Topology.PlugAsync(name, plugged: true)),
             4 => new(
-                $"{name} is drained", node, EndsHeld: false, FailsNew: false, () => OrderAsync(HttpMethod.Post, $"{api}/drain"),
-                () => OrderAsync(HttpMethod.Post, $"{api}/undrain")),
+                $"{name} is drained", node, EndsHeld: false, FailsNew: false, () => WriteAsync(HttpMethod.Post, $"{api}/drain"),
+                () => WriteAsync(HttpMethod.Post, $"{api}/undrain")),
             5 => new(
                 $"{name} leaves", node, EndsHeld: false, FailsNew: false, Cluster.Node(node).TerminateAsync,
                 () => Cluster.StartNodeAsync(node)),
@@ -167,7 +167,7 @@ public sealed class SoakTests(SoakedClusterFixture fixture) : ClusterTests(fixtu
     /// Deleting something that an earlier attempt has deleted counts as success. An attempt may arrive seconds later, when its opposite has
     /// been ordered, so all have the same key.
     /// </summary>
-    private Task<TimeSpan> OrderAsync(HttpMethod method, string path, object? body = null)
+    private Task<TimeSpan> WriteAsync(HttpMethod method, string path, object? body = null)
     {
         var tried = 0;
         var key = $"{Guid.NewGuid()}";

@@ -12,7 +12,7 @@ public sealed class StateVersionTests : BareReplicaTests
     private const uint Newest = 7;
     private static readonly TimeSpan LongEnoughToRaise = TimeSpan.FromSeconds(3);
 
-    private int _orders;
+    private int _writes;
 
     [RootFact]
     public async Task Upgrade_OneReplicaAfterTheOther_RaisesTheVersionOnceAllCanApplyIt()
@@ -27,7 +27,7 @@ public sealed class StateVersionTests : BareReplicaTests
         {
             await Replicas.RestartAsync(replica, []);
             await Replicas.AgreeAsync([.. Cluster.AllReplicas]);
-            await OrderThroughEachAsync();
+            await WriteThroughEachAsync();
             if (replica < Topology.Replicas)
             {
                 await Task.Delay(LongEnoughToRaise);
@@ -36,7 +36,7 @@ public sealed class StateVersionTests : BareReplicaTests
         }
 
         await AgreeAsync(Newest);
-        await OrderThroughEachAsync();
+        await WriteThroughEachAsync();
         await AgreeAsync(Newest);
     }
 
@@ -61,7 +61,7 @@ public sealed class StateVersionTests : BareReplicaTests
         }
 
         await Replicas.AgreeAsync(1, 2);
-        await Replicas.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.250" });
+        await Replicas.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.250" });
 
         await Replicas.RestartAsync(3, []);
         await AgreeAsync(Newest);
@@ -84,12 +84,12 @@ public sealed class StateVersionTests : BareReplicaTests
         await AgreeAsync(Newest);
     }
 
-    private async Task OrderThroughEachAsync()
+    private async Task WriteThroughEachAsync()
     {
         foreach (var replica in Cluster.AllReplicas)
         {
-            await Replicas.Api(replica).OrderAsync(
-                HttpMethod.Post, "/api/v1/blocks", new { cidr = $"203.0.113.{++_orders}", reason = $"through lb-{replica}" });
+            await Replicas.Api(replica).WriteAsync(
+                HttpMethod.Post, "/api/v1/blocks", new { cidr = $"203.0.113.{++_writes}", reason = $"through lb-{replica}" });
         }
     }
 

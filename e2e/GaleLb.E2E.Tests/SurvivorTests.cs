@@ -11,7 +11,7 @@ public sealed class SurvivorTests : BareReplicaTests
         await Replicas.RestartAsync(1, []);
         await Replicas.RestartAsync(2, []);
         await Replicas.AgreeAsync(1, 2);
-        await Replicas.Api(1).OrderAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.0/24" });
+        await Replicas.Api(1).WriteAsync(HttpMethod.Post, "/api/v1/blocks", new { cidr = "203.0.113.0/24" });
         Replicas.Process(2).Kill();
         Directory.Delete(Replicas.DataDirectory(2), recursive: true);
         await Replicas.RestartAsync(2, []);

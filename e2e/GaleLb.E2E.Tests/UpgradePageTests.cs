@@ -28,7 +28,7 @@ public sealed class UpgradePageTests(UpgradePageFixture fixture) : ManualPageTes
     public Task Procedures_TypedAsTheyStand_DoWhatThePageSays() => ObserveAsync(async () =>
     {
         await WaitForVotersAsync();
-        await Cluster.Api(1).OrderAsync(HttpMethod.Put, "/api/v1/nodes/node-1/weight", new { weight = 7 });
+        await Cluster.Api(1).WriteAsync(HttpMethod.Put, "/api/v1/nodes/node-1/weight", new { weight = 7 });
         var version = await VersionAsync();
 
         await UnnoticedAsync(async () =>

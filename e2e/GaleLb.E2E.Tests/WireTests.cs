@@ -157,10 +157,10 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
         await held.OpenAsync(Each, _direct, _tunnelled);
         using var datagrams = new Datagrams(_direct, Each);
         var answers = await datagrams.AskAsync(times: 2, bytes: 20);
-        foreach (var order in new[] { "drain", "undrain" })
+        foreach (var write in new[] { "drain", "undrain" })
         {
-            await Cluster.Api(2).OrderAsync(HttpMethod.Post, $"/api/v1/nodes/node-{_nodes[^1]}/{order}");
-            await Cluster.WaitForRoutableAsync(order == "drain" ? 5 : 6, Cluster.AllReplicas);
+            await Cluster.Api(2).WriteAsync(HttpMethod.Post, $"/api/v1/nodes/node-{_nodes[^1]}/{write}");
+            await Cluster.WaitForRoutableAsync(write == "drain" ? 5 : 6, Cluster.AllReplicas);
             await held.OpenAsync(Each, _direct, _tunnelled);
             answers = [.. answers.Zip(await datagrams.AskAsync(times: 1, bytes: 20), (earlier, now) => earlier.AddRange(now))];
         }

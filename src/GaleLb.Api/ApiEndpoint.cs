@@ -32,7 +32,7 @@ public sealed record ApiEndpoint(string Method, string Path, string Summary)
     public string? PathParameter => Path.IndexOf('{', StringComparison.Ordinal) is >= 0 and var start
         ? Path[start..Path.IndexOf('}', StringComparison.Ordinal)].TrimStart('{', '*') : null;
 
-    public bool IsOrder => Method != "GET";
+    public bool IsWrite => Method != "GET";
 
     /// <summary>All status codes of the endpoint, except general ones such as 405.</summary>
     public IEnumerable<int> StatusCodes => OtherProblems
@@ -40,7 +40,7 @@ public sealed record ApiEndpoint(string Method, string Path, string Summary)
         .Concat(Path.StartsWith(ApiRoot, StringComparison.Ordinal) ? [401, 403] : [])
         .Concat(PathParameter is null ? [] : [404])
         .Concat(Body is null ? [] : [400, 415])
-        .Concat(IsOrder ? [409, 422, 503] : Parameters.Contains(ApiParameter.IfNoneMatch) ? [304] : [])
+        .Concat(IsWrite ? [409, 422, 503] : Parameters.Contains(ApiParameter.IfNoneMatch) ? [304] : [])
         .Append(200).Distinct().Order();
 
     public static ApiEndpoint Text(string path, string summary) => new("GET", path, summary) { MediaType = "text/plain" };
@@ -53,18 +53,18 @@ public sealed record ApiEndpoint(string Method, string Path, string Summary)
         new("GET", path, summary) { MediaType = null, Parameters = parameters };
 
     /// <summary>A write request for a resource with an ETag.</summary>
-    public static ApiEndpoint Order(string method, string path, string summary, Type? body = null) =>
-        OrderWithoutTag(method, path, summary, body) with
+    public static ApiEndpoint Write(string method, string path, string summary, Type? body = null) =>
+        WriteWithoutTag(method, path, summary, body) with
         {
-            Parameters = [ApiParameter.IfMatch, ApiParameter.IfNoneMatch, ApiParameter.IdempotencyKey, .. ApiParameter.OrderTerms],
+            Parameters = [ApiParameter.IfMatch, ApiParameter.IfNoneMatch, ApiParameter.IdempotencyKey, .. ApiParameter.WriteTerms],
         };
 
     /// <summary>A write request for a resource without an ETag.</summary>
-    public static ApiEndpoint OrderWithoutTag(string method, string path, string summary, Type? body = null) => new(method, path, summary)
+    public static ApiEndpoint WriteWithoutTag(string method, string path, string summary, Type? body = null) => new(method, path, summary)
     {
-        Answers = [typeof(OrderDocument), typeof(DryRunDocument)],
+        Answers = [typeof(WriteDocument), typeof(DryRunDocument)],
         Body = body,
-        Parameters = ApiParameter.OrderTerms,
+        Parameters = ApiParameter.WriteTerms,
     };
 }
 

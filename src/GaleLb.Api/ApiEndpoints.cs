@@ -191,40 +191,40 @@ public static class ApiEndpoints
         OtherProblems = [409, 503],
     };
 
-    public static ApiEndpoint DrainNode { get; } = Order(
+    public static ApiEndpoint DrainNode { get; } = Write(
         "POST", "/api/v1/nodes/{id}/drain", "Send no new connections to the node; existing ones continue.");
 
-    public static ApiEndpoint UndrainNode { get; } = Order("POST", "/api/v1/nodes/{id}/undrain", "Send new connections to the node again.");
+    public static ApiEndpoint UndrainNode { get; } = Write("POST", "/api/v1/nodes/{id}/undrain", "Send new connections to the node again.");
 
-    public static ApiEndpoint WeighNode { get; } = Order(
+    public static ApiEndpoint WeighNode { get; } = Write(
         "PUT",
         "/api/v1/nodes/{id}/weight",
         "Set the node's weight relative to other nodes. 0: no new connections; null: the weight that the node reports.",
         typeof(WeightRequest));
 
-    public static ApiEndpoint DefineNode { get; } = Order(
+    public static ApiEndpoint DefineNode { get; } = Write(
         "PUT",
         "/api/v1/nodes/{id}",
         "Add a node that does not run gale-node, or change it. The replicas check its services.",
         typeof(NodeRequest));
 
-    public static ApiEndpoint RemoveNode { get; } = Order("DELETE", "/api/v1/nodes/{id}", "Remove the node and end its connections.");
+    public static ApiEndpoint RemoveNode { get; } = Write("DELETE", "/api/v1/nodes/{id}", "Remove the node and end its connections.");
 
     public static ApiEndpoint BanNode { get; } =
-        Order("POST", "/api/v1/blacklist", "Ban a node for a time.", typeof(BanRequest)) with { OtherProblems = [404] };
+        Write("POST", "/api/v1/blacklist", "Ban a node for a time.", typeof(BanRequest)) with { OtherProblems = [404] };
 
-    public static ApiEndpoint UnbanNode { get; } = Order("DELETE", "/api/v1/blacklist/{id}", "Lift a ban.");
+    public static ApiEndpoint UnbanNode { get; } = Write("DELETE", "/api/v1/blacklist/{id}", "Lift a ban.");
 
-    public static ApiEndpoint AddService { get; } = Order("POST", "/api/v1/services", "Add a service.", typeof(ServiceRequest));
+    public static ApiEndpoint AddService { get; } = Write("POST", "/api/v1/services", "Add a service.", typeof(ServiceRequest));
 
-    public static ApiEndpoint ReplaceService { get; } = Order(
+    public static ApiEndpoint ReplaceService { get; } = Write(
         "PUT", "/api/v1/services/{name}", "Change a service.", typeof(ServiceRequest));
 
-    public static ApiEndpoint RemoveService { get; } = Order("DELETE", "/api/v1/services/{name}", "Remove a service.");
+    public static ApiEndpoint RemoveService { get; } = Write("DELETE", "/api/v1/services/{name}", "Remove a service.");
 
-    public static ApiEndpoint BlockClients { get; } = Order("POST", "/api/v1/blocks", "Block a client range.", typeof(BlockRequest));
+    public static ApiEndpoint BlockClients { get; } = Write("POST", "/api/v1/blocks", "Block a client range.", typeof(BlockRequest));
 
-    public static ApiEndpoint UnblockClients { get; } = Order(
+    public static ApiEndpoint UnblockClients { get; } = Write(
         "DELETE", "/api/v1/blocks/{**cidr}", "Unblock a client range, such as 203.0.113.0/24.");
 
     public static ApiEndpoint EndConnections { get; } = new(
@@ -240,12 +240,12 @@ public static class ApiEndpoints
             NameOf("service", "Name of a service."),
             NameOf("node", "Name of a node."),
             Value("protocol", "tcp or udp."),
-            OrderTerms.Single(term => term.Name == "dry_run"),
+            WriteTerms.Single(term => term.Name == "dry_run"),
         ],
         OtherProblems = [400],
     };
 
-    public static ApiEndpoint MoveAddress { get; } = Order(
+    public static ApiEndpoint MoveAddress { get; } = Write(
         "PUT",
         "/api/v1/addresses/{address}/holder",
         "Move a service address to another replica. Its holder hands it over as soon as that replica can take it.",
@@ -258,7 +258,7 @@ public static class ApiEndpoints
         Parameters = [Consistency, NameOf("group", "The services and nodes of this group instead.")],
     };
 
-    public static ApiEndpoint ApplyConfig { get; } = Order(
+    public static ApiEndpoint ApplyConfig { get; } = Write(
         "PUT",
         "/api/v1/config",
         "Make the services, nodes and health settings those of a file, with one log entry.",
@@ -267,7 +267,7 @@ public static class ApiEndpoints
         BodyMediaType = "application/toml",
         Parameters =
         [
-            IfMatch, IfNoneMatch, IdempotencyKey, .. OrderTerms,
+            IfMatch, IfNoneMatch, IdempotencyKey, .. WriteTerms,
             new("prune", "true: also remove the services and nodes that commands have added.", ParameterType.Flag) { Default = "false" },
         ],
     };
@@ -277,20 +277,20 @@ public static class ApiEndpoints
     public static ApiEndpoint Group { get; } = Read<GroupDocument>(
         "/api/v1/groups/{name}", "One group, with its ETag.", Consistency, IfNoneMatch);
 
-    public static ApiEndpoint ReplaceGroup { get; } = Order(
+    public static ApiEndpoint ReplaceGroup { get; } = Write(
         "PUT", "/api/v1/groups/{name}", "Create a group or replace all its services and nodes, with one log entry.", typeof(GroupRequest));
 
-    public static ApiEndpoint RemoveGroup { get; } = Order(
+    public static ApiEndpoint RemoveGroup { get; } = Write(
         "DELETE", "/api/v1/groups/{name}", "Remove a group with its services and nodes.");
 
-    public static ApiEndpoint StageConfig { get; } = Order(
+    public static ApiEndpoint StageConfig { get; } = Write(
         "PUT",
         "/api/v1/config/staged",
         "Stage a configuration file. The cluster uses it once every voter has the same settings in its file.",
         typeof(string)) with
     { BodyMediaType = "application/toml" };
 
-    public static ApiEndpoint UnstageConfig { get; } = Order("DELETE", "/api/v1/config/staged", "Withdraw the staged configuration.");
+    public static ApiEndpoint UnstageConfig { get; } = Write("DELETE", "/api/v1/config/staged", "Withdraw the staged configuration.");
 
     public static ApiEndpoint Backup { get; } = new("GET", "/api/v1/backup", "The state of the cluster at one log index, as a backup file.")
     {
@@ -298,33 +298,33 @@ public static class ApiEndpoints
         Parameters = [Consistency],
     };
 
-    public static ApiEndpoint Restore { get; } = OrderWithoutTag(
+    public static ApiEndpoint Restore { get; } = WriteWithoutTag(
         "POST",
         "/api/v1/restore",
         "Replace services, nodes, bans and blocks with those of a backup file. A cluster that is in use needs force.",
         typeof(string)) with
     { BodyMediaType = "application/octet-stream" };
 
-    public static ApiEndpoint Recover { get; } = OrderWithoutTag(
+    public static ApiEndpoint Recover { get; } = WriteWithoutTag(
         "POST",
         "/api/v1/cluster/recover",
         "Turn this replica, which has no quorum, into a new cluster. force confirms that the other members are gone.");
 
-    public static ApiEndpoint HoldStateVersion { get; } = OrderWithoutTag(
+    public static ApiEndpoint HoldStateVersion { get; } = WriteWithoutTag(
         "PUT", "/api/v1/cluster/hold", "Keep the state version, so that replicas can return to the former release.");
 
-    public static ApiEndpoint ReleaseStateVersion { get; } = OrderWithoutTag(
+    public static ApiEndpoint ReleaseStateVersion { get; } = WriteWithoutTag(
         "DELETE", "/api/v1/cluster/hold", "Let the state version rise once all replicas support it.");
 
-    public static ApiEndpoint AdmitMember { get; } = OrderWithoutTag(
+    public static ApiEndpoint AdmitMember { get; } = WriteWithoutTag(
         "POST",
         "/api/v1/cluster/members",
         "Add a waiting replica.",
         typeof(MemberRequest));
 
-    public static ApiEndpoint RemoveMember { get; } = OrderWithoutTag("DELETE", "/api/v1/cluster/members/{id}", "Remove a member.");
+    public static ApiEndpoint RemoveMember { get; } = WriteWithoutTag("DELETE", "/api/v1/cluster/members/{id}", "Remove a member.");
 
-    public static ApiEndpoint TransferLeadership { get; } = OrderWithoutTag(
+    public static ApiEndpoint TransferLeadership { get; } = WriteWithoutTag(
         "POST",
         "/api/v1/cluster/transfer-leadership",
         "Transfer leadership to another member.",

@@ -87,7 +87,7 @@ public sealed record ApiParameter(string Name, string Description, ParameterType
     public static ApiParameter Limit { get; } = Number("limit", "The largest number of results; default: all.", least: 0);
 
     /// <summary>Options of all write requests.</summary>
-    public static IReadOnlyList<ApiParameter> OrderTerms { get; } =
+    public static IReadOnlyList<ApiParameter> WriteTerms { get; } =
     [
         new("force", "true: ignore the guards (min_routable, last node).", ParameterType.Flag) { Default = "false" },
         new("dry_run", "true: show what would change, without changing it.", ParameterType.Flag) { Default = "false" },
@@ -100,7 +100,7 @@ public sealed record ApiParameter(string Name, string Description, ParameterType
 
     /// <summary>Parameters that have the same meaning in all endpoints.</summary>
     public static IReadOnlyList<ApiParameter> Shared { get; } =
-        [Consistency, Watch, From, LastEventId, IfMatch, IfNoneMatch, IdempotencyKey, .. OrderTerms];
+        [Consistency, Watch, From, LastEventId, IfMatch, IfNoneMatch, IdempotencyKey, .. WriteTerms];
 
     /// <summary>The name of a service or node; 404 if it does not exist.</summary>
     public static ApiParameter NameOf(string name, string description) => new(name, description) { Refusals = [404] };

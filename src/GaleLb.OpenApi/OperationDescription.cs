@@ -64,7 +64,7 @@ internal static partial class OperationDescription
 
         return new OpenApiResponse
         {
-            Description = endpoint.IsOrder ? "Committed; with dry_run=true, what would change." : "The answer",
+            Description = endpoint.IsWrite ? "Committed; with dry_run=true, what would change." : "The answer",
             Content = content,
         };
     }

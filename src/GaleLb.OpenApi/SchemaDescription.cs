@@ -17,8 +17,9 @@ internal static class SchemaDescription
     public static string? NameOf(JsonTypeInfo type) =>
         type.Type.Namespace == typeof(AnswerDocument).Namespace && type.Kind == JsonTypeInfoKind.Object ? NameOf(type.Type) : null;
 
-    public static string NameOf(Type type) =>
-        type.Name.EndsWith(Suffix, StringComparison.Ordinal) ? type.Name[..^Suffix.Length] : type.Name;
+    /// <summary>Generated clients use these names, so that of the answer to a write request stays "Order".</summary>
+    public static string NameOf(Type type) => type == typeof(WriteDocument) ? "Order"
+        : type.Name.EndsWith(Suffix, StringComparison.Ordinal) ? type.Name[..^Suffix.Length] : type.Name;
 
     public static Task CompleteAsync(OpenApiSchema schema, OpenApiSchemaTransformerContext context, CancellationToken cancellation)
     {

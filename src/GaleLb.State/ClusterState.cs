@@ -155,9 +155,9 @@ public sealed record ClusterState
     /// <summary>Returns the group whose definitions a request about one service or node would change; null if there is none.</summary>
     public GroupRecord? GroupChangedBy(Command command) => command switch
     {
-        ReplaceService or RemoveService when FindService(((ServiceOrder)command).Service) is { } service =>
+        ReplaceService or RemoveService when FindService(((ServiceCommand)command).Service) is { } service =>
             Groups.GetValueOrDefault(service.Definition.Group),
-        DefineNode or RemoveNode when FindNode(((NodeOrder)command).Node)?.Definition is { } node =>
+        DefineNode or RemoveNode when FindNode(((NodeCommand)command).Node)?.Definition is { } node =>
             Groups.GetValueOrDefault(node.Group) is { } group && !group.Sources.AnyOwns(node) ? group : null,
         _ => null,
     };

@@ -41,13 +41,13 @@ internal sealed class ReplicaDirectory : IDisposable
         ServiceDefinition web = new("web", [], 8080, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 8080);
         ReplicaDirectory directory = new();
         directory.Append(EntryKind.Empty, []);
-        directory.Order(new Bootstrap(new ClusterId(0xC1), 42, new ClusterSettings(new NodeHealthSettings(), [web])));
-        directory.Order(new NodeRegister("node-1", LogIndex.Zero, At("10.0.0.11"), Serving: true));
-        directory.Order(new NodeRegister("node-2", LogIndex.Zero, At("10.0.0.12"), Serving: true));
-        directory.Order(new NodeRoutable("node-1", new LogIndex(3)));
-        directory.Order(new NodeRoutable("node-2", new LogIndex(4)));
-        directory.Order(new BlockClients(new ClientPrefix(IPAddress.Parse("192.0.2.0"), 24), null, "noise"));
-        directory.Order(new DrainNode("node-1", Force: false));
+        directory.Apply(new Bootstrap(new ClusterId(0xC1), 42, new ClusterSettings(new NodeHealthSettings(), [web])));
+        directory.Apply(new NodeRegister("node-1", LogIndex.Zero, At("10.0.0.11"), Serving: true));
+        directory.Apply(new NodeRegister("node-2", LogIndex.Zero, At("10.0.0.12"), Serving: true));
+        directory.Apply(new NodeRoutable("node-1", new LogIndex(3)));
+        directory.Apply(new NodeRoutable("node-2", new LogIndex(4)));
+        directory.Apply(new BlockClients(new ClientPrefix(IPAddress.Parse("192.0.2.0"), 24), null, "noise"));
+        directory.Apply(new DrainNode("node-1", Force: false));
         directory.Append(EntryKind.Empty, []);
         return directory;
     }
@@ -95,7 +95,7 @@ internal sealed class ReplicaDirectory : IDisposable
 
     private static NodeDescription At(string address) => new(1, IPAddress.Parse(address), 0, 100, []);
 
-    private void Order(Command command) =>
+    private void Apply(Command command) =>
         Append(
             EntryKind.Command,
             CommandCodec.Encode(new CommandEnvelope(command) { LogTime = new LogTime(10 * (long)_machine.AppliedIndex.Value) }));

@@ -10,22 +10,22 @@ public sealed class HistoryTests
 
     [Fact]
     public void Check_OneAfterTheOther_IsLinearizable() =>
-        Check(Order("a", 1, 2), Read("a", 3, 4), Order("b", 5, 6), Read("b", 7, 8)).Should().BeEmpty();
+        Check(Write("a", 1, 2), Read("a", 3, 4), Write("b", 5, 6), Read("b", 7, 8)).Should().BeEmpty();
 
     [Fact]
     public void Check_AcknowledgedOrderLost_IsFound() =>
-        Check(Order("a", 1, 2), Order("b", 3, 4), Read("a", 5, 6)).Should().ContainSingle().Which.Should().Contain("\"b\"");
+        Check(Write("a", 1, 2), Write("b", 3, 4), Read("a", 5, 6)).Should().ContainSingle().Which.Should().Contain("\"b\"");
 
     [Fact]
     public void Check_StaleRead_IsFound() =>
-        Check(Order("a", 1, 10), Read("a", 2, 3), Read(Nothing, 4, 5)).Should().ContainSingle();
+        Check(Write("a", 1, 10), Read("a", 2, 3), Read(Nothing, 4, 5)).Should().ContainSingle();
 
     [Fact]
     public void Check_OrderCarriedOutTwice_IsFound() =>
-        Check(Order("a", 1, 2), Order("b", 3, 4), Read("b", 5, 6), Read("a", 7, 8)).Should().NotBeEmpty();
+        Check(Write("a", 1, 2), Write("b", 3, 4), Read("b", 5, 6), Read("a", 7, 8)).Should().NotBeEmpty();
 
     [Fact]
-    public void Check_ReadBeforeItsOrder_IsFound() => Check(Read("a", 1, 2), Order("a", 3, 4)).Should().ContainSingle();
+    public void Check_ReadBeforeItsOrder_IsFound() => Check(Read("a", 1, 2), Write("a", 3, 4)).Should().ContainSingle();
 
     [Fact]
     public void Check_ValueOfNobody_IsFound() => Check(Read("a", 1, 2)).Should().ContainSingle();
@@ -33,16 +33,16 @@ public sealed class HistoryTests
     [Fact]
     public void Check_OrderWithoutAnAnswer_MayHaveHappenedAtAnyTimeOrNever()
     {
-        Check(Order("a", 1, null), Read(Nothing, 2, 3), Read("a", 4, 5)).Should().BeEmpty();
-        Check(Order("a", 1, null), Read(Nothing, 2, 3)).Should().BeEmpty();
-        Check(Order("a", 1, null), Order("b", 2, 3), Read("a", 4, 5), Read("b", 6, 7))
+        Check(Write("a", 1, null), Read(Nothing, 2, 3), Read("a", 4, 5)).Should().BeEmpty();
+        Check(Write("a", 1, null), Read(Nothing, 2, 3)).Should().BeEmpty();
+        Check(Write("a", 1, null), Write("b", 2, 3), Read("a", 4, 5), Read("b", 6, 7))
             .Should().NotBeEmpty("it happened after b, or before, and not both");
     }
 
     [Fact]
     public void Check_ValueWrittenTwice_IsRefused()
     {
-        Action check = () => Check(Order("a", 1, 2), Order("a", 3, 4));
+        Action check = () => Check(Write("a", 1, 2), Write("a", 3, 4));
         check.Should().Throw<ArgumentException>();
     }
 
@@ -56,7 +56,7 @@ public sealed class HistoryTests
         for (int seed = 0; seed < 20_000; seed++)
         {
             ImmutableArray<RegisterOperation> history = RandomHistory(new Random(seed));
-            bool expected = CanBeOrdered([.. history], Nothing);
+            bool expected = CanBeRequested([.. history], Nothing);
             RegisterChecker.Check(history, _ => Nothing).IsEmpty.Should().Be(expected, $"of seed {seed}: {string.Join("; ", history)}");
             refused += expected ? 0 : 1;
         }
@@ -79,7 +79,7 @@ public sealed class HistoryTests
     private static ImmutableArray<string> Check(params ImmutableArray<RegisterOperation> history) =>
         RegisterChecker.Check(history, _ => Nothing);
 
-    private static RegisterOperation Order(string value, long invoked, long? answered) =>
+    private static RegisterOperation Write(string value, long invoked, long? answered) =>
         new("key", IsWrite: true, value, invoked, answered, "client");
 
     private static RegisterOperation Read(string value, long invoked, long answered) =>
@@ -90,14 +90,14 @@ public sealed class HistoryTests
         int count = 2 + random.Next(4);
         long[] times = [.. Enumerable.Range(0, 2 * count).Select(i => (long)i)];
         random.Shuffle(times);
-        int orders = 1 + random.Next(Math.Min(3, count));
+        int commands = 1 + random.Next(Math.Min(3, count));
         ImmutableArray<RegisterOperation>.Builder history = ImmutableArray.CreateBuilder<RegisterOperation>();
         for (int i = 0; i < count; i++)
         {
             (long from, long to) = (Math.Min(times[2 * i], times[(2 * i) + 1]), Math.Max(times[2 * i], times[(2 * i) + 1]));
-            int value = random.Next(orders + 1);
+            int value = random.Next(commands + 1);
             history.Add(
-                i < orders ? Order($"{i}", from, random.Next(4) == 0 ? null : to) : Read(value == orders ? Nothing : $"{value}", from, to));
+                i < commands ? Write($"{i}", from, random.Next(4) == 0 ? null : to) : Read(value == commands ? Nothing : $"{value}", from, to));
         }
 
         return history.ToImmutable();
@@ -107,7 +107,7 @@ public sealed class HistoryTests
     /// Whether the operations can be ordered so that all reads are correct. An operation must be after all those that had ended before it
     /// began.
     /// </summary>
-    private static bool CanBeOrdered(List<RegisterOperation> left, string value)
+    private static bool CanBeRequested(List<RegisterOperation> left, string value)
     {
         if (left.TrueForAll(o => o.Answered is null))
             return true;
@@ -115,7 +115,7 @@ public sealed class HistoryTests
         {
             if (left.Exists(o => o.Answered < next.Invoked) || (!next.IsWrite && next.Value != value))
                 continue;
-            if (CanBeOrdered([.. left.Where(o => o != next)], next.IsWrite ? next.Value : value))
+            if (CanBeRequested([.. left.Where(o => o != next)], next.IsWrite ? next.Value : value))
                 return true;
         }
 

@@ -60,7 +60,7 @@ public sealed class Cluster : IAsyncDisposable
             {
                 if (shape.IsSecured)
                 {
-                    cluster.Api(replica).Authorize(Credentials.OrderToken);
+                    cluster.Api(replica).Authorize(Credentials.WriteToken);
                 }
 
                 if (shape.DiskMegabytes > 0)

@@ -9,7 +9,7 @@ namespace GaleLb.E2E.Tests.Harness;
 /// </summary>
 public sealed class Credentials
 {
-    public const string OrderToken = "may-give-orders";
+    public const string WriteToken = "may-give-orders";
     public const string ReadToken = "may-read";
     public const string Operator = "operator";
     private const string NodeToken = "is-a-node";
@@ -30,9 +30,9 @@ public sealed class Credentials
             .. nodes.Select(node => ($"node-{node}", $"{Topology.NodeAddress(node)}")),
             (Operator, $"{Topology.NodeAddress(Topology.Nodes)}")]);
         Directory.CreateDirectory(made.InUse(""));
-        await File.WriteAllTextAsync(made.InUse("api-tokens"), $"order {OrderToken}\nread {ReadToken}\n");
+        await File.WriteAllTextAsync(made.InUse("api-tokens"), $"order {WriteToken}\nread {ReadToken}\n");
         await File.WriteAllTextAsync(made.InUse("node-token"), NodeToken + "\n");
-        await File.WriteAllTextAsync(made.OrderTokenFile, OrderToken + "\n");
+        await File.WriteAllTextAsync(made.WriteTokenFile, WriteToken + "\n");
         await made.FoundAuthorityAsync(made.Authority);
         made.Use(made.Authority);
         made.Believe(made.Authority);
@@ -70,8 +70,8 @@ public sealed class Credentials
     /// <summary>Returns the last part of a node's configuration.</summary>
     public string OfNode(int node) => Section($"node-{node}", "");
 
-    /// <summary>A file with <see cref="OrderToken"/>, for galectl.</summary>
-    public string OrderTokenFile => InUse("order-token");
+    /// <summary>A file with <see cref="WriteToken"/>, for galectl.</summary>
+    public string WriteTokenFile => InUse("order-token");
 
     /// <summary>Returns the options with which galectl calls as the operator.</summary>
     public string[] OperatorOptions(int replica) =>

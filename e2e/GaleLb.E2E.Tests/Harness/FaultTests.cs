@@ -19,7 +19,7 @@ public abstract class FaultTests(ClusterFixture fixture, ITestOutputHelper outpu
     /// Lets a fault last at least for the given time. Writes must be acknowledged before it ends if there is a majority, and all replicas
     /// must be ready afterwards.
     /// </summary>
-    protected async Task SufferAsync(ReplicaFault fault, TimeSpan time, OrderClients clients)
+    protected async Task SufferAsync(ReplicaFault fault, TimeSpan time, WritingClients clients)
     {
         var before = clients.Acknowledged;
         await fault.Begin();
@@ -43,14 +43,14 @@ public abstract class FaultTests(ClusterFixture fixture, ITestOutputHelper outpu
     }
 
     /// <summary>Waits for more acknowledged writes than can be under way now.</summary>
-    protected static Task<TimeSpan> ProgressAsync(OrderClients clients, string what)
+    protected static Task<TimeSpan> ProgressAsync(WritingClients clients, string what)
     {
         var before = clients.Acknowledged;
         return Eventually.HoldsAsync(what, () => Task.FromResult(clients.Acknowledged >= before + (4 * Clients)));
     }
 
     /// <summary>What the clients saw must be linearizable, and all replicas must have one table.</summary>
-    protected async Task EndAsync(OrderClients clients)
+    protected async Task EndAsync(WritingClients clients)
     {
         await Cluster.MendAsync();
         await ProgressAsync(clients, "orders are acknowledged at the end");

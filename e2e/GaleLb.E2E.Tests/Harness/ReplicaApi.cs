@@ -59,7 +59,7 @@ public sealed class ReplicaApi(int replica) : IDisposable
         }
     }
 
-    public Task<JsonElement> GetAsync(string path) => OrderAsync(HttpMethod.Get, path);
+    public Task<JsonElement> GetAsync(string path) => WriteAsync(HttpMethod.Get, path);
 
     public Task<string> GetTextAsync(string path) => SucceedAsync(HttpMethod.Get, path, body: null);
 
@@ -115,7 +115,7 @@ public sealed class ReplicaApi(int replica) : IDisposable
 
     /// <summary>Sends a write request and returns the response.</summary>
     /// <exception cref="HttpRequestException">The request was not successful.</exception>
-    public async Task<JsonElement> OrderAsync(HttpMethod method, string path, object? body = null) =>
+    public async Task<JsonElement> WriteAsync(HttpMethod method, string path, object? body = null) =>
         JsonDocument.Parse(await SucceedAsync(method, path, body)).RootElement;
 
     /// <summary>Returns a node by name, as this replica knows it; null if there is none.</summary>

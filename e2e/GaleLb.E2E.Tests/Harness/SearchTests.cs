@@ -19,13 +19,13 @@ public abstract class SearchTests(SearchFixture fixture, ITestOutputHelper outpu
 
     /// <summary>Runs faults while clients write and read, and checks what the clients saw.</summary>
     /// <param name="part">Gives the parts of a search different schedules.</param>
-    protected Task SearchAsync(int part, Func<OrderClients, Random, Task> faults, [CallerMemberName] string name = "") => ObserveAsync(
+    protected Task SearchAsync(int part, Func<WritingClients, Random, Task> faults, [CallerMemberName] string name = "") => ObserveAsync(
         async () =>
         {
             Output.WriteLine($"GALE_E2E_FAULT_SEED={Campaign.Seed}");
             try
             {
-                await using var clients = await OrderClients.StartAsync(Cluster, Campaign.Seed + part, Clients);
+                await using var clients = await WritingClients.StartAsync(Cluster, Campaign.Seed + part, Clients);
                 await faults(clients, new Random(Campaign.Seed + part));
                 await EndAsync(clients);
             }
@@ -38,7 +38,7 @@ public abstract class SearchTests(SearchFixture fixture, ITestOutputHelper outpu
 
     /// <summary>Injects one random fault after the other for the given time.</summary>
     protected async Task SufferRandomFaultsAsync(
-        IReadOnlyList<Func<Task<ReplicaFault>>> kinds, TimeSpan time, OrderClients clients, Random random)
+        IReadOnlyList<Func<Task<ReplicaFault>>> kinds, TimeSpan time, WritingClients clients, Random random)
     {
         for (var watch = Stopwatch.StartNew(); watch.Elapsed < time;)
         {

@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace GaleLb.E2E.Tests.Harness;
 
 /// <summary>Faults of several replicas at once, and of their disks, while clients write.</summary>
-public sealed class SevereFaults(Cluster cluster, OrderClients clients, Random random)
+public sealed class SevereFaults(Cluster cluster, WritingClients clients, Random random)
 {
-    /// <summary>What an entry of <see cref="OrderClients.FloodAsync"/> takes in the log.</summary>
+    /// <summary>What an entry of <see cref="WritingClients.FloodAsync"/> takes in the log.</summary>
     private const int FloodEntryBytes = 3 << 10;
     private const int FloodWriters = 32;
     private const int MissedBytes = 60 << 20;
@@ -89,7 +89,7 @@ public sealed class SevereFaults(Cluster cluster, OrderClients clients, Random r
     {
         var member = await cluster.Api(by).FormerMemberAsync(replica);
         await cluster.WaitForLeaderAsync(Cluster.AllReplicas.Remove(replica));
-        string[] token = cluster.Shape.IsSecured ? [$"GALECTL_TOKEN_FILE={cluster.Credentials.OrderTokenFile}"] : [];
+        string[] token = cluster.Shape.IsSecured ? [$"GALECTL_TOKEN_FILE={cluster.Credentials.WriteTokenFile}"] : [];
         var replaced = await Command.InAsync(
             Topology.Replica(by), "env", [.. token, Repository.Binary("galectl"), "cluster", "replace", member]);
         replaced.ExitCode.Should().Be(0, "{0}", replaced);

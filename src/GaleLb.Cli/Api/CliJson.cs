@@ -24,7 +24,7 @@ namespace GaleLb.Cli.Api;
 [JsonSerializable(typeof(EndedConnectionsDocument))]
 [JsonSerializable(typeof(PacketDocument))]
 [JsonSerializable(typeof(TraceEndDocument))]
-[JsonSerializable(typeof(OrderDocument))]
+[JsonSerializable(typeof(WriteDocument))]
 [JsonSerializable(typeof(DryRunDocument))]
 [JsonSerializable(typeof(DifferencesDocument))]
 [JsonSerializable(typeof(ProblemDocument))]

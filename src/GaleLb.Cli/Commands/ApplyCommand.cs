@@ -16,8 +16,8 @@ internal static class ApplyCommand
         Option<bool> prune = new("--prune") { Description = "Also remove the services and nodes that commands have added" };
         Option<string?> group = new("--group") { Description = "Replace the services and nodes of this group instead", HelpName = "NAME" };
         Command command = new("apply", "Make the cluster's services, nodes and health settings those of a file") { file, prune, group };
-        OrderOptions order = new(globals.Environment);
-        order.AddTo(command);
+        WriteOptions write = new(globals.Environment);
+        write.AddTo(command);
         return globals.Handle(command, async (call, parsed, cancellation) =>
         {
             string path = parsed.GetRequiredValue(file).ToString();
@@ -35,7 +35,7 @@ internal static class ApplyCommand
             };
             try
             {
-                return await order.SendAsync(call, parsed, request, cancellation);
+                return await write.SendAsync(call, parsed, request, cancellation);
             }
             catch (ApiException e) when (e.Problem?.Detail is { } errors && errors.StartsWith(BodyName, StringComparison.Ordinal))
             {

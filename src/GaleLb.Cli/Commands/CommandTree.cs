@@ -17,8 +17,8 @@ internal static class CommandTree
 
         Completions completions = new(globals);
         Command cluster = ClusterCommand.Create(globals), services = ServicesCommand.Create(globals);
-        AddAll(cluster, [.. ClusterOrders.Create(globals), .. StateVersionOrders.Create(globals), RecoverCommand.Create(globals)]);
-        AddAll(services, [ServiceShowCommand.Create(globals, completions), .. ServiceOrders.Create(globals, completions)]);
+        AddAll(cluster, [.. MemberCommands.Create(globals), .. StateVersionCommands.Create(globals), RecoverCommand.Create(globals)]);
+        AddAll(services, [ServiceShowCommand.Create(globals, completions), .. ServiceWriteCommands.Create(globals, completions)]);
         AddAll(
             root,
             [

@@ -105,9 +105,9 @@ internal sealed class GlobalOptions
     /// <summary>Sets the action of a command that sends one write request, and adds the options of such commands.</summary>
     public Command HandleOrder(Command command, Func<ParseResult, ApiRequest> request, bool isAboutMembers = false)
     {
-        OrderOptions order = new(_environment, isAboutMembers);
-        order.AddTo(command);
-        return Handle(command, (call, parsed, cancellation) => order.SendAsync(call, parsed, request(parsed), cancellation));
+        WriteOptions write = new(_environment, isAboutMembers);
+        write.AddTo(command);
+        return Handle(command, (call, parsed, cancellation) => write.SendAsync(call, parsed, request(parsed), cancellation));
     }
 
     /// <summary>Creates a command that shows a document, by default after a leader has confirmed that it is up to date.</summary>

@@ -40,7 +40,7 @@ internal static class RecoverCommand
             if (!parsed.GetValue(yes))
                 await ConfirmAsync(dialog, globals.Environment.Input(), cancellation);
             byte[] answer = await call.Api.SendAsync(Request("force=true"), cancellation);
-            ulong index = ApiClient.Parse(answer, CliJson.Default.OrderDocument).Index;
+            ulong index = ApiClient.Parse(answer, CliJson.Default.WriteDocument).Index;
             string cluster = await WaitForLeadershipAsync(call.Api, survivor, index, globals.Environment, cancellation);
             dialog.WriteLine(
                 $"recovered as cluster {cluster}. Start the other replicas with empty data directories; they join by themselves.");

@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// </summary>
 /// <param name="fitness">Returns how well the replicas serve clients; null if that is unknown.</param>
 internal sealed class AddressLeader(
-    IReplica replica, ClusterMachine machine, CommandProposer orders, TimeProvider time, ILogger<AddressLeader> log,
+    IReplica replica, ClusterMachine machine, CommandProposer proposer, TimeProvider time, ILogger<AddressLeader> log,
     Func<FitnessView>? fitness = null)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(1);
@@ -135,7 +135,7 @@ internal sealed class AddressLeader(
             using CancellationTokenSource timeout = new(ProposalTimeout, time);
             foreach (Command entry in Batch.Pack(decided))
             {
-                ProposalResult result = await orders.ProposeHereAsync(CommandCodec.Encode(new CommandEnvelope(entry)), timeout.Token);
+                ProposalResult result = await proposer.ProposeHereAsync(CommandCodec.Encode(new CommandEnvelope(entry)), timeout.Token);
                 if (result.Outcome != ProposalOutcome.Committed)
                 {
                     log.LogWarning("Assignments of service addresses were not committed ({Outcome}); retrying", result.Outcome);

@@ -15,16 +15,16 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// <param name="own">Empty if they do not move. The log may still have some of an earlier configuration.</param>
 /// <param name="isMember">Whether a replica belongs to the cluster. This one takes over the addresses of one that does not.</param>
 internal sealed class SourceAddresses(
-    MemberId self, ImmutableArray<IPAddress> own, Func<MemberId, bool> isMember, CommandProposer orders, TimeProvider time,
+    MemberId self, ImmutableArray<IPAddress> own, Func<MemberId, bool> isMember, CommandProposer proposer, TimeProvider time,
     ILogger<SourceAddresses> log)
 {
-    private static readonly TimeSpan OrderTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>How long it waits after a refusal. Refused commands are in the log too.</summary>
     private static readonly TimeSpan RefusalDelay = TimeSpan.FromSeconds(5);
 
     private readonly ImmutableSortedSet<IpKey> _own = [.. own.Select(IpKey.Of)];
-    private Task _ordering = Task.CompletedTask;
+    private Task _proposing = Task.CompletedTask;
     private ClusterState? _seen;
 
     /// <summary>The assignments that were read last, those of this replica's addresses, and whether these are all.</summary>
@@ -47,17 +47,17 @@ internal sealed class SourceAddresses(
             _areNamed = _own.SetEquals(_present.Select(a => IpKey.Of(a.Address)));
         }
 
-        if (!_ordering.IsCompleted || ReferenceEquals(state, _seen) || state.StateVersion < AssignAddress.VersionMin)
+        if (!_proposing.IsCompleted || ReferenceEquals(state, _seen) || state.StateVersion < AssignAddress.VersionMin)
             return _areNamed;
         if (_refusedAt is { } refused && time.GetElapsedTime(refused) < RefusalDelay)
             return _areNamed;
         _seen = state;
         if (!_areNamed && FormerOwner(state) is { } former)
-            _ordering = OrderAsync(new SetSourceAddresses(former, []));
+            _proposing = WriteAsync(new SetSourceAddresses(former, []));
         else if (!_areNamed)
-            _ordering = OrderAsync(new SetSourceAddresses(self, own));
+            _proposing = WriteAsync(new SetSourceAddresses(self, own));
         else if (_present.FirstOrDefault(a => a.Holder != self && a.Next != self) is { } taken)
-            _ordering = OrderAsync(new MoveAddress(taken.Address, self));
+            _proposing = WriteAsync(new MoveAddress(taken.Address, self));
         return _areNamed;
     }
 
@@ -66,10 +66,10 @@ internal sealed class SourceAddresses(
         state.Addresses.Values.FirstOrDefault(a => a.IsSource && a.Home != self && _own.Contains(IpKey.Of(a.Address)) && !isMember(a.Home))
             ?.Home;
 
-    private async Task OrderAsync(Command command)
+    private async Task WriteAsync(Command command)
     {
-        using CancellationTokenSource timeout = new(OrderTimeout, time);
-        CommandResult result = await orders.SubmitAsync(new CommandEnvelope(command), timeout.Token);
+        using CancellationTokenSource timeout = new(WriteTimeout, time);
+        CommandResult result = await proposer.SubmitAsync(new CommandEnvelope(command), timeout.Token);
         string? refusal = result.Answer is { IsOk: true } ? null : result.Answer?.Message ?? result.Failure;
         _refusedAt = result.Answer is { IsOk: false } ? time.GetTimestamp() : null;
         // The state of the next attempt may be the same.

@@ -23,7 +23,7 @@ internal sealed record ReloadResult(bool IsOk, IReadOnlyList<string> Lines);
 /// <param name="findObstacle">Returns why this replica refuses services or nodes; null if it does not.</param>
 /// <param name="ownAddresses">Returns the addresses of the public interface that do not move.</param>
 internal sealed class FileReloader(
-    string path, FileSettings running, ClusterMachine machine, IReplica replica, CommandProposer orders, MemberDigests members,
+    string path, FileSettings running, ClusterMachine machine, IReplica replica, CommandProposer proposer, MemberDigests members,
     Func<ClusterSettings, string?> findObstacle, Func<IEnumerable<IPAddress>> ownAddresses, TimeProvider time, ILogger<FileReloader> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
@@ -162,7 +162,7 @@ internal sealed class FileReloader(
     private async Task<CommandResult> SubmitAsync(ReloadSettings command, ClusterState state, CancellationToken stop)
     {
         using TimeLimit timeout = new(ProposalTimeout, Time, stop);
-        return await orders.SubmitAsync(
+        return await proposer.SubmitAsync(
             new CommandEnvelope(command) { Origin = $"reload {replica.Self}", IfMatch = state.SettingsLastChange }, timeout.Token);
     }
 

@@ -43,7 +43,7 @@ internal sealed class AddressModule : IAsyncDisposable
         _warnings = new AddressWarnings(
             () => Fitness, () => plane.DataPlane.AddressConflicts, time, logging.CreateLogger<AddressWarnings>());
         Leader = new AddressLeader(
-            cluster.Replica, cluster.Machine, cluster.Orders, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
+            cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
         IFlowCopier? copier = plane.DataPlane.Copier;
         Heartbeats = new LeaseHeartbeats(Leader, () => plane.DataPlane.LeaseClock);
         cluster.Network.Leaving += Heartbeats.Leaving;
@@ -78,7 +78,7 @@ internal sealed class AddressModule : IAsyncDisposable
         {
             Sources = new SourceAddresses(
                 cluster.Replica.Self, _sender is null ? [] : plane.Options.SourceAddresses,
-                member => cluster.Replica.Status.Membership.Find(member) is not null, cluster.Orders, time,
+                member => cluster.Replica.Status.Membership.Find(member) is not null, cluster.Proposer, time,
                 logging.CreateLogger<SourceAddresses>()),
             Flush = _sender is null ? null : _sender.FlushAsync,
             OnlySources = options.Failover == AddressFailover.Bgp,

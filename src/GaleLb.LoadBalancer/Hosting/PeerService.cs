@@ -17,7 +17,7 @@ namespace GaleLb.LoadBalancer.Hosting;
 
 /// <summary>The gRPC service for other replicas.</summary>
 internal sealed class PeerService(
-    PeerNetwork network, Action<Message> receive, CommandProposer orders, MembershipService members, HeartbeatRegistry observations,
+    PeerNetwork network, Action<Message> receive, CommandProposer proposer, MembershipService members, HeartbeatRegistry observations,
     UnansweredNodeMonitor unanswered, AddressLeader addresses, PeerAccess access,
     ILogger<PeerService> log) : Rpc.V1.PeerService.PeerServiceBase
 {
@@ -88,7 +88,7 @@ internal sealed class PeerService(
         Caller(context);
         try
         {
-            return ProposalMessages.Write(await orders.ProposeHereAsync(request.Command.Memory, context.CancellationToken));
+            return ProposalMessages.Write(await proposer.ProposeHereAsync(request.Command.Memory, context.CancellationToken));
         }
         catch (InvalidDataException error)
         {

@@ -16,7 +16,7 @@ internal sealed class RestModule : IAsyncDisposable
         EventStreamEndpoints watches = new(Watchers, cluster.Replica, cluster.Contact, time, logging.CreateLogger<EventStreamEndpoints>());
         StateReader states = new(
             cluster.Replica, cluster.Machine, new ForwardingTableCache(() => plane.Tables.View), cluster.Contact, time);
-        CommandRunner orders = new(cluster.Orders, cluster.Replica, states, cluster.Applied, time);
+        CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, time);
         ServiceRequestParser services = new(
             new ReservedPorts(plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.IsOwnAddress),
             plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership, () => cluster.Machine.State);
@@ -30,19 +30,19 @@ internal sealed class RestModule : IAsyncDisposable
             options,
             [
                 new StatusApi(parts, states, watches, options with { Sources = () => nodes.Sources.Problems }, time).Map,
-                new ClusterApi(parts, cluster.Members, states, orders, time).Map,
-                new StateVersionApi(orders).Map,
-                new BackupApi(parts, options.Recovery, orders, slow, time).Map,
+                new ClusterApi(parts, cluster.Members, states, runner, time).Map,
+                new StateVersionApi(runner).Map,
+                new BackupApi(parts, options.Recovery, runner, slow, time).Map,
                 new RecoveryApi(parts, options.Recovery, slow).Map,
                 new TrafficApi(cluster.Traffic).Map,
-                new ConfigApi(parts, states, cluster.Files, Obstacles, orders).Map,
-                new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), orders).Map,
-                new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, orders, cluster.Traffic).Map,
-                new ServiceApi(services, plane.DataPlane, states, orders).Map,
+                new ConfigApi(parts, states, cluster.Files, Obstacles, runner).Map,
+                new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), runner).Map,
+                new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, runner, cluster.Traffic).Map,
+                new ServiceApi(services, plane.DataPlane, states, runner).Map,
                 new ServiceNodeApi(states, cluster.Connections, nodes.Checks, nodes.Heartbeats).Map,
                 new ClusterConnectionApi(states, cluster.Connections).Map,
-                new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, orders, options.Fitness).Map,
-                new BlockApi(plane.DataPlane, states, orders).Map,
+                new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, runner, options.Fitness).Map,
+                new BlockApi(plane.DataPlane, states, runner).Map,
                 new HistoryApi(cluster.Machine, states, watches, slow).Map,
                 new PacketApi(cluster.Machine, plane.Tables, states, plane.DataPlane, plane.Options, plane.Capacity, slow).Map,
                 new TraceApi(plane.Tables, plane.DataPlane, watches, time).Map,

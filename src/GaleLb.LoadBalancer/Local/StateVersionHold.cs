@@ -28,7 +28,7 @@ internal readonly record struct StateVersionHold(LogIndex Index, bool IsHeld)
         : default;
 
     /// <summary>Returns the command that records a decision. Releases without holds store it as an ordinary event.</summary>
-    public static RecordMemberOrder Command(bool isHeld) => new(Subject, Word(isHeld));
+    public static RecordMemberCommand Command(bool isHeld) => new(Subject, Word(isHeld));
 
     /// <summary>
     /// Reads the file. An empty one is a new hold, by which an operator decides before the replica starts. So is a damaged one, because

@@ -16,13 +16,13 @@ namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Service addresses and the replicas that hold them.</summary>
 internal sealed class AddressApi(
-    ReplicaIdentity identity, IReplica replica, PeerNetwork network, IDataPlane dataPlane, StateReader states, CommandRunner orders,
+    ReplicaIdentity identity, IReplica replica, PeerNetwork network, IDataPlane dataPlane, StateReader states, CommandRunner runner,
     Func<FitnessView> fitness)
 {
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Addresses, request => states.ReadAsync(request, Addresses));
-        routes.Map(ApiEndpoints.MoveAddress, (request, address) => orders.RunAsync(
+        routes.Map(ApiEndpoints.MoveAddress, (request, address) => runner.RunAsync(
             request, RestJson.Default.HolderRequest, (body, _) => Move(Uri.UnescapeDataString(address), body)));
     }
 

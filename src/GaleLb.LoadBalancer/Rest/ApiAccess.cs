@@ -96,7 +96,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         }
         // On loopback the API has no TLS. So a caller with TLS is not local, whatever its address.
         if (!request.IsHttps && CallerAddress.IsLoopback(caller))
-            return ApiRole.Order;
+            return ApiRole.Write;
         return certified || !mutualTls ? ApiRole.Read : null;
     }
 

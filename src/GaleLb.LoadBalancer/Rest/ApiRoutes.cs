@@ -12,7 +12,7 @@ internal sealed class ApiRoutes(IEndpointRouteBuilder routes)
         Map(endpoint, request => Task.FromResult(handler(request)));
 
     public void Map(ApiEndpoint endpoint, Func<HttpRequest, Task<IResult>> handler) => routes.MapMethods(
-        endpoint.Path, endpoint.IsOrder ? [endpoint.Method] : Reading,
+        endpoint.Path, endpoint.IsWrite ? [endpoint.Method] : Reading,
         async context =>
         {
             try

@@ -11,7 +11,7 @@ namespace GaleLb.LoadBalancer.Rest;
 internal enum ApiRole
 {
     Read,
-    Order,
+    Write,
 }
 
 /// <summary>
@@ -40,8 +40,8 @@ internal sealed class ApiTokens(string path, ImmutableArray<(byte[] Token, ApiRo
             (string token, ApiRole role) = words switch
             {
                 ["read" or "order"] => throw new StartException($"{path}:{number}: a role without a token"),
-                [var only] => (only, ApiRole.Order),
-                ["order", var named] => (named, ApiRole.Order),
+                [var only] => (only, ApiRole.Write),
+                ["order", var named] => (named, ApiRole.Write),
                 ["read", var named] => (named, ApiRole.Read),
                 [_, var named] when group is not null => (named, ApiRole.Read),
                 _ => throw new StartException($"{path}:{number}: expected TOKEN, \"read TOKEN\", \"order TOKEN\" or \"group:NAME TOKEN\""),

@@ -10,7 +10,7 @@ namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Saves the state of the cluster as a file, and gives the cluster the state of such a file.</summary>
 /// <param name="recovery">Null if this replica has no data directory.</param>
-internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandRunner orders, SlowReads slow, TimeProvider time)
+internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandRunner runner, SlowReads slow, TimeProvider time)
 {
     public void Map(ApiRoutes routes)
     {
@@ -77,6 +77,6 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
             return Problem.NoLeader("The cluster is still being created; try again in a moment.");
         return state.StateVersion < RestoreState.VersionMin
             ? Problem.TooNew("body")
-            : await orders.CarryOutAsync(request, terms => restore with { Force = terms.Force });
+            : await runner.CarryOutAsync(request, terms => restore with { Force = terms.Force });
     }
 }

@@ -7,17 +7,17 @@ using GaleLb.State.Commands;
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Blocked client ranges.</summary>
-internal sealed class BlockApi(IDataPlane dataPlane, StateReader states, CommandRunner orders)
+internal sealed class BlockApi(IDataPlane dataPlane, StateReader states, CommandRunner runner)
 {
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Blocks, request => states.ReadAsync(request, () => Blocks(request)));
-        routes.Map(ApiEndpoints.BlockClients, request => orders.RunAsync(
+        routes.Map(ApiEndpoints.BlockClients, request => runner.RunAsync(
             request, RestJson.Default.BlockRequest,
             (body, _) => new BlockClients(
                 RequestValues.ReadRange(body.Cidr), RequestValues.ReadDuration(body.Duration), body.Reason ?? "")));
         // A range has a slash, which a path contains as it is or as %2F.
-        routes.Map(ApiEndpoints.UnblockClients, (request, cidr) => orders.RunAsync(
+        routes.Map(ApiEndpoints.UnblockClients, (request, cidr) => runner.RunAsync(
             request, _ => new UnblockClients(RequestValues.ReadRange(Uri.UnescapeDataString(cidr)))));
     }
 

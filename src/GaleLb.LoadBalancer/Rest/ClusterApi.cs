@@ -20,7 +20,7 @@ namespace GaleLb.LoadBalancer.Rest;
 /// Idempotency-Key a transfer can be repeated.
 /// </remarks>
 internal sealed class ClusterApi(
-    ReplicaParts parts, MembershipService membership, StateReader states, CommandRunner orders, TimeProvider time)
+    ReplicaParts parts, MembershipService membership, StateReader states, CommandRunner runner, TimeProvider time)
 {
     public void Map(ApiRoutes routes)
     {
@@ -157,7 +157,7 @@ internal sealed class ClusterApi(
             : Problem.Invalid("to", $"a member's id, or no value to let the leader choose, expected; not \"{body.To}\"");
     }
 
-    private async Task<IResult> RunAsync(HttpRequest request, string outcome, Func<RequestOptions, MembersRequest> order)
+    private async Task<IResult> RunAsync(HttpRequest request, string outcome, Func<RequestOptions, MembersRequest> build)
     {
         RequestOptions terms = RequestOptions.Read(request);
         if (terms.Conditions.IfNoneMatch is not null || terms.Conditions is { IfMatch: not null, IsAnyMatch: false })
@@ -167,17 +167,17 @@ internal sealed class ClusterApi(
                 "the members of a cluster have no ETag; omit this header");
         }
 
-        MembersRequest asked = order(terms);
+        MembersRequest asked = build(terms);
         asked.DryRun = terms.DryRun;
         asked.Origin = terms.Origin;
         asked.IdempotencyKey = terms.IdempotencyKey ?? "";
         return await CarryOutAsync(asked, outcome, terms, request.HttpContext.RequestAborted);
     }
 
-    private async Task<IResult> CarryOutAsync(MembersRequest order, string outcome, RequestOptions terms, CancellationToken aborted)
+    private async Task<IResult> CarryOutAsync(MembersRequest command, string outcome, RequestOptions terms, CancellationToken aborted)
     {
-        using TimeLimit timeout = new(CommandRunner.OrderTimeout, time, aborted);
-        CommandResult result = await membership.SubmitAsync(order, timeout.Token);
+        using TimeLimit timeout = new(CommandRunner.WriteTimeout, time, aborted);
+        CommandResult result = await membership.SubmitAsync(command, timeout.Token);
         if (result.Answer is not { } answer)
         {
             string advice = result.Unknown ? "; GET /api/v1/cluster shows the result." : parts.NoQuorum is { } lost ? $"; {lost}" : ".";
@@ -186,7 +186,7 @@ internal sealed class ClusterApi(
 
         if (!answer.IsOk)
             return Problem.Refused(answer);
-        return order.DryRun
+        return command.DryRun
             ? Results.Json(
                 new DryRunDocument
                 {
@@ -196,6 +196,6 @@ internal sealed class ClusterApi(
                     Services = [],
                     AppliedIndex = answer.Index.Value,
                 }, RestJson.Answers.DryRunDocument)
-            : await orders.RespondAsync(answer, outcome, terms, aborted);
+            : await runner.RespondAsync(answer, outcome, terms, aborted);
     }
 }

@@ -17,31 +17,31 @@ namespace GaleLb.LoadBalancer.Rest;
 /// Runs write requests: checks conditions, submits the command and answers. With <c>?dry_run=true</c> it only shows what would
 /// change.
 /// </summary>
-internal sealed class CommandRunner(CommandProposer orders, IReplica replica, StateReader states, AppliedWait applied, TimeProvider time)
+internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, StateReader states, AppliedWait applied, TimeProvider time)
 {
     // Less than the 5 s that galectl waits, so that it gets the reason instead of a timeout.
-    public static readonly TimeSpan OrderTimeout = TimeSpan.FromSeconds(4);
+    public static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>Runs a request without fields. Its body is ignored, unless it contains dry_run, which belongs in the query.</summary>
-    public async Task<IResult> RunAsync(HttpRequest request, Func<RequestOptions, Command> order)
+    public async Task<IResult> RunAsync(HttpRequest request, Func<RequestOptions, Command> build)
     {
         byte[] body = await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax);
-        return RequestFields.FindMisplaced(body) ?? await CarryOutAsync(request, order);
+        return RequestFields.FindMisplaced(body) ?? await CarryOutAsync(request, build);
     }
 
     /// <summary>Runs a request whose body has already been read.</summary>
-    public Task<IResult> CarryOutAsync(HttpRequest request, Func<RequestOptions, Command> order) =>
-        CarryOutAsync(request, RequestOptions.Read(request), order, report: null);
+    public Task<IResult> CarryOutAsync(HttpRequest request, Func<RequestOptions, Command> build) =>
+        CarryOutAsync(request, RequestOptions.Read(request), build, report: null);
 
     /// <param name="report">Adds the list of changes to the response; null for none.</param>
     public async Task<IResult> CarryOutAsync(
-        HttpRequest request, RequestOptions terms, Func<RequestOptions, Command> order, ChangeReport? report)
+        HttpRequest request, RequestOptions terms, Func<RequestOptions, Command> build, ChangeReport? report)
     {
         CancellationToken aborted = request.HttpContext.RequestAborted;
         // Fields that the request omits keep their values from the version in If-Match, which this replica may not have applied yet.
         if (terms.Conditions.Index > states.State.AppliedIndex && !await ReadBarrier.PassAsync(replica, time, aborted))
             return Problem.NoLeader("No leader could confirm that this replica is up to date, so it cannot check If-Match.");
-        Command command = order(terms);
+        Command command = build(terms);
         if (!terms.Force && states.State.GroupChangedBy(command) is { } group)
         {
             return new Problem(
@@ -61,11 +61,11 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
         return terms.DryRun ? await PreviewAsync(envelope, report, aborted) : await SubmitAsync(envelope, terms, report, aborted);
     }
 
-    public async Task<IResult> RunAsync<T>(HttpRequest request, JsonTypeInfo<T> type, Func<T, RequestOptions, Command> order)
+    public async Task<IResult> RunAsync<T>(HttpRequest request, JsonTypeInfo<T> type, Func<T, RequestOptions, Command> command)
         where T : class
     {
         T body = await RequestBody.ReadAsync(request, type);
-        return await CarryOutAsync(request, terms => order(body, terms));
+        return await CarryOutAsync(request, terms => command(body, terms));
     }
 
     /// <summary>Refuses a request that the cluster's state version cannot store. This replica may only be behind.</summary>
@@ -98,7 +98,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
             ? $"{(changes is null ? "the service" : $"service {waiting.Name}")} still waits for the checks of its nodes"
             : answer.Message;
         return Results.Json(
-            new OrderDocument
+            new WriteDocument
             {
                 Index = answer.Index.Value,
                 Outcome = outcome,
@@ -108,7 +108,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
                 Unreachable = report?.Unreachable,
                 Report = changes,
             },
-            RestJson.Answers.OrderDocument);
+            RestJson.Answers.WriteDocument);
     }
 
     /// <summary>Returns an index at which the change of an entry is complete; null if there is none yet.</summary>
@@ -160,8 +160,8 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
 
     private async Task<IResult> SubmitAsync(CommandEnvelope envelope, RequestOptions terms, ChangeReport? report, CancellationToken aborted)
     {
-        using TimeLimit timeout = new(OrderTimeout, time, aborted);
-        CommandResult result = await orders.SubmitAsync(envelope, timeout.Token);
+        using TimeLimit timeout = new(WriteTimeout, time, aborted);
+        CommandResult result = await proposer.SubmitAsync(envelope, timeout.Token);
         if (result.Answer is not { } answer)
             return Problem.NoLeader(result.Failure + (result.Unknown ? ". To be sure, repeat it with the same Idempotency-Key." : "."));
         if (!answer.IsOk)
@@ -182,7 +182,7 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
         }
 
         State.ClusterState state = states.State;
-        OrderPreview preview = OrderPreview.Of(state, envelope);
+        CommandPreview preview = CommandPreview.Of(state, envelope);
         return preview.Answer.IsOk
             ? Results.Json(
                 states.Describe(state, new DryRunDocument
@@ -199,8 +199,8 @@ internal sealed class CommandRunner(CommandProposer orders, IReplica replica, St
 
     private Problem Refused(CommandAnswer answer, Command command) => command switch
     {
-        NodeOrder order => Problem.Refused(answer, order.Node, states.State.Nodes.Keys),
-        ServiceOrder order => Problem.Refused(answer, order.Service, states.State.Services.Keys),
+        NodeCommand wanted => Problem.Refused(answer, wanted.Node, states.State.Nodes.Keys),
+        ServiceCommand wanted => Problem.Refused(answer, wanted.Service, states.State.Services.Keys),
         _ => Problem.Refused(answer),
     };
 

@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Rest;
 /// voters run with it.
 /// </summary>
 internal sealed class ConfigApi(
-    ReplicaParts parts, StateReader states, MemberDigests members, DefinitionObstacles obstacles, CommandRunner orders)
+    ReplicaParts parts, StateReader states, MemberDigests members, DefinitionObstacles obstacles, CommandRunner runner)
 {
     private const string MediaType = "application/toml; charset=utf-8";
 
@@ -27,7 +27,7 @@ internal sealed class ConfigApi(
         routes.Map(ApiEndpoints.ExportConfig, request => states.ReadAsync(request, () => Export(request.Query["group"])));
         routes.Map(ApiEndpoints.ApplyConfig, request => ApplyAsync(request));
         routes.Map(ApiEndpoints.StageConfig, request => StageAsync(request));
-        routes.Map(ApiEndpoints.UnstageConfig, request => orders.RunAsync(request, _ => new UnstageSettings()));
+        routes.Map(ApiEndpoints.UnstageConfig, request => runner.RunAsync(request, _ => new UnstageSettings()));
     }
 
     /// <summary>Returns the settings of a valid file.</summary>
@@ -67,8 +67,8 @@ internal sealed class ConfigApi(
         ConfigurationResult<LoadBalancerOptions> file = ConfigurationFile.ReadSettings(BodyName, body, parts.File.Started);
         RequestOptions terms = RequestOptions.Read(request, prune);
         ClusterSettings settings = Require(file);
-        await orders.RequireVersionAsync(MemberFile.VersionMin, request);
-        return obstacles.Find(settings) ?? await orders.CarryOutAsync(
+        await runner.RequireVersionAsync(MemberFile.VersionMin, request);
+        return obstacles.Find(settings) ?? await runner.CarryOutAsync(
             request, terms, _ => new ApplySettings(settings, members.List(), TableQuery.Flag(request, prune), terms.Force),
             new ChangeReport(parts.Machine, parts.DataPlane, SettingsInEffect.Of) { Warnings = [.. file.Warnings.Select(w => $"{w}")] });
     }
@@ -132,6 +132,6 @@ internal sealed class ConfigApi(
     {
         byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
         ClusterSettings staged = Require(ConfigurationFile.ReadLoadBalancer(BodyName, body));
-        return await orders.CarryOutAsync(request, _ => Stage(staged));
+        return await runner.CarryOutAsync(request, _ => Stage(staged));
     }
 }

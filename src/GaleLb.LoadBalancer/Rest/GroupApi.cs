@@ -9,7 +9,7 @@ using GaleLb.State.Settings;
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Groups: the services and nodes of one owner, which one request replaces.</summary>
-internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequestParser requests, CommandRunner orders)
+internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequestParser requests, CommandRunner runner)
 {
     /// <summary>How often a request without conditions is compared again with a group that has changed meanwhile.</summary>
     private const int AttemptsMax = 5;
@@ -55,23 +55,23 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         RequestOptions terms = RequestOptions.Read(request);
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
-        await orders.RequireVersionAsync(GroupRecord.VersionMin, request);
+        await runner.RequireVersionAsync(GroupRecord.VersionMin, request);
         GroupContent content = requests.Read(name, body, request.ContentType, isLimited: ApiAccess.GroupOf(request) is not null);
         ChangeReport report = Report(name, content);
         for (int attempt = 1; ; attempt++)
         {
-            await orders.CatchUpAsync(request);
+            await runner.CatchUpAsync(request);
             ClusterState state = states.State;
             ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, XxHash64.HashToUInt64(body), terms.Force);
             if (!terms.DryRun && command.HasNoEffectOn(state) && !(terms.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key)))
             {
                 // Controllers repeat their requests all the time. Nothing is written for that.
                 CommandAnswer unchanged = new(command.Seen, CommandOutcome.Ok, "nothing to change", "", []);
-                return terms.Conditions.Check(command.Seen) ?? await orders.RespondAsync(
+                return terms.Conditions.Check(command.Seen) ?? await runner.RespondAsync(
                     unchanged, "unchanged", terms, request.HttpContext.RequestAborted, report.Of(unchanged, state, state));
             }
 
-            IResult result = await orders.CarryOutAsync(request, terms, _ => command, report);
+            IResult result = await runner.CarryOutAsync(request, terms, _ => command, report);
             if (result is not Problem { Status: StatusCodes.Status412PreconditionFailed } || !terms.Conditions.IsEmpty
                 || attempt == AttemptsMax)
             {
@@ -84,8 +84,8 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
     {
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
-        await orders.RequireVersionAsync(GroupRecord.VersionMin, request);
-        return await orders.CarryOutAsync(request, RequestOptions.Read(request), terms => new RemoveGroup(name, terms.Force), Report(name));
+        await runner.RequireVersionAsync(GroupRecord.VersionMin, request);
+        return await runner.CarryOutAsync(request, RequestOptions.Read(request), terms => new RemoveGroup(name, terms.Force), Report(name));
     }
 
     private ChangeReport Report(string group, GroupContent? content = null) =>

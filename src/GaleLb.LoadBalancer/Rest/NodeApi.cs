@@ -16,7 +16,7 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <param name="definitions">Reads the definitions of nodes that send no heartbeats.</param>
 internal sealed class NodeApi(
     ClusterMachine machine, NodeRequestParser definitions, LeaderHeartbeats heartbeats, IDataPlane dataPlane, StateReader states,
-    EventStreamEndpoints watches, CommandRunner orders, ClusterTraffic traffic)
+    EventStreamEndpoints watches, CommandRunner runner, ClusterTraffic traffic)
 {
     /// <summary>Query parameters that a stream of changes cannot follow.</summary>
     private static readonly string[] OfSingleReads = ["sort", "rates", "offset", "limit"];
@@ -37,16 +37,16 @@ internal sealed class NodeApi(
             await heartbeats.RefreshAsync(request.HttpContext.RequestAborted);
             return await states.ReadAsync(request, () => Node(request.HttpContext, id));
         });
-        routes.Map(ApiEndpoints.DrainNode, (request, id) => orders.RunAsync(request, terms => new DrainNode(id, terms.Force)));
-        routes.Map(ApiEndpoints.UndrainNode, (request, id) => orders.RunAsync(request, _ => new UndrainNode(id)));
+        routes.Map(ApiEndpoints.DrainNode, (request, id) => runner.RunAsync(request, terms => new DrainNode(id, terms.Force)));
+        routes.Map(ApiEndpoints.UndrainNode, (request, id) => runner.RunAsync(request, _ => new UndrainNode(id)));
         routes.Map(ApiEndpoints.WeighNode, (request, id) =>
-            orders.RunAsync(request, RestJson.Default.WeightRequest, (body, terms) => Weigh(id, body, terms)));
+            runner.RunAsync(request, RestJson.Default.WeightRequest, (body, terms) => Weigh(id, body, terms)));
         routes.Map(ApiEndpoints.DefineNode, (request, id) =>
-            orders.RunAsync(request, RestJson.Default.NodeRequest, (body, _) => new DefineNode(definitions.Read(id, body))));
-        routes.Map(ApiEndpoints.RemoveNode, (request, id) => orders.RunAsync(request, terms => new RemoveNode(id, terms.Force)));
+            runner.RunAsync(request, RestJson.Default.NodeRequest, (body, _) => new DefineNode(definitions.Read(id, body))));
+        routes.Map(ApiEndpoints.RemoveNode, (request, id) => runner.RunAsync(request, terms => new RemoveNode(id, terms.Force)));
         routes.Map(ApiEndpoints.Blacklist, request => states.ReadAsync(request, Blacklist));
-        routes.Map(ApiEndpoints.BanNode, request => orders.RunAsync(request, RestJson.Default.BanRequest, Ban));
-        routes.Map(ApiEndpoints.UnbanNode, (request, id) => orders.RunAsync(request, _ => new UnbanNode(id)));
+        routes.Map(ApiEndpoints.BanNode, request => runner.RunAsync(request, RestJson.Default.BanRequest, Ban));
+        routes.Map(ApiEndpoints.UnbanNode, (request, id) => runner.RunAsync(request, _ => new UnbanNode(id)));
     }
 
     private IResult Nodes(HttpRequest request, NodeSorting sorting, Func<string, NodeRatesDocument?> rates)

@@ -60,8 +60,8 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
             return Task.CompletedTask;
         });
         return Results.Json(
-            new OrderDocument { Index = last.AppliedIndex.Next().Value, Outcome = "recovering", Detail = plan },
-            RestJson.Answers.OrderDocument);
+            new WriteDocument { Index = last.AppliedIndex.Next().Value, Outcome = "recovering", Detail = plan },
+            RestJson.Answers.WriteDocument);
     }
 
     private string? FindObstacle(ReplicaStatus status)

@@ -31,7 +31,7 @@ namespace GaleLb.LoadBalancer.Rest;
 [JsonSerializable(typeof(TraceEndDocument))]
 [JsonSerializable(typeof(StateDocument))]
 [JsonSerializable(typeof(DifferencesDocument))]
-[JsonSerializable(typeof(OrderDocument))]
+[JsonSerializable(typeof(WriteDocument))]
 [JsonSerializable(typeof(DryRunDocument))]
 [JsonSerializable(typeof(WeightRequest))]
 [JsonSerializable(typeof(BanRequest))]

@@ -12,19 +12,19 @@ using static GaleLb.LoadBalancer.Rest.StateDocuments;
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Services and their rings.</summary>
-internal sealed class ServiceApi(ServiceRequestParser requests, IDataPlane dataPlane, StateReader states, CommandRunner orders)
+internal sealed class ServiceApi(ServiceRequestParser requests, IDataPlane dataPlane, StateReader states, CommandRunner runner)
 {
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Services, request => states.ReadAsync(request, () => Services(request)));
         routes.Map(ApiEndpoints.Service, (request, name) => states.ReadAsync(request, () => Service(request.HttpContext, name)));
         routes.Map(ApiEndpoints.Ring, (request, name) => states.ReadAsync(request, () => Ring(name)));
-        routes.Map(ApiEndpoints.AddService, request => orders.RunAsync(
+        routes.Map(ApiEndpoints.AddService, request => runner.RunAsync(
             request, RestJson.Default.ServiceRequest, (body, _) => AddService(body)));
-        routes.Map(ApiEndpoints.ReplaceService, (request, name) => orders.RunAsync(
+        routes.Map(ApiEndpoints.ReplaceService, (request, name) => runner.RunAsync(
             request, RestJson.Default.ServiceRequest,
             (body, terms) => new ReplaceService(requests.Define(name, body, terms.Conditions.Index))));
-        routes.Map(ApiEndpoints.RemoveService, (request, name) => orders.RunAsync(request, _ => new RemoveService(name)));
+        routes.Map(ApiEndpoints.RemoveService, (request, name) => runner.RunAsync(request, _ => new RemoveService(name)));
     }
 
     private IResult Services(HttpRequest request)

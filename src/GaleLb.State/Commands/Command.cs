@@ -92,10 +92,10 @@ public sealed record SwitchSettings(LogIndex Staged) : Command(CommandKind.Switc
 /// Requires state version <see cref="VersionMin"/>.
 /// </summary>
 /// <param name="Member">The id or address of the member concerned.</param>
-/// <param name="Order">The request as text, for display.</param>
+/// <param name="Text">The request as text, for display.</param>
 /// <param name="Request">The type of the request, from state version <see cref="RequestVersionMin"/> on.</param>
-public sealed record RecordMemberOrder(string Member, string Order, MemberRequestKind Request = MemberRequestKind.None)
-    : Command(CommandKind.RecordMemberOrder)
+public sealed record RecordMemberCommand(string Member, string Text, MemberRequestKind Request = MemberRequestKind.None)
+    : Command(CommandKind.RecordMemberCommand)
 {
     public const uint VersionMin = 2;
     public const uint RequestVersionMin = 5;
@@ -103,5 +103,5 @@ public sealed record RecordMemberOrder(string Member, string Order, MemberReques
     /// <summary>The version from which on all members can continue on another consensus engine.</summary>
     public const uint MoveVersionMin = 6;
 
-    public override CommandKind Kind => Request == MemberRequestKind.None ? CommandKind.RecordMemberOrder : CommandKind.RecordMemberRequest;
+    public override CommandKind Kind => Request == MemberRequestKind.None ? CommandKind.RecordMemberCommand : CommandKind.RecordMemberRequest;
 }

@@ -20,9 +20,9 @@ public static partial class CommandCodec
         CommandKind.SwitchSettings => new SwitchSettings(codec.Index(((SwitchSettings?)value)?.Staged)),
         >= CommandKind.ApplySettings and <= CommandKind.RemoveGroup when codec.StateVersion >= Settings.MemberFile.VersionMin =>
             SettingsCommandFormat.Fields(ref codec, kind, value),
-        CommandKind.RecordMemberOrder => Fields(ref codec, (RecordMemberOrder?)value, hasKind: false),
-        CommandKind.RecordMemberRequest when codec.StateVersion >= RecordMemberOrder.RequestVersionMin =>
-            Fields(ref codec, (RecordMemberOrder?)value, hasKind: true),
+        CommandKind.RecordMemberCommand => Fields(ref codec, (RecordMemberCommand?)value, hasKind: false),
+        CommandKind.RecordMemberRequest when codec.StateVersion >= RecordMemberCommand.RequestVersionMin =>
+            Fields(ref codec, (RecordMemberCommand?)value, hasKind: true),
         >= CommandKind.NodeRegister and <= CommandKind.BlacklistExpired => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeDrainRequests
             when codec.StateVersion >= NodeDrainRequests.VersionMin => Decision(ref codec, kind, (NodeDecision?)value),
@@ -86,14 +86,14 @@ public static partial class CommandCodec
     private static Bootstrap Fields(scoped ref FieldCodec codec, Bootstrap? value) =>
         new(new ClusterId(codec.U64(value?.ClusterId.Value)), codec.U64(value?.HashSeed), codec.Settings(value?.Settings));
 
-    private static RecordMemberOrder Fields(scoped ref FieldCodec codec, RecordMemberOrder? value, bool hasKind)
+    private static RecordMemberCommand Fields(scoped ref FieldCodec codec, RecordMemberCommand? value, bool hasKind)
     {
-        RecordMemberOrder order = new(codec.Text(value?.Member), codec.Text(value?.Order));
+        RecordMemberCommand command = new(codec.Text(value?.Member), codec.Text(value?.Text));
         if (!hasKind)
-            return order;
+            return command;
         MemberRequestKind request = (MemberRequestKind)codec.U8((byte?)value?.Request);
         return request != MemberRequestKind.None && Enum.IsDefined(request)
-            ? order with { Request = request }
+            ? command with { Request = request }
             : throw codec.Bad(new(TextCode.UnknownMemberRequest, (byte)request));
     }
 

@@ -11,9 +11,9 @@ public enum CommandKind : byte
     SwitchSettings = 6,
 
     /// <summary>Requires state version 2.</summary>
-    RecordMemberOrder = 7,
+    RecordMemberCommand = 7,
 
-    /// <summary><see cref="Commands.RecordMemberOrder"/> with its <see cref="MemberRequestKind"/>. Requires state version 5.</summary>
+    /// <summary><see cref="Commands.RecordMemberCommand"/> with its <see cref="MemberRequestKind"/>. Requires state version 5.</summary>
     RecordMemberRequest = 8,
     NodeRegister = 10,
     NodeReturned = 11,

@@ -35,7 +35,7 @@ public static class CommandTexts
         Batch batch => batch.Commands.SelectMany(Of),
         BanNode ban => [Node(ban.Node), Reason(ban.Reason)],
         DefineNode define => [Node(define.Node), .. Services("services", define.Definition.Services)],
-        NodeOrder order => [Node(order.Node)],
+        NodeCommand requested => [Node(requested.Node)],
         NodeRegister register => [Node(register.Node), .. Services("services", register.Description.Services)],
         NodeServiceHealth health => [Node(health.Node), .. Services("not_serving", health.NotServing)],
         NodeDrainRequests drain => [Node(drain.Node), .. Services("not_serving", drain.NotServing), .. Services(
@@ -49,7 +49,7 @@ public static class CommandTexts
         ReplaceService replace => Definition(replace.Definition),
         RemoveService remove => [Service("name", remove.Name)],
         BlockClients block => [Reason(block.Reason)],
-        RecordMemberOrder record => [("member", record.Member, NameRules.TextMax), ("order", record.Order, NameRules.TextMax)],
+        RecordMemberCommand record => [("member", record.Member, NameRules.TextMax), ("order", record.Text, NameRules.TextMax)],
         Bootstrap bootstrap => Services("services", bootstrap.Settings.Services),
         StageSettings stage => Services("services", stage.Settings.Services),
         ReloadSettings reload => new[] { reload.Settings, reload.File, reload.Edited }.SelectMany(s => s.Services).SelectMany(Definition),

@@ -34,7 +34,7 @@ public sealed record StateDifference(
         Items(from.Nodes, to.Nodes, StateFields.Of),
         Items(from.Blacklist, to.Blacklist, StateFields.Of),
         Items(from.Blocks, to.Blocks, StateFields.Of),
-        OrderPreview.Moves(from, to));
+        CommandPreview.Moves(from, to));
 
     private static ImmutableArray<ItemDifference> Items<TKey, TValue>(
         ImmutableSortedDictionary<TKey, TValue> from, ImmutableSortedDictionary<TKey, TValue> to, Func<TValue, List<Setting>> fields)

@@ -15,13 +15,13 @@ internal static class BlacklistRules
         Put(t, before.Name, t.State.NodeHealth.BlackListExpiryMs, ordered: false, cause);
     }
 
-    public static CommandAnswer Ban(Transition t, NodeRecord node, BanNode order)
+    public static CommandAnswer Ban(Transition t, NodeRecord node, BanNode command)
     {
-        if (order.DurationMs is < 1 or > NodeHealthSettings.DurationMsMax)
-            return t.Invalid("duration", $"from 1 ms to 10 years expected, not {order.DurationMs} ms");
-        if (order.Reason.Length > NameRules.TextMax)
-            return t.Invalid("reason", $"at most {NameRules.TextMax} characters expected, not {order.Reason.Length}");
-        if (OrderGuard.Refuse(t, node, order.Force) is { } refusal)
+        if (command.DurationMs is < 1 or > NodeHealthSettings.DurationMsMax)
+            return t.Invalid("duration", $"from 1 ms to 10 years expected, not {command.DurationMs} ms");
+        if (command.Reason.Length > NameRules.TextMax)
+            return t.Invalid("reason", $"at most {NameRules.TextMax} characters expected, not {command.Reason.Length}");
+        if (CommandGuard.Refuse(t, node, command.Force) is { } refusal)
             return refusal;
         t.PutNode(node, node with
         {
@@ -31,17 +31,17 @@ internal static class BlacklistRules
             SuspectSince = null,
             FlowsRefused = true,
         });
-        Put(t, node.Name, order.DurationMs ?? t.State.NodeHealth.BlackListExpiryMs, ordered: true, order.Reason);
+        Put(t, node.Name, command.DurationMs ?? t.State.NodeHealth.BlackListExpiryMs, ordered: true, command.Reason);
         return t.Ok();
     }
 
-    public static CommandAnswer Unban(Transition t, UnbanNode order)
+    public static CommandAnswer Unban(Transition t, UnbanNode command)
     {
-        if (t.State.Blacklist.ContainsKey(order.Node))
-            return End(t, order.Node, TextCode.Unbanned);
-        return t.State.FindNode(order.Node) is null
-            ? t.UnknownNode(order.Node)
-            : t.NotFound($"node '{order.Node}' is not blacklisted");
+        if (t.State.Blacklist.ContainsKey(command.Node))
+            return End(t, command.Node, TextCode.Unbanned);
+        return t.State.FindNode(command.Node) is null
+            ? t.UnknownNode(command.Node)
+            : t.NotFound($"node '{command.Node}' is not blacklisted");
     }
 
     public static CommandAnswer Expire(Transition t, BlacklistExpired command)

@@ -19,20 +19,20 @@ internal static class BlockRules
         _ => t.Invalid("kind", $"{command.Kind} has no rule"),
     };
 
-    private static CommandAnswer Block(Transition t, BlockClients order)
+    private static CommandAnswer Block(Transition t, BlockClients command)
     {
-        if (order.Prefix.Check() is { } wrong)
+        if (command.Prefix.Check() is { } wrong)
             return t.Invalid("prefix", wrong);
-        if (order.DurationMs is < 1 or > NodeHealthSettings.DurationMsMax)
-            return t.Invalid("duration", $"from 1 ms to 10 years expected, not {order.DurationMs} ms");
-        if (order.Reason.Length > NameRules.TextMax)
-            return t.Invalid("reason", $"at most {NameRules.TextMax} characters expected, not {order.Reason.Length}");
-        if (t.State.Blocks.Count >= BlocksMax && !t.State.Blocks.ContainsKey(order.Prefix))
+        if (command.DurationMs is < 1 or > NodeHealthSettings.DurationMsMax)
+            return t.Invalid("duration", $"from 1 ms to 10 years expected, not {command.DurationMs} ms");
+        if (command.Reason.Length > NameRules.TextMax)
+            return t.Invalid("reason", $"at most {NameRules.TextMax} characters expected, not {command.Reason.Length}");
+        if (t.State.Blocks.Count >= BlocksMax && !t.State.Blocks.ContainsKey(command.Prefix))
             return t.Conflict($"{BlocksMax} ranges are blocked already");
-        LogTime? until = order.DurationMs is { } duration ? t.Now.Plus(duration) : null;
-        BlockRecord block = new(order.Prefix, until, order.Reason, t.Index);
-        t.State = t.State with { Blocks = t.State.Blocks.SetItem(order.Prefix, block) };
-        t.Record(EventKind.ClientsBlocked, order.Prefix.ToString(), order.Reason);
+        LogTime? until = command.DurationMs is { } duration ? t.Now.Plus(duration) : null;
+        BlockRecord block = new(command.Prefix, until, command.Reason, t.Index);
+        t.State = t.State with { Blocks = t.State.Blocks.SetItem(command.Prefix, block) };
+        t.Record(EventKind.ClientsBlocked, command.Prefix.ToString(), command.Reason);
         return t.Ok();
     }
 

@@ -53,7 +53,7 @@ internal static class ClusterRules
         StageSettings stage => Stage(t, stage),
         UnstageSettings => Unstage(t),
         SwitchSettings change => Switch(t, change),
-        RecordMemberOrder record => Record(t, record),
+        RecordMemberCommand record => Record(t, record),
         _ => t.Invalid("kind", $"{command.Kind} has no rule"),
     };
 
@@ -66,13 +66,13 @@ internal static class ClusterRules
         return t.Ok();
     }
 
-    private static CommandAnswer Record(Transition t, RecordMemberOrder command)
+    private static CommandAnswer Record(Transition t, RecordMemberCommand command)
     {
         uint versionMin = command.Request switch
         {
-            MemberRequestKind.None => RecordMemberOrder.VersionMin,
-            MemberRequestKind.MoveConsensus => RecordMemberOrder.MoveVersionMin,
-            _ => RecordMemberOrder.RequestVersionMin,
+            MemberRequestKind.None => RecordMemberCommand.VersionMin,
+            MemberRequestKind.MoveConsensus => RecordMemberCommand.MoveVersionMin,
+            _ => RecordMemberCommand.RequestVersionMin,
         };
         if (t.State.StateVersion < versionMin)
         {
@@ -80,9 +80,9 @@ internal static class ClusterRules
                 $"requests about members are recorded from state version {versionMin} on; the current version is {t.State.StateVersion}");
         }
 
-        if (command.Member.Length > NameRules.TextMax || command.Order.Length > NameRules.TextMax)
+        if (command.Member.Length > NameRules.TextMax || command.Text.Length > NameRules.TextMax)
             return t.Invalid("order", $"at most {NameRules.TextMax} characters expected");
-        t.Record(EventKind.MemberOrdered, command.Member, command.Order, command.Request);
+        t.Record(EventKind.MemberOrdered, command.Member, command.Text, command.Request);
         return t.Ok();
     }
 
@@ -144,7 +144,7 @@ internal static class ClusterRules
         }
 
         foreach (string node in FindLeaving(t, old, settings))
-            NodeOrderRules.Apply(t, new RemoveNode(node, Force: true));
+            NodeCommandRules.Apply(t, new RemoveNode(node, Force: true));
         foreach (NodeDefinition node in settings.Nodes.Except(old.Nodes))
             DefinitionRules.Put(t, node);
     }

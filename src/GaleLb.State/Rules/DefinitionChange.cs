@@ -47,7 +47,7 @@ internal sealed record DefinitionChange(
         foreach (string service in RemovedServices)
             ServiceRules.Remove(t, t.State.Services[service]);
         foreach (string node in RemovedNodes)
-            NodeOrderRules.Apply(t, new RemoveNode(node, Force: true));
+            NodeCommandRules.Apply(t, new RemoveNode(node, Force: true));
         foreach (ServiceDefinition service in Services)
             ServiceRules.Put(t, service);
         foreach (NodeDefinition node in Nodes)
@@ -59,7 +59,7 @@ internal sealed record DefinitionChange(
         NodeCollision? collision = NodeCollision.Find(
             t.State.Services.Values.Select(s => s.Definition), t.State.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>());
         return collision is not null ? t.Conflict(collision.Message, $"nodes.{collision.Node.Name}.port")
-            : force ? null : OrderGuard.RefuseLoss(t, before);
+            : force ? null : CommandGuard.RefuseLoss(t, before);
     }
 
     private static CommandAnswer? Check(Transition t, ServiceDefinition service, List<ServiceDefinition> others)

@@ -12,8 +12,8 @@ namespace GaleLb.State.Rules;
 /// <summary>Changes the services and nodes of one group, and keeps groups and files from taking each other's names.</summary>
 internal static class GroupRules
 {
-    public static CommandAnswer Apply(Transition t, GroupOrder order) =>
-        t.Attempt(() => order is ChangeGroup change ? Change(t, change) : Remove(t, order));
+    public static CommandAnswer Apply(Transition t, GroupCommand requested) =>
+        t.Attempt(() => requested is ChangeGroup change ? Change(t, change) : Remove(t, requested));
 
     /// <summary>Refuses settings of files that have a name of a group's service, node or source.</summary>
     public static CommandAnswer? CheckFile(Transition t, ClusterSettings settings) =>
@@ -99,16 +99,16 @@ internal static class GroupRules
             ? t.Conflict($"all groups together can have at most {NodeSource.SourcesMax} nodes with dns or file", "nodes") : null;
     }
 
-    private static CommandAnswer Remove(Transition t, GroupOrder order)
+    private static CommandAnswer Remove(Transition t, GroupCommand command)
     {
-        if (!t.State.Groups.ContainsKey(order.Group))
-            return t.NotFound($"no group is named '{order.Group}'");
+        if (!t.State.Groups.ContainsKey(command.Group))
+            return t.NotFound($"no group is named '{command.Group}'");
         DefinitionChange change = new(
-            [], [], [.. t.State.Services.Values.Where(s => s.Definition.Group == order.Group).Select(s => s.Name)],
-            [.. t.State.Nodes.Values.Where(n => n.Group == order.Group).Select(n => n.Name)]);
-        t.State = t.State with { Groups = t.State.Groups.Remove(order.Group) };
-        t.Record(EventKind.SettingsChanged, $"group {order.Group}", TextCode.Withdrawn);
-        return change.CarryOut(t, order.Force) ?? t.Ok();
+            [], [], [.. t.State.Services.Values.Where(s => s.Definition.Group == command.Group).Select(s => s.Name)],
+            [.. t.State.Nodes.Values.Where(n => n.Group == command.Group).Select(n => n.Name)]);
+        t.State = t.State with { Groups = t.State.Groups.Remove(command.Group) };
+        t.Record(EventKind.SettingsChanged, $"group {command.Group}", TextCode.Withdrawn);
+        return change.CarryOut(t, command.Force) ?? t.Ok();
     }
 
     /// <summary>Returns the definitions whose names another owner has. Files also own the names that a command has removed.</summary>

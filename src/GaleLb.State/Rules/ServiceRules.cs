@@ -12,15 +12,15 @@ namespace GaleLb.State.Rules;
 /// <summary>Adds, replaces and removes services, and assigns an id to each of their addresses.</summary>
 internal static class ServiceRules
 {
-    public static CommandAnswer Apply(Transition t, ServiceOrder order) => order switch
+    public static CommandAnswer Apply(Transition t, ServiceCommand requested) => requested switch
     {
         AddService add when t.State.FindService(add.Service) is not null =>
             t.Conflict($"a service named '{add.Service}' exists", "name"),
         AddService add => Check(t, add.Definition) ?? Add(t, add.Definition),
         ReplaceService replace when t.State.FindService(replace.Service) is null => UnknownService(t, replace.Service),
         ReplaceService replace => Replace(t, replace.Definition with { Group = t.State.Services[replace.Service].Definition.Group }),
-        _ when t.State.FindService(order.Service) is { } service => Remove(t, service),
-        _ => UnknownService(t, order.Service),
+        _ when t.State.FindService(requested.Service) is { } service => Remove(t, service),
+        _ => UnknownService(t, requested.Service),
     };
 
     /// <summary>Adds a service that was already checked.</summary>

@@ -163,7 +163,7 @@ public static partial class StateSnapshotCodec
         StateEvent read = new(
             codec.Index(value?.Index), codec.Time(value?.LogTime), codec.I64(value?.WallTimeMs), EventKind(ref codec, value?.Kind),
             codec.Text(value?.Subject), codec.Text(value?.Origin), codec.StateText(value?.Text));
-        if (read.Kind != Events.EventKind.MemberOrdered || codec.StateVersion < RecordMemberOrder.RequestVersionMin)
+        if (read.Kind != Events.EventKind.MemberOrdered || codec.StateVersion < RecordMemberCommand.RequestVersionMin)
             return read;
         MemberRequestKind request = (MemberRequestKind)codec.U8((byte?)value?.MemberRequest);
         return Enum.IsDefined(request)

@@ -33,7 +33,7 @@ internal static class Innocent
 
     public static TimeSpan Adds(TimeSpan left, DateTime at) => left + at.TimeOfDay;
 
-    public static string Orders(IEnumerable<string> names) =>
+    public static string Writes(IEnumerable<string> names) =>
         string.Join(',', names.Where(name => name.Length > 0).OrderBy(name => name, StringComparer.Ordinal));
 
     internal sealed record Row(string Name, int Count);

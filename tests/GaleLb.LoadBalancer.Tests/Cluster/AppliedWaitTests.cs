@@ -5,14 +5,14 @@ namespace GaleLb.LoadBalancer.Tests.Cluster;
 
 public sealed class AppliedWaitTests
 {
-    private static readonly LogIndex Order = new(43);
+    private static readonly LogIndex Write = new(43);
 
     private readonly ManualTime _time = new();
     private readonly Dictionary<string, LogIndex?> _kernels = new(StringComparer.Ordinal)
     {
-        ["one"] = Order,
-        ["two"] = Order,
-        ["three"] = Order,
+        ["one"] = Write,
+        ["two"] = Write,
+        ["three"] = Write,
     };
     private readonly List<string> _asked = [];
     private Action _round = () => { };
@@ -88,7 +88,7 @@ public sealed class AppliedWaitTests
         Membership membership = new(
             _kernels.Keys.Select((address, i) => new Member(new MemberId((ulong)i + 1), address, MemberRole.Voter)).Concat(more));
         AppliedWait wait = new(() => membership, member => _kernels[member.Address], AskAsync, _time);
-        return wait.WaitAsync(Order, TimeSpan.FromSeconds(5), CancellationToken.None);
+        return wait.WaitAsync(Write, TimeSpan.FromSeconds(5), CancellationToken.None);
     }
 
     private Task AskAsync(IEnumerable<string> addresses, CancellationToken cancellation)

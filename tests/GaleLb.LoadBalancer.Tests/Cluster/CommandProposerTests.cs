@@ -27,7 +27,7 @@ public sealed class CommandProposerTests : IAsyncDisposable
     private readonly PeerDirectory _directory = new();
     private readonly PeerNetwork _network;
     private readonly SoleReplica _replica;
-    private readonly CommandProposer _orders;
+    private readonly CommandProposer _proposer;
 
     public CommandProposerTests()
     {
@@ -45,7 +45,7 @@ public sealed class CommandProposerTests : IAsyncDisposable
                 identity, file, () => _replica.Status, machine,
                 () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
             _ => { });
-        _orders = new CommandProposer(_replica, _network, clock, _time);
+        _proposer = new CommandProposer(_replica, _network, clock, _time);
         _replica.Role = RaftRole.Follower;
     }
 
@@ -70,15 +70,15 @@ public sealed class CommandProposerTests : IAsyncDisposable
 
     private async Task IsCarriedOutByTheNextLeaderAsync()
     {
-        Task<CommandResult> order = _orders.SubmitAsync(
+        Task<CommandResult> command = _proposer.SubmitAsync(
             new CommandEnvelope(new RaiseStateVersion(ClusterState.StateVersionMax)), CancellationToken.None);
-        await Task.WhenAny(order, _time.UntilAsync(() => _time.Pending > 0));
-        order.IsCompleted.Should().BeFalse("it reached nobody");
+        await Task.WhenAny(command, _time.UntilAsync(() => _time.Pending > 0));
+        command.IsCompleted.Should().BeFalse("it reached nobody");
 
         _replica.Role = RaftRole.Leader;
         _time.Advance(TimeSpan.FromSeconds(1));
 
-        (await order).Should().Match<CommandResult>(result => result.Answer!.IsOk && !result.Unknown);
+        (await command).Should().Match<CommandResult>(result => result.Answer!.IsOk && !result.Unknown);
     }
 
     private static string NobodysAddress()

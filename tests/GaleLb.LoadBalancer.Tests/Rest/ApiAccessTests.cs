@@ -53,10 +53,10 @@ public sealed class ApiAccessTests : IDisposable
     public void Refuse_WithoutToken_TakesNoOrderByANameThatAWebPageCouldHave(string host, int? status)
     {
         ApiAccess access = new(tokens: null, mutualTls: false, _refusals);
-        HttpRequest order = Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Loopback, authorization: null);
-        order.Host = new HostString(host);
+        HttpRequest write = Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Loopback, authorization: null);
+        write.Host = new HostString(host);
 
-        (access.Refuse(order)?.Status).Should().Be(status);
+        (access.Refuse(write)?.Status).Should().Be(status);
 
         _refusals.Count(ListenerKind.Api, RefusalReason.Page).Should().Be(status is null ? 0UL : 1);
         HttpRequest question = Request("GET", "/metrics", IPAddress.Loopback, authorization: null);

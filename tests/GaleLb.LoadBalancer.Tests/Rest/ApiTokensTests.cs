@@ -17,10 +17,10 @@ public sealed class ApiTokensTests : IDisposable
             + "more\n");
 
         tokens.RoleOf("watcher-1").Should().Be(ApiRole.Read);
-        tokens.RoleOf("operator-1").Should().Be(ApiRole.Order);
-        tokens.RoleOf("bare-1").Should().Be(ApiRole.Order);
+        tokens.RoleOf("operator-1").Should().Be(ApiRole.Write);
+        tokens.RoleOf("bare-1").Should().Be(ApiRole.Write);
         tokens.RoleOf("sharp#1").Should().Be(ApiRole.Read);
-        tokens.RoleOf("operator-2").Should().Be(ApiRole.Order);
+        tokens.RoleOf("operator-2").Should().Be(ApiRole.Write);
         tokens.RoleOf("watcher").Should().BeNull();
         tokens.RoleOf("").Should().BeNull();
         tokens.RoleOf("read watcher-1").Should().BeNull();

@@ -74,7 +74,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     [Fact]
     public async Task Transfer_RepeatedUnderItsKey_IsCarriedOutOnce()
     {
-        await RecordAsync(_api, new RecordMemberOrder($"{SoleReplica.Id}", $"hand leadership to {SoleReplica.Address}"), "hand-over-1");
+        await RecordAsync(_api, new RecordMemberCommand($"{SoleReplica.Id}", $"hand leadership to {SoleReplica.Address}"), "hand-over-1");
         LogIndex first = _api.State.AppliedIndex;
 
         ApiAnswer again = (await _api.SendAsync("POST", "cluster/transfer-leadership", "{}", key: "hand-over-1")).Being(200);
@@ -102,7 +102,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     [Fact]
     public async Task Transfer_RecordedAsAStepDown_IsNotCarriedOutAgain()
     {
-        await RecordAsync(_api, new RecordMemberOrder($"{Three}", "any text", MemberRequestKind.StepDown), "by the former leader");
+        await RecordAsync(_api, new RecordMemberCommand($"{Three}", "any text", MemberRequestKind.StepDown), "by the former leader");
 
         (await _api.SendAsync("POST", "cluster/transfer-leadership", "{}", key: "by the former leader")).Being(200)["detail"]
             .Should().Contain("already carried out");
@@ -112,7 +112,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     [Fact]
     public async Task Transfer_RecordedWithItsKind_IsFoundWhateverItsText()
     {
-        await RecordAsync(_api, new RecordMemberOrder($"{SoleReplica.Id}", "any text", MemberRequestKind.TransferLeadership), "k");
+        await RecordAsync(_api, new RecordMemberCommand($"{SoleReplica.Id}", "any text", MemberRequestKind.TransferLeadership), "k");
 
         (await _api.SendAsync("POST", "cluster/transfer-leadership", "{}", key: "k")).Being(200)["detail"]
             .Should().Contain("already carried out");
@@ -129,9 +129,9 @@ public sealed class MemberHistoryTests : IAsyncLifetime
         api.Replica.Membership = _api.Replica.Membership;
         api.Replica.Progress.AddRange(_api.Replica.Progress);
         api.Replica.Apply(new RaiseStateVersion(3)).IsOk.Should().BeTrue();
-        await RecordAsync(api, new RecordMemberOrder($"{SoleReplica.Id}", "hand leadership to 127.0.0.1:9090"), "transfer");
-        await RecordAsync(api, new RecordMemberOrder($"{Three}", "remove 10.98.2.51:9090"), "remove");
-        await RecordAsync(api, new RecordMemberOrder("0000000000000099", "remove 10.98.2.153:9090"), "removed");
+        await RecordAsync(api, new RecordMemberCommand($"{SoleReplica.Id}", "hand leadership to 127.0.0.1:9090"), "transfer");
+        await RecordAsync(api, new RecordMemberCommand($"{Three}", "remove 10.98.2.51:9090"), "remove");
+        await RecordAsync(api, new RecordMemberCommand("0000000000000099", "remove 10.98.2.153:9090"), "removed");
         api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
         LogIndex before = api.State.AppliedIndex;
 
@@ -232,7 +232,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
         (await old.GetAsync("events")).Json.GetRawText().Should().NotContain("member_ordered");
     }
 
-    private static Task<ProposalResult> RecordAsync(ApiHarness api, RecordMemberOrder request, string key) => api.Replica.ProposeAsync(
+    private static Task<ProposalResult> RecordAsync(ApiHarness api, RecordMemberCommand request, string key) => api.Replica.ProposeAsync(
         CommandCodec.Encode(new CommandEnvelope(request) { Origin = "rest 127.0.0.1", IdempotencyKey = key }), CancellationToken.None);
 
     private async Task<(string?, string?, string?, string?, string?)[]> ToldAsync(LogIndex after) =>

@@ -47,7 +47,7 @@ public sealed class OpenApiTests
     [Fact]
     public void Orders_TakeTheTermsThatAreRead()
     {
-        ApiParameter.OrderTerms.Select(term => term.Name).Should().BeEquivalentTo(RequestOptions.Known);
+        ApiParameter.WriteTerms.Select(term => term.Name).Should().BeEquivalentTo(RequestOptions.Known);
         ApiParameter.IdempotencyKey.Most.Should().Be(CommandEnvelope.IdempotencyKeyMax);
     }
 

@@ -109,7 +109,7 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
     public async Task Any_OrderWithWrongTypes_IsAnsweredInTheTermsOfTheApi()
     {
         int refused = 0;
-        foreach ((HttpMethod method, string path, string[] fields) in Orders())
+        foreach ((HttpMethod method, string path, string[] fields) in Writes())
         {
             string[] bodies = [.. WrongBodies, .. fields.SelectMany(field => WrongValues.Select(value => $"{{\"{field}\":{value}}}"))];
             foreach (byte[] body in bodies.Select(Encoding.UTF8.GetBytes).Append([0xFF, 0xFE, 0x7B]))
@@ -130,11 +130,11 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
     }
 
     /// <summary>Returns every request that changes something, with the fields of its body.</summary>
-    private static List<(HttpMethod Method, string Path, string[] Fields)> Orders()
+    private static List<(HttpMethod Method, string Path, string[] Fields)> Writes()
     {
         using JsonDocument document = JsonDocument.Parse(OpenApiDocument.Open());
         JsonElement schemas = document.RootElement.GetProperty("components").GetProperty("schemas");
-        List<(HttpMethod, string, string[])> orders = [];
+        List<(HttpMethod, string, string[])> commands = [];
         foreach (JsonProperty path in document.RootElement.GetProperty("paths").EnumerateObject())
         {
             foreach (JsonProperty operation in path.Value.EnumerateObject().Where(o => o.Name != "get"))
@@ -143,7 +143,7 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
                     && body.GetProperty("content").EnumerateObject().First().Value.GetProperty("schema")
                         .TryGetProperty("$ref", out JsonElement reference)
                     ? reference.GetString()!.Split('/')[^1] : null;
-                orders.Add((
+                commands.Add((
                     new HttpMethod(operation.Name.ToUpperInvariant()),
                     path.Name.Replace("{", "", StringComparison.Ordinal).Replace("}", "", StringComparison.Ordinal),
                     schema is null
@@ -151,8 +151,8 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
                         : [.. schemas.GetProperty(schema).GetProperty("properties").EnumerateObject().Select(p => p.Name)]));
             }
         }
-        orders.Should().HaveCountGreaterThan(10);
-        return orders;
+        commands.Should().HaveCountGreaterThan(10);
+        return commands;
     }
 
     private async Task<(HttpStatusCode Status, string Answer)> SendAsync(HttpMethod method, string path, string? type, byte[] body)

@@ -34,12 +34,12 @@ internal sealed class HolderSide : IAsyncDisposable
         DataPlane = new MemoryDataPlane(new DataPlaneOptions { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, Time);
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
-        CommandProposer orders = new(Replica, _network, Machine.Clock, Time);
-        Leader = new(Replica, Machine, orders, Time, NullLogger<AddressLeader>.Instance);
+        CommandProposer proposer = new(Replica, _network, Machine.Clock, Time);
+        Leader = new(Replica, Machine, proposer, Time, NullLogger<AddressLeader>.Instance);
         Holder = new AddressHolder(Replica, Machine, Leader, _network, DataPlane, () => IsReady, Time, NullLogger<AddressHolder>.Instance)
         {
             OnlySources = onlySources,
-            Sources = new SourceAddresses(SoleReplica.Id, [.. sources], IsMember, orders, Time, Log),
+            Sources = new SourceAddresses(SoleReplica.Id, [.. sources], IsMember, proposer, Time, Log),
         };
         ServiceDefinition service = new("vip", [Vip], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80);
         Replica.Apply(new Bootstrap(new ClusterId(7), 42, new ClusterSettings(new NodeHealthSettings(), [service])));

@@ -49,9 +49,9 @@ public sealed class CommandTextsTests
     {
         // The names of services and defined nodes are encoded with their definitions. Rules set the group of a service.
         foreach (PropertyInfo property in record.GetType().GetProperties().Where(
-            p => p.CanWrite && p.DeclaringType != typeof(ServiceOrder)
+            p => p.CanWrite && p.DeclaringType != typeof(ServiceCommand)
             && (record is not ServiceDefinition || p.Name != nameof(ServiceDefinition.Group))
-            && (record is not DefineNode || p.DeclaringType != typeof(NodeOrder))))
+            && (record is not DefineNode || p.DeclaringType != typeof(NodeCommand))))
         {
             object? value = property.GetValue(record);
             IEnumerable<object> changed = value switch

@@ -170,10 +170,10 @@ public sealed class ForwardingTableTests
         ForwardingTableBuilder builder = new();
         ForwardingTable before = builder.Next(cluster.State);
 
-        foreach (BlockOrder order in new BlockOrder[] { new BlockClients(prefix, null, ""), new UnblockClients(prefix), new BlockClients(
+        foreach (BlockCommand command in new BlockCommand[] { new BlockClients(prefix, null, ""), new UnblockClients(prefix), new BlockClients(
             prefix, null, "") })
         {
-            cluster.Apply(order).IsOk.Should().BeTrue();
+            cluster.Apply(command).IsOk.Should().BeTrue();
             ForwardingTable after = builder.Next(cluster.State);
 
             (after.Index, after.Digest).Should().Be((cluster.State.AppliedIndex, cluster.Table().Digest));

@@ -165,16 +165,16 @@ public sealed class PendingCheckTests
     public void Order_NothingNewToCheck_TakesEffectAtOnce()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
-        Command[] orders =
+        Command[] commands =
         [
             new AddService(Write with { Protocol = Protocol.Udp }),
             new ReplaceService(Cluster.Web with { Hash = HashPolicy.Source, HealthCheck = new() { IntervalMs = 9000, Rise = 5 } }),
             new ReplaceService(Cluster.Web with { Port = 80 }),
         ];
 
-        foreach (Command order in orders)
+        foreach (Command requested in commands)
         {
-            cluster.Apply(order).IsOk.Should().BeTrue();
+            cluster.Apply(requested).IsOk.Should().BeTrue();
             cluster.State.Services.Values.Should().OnlyContain(service => service.Pending == null && service.Ring != null);
         }
     }
@@ -216,17 +216,17 @@ public sealed class PendingCheckTests
 
     [Fact]
     public void Preview_NewService_ShowsItsNodes() =>
-        OrderPreview.Of(Cluster.Bootstrapped().WithRoutable(2).State, new CommandEnvelope(new AddService(Write)))
+        CommandPreview.Of(Cluster.Bootstrapped().WithRoutable(2).State, new CommandEnvelope(new AddService(Write)))
             .Impacts.Should().ContainSingle().Which.Moves.Select(move => move.To).Should().BeEquivalentTo("node-1", "node-2");
 
     /// <summary>Applies an order, and returns each way in which its service forwards before it, if at all, and in the next 15 s.</summary>
-    private static List<string> Watch(HealthSimulation simulation, ServiceOrder order, Action<double>? run = null)
+    private static List<string> Watch(HealthSimulation simulation, ServiceCommand requested, Action<double>? run = null)
     {
-        List<string> seen = order is AddService ? [] : [Forwarding(simulation, order.Service)];
-        simulation.Apply(order).IsOk.Should().BeTrue();
+        List<string> seen = requested is AddService ? [] : [Forwarding(simulation, requested.Service)];
+        simulation.Apply(requested).IsOk.Should().BeTrue();
         for (int step = 0; step < 150; step++)
         {
-            if (Forwarding(simulation, order.Service) is var now && now != seen.LastOrDefault())
+            if (Forwarding(simulation, requested.Service) is var now && now != seen.LastOrDefault())
                 seen.Add(now);
             (run ?? (seconds => simulation.Run(seconds)))(0.1);
         }

@@ -50,7 +50,7 @@ internal sealed class NaiveNodes(
         BlacklistExpired c => _blacklist.TryGetValue(c.Node, out var entry) && now >= entry.Until && EndBlacklisting(c.Node, now),
         UnbanNode c => _blacklist.ContainsKey(c.Node) && EndBlacklisting(c.Node, now),
         NodeDecision c => _nodes.TryGetValue(c.Node, out NaiveNode? node) && Decide(c, node, now),
-        NodeOrder c => _nodes.TryGetValue(c.Node, out NaiveNode? node) && Order(c, node, now),
+        NodeCommand c => _nodes.TryGetValue(c.Node, out NaiveNode? node) && Request(c, node, now),
         _ => throw new InvalidOperationException(command.ToString()),
     };
 
@@ -105,7 +105,7 @@ internal sealed class NaiveNodes(
         }
     }
 
-    private bool Order(NodeOrder c, NaiveNode node, long now)
+    private bool Request(NodeCommand c, NaiveNode node, long now)
     {
         switch (c)
         {
@@ -117,8 +117,8 @@ internal sealed class NaiveNodes(
                     node.Fails = 0;
                 node.Draining = false;
                 return true;
-            case SetNodeWeight order:
-                node.Weight = order.Weight;
+            case SetNodeWeight command:
+                node.Weight = command.Weight;
                 return true;
             case RemoveNode:
                 return _nodes.Remove(c.Node);

@@ -170,10 +170,10 @@ internal sealed class TextHistory
 
     private void ChangeSettings()
     {
-        if (_cluster.State.StateVersion >= RecordMemberOrder.VersionMin)
-            Do(new RecordMemberOrder($"{One}", "remove 10.98.2.1:9090"));
-        if (_cluster.State.StateVersion >= RecordMemberOrder.RequestVersionMin)
-            Do(new RecordMemberOrder($"{One}", "remove 10.98.2.1:9090", MemberRequestKind.Remove));
+        if (_cluster.State.StateVersion >= RecordMemberCommand.VersionMin)
+            Do(new RecordMemberCommand($"{One}", "remove 10.98.2.1:9090"));
+        if (_cluster.State.StateVersion >= RecordMemberCommand.RequestVersionMin)
+            Do(new RecordMemberCommand($"{One}", "remove 10.98.2.1:9090", MemberRequestKind.Remove));
         ClusterSettings settings = _cluster.State.Baseline;
         Do(new StageSettings(settings));
         Do(new StageSettings(settings with { Services = [.. Enumerable.Range(1, 50).Select(n => Cluster.Service($"s{n}", (ushort)n))] }));
@@ -208,7 +208,7 @@ internal sealed class TextHistory
         Command[] commands =
         [
             new Bootstrap(new ClusterId(7), 1, new ClusterSettings(new NodeHealthSettings(), [range])),
-            new RaiseStateVersion(1), new SwitchSettings(new LogIndex(1)), new RecordMemberOrder("a", "b", MemberRequestKind.Remove),
+            new RaiseStateVersion(1), new SwitchSettings(new LogIndex(1)), new RecordMemberCommand("a", "b", MemberRequestKind.Remove),
             new NodeRegister("none", new LogIndex(999), Cluster.At("2001:db8::1", services: ["a"]), Serving: true),
             new NodeDown("none", new LogIndex(999), DownReason.Timeout), new SetNodeWeight("none", 5, Force: false),
             new BanNode("none", 5, "é", Force: false), new PlaceReleased(new NodeIndex(999), new Generation(999)),

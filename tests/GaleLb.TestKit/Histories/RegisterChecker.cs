@@ -29,18 +29,18 @@ public static class RegisterChecker
             [initial] = new Cluster(
                 new RegisterOperation(register.Key, IsWrite: true, initial, long.MinValue, long.MinValue, "at first somebody")),
         };
-        foreach (RegisterOperation order in register.Where(o => o.IsWrite))
+        foreach (RegisterOperation write in register.Where(o => o.IsWrite))
         {
-            if (!clusters.TryAdd(order.Value, new Cluster(order)))
-                throw new ArgumentException($"\"{order.Value}\" was written to {order.Key} twice.", nameof(register));
+            if (!clusters.TryAdd(write.Value, new Cluster(write)))
+                throw new ArgumentException($"\"{write.Value}\" was written to {write.Key} twice.", nameof(register));
         }
 
         foreach (RegisterOperation read in register.Where(o => !o.IsWrite))
         {
             if (!clusters.TryGetValue(read.Value, out Cluster? cluster))
                 yield return $"nobody wrote what was read: {read}";
-            else if (read.Answered < cluster.Order.Invoked)
-                yield return $"read before it was asked for: {read}, but {cluster.Order}";
+            else if (read.Answered < cluster.Write.Invoked)
+                yield return $"read before it was asked for: {read}, but {cluster.Write}";
             else
                 cluster.Add(read);
         }
@@ -86,19 +86,19 @@ public static class RegisterChecker
     }
 
     private static string Words(Cluster one, Cluster other) =>
-        $"{one.Order.Key} was \"{one.Order.Value}\" from {one.First} to {one.Last}, " +
-        $"and \"{other.Order.Value}\" from {other.First} to {other.Last}: no order of these explains both";
+        $"{one.Write.Key} was \"{one.Write.Value}\" from {one.First} to {one.Last}, " +
+        $"and \"{other.Write.Value}\" from {other.First} to {other.Last}: no order of these explains both";
 
     /// <summary>A write with all reads of its value.</summary>
-    private sealed class Cluster(RegisterOperation order)
+    private sealed class Cluster(RegisterOperation write)
     {
-        public RegisterOperation Order { get; } = order;
+        public RegisterOperation Write { get; } = write;
 
         /// <summary>The operation with the first answer.</summary>
-        public RegisterOperation First { get; private set; } = order;
+        public RegisterOperation First { get; private set; } = write;
 
         /// <summary>The operation with the last request.</summary>
-        public RegisterOperation Last { get; private set; } = order;
+        public RegisterOperation Last { get; private set; } = write;
 
         public long FirstAnswer => First.Answered ?? long.MaxValue;
 

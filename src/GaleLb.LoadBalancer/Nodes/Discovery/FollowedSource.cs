@@ -16,7 +16,7 @@ internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
     private static readonly TimeSpan RefusedRetry = TimeSpan.FromMinutes(1);
 
     private readonly TimeSpan _hold = TimeSpan.FromMilliseconds(source.HoldMs);
-    private readonly Dictionary<NodeOrder, (string Reason, TimeSpan RetryAt)> _refused = [];
+    private readonly Dictionary<NodeCommand, (string Reason, TimeSpan RetryAt)> _refused = [];
 
     /// <summary>Empty until there was a good answer.</summary>
     private Dictionary<string, NodeDefinition> _nodes = [];
@@ -77,27 +77,27 @@ internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
     public void Fail(string problem, TimeSpan now) => (_problem, NextAt) = (problem, now + Retry);
 
     /// <summary>Records the cluster's answer to an order. A refused one is repeated later, or when the source has changed.</summary>
-    public void Record(NodeOrder order, CommandAnswer answer, TimeSpan now)
+    public void Record(NodeCommand command, CommandAnswer answer, TimeSpan now)
     {
         if (answer.IsOk)
-            _refused.Remove(order);
-        else if (order is DefineNode) // The others fail only if the node is gone.
-            _refused[order] = (answer.Message, now + RefusedRetry);
+            _refused.Remove(command);
+        else if (command is DefineNode) // The others fail only if the node is gone.
+            _refused[command] = (answer.Message, now + RefusedRetry);
         _refusal = _refused.Values.Select(refused => refused.Reason).FirstOrDefault();
     }
 
     /// <summary>Returns the orders that make the cluster agree with the answer, except for removals.</summary>
-    public NodeOrder[] Decide(ClusterState state, TimeSpan now) =>
+    public NodeCommand[] Decide(ClusterState state, TimeSpan now) =>
     [
         .. Differences(state).Where(
-            order => !_refused.TryGetValue(order, out (string Reason, TimeSpan RetryAt) refused) || now >= refused.RetryAt),
+            command => !_refused.TryGetValue(command, out (string Reason, TimeSpan RetryAt) refused) || now >= refused.RetryAt),
     ];
 
     /// <summary>Returns the nodes that have left the source and get no new connections.</summary>
     public NodeRecord[] Drained(ClusterState state) => [.. Gone(state).Where(node => node is { Weight: 0, EffectiveWeight: 0 })];
 
     /// <summary>A node that has left the source gets the weight 0 as soon as another one can take its connections.</summary>
-    private IEnumerable<NodeOrder> Differences(ClusterState state)
+    private IEnumerable<NodeCommand> Differences(ClusterState state)
     {
         foreach (NodeDefinition node in _nodes.Values)
         {

@@ -14,7 +14,7 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 /// </summary>
 /// <param name="findObstacle">Returns why a node cannot be used; null if it can.</param>
 internal sealed class SourceFollower(
-    IReplica replica, ClusterMachine machine, CommandProposer orders, NodeUseSurveyor surveyor, Func<NodeDefinition, string?> findObstacle,
+    IReplica replica, ClusterMachine machine, CommandProposer proposer, NodeUseSurveyor surveyor, Func<NodeDefinition, string?> findObstacle,
     TimeProvider time, ILogger<SourceFollower> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
@@ -102,19 +102,19 @@ internal sealed class SourceFollower(
         }
     }
 
-    private async Task SubmitAsync(FollowedSource followed, IEnumerable<NodeOrder> due, CancellationToken stop)
+    private async Task SubmitAsync(FollowedSource followed, IEnumerable<NodeCommand> due, CancellationToken stop)
     {
-        foreach (NodeOrder order in due)
+        foreach (NodeCommand command in due)
         {
             // Another leader has its own answers, and new settings remove the nodes of a source that they do not have.
             if (!replica.IsLeading || !_followed.Contains(followed) || !machine.State.Sources.Contains(followed.Source))
                 return;
             using TimeLimit timeout = new(ProposalTimeout, Time, stop);
-            CommandResult result = await orders.SubmitAsync(
-                new CommandEnvelope(order) { Origin = $"source {followed.Source.Name}" }, timeout.Token);
+            CommandResult result = await proposer.SubmitAsync(
+                new CommandEnvelope(command) { Origin = $"source {followed.Source.Name}" }, timeout.Token);
             if (result.Answer is not { } answer)
                 return; // The next round tries again.
-            followed.Record(order, answer, Now);
+            followed.Record(command, answer, Now);
         }
     }
 

@@ -1,7 +1,7 @@
 namespace GaleLb.Bench.Raft;
 
 /// <summary>Measures committed writes per second and their latency, in alternating rounds for all systems.</summary>
-internal static class Orders
+internal static class Writes
 {
     private static readonly int[] Clients = [1, 16, 256];
 

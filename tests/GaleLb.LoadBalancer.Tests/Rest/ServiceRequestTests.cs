@@ -10,7 +10,7 @@ using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
-public sealed class ServiceOrderTests : IAsyncLifetime
+public sealed class ServiceRequestTests : IAsyncLifetime
 {
     private ApiHarness _api = null!;
 
@@ -344,13 +344,13 @@ public sealed class ServiceOrderTests : IAsyncLifetime
     [Fact]
     public void Define_ByL2WhereThatIsImpossible_IsRefusedWithTheCause()
     {
-        ServiceRequestParser orders = new(
+        ServiceRequestParser parser = new(
             new ReservedPorts([], [], _ => false), "no MACs here", () => _api.Replica.Membership, () => _api.Machine.State);
         ServiceRequest Request(string forwarding) =>
             new(null, ["203.0.113.10"], new PortRequest(80, null), null, null, forwarding, null, null, null, null, null);
 
-        orders.Define("web", Request("l3")).Forwarding.Should().Be(ForwardingMode.L3);
-        ProblemDocument refusal = Assert.Throws<Problem>(() => orders.Define("web", Request("l2"))).Document;
+        parser.Define("web", Request("l3")).Forwarding.Should().Be(ForwardingMode.L3);
+        ProblemDocument refusal = Assert.Throws<Problem>(() => parser.Define("web", Request("l2"))).Document;
         (refusal.Status, refusal.Field, refusal.Detail).Should().Be((409, "forwarding", "no MACs here"));
     }
 

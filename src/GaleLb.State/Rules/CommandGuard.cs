@@ -5,7 +5,7 @@ using GaleLb.State.Services;
 namespace GaleLb.State.Rules;
 
 /// <summary>Refuses requests that would remove too many nodes from the rings, unless they are forced.</summary>
-internal static class OrderGuard
+internal static class CommandGuard
 {
     /// <summary>Returns the refusal; null if <paramref name="node"/> can be removed from all rings.</summary>
     public static CommandAnswer? Refuse(Transition t, NodeRecord node, bool force)

@@ -5,7 +5,7 @@ using GaleLb.Cli.Api;
 namespace GaleLb.Cli.Commands;
 
 /// <summary><c>galectl cluster hold|release</c>: decides whether the cluster may raise its state version.</summary>
-internal static class StateVersionOrders
+internal static class StateVersionCommands
 {
     private const string Path = "cluster/hold";
 
@@ -20,13 +20,13 @@ internal static class StateVersionOrders
     /// <summary>Also shows the version that is held, because it may have risen already.</summary>
     private static Command Hold(GlobalOptions globals)
     {
-        OrderOptions order = new(globals.Environment, isAboutMembers: true);
+        WriteOptions write = new(globals.Environment, isAboutMembers: true);
         Command command = new("hold", "Keep the state version, so that replicas can return to the former release");
-        order.AddTo(command);
+        write.AddTo(command);
         return globals.Handle(command, async (call, parsed, cancellation) =>
         {
-            int code = await order.SendAsync(call, parsed, new ApiRequest(HttpMethod.Put, Path), cancellation);
-            if (!call.IsJson && !order.IsDryRun(parsed))
+            int code = await write.SendAsync(call, parsed, new ApiRequest(HttpMethod.Put, Path), cancellation);
+            if (!call.IsJson && !write.IsDryRun(parsed))
             {
                 JsonObject state = ApiClient.Parse(await call.Api.GetAsync("state", cancellation), CliJson.Default.JsonObject);
                 call.Output.WriteLine(

@@ -5,7 +5,7 @@ using GaleLb.State.Settings;
 namespace GaleLb.State.Commands;
 
 /// <summary>A request about all services and nodes of a group. Requires state version <see cref="GroupRecord.VersionMin"/>.</summary>
-public abstract record GroupOrder(CommandKind Kind, string Group, bool Force) : Command(Kind);
+public abstract record GroupCommand(CommandKind Kind, string Group, bool Force) : Command(Kind);
 
 /// <summary>
 /// Creates or changes a group. A replica has compared the request with the group, and the command has only the difference. The items of
@@ -16,7 +16,7 @@ public abstract record GroupOrder(CommandKind Kind, string Group, bool Force) : 
 /// <param name="Changed">The new and changed services and nodes, and all sources.</param>
 public sealed record ChangeGroup(
     string Group, bool Force, LogIndex Seen, ulong Request, ClusterSettings Changed, ImmutableArray<string> RemovedServices,
-    ImmutableArray<string> RemovedNodes) : GroupOrder(CommandKind.ChangeGroup, Group, Force)
+    ImmutableArray<string> RemovedNodes) : GroupCommand(CommandKind.ChangeGroup, Group, Force)
 {
     /// <summary>Returns the command that gives a group these definitions.</summary>
     /// <param name="kept">Names that are neither changed nor removed, as "services.web" or "nodes.web-1".</param>
@@ -49,4 +49,4 @@ public sealed record ChangeGroup(
 }
 
 /// <summary>Removes a group with its services, nodes and sources.</summary>
-public sealed record RemoveGroup(string Group, bool Force) : GroupOrder(CommandKind.RemoveGroup, Group, Force);
+public sealed record RemoveGroup(string Group, bool Force) : GroupCommand(CommandKind.RemoveGroup, Group, Force);

@@ -7,7 +7,7 @@ using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
-public sealed class BlockOrderTests : IAsyncLifetime
+public sealed class BlockRequestTests : IAsyncLifetime
 {
     private ApiHarness _api = null!;
 

@@ -4,7 +4,7 @@ using GaleLb.Cli.Api;
 namespace GaleLb.Cli.Commands;
 
 /// <summary>Says in words what a write request has done.</summary>
-internal static class OrderSummary
+internal static class WriteSummary
 {
     /// <summary>Returns a text such as "added service db, port 5432"; null if the answer of the replica says it.</summary>
     public static string? Of(ApiRequest request)

@@ -6,32 +6,32 @@ using GaleLb.State.Texts;
 namespace GaleLb.State.Rules;
 
 /// <summary>Applies requests about nodes.</summary>
-internal static class NodeOrderRules
+internal static class NodeCommandRules
 {
-    public static CommandAnswer Apply(Transition t, NodeOrder order)
+    public static CommandAnswer Apply(Transition t, NodeCommand command)
     {
-        if (order is UnbanNode unban)
+        if (command is UnbanNode unban)
             return BlacklistRules.Unban(t, unban);
-        if (order is DefineNode define)
+        if (command is DefineNode define)
             return DefinitionRules.Define(t, define.Definition);
-        if (t.State.FindNode(order.Node) is not { } node)
-            return t.UnknownNode(order.Node);
-        return order switch
+        if (t.State.FindNode(command.Node) is not { } node)
+            return t.UnknownNode(command.Node);
+        return command switch
         {
             DrainNode drain => Drain(t, node, drain),
             UndrainNode => Undrain(t, node),
             SetNodeWeight weight => SetWeight(t, node, weight),
             RemoveNode remove => Remove(t, node, remove),
             BanNode ban => BlacklistRules.Ban(t, node, ban),
-            _ => t.Invalid("kind", $"{order.Kind} has no rule"),
+            _ => t.Invalid("kind", $"{command.Kind} has no rule"),
         };
     }
 
-    private static CommandAnswer Drain(Transition t, NodeRecord node, DrainNode order)
+    private static CommandAnswer Drain(Transition t, NodeRecord node, DrainNode command)
     {
         if (node.Draining)
             return t.Ok(TextCode.AlreadyDraining);
-        if (OrderGuard.Refuse(t, node, order.Force) is { } refusal)
+        if (CommandGuard.Refuse(t, node, command.Force) is { } refusal)
             return refusal;
         t.PutNode(node, node with { Draining = true });
         t.Record(EventKind.NodeDrained, node.Name, TextCode.Ordered);
@@ -52,24 +52,24 @@ internal static class NodeOrderRules
         return t.Ok();
     }
 
-    private static CommandAnswer SetWeight(Transition t, NodeRecord node, SetNodeWeight order)
+    private static CommandAnswer SetWeight(Transition t, NodeRecord node, SetNodeWeight command)
     {
-        if (order.Weight > NodeDescription.WeightMax)
-            return t.Invalid("weight", $"a weight is from 0 to {NodeDescription.WeightMax}, not {order.Weight}");
-        if (order.Weight == node.OrderedWeight)
+        if (command.Weight > NodeDescription.WeightMax)
+            return t.Invalid("weight", $"a weight is from 0 to {NodeDescription.WeightMax}, not {command.Weight}");
+        if (command.Weight == node.OrderedWeight)
             return t.Ok(TextCode.NothingToChange);
-        bool leaves = (order.Weight ?? node.Weight) == 0;
-        if (leaves && OrderGuard.Refuse(t, node, order.Force) is { } refusal)
+        bool leaves = (command.Weight ?? node.Weight) == 0;
+        if (leaves && CommandGuard.Refuse(t, node, command.Force) is { } refusal)
             return refusal;
-        t.PutNode(node, node with { OrderedWeight = order.Weight });
+        t.PutNode(node, node with { OrderedWeight = command.Weight });
         t.Record(EventKind.NodeChanged, node.Name,
-            order.Weight is { } weight ? new(TextCode.WeightOrdered, node.EffectiveWeight, weight) : new(TextCode.WeightOwn, node.Weight));
+            command.Weight is { } weight ? new(TextCode.WeightOrdered, node.EffectiveWeight, weight) : new(TextCode.WeightOwn, node.Weight));
         return t.Ok();
     }
 
-    private static CommandAnswer Remove(Transition t, NodeRecord node, RemoveNode order)
+    private static CommandAnswer Remove(Transition t, NodeRecord node, RemoveNode command)
     {
-        if (OrderGuard.Refuse(t, node, order.Force) is { } refusal)
+        if (CommandGuard.Refuse(t, node, command.Force) is { } refusal)
             return refusal;
         RegistrationRules.Drop(t, node);
         t.Record(EventKind.NodeRemoved, node.Name, TextCode.Ordered);

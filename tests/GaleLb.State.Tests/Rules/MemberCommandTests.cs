@@ -4,9 +4,9 @@ using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Tests.Rules;
 
-public sealed class MemberOrderTests
+public sealed class MemberCommandTests
 {
-    private static readonly RecordMemberOrder Removal = new("0000000000000011", "remove 10.98.2.1:9090");
+    private static readonly RecordMemberCommand Removal = new("0000000000000011", "remove 10.98.2.1:9090");
 
     [Fact]
     public void Record_AnOrder_TellsWhoseItWasAndChangesNothingElse()
@@ -19,7 +19,7 @@ public sealed class MemberOrderTests
 
         cluster.State.Events[^1].Should().Be(new StateEvent(
             before.AppliedIndex.Next(), new LogTime(10), 1_700_000_000_010, EventKind.MemberOrdered, Removal.Member, "rest 10.98.2.9",
-            Removal.Order));
+            Removal.Text));
         (cluster.State with { AppliedIndex = before.AppliedIndex, LogTime = before.LogTime, Events = before.Events }).Should().Be(before);
     }
 
@@ -42,7 +42,7 @@ public sealed class MemberOrderTests
         Cluster cluster = Cluster.BootstrappedAt(1);
         cluster.Apply(new RaiseStateVersion(2));
 
-        cluster.Apply(Removal with { Order = new string('x', NameRules.TextMax + 1) }).Outcome.Should().Be(CommandOutcome.Invalid);
+        cluster.Apply(Removal with { Text = new string('x', NameRules.TextMax + 1) }).Outcome.Should().Be(CommandOutcome.Invalid);
     }
 
     /// <summary>
@@ -52,7 +52,7 @@ public sealed class MemberOrderTests
     public void Record_WithItsKind_KeepsItInSnapshotsFromVersion5On()
     {
         Cluster cluster = Cluster.BootstrappedAt(4);
-        RecordMemberOrder withKind = Removal with { Request = MemberRequestKind.Remove };
+        RecordMemberCommand withKind = Removal with { Request = MemberRequestKind.Remove };
         cluster.Apply(Removal).IsOk.Should().BeTrue();
         cluster.Apply(withKind).Message.Should().Contain("no command is of kind 8");
         Kinds(cluster.State).Should().Equal(MemberRequestKind.None);

@@ -10,7 +10,7 @@ using GaleLb.State.Scheduling;
 namespace GaleLb.Cli.Commands;
 
 /// <summary><c>galectl services add|set|remove</c>: changes services at run time.</summary>
-internal sealed class ServiceOrders
+internal sealed class ServiceWriteCommands
 {
     private static readonly IEnumerable<string> SchedulerNames = Schedulers.All.Select(scheduler => scheduler.Name);
 
@@ -94,7 +94,7 @@ internal sealed class ServiceOrders
 
     private readonly ServicePolicyOptions _policy = new();
 
-    private ServiceOrders()
+    private ServiceWriteCommands()
     {
         _proxyProtocol.AcceptOnlyFromAmong("on", "off");
         _scheduler.AcceptOnlyFromAmong([.. SchedulerNames]);
@@ -105,8 +105,8 @@ internal sealed class ServiceOrders
 
     public static IEnumerable<Command> Create(GlobalOptions globals, Completions completions)
     {
-        yield return new ServiceOrders().Add(globals);
-        yield return new ServiceOrders().Set(globals, completions);
+        yield return new ServiceWriteCommands().Add(globals);
+        yield return new ServiceWriteCommands().Set(globals, completions);
         yield return Remove(globals, completions);
     }
 
@@ -121,9 +121,9 @@ internal sealed class ServiceOrders
     private Command Set(GlobalOptions globals, Completions completions)
     {
         Argument<string> name = completions.Service();
-        OrderOptions order = new(globals.Environment);
+        WriteOptions write = new(globals.Environment);
         Command command = Described("set", "Change a service; options that are not given keep their values", name);
-        order.AddTo(command);
+        write.AddTo(command);
         globals.Handle(command, async (call, parsed, cancellation) =>
         {
             string service = parsed.GetRequiredValue(name);
@@ -138,7 +138,7 @@ internal sealed class ServiceOrders
                 Body = JsonSerializer.SerializeToUtf8Bytes(Request(parsed, service, present), CliJson.Default.ServiceRequest),
                 IfMatch = $"{present.Index}",
             };
-            return await order.SendAsync(call, parsed, request, cancellation);
+            return await write.SendAsync(call, parsed, request, cancellation);
         });
         return command;
     }

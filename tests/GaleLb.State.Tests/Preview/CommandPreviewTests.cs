@@ -4,7 +4,7 @@ using GaleLb.State.Preview;
 
 namespace GaleLb.State.Tests.Preview;
 
-public sealed class OrderPreviewTests
+public sealed class CommandPreviewTests
 {
     [Fact]
     public void Of_DrainOfOneOfFour_MovesAQuarterAndLittleMoreAndChangesNothing()
@@ -12,7 +12,7 @@ public sealed class OrderPreviewTests
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(4);
         ClusterState before = cluster.State;
 
-        OrderPreview preview = OrderPreview.Of(cluster.State, new CommandEnvelope(new DrainNode("node-2", Force: false)));
+        CommandPreview preview = CommandPreview.Of(cluster.State, new CommandEnvelope(new DrainNode("node-2", Force: false)));
 
         preview.Answer.IsOk.Should().BeTrue();
         ServiceImpact web = preview.Impacts.Should().ContainSingle().Subject;
@@ -27,16 +27,16 @@ public sealed class OrderPreviewTests
     public void Of_Order_SaysWhatThenHappens()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
-        SetNodeWeight order = new("node-1", 10, Force: false);
+        SetNodeWeight command = new("node-1", 10, Force: false);
         Dictionary<string, int> expected = cluster.Shares("web").ToDictionary(s => s.Key, s => s.Value);
 
-        foreach (SlotMove move in OrderPreview.Of(cluster.State, new CommandEnvelope(order)).Impacts.Single().Moves)
+        foreach (SlotMove move in CommandPreview.Of(cluster.State, new CommandEnvelope(command)).Impacts.Single().Moves)
         {
             expected[move.From!] -= move.Slots;
             expected[move.To!] += move.Slots;
         }
 
-        cluster.Apply(order);
+        cluster.Apply(command);
         cluster.Shares("web").Should().Equal(expected);
     }
 
@@ -45,7 +45,7 @@ public sealed class OrderPreviewTests
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
 
-        OrderPreview preview = OrderPreview.Of(cluster.State, new CommandEnvelope(new DrainNode("node-1", Force: true)));
+        CommandPreview preview = CommandPreview.Of(cluster.State, new CommandEnvelope(new DrainNode("node-1", Force: true)));
 
         preview.Impacts.Single().Moves.Should().Equal(new SlotMove("node-1", null, ForwardingTable.RingSlots));
         preview.Impacts.Single().ToString().Should().Be("100.0 % of slots of service web move: 65537 from node-1 to no node");
@@ -56,7 +56,7 @@ public sealed class OrderPreviewTests
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
 
-        OrderPreview preview = OrderPreview.Of(cluster.State, new CommandEnvelope(new RemoveNode("node-1", Force: false)));
+        CommandPreview preview = CommandPreview.Of(cluster.State, new CommandEnvelope(new RemoveNode("node-1", Force: false)));
 
         preview.Answer.Outcome.Should().Be(CommandOutcome.Conflict);
         preview.Impacts.Should().BeEmpty();

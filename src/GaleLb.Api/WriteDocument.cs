@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace GaleLb.Api;
 
 /// <summary>The result of a write request that was carried out. The lists of replicas are present only with wait=applied.</summary>
-public sealed record OrderDocument
+public sealed record WriteDocument
 {
     /// <summary>The log index of the change.</summary>
     public ulong Index { get; set; }

@@ -31,16 +31,16 @@ public sealed record ServiceImpact(string Service, int Moved, int Slots, Immutab
 /// Evaluates a request against the current state without changing it. Contains the response that it would get, and the effect on each
 /// service whose ring would change.
 /// </summary>
-public sealed record OrderPreview(CommandAnswer Answer, ImmutableArray<ServiceImpact> Impacts)
+public sealed record CommandPreview(CommandAnswer Answer, ImmutableArray<ServiceImpact> Impacts)
 {
     /// <summary>The state that the request would lead to.</summary>
     public required ClusterState After { get; init; }
 
-    public static OrderPreview Of(ClusterState state, CommandEnvelope order)
+    public static CommandPreview Of(ClusterState state, CommandEnvelope command)
     {
-        (ClusterState after, CommandAnswer answer) = CommandRules.Apply(state, state.AppliedIndex.Next(), order);
-        ClusterState settled = order.Command is BaselineChange or ChangeGroup ? AssumeRoutable(after) : after;
-        return new OrderPreview(answer, Moves(AssumeChecked(state), AssumeChecked(settled))) { After = after };
+        (ClusterState after, CommandAnswer answer) = CommandRules.Apply(state, state.AppliedIndex.Next(), command);
+        ClusterState settled = command.Command is BaselineChange or ChangeGroup ? AssumeRoutable(after) : after;
+        return new CommandPreview(answer, Moves(AssumeChecked(state), AssumeChecked(settled))) { After = after };
     }
 
     /// <summary>Returns the state in which the nodes that the last entry has defined have passed their checks.</summary>

@@ -9,7 +9,7 @@ using GaleLb.State.Settings;
 namespace GaleLb.State.Tests.Rules;
 
 /// <summary>Rows of docs/internals/node-transitions.md that start or end with a request of an operator.</summary>
-public sealed class NodeLifecycleOrderTests
+public sealed class NodeLifecycleCommandTests
 {
     private static readonly NodeHealthSettings TwoFails = new() { BlackListAfterFails = 2, BlackListExpiryMs = 60_000 };
 

@@ -6,7 +6,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace GaleLb.Cli.Tests;
 
-public sealed class OrderCommandTests
+public sealed class WriteCommandTests
 {
     private const string Committed = """{"index":43,"outcome":"committed","detail":null,"applied_on":[],"missing":[]}""";
 

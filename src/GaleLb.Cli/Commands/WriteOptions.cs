@@ -8,7 +8,7 @@ using GaleLb.Configuration;
 namespace GaleLb.Cli.Commands;
 
 /// <summary>The options of all write commands. Sends the request and prints the result.</summary>
-internal sealed class OrderOptions
+internal sealed class WriteOptions
 {
     private readonly GalectlEnvironment _environment;
     private readonly bool _isAboutMembers;
@@ -38,7 +38,7 @@ internal sealed class OrderOptions
     };
 
     /// <param name="isAboutMembers">True for requests about members. They do not support --if-match, because members have no index.</param>
-    public OrderOptions(GalectlEnvironment environment, bool isAboutMembers = false)
+    public WriteOptions(GalectlEnvironment environment, bool isAboutMembers = false)
     {
         _environment = environment;
         _isAboutMembers = isAboutMembers;
@@ -94,7 +94,7 @@ internal sealed class OrderOptions
                 ExtraTime = wait ?? TimeSpan.Zero,
             },
             cancellation);
-        OrderDocument answer = ApiClient.Parse(body, CliJson.Default.OrderDocument);
+        WriteDocument answer = ApiClient.Parse(body, CliJson.Default.WriteDocument);
         if (isDryRun)
         {
             return ShowDryRun(call, request, body, answer);
@@ -107,7 +107,7 @@ internal sealed class OrderOptions
         else
         {
             Write(answer.Report, request, call);
-            Write(answer, OrderSummary.Of(request), call.Output);
+            Write(answer, WriteSummary.Of(request), call.Output);
         }
 
         if (wait is not null && answer.Missing is null)
@@ -139,7 +139,7 @@ internal sealed class OrderOptions
         }
     }
 
-    private static int ShowDryRun(ApiCall call, ApiRequest request, byte[] body, OrderDocument answer)
+    private static int ShowDryRun(ApiCall call, ApiRequest request, byte[] body, WriteDocument answer)
     {
         DryRunDocument preview = ApiClient.Parse(body, CliJson.Default.DryRunDocument);
         if (!preview.DryRun)
@@ -175,7 +175,7 @@ internal sealed class OrderOptions
         ? null
         : DurationArgument.Parse("--wait", parsed.GetValue(_wait) ?? "5s", TimeSpan.FromHours(1));
 
-    private static void Write(OrderDocument answer, string? summary, TextOutput output)
+    private static void Write(WriteDocument answer, string? summary, TextOutput output)
     {
         string detail = answer.Detail is { Length: > 0 } text ? $": {text}" : "";
         bool hadNoEffect = answer.Detail is "nothing to change" or "it is already draining" or "it is not draining";

@@ -11,16 +11,16 @@ using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Tests.Rules;
 
-public sealed class OrderTests
+public sealed class NodeCommandTests
 {
     private static readonly ClientPrefix Noisy = new(IPAddress.Parse("192.0.2.0"), 24);
 
-    public static TheoryData<string> NodeOrders => ["drain", "undrain", "weight", "remove", "ban", "unban"];
+    public static TheoryData<string> NodeCommands => ["drain", "undrain", "weight", "remove", "ban", "unban"];
 
     [Theory]
-    [MemberData(nameof(NodeOrders))]
-    public void Check_UnknownNode_IsNotFound(string order) =>
-        Cluster.Bootstrapped().Apply(NodeOrder(order, "nobody")).Should().Match<CommandAnswer>(
+    [MemberData(nameof(NodeCommands))]
+    public void Check_UnknownNode_IsNotFound(string command) =>
+        Cluster.Bootstrapped().Apply(NodeCommand(command, "nobody")).Should().Match<CommandAnswer>(
             a => a.Outcome == CommandOutcome.NotFound && a.Message.Contains("nobody", StringComparison.Ordinal));
 
     /// <summary>
@@ -28,13 +28,13 @@ public sealed class OrderTests
     /// entry, and again after each restart.
     /// </summary>
     [Theory]
-    [MemberData(nameof(NodeOrders))]
-    public void Check_NameAsLongAsFits_IsAnsweredAndTold(string order)
+    [MemberData(nameof(NodeCommands))]
+    public void Check_NameAsLongAsFits_IsAnsweredAndTold(string command)
     {
         Cluster cluster = Cluster.Bootstrapped();
         string name = new('n', 4096);
 
-        cluster.Apply(NodeOrder(order, name)).Message.Should().StartWith("no node is named 'nnn").And.EndWith("…");
+        cluster.Apply(NodeCommand(command, name)).Message.Should().StartWith("no node is named 'nnn").And.EndWith("…");
         cluster.Apply(new RemoveService(name)).Outcome.Should().Be(CommandOutcome.NotFound);
     }
 
@@ -57,7 +57,7 @@ public sealed class OrderTests
     [InlineData("weight")]
     [InlineData("remove")]
     [InlineData("ban")]
-    public void Check_LastNodeOfAService_IsRefusedUnlessForced(string order)
+    public void Check_LastNodeOfAService_IsRefusedUnlessForced(string command)
     {
         Cluster cluster = Cluster.Bootstrapped(null, Cluster.Service("a", 1), Cluster.Service("b", 2)).WithRoutable(3);
         cluster.Route("only-b", "10.2.2.2", services: "b");
@@ -66,12 +66,12 @@ public sealed class OrderTests
         cluster.Apply(new NodeServiceHealth("node-3", cluster.Seen("node-3"), ["b"]));
         ClusterState before = cluster.State;
 
-        CommandAnswer refused = cluster.Apply(NodeOrder(order, "only-b"));
+        CommandAnswer refused = cluster.Apply(NodeCommand(command, "only-b"));
 
         refused.Should().Match<CommandAnswer>(a => a.Outcome == CommandOutcome.Conflict && a.Field == "force");
         refused.Message.Should().Contain("'b'");
         cluster.State.Nodes.Should().BeSameAs(before.Nodes);
-        cluster.Apply(NodeOrder(order, "only-b", force: true)).IsOk.Should().BeTrue();
+        cluster.Apply(NodeCommand(command, "only-b", force: true)).IsOk.Should().BeTrue();
         cluster.Shares("b").Should().BeEmpty();
     }
 
@@ -80,13 +80,13 @@ public sealed class OrderTests
     [InlineData("weight")]
     [InlineData("remove")]
     [InlineData("ban")]
-    public void Check_BelowMinRoutable_IsRefusedUnlessForced(string order)
+    public void Check_BelowMinRoutable_IsRefusedUnlessForced(string command)
     {
         Cluster cluster = Cluster.Bootstrapped(new NodeHealthSettings { MinRoutable = 3 }).WithRoutable(3);
 
-        cluster.Apply(NodeOrder(order, "node-1")).Message.Should().Contain("min_routable is 3");
+        cluster.Apply(NodeCommand(command, "node-1")).Message.Should().Contain("min_routable is 3");
 
-        cluster.Apply(NodeOrder(order, "node-1", force: true)).IsOk.Should().BeTrue();
+        cluster.Apply(NodeCommand(command, "node-1", force: true)).IsOk.Should().BeTrue();
     }
 
     [Fact]
@@ -144,11 +144,11 @@ public sealed class OrderTests
     {
         Cluster cluster = Cluster.Bootstrapped();
 
-        foreach (Command order in (Command[])[new BanNode("gone", null, "", Force: false), new AddService(
+        foreach (Command command in (Command[])[new BanNode("gone", null, "", Force: false), new AddService(
             cluster.State.FindService("web")!.Definition with { Name = "gone" }), new BlockClients(Noisy, null, "")])
         {
-            cluster.Apply(new CommandEnvelope(order) { IfMatch = new LogIndex(3) }).Outcome
-                .Should().Be(CommandOutcome.PreconditionFailed, "{0}", order.Kind);
+            cluster.Apply(new CommandEnvelope(command) { IfMatch = new LogIndex(3) }).Outcome
+                .Should().Be(CommandOutcome.PreconditionFailed, "{0}", command.Kind);
         }
 
         cluster.Apply(new CommandEnvelope(new DrainNode("gone", Force: false)) { IfMatch = new LogIndex(3) }).Outcome
@@ -161,10 +161,10 @@ public sealed class OrderTests
         Cluster cluster = Cluster.Bootstrapped();
         cluster.Apply(new BlockClients(Noisy, null, ""));
 
-        foreach (Command order in (Command[])[new RemoveService("web"), new UnblockClients(Noisy), new UnstageSettings()])
+        foreach (Command command in (Command[])[new RemoveService("web"), new UnblockClients(Noisy), new UnstageSettings()])
         {
-            cluster.Apply(new CommandEnvelope(order) { IfMatch = new LogIndex(999) }).Outcome
-                .Should().Be(CommandOutcome.PreconditionFailed, "{0}", order.Kind);
+            cluster.Apply(new CommandEnvelope(command) { IfMatch = new LogIndex(999) }).Outcome
+                .Should().Be(CommandOutcome.PreconditionFailed, "{0}", command.Kind);
         }
     }
 
@@ -393,7 +393,7 @@ public sealed class OrderTests
         cluster.Node("late").Place!.Generation.Value.Should().BeGreaterThan(freed.Generation.Value);
     }
 
-    private static Command NodeOrder(string order, string node, bool force = false) => order switch
+    private static Command NodeCommand(string command, string node, bool force = false) => command switch
     {
         "drain" => new DrainNode(node, force),
         "undrain" => new UndrainNode(node),

@@ -6,7 +6,7 @@ using GaleLb.Cli.Api;
 namespace GaleLb.Cli.Commands;
 
 /// <summary><c>galectl cluster add|remove|replace|transfer</c>: changes the members of a cluster.</summary>
-internal static class ClusterOrders
+internal static class MemberCommands
 {
     public static IEnumerable<Command> Create(GlobalOptions globals)
     {
@@ -45,12 +45,12 @@ internal static class ClusterOrders
             Description = "Address of the empty replica that waits (default: the failed member's address)",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        OrderOptions order = new(globals.Environment, isAboutMembers: true);
+        WriteOptions write = new(globals.Environment, isAboutMembers: true);
         Command command = new("replace", "Replace a member that lost its data or its machine with an empty replica that waits")
         {
             id, address,
         };
-        order.AddTo(command);
+        write.AddTo(command);
         globals.Handle(command, async (call, parsed, cancellation) =>
         {
             string gone = parsed.GetRequiredValue(id);
@@ -64,7 +64,7 @@ internal static class ClusterOrders
                 throw new ApiException($"the address {place} belongs to member {other.Id}; nothing was removed");
             }
 
-            if (place == member.Address && !order.IsForced(parsed)
+            if (place == member.Address && !write.IsForced(parsed)
                 && !cluster.Waiting.Concat(cluster.Refused).Any(s => s.Address == place && s.Id != gone))
             {
                 throw new ApiException(
@@ -73,27 +73,27 @@ internal static class ClusterOrders
             }
 
             // Members ignore replicas at addresses that are not configured. So let the leader check whether a replica waits there.
-            if (place != member.Address && !order.IsForced(parsed))
+            if (place != member.Address && !write.IsForced(parsed))
             {
                 await call.Api.SendAsync(Admission(place) with { Path = "cluster/members?dry_run=true" }, cancellation);
             }
 
             // Use a separate key for each request. With the same key, the second one would be rejected.
-            int removed = await order.SendAsync(
+            int removed = await write.SendAsync(
                 call, parsed,
                 new ApiRequest(HttpMethod.Delete, $"cluster/members/{Uri.EscapeDataString(gone)}")
                 {
-                    IdempotencyKey = order.KeyOf(parsed, "remove"),
+                    IdempotencyKey = write.KeyOf(parsed, "remove"),
                 }, cancellation);
-            if (order.IsDryRun(parsed))
+            if (write.IsDryRun(parsed))
             {
                 return removed;
             }
 
             try
             {
-                ApiRequest admission = Admission(place) with { IdempotencyKey = order.KeyOf(parsed, "add") };
-                return Math.Max(removed, await order.SendAsync(call, parsed, admission, cancellation));
+                ApiRequest admission = Admission(place) with { IdempotencyKey = write.KeyOf(parsed, "add") };
+                return Math.Max(removed, await write.SendAsync(call, parsed, admission, cancellation));
             }
             catch (ApiException e)
             {

@@ -14,7 +14,7 @@ namespace GaleLb.E2E.Tests.Harness;
 /// reasons of some blocked ranges and the weights of two nodes. A write request without a response is repeated with the same
 /// Idempotency-Key. If it never gets one, its result is recorded as unknown.
 /// </summary>
-public sealed class OrderClients : IAsyncDisposable
+public sealed class WritingClients : IAsyncDisposable
 {
     private const int Ranges = 4;
     private const int WeightedNodes = 2;
@@ -28,7 +28,7 @@ public sealed class OrderClients : IAsyncDisposable
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(50);
 
     private readonly ConcurrentBag<RegisterOperation> _history = [];
-    private readonly ConcurrentBag<AcknowledgedOrder> _acknowledged = [];
+    private readonly ConcurrentBag<AcknowledgedWrite> _acknowledged = [];
     private readonly ConcurrentQueue<string> _refusals = [];
     private readonly ImmutableDictionary<int, HttpClient> _http =
         Cluster.AllReplicas.ToImmutableDictionary(replica => replica, replica => Topology.Replica(replica).CreateHttpClient(Patience));
@@ -41,12 +41,12 @@ public sealed class OrderClients : IAsyncDisposable
     private long _flooded;
 
     /// <summary>The number of the last reason. All clients share it, because no value may occur twice in one cluster.</summary>
-    private static long _orders;
+    private static long _writes;
 
     /// <summary>The last weight of each node. All clients share it, because no value may occur twice in one cluster.</summary>
     private static readonly int[] Weights = new int[WeightedNodes + 1];
 
-    private OrderClients(int seed, string consistency) => (_seed, _consistency) = (seed, consistency);
+    private WritingClients(int seed, string consistency) => (_seed, _consistency) = (seed, consistency);
 
     /// <summary>The number of acknowledged write requests so far.</summary>
     public int Acknowledged => _acknowledged.Count;
@@ -59,12 +59,12 @@ public sealed class OrderClients : IAsyncDisposable
     /// <param name="seed">Determines the requests of the clients and the ranges that they use. Their timing still varies.</param>
     /// <param name="clients">How many clients run on their own until <see cref="CheckAsync"/> is called.</param>
     /// <param name="consistency">The consistency of reads: linearizable or local.</param>
-    public static async Task<OrderClients> StartAsync(Cluster cluster, int seed, int clients, string consistency = "linearizable")
+    public static async Task<WritingClients> StartAsync(Cluster cluster, int seed, int clients, string consistency = "linearizable")
     {
-        OrderClients started = new(seed, consistency);
+        WritingClients started = new(seed, consistency);
         foreach (var http in started._http.Values.Where(_ => cluster.Shape.IsSecured))
         {
-            http.DefaultRequestHeaders.Authorization = new("Bearer", Credentials.OrderToken);
+            http.DefaultRequestHeaders.Authorization = new("Bearer", Credentials.WriteToken);
         }
 
         await Eventually.HoldsAsync("the first values are read", () => started.ReadAsync("first", 1));
@@ -118,7 +118,7 @@ public sealed class OrderClients : IAsyncDisposable
     }
 
     /// <summary>Sends one write request for one range. Returns whether it was acknowledged.</summary>
-    public Task<bool> OrderAsync(string client, int replica) => WriteAsync(client, new Random(replica), _ => replica);
+    public Task<bool> WriteAsync(string client, int replica) => WriteAsync(client, new Random(replica), _ => replica);
 
     /// <summary>Reads all values from one replica. Returns whether it answered.</summary>
     public async Task<bool> ReadAsync(string client, int replica)
@@ -183,25 +183,25 @@ public sealed class OrderClients : IAsyncDisposable
         var weight = node == 0 ? WeightMax + 1 : FirstWeight + Interlocked.Increment(ref Weights[node]);
         if (weight <= WeightMax)
         {
-            return OrderAsync(
+            return WriteAsync(
                 client, $"weight of node-{node}", $"{weight}", () => replica(random),
                 () => new(HttpMethod.Put, Url($"/api/v1/nodes/node-{node}/weight")) { Content = JsonContent.Create(new { weight }) });
         }
 
         var range = Range(random.Next(Ranges));
-        var value = $"{client}, {Interlocked.Increment(ref _orders)}";
-        return OrderAsync(
+        var value = $"{client}, {Interlocked.Increment(ref _writes)}";
+        return WriteAsync(
             client, range, value, () => replica(random),
             () => new(HttpMethod.Post, Url("/api/v1/blocks")) { Content = JsonContent.Create(new { cidr = range, reason = value }) });
     }
 
-    private async Task<bool> OrderAsync(string client, string register, string value, Func<int> replica, Func<HttpRequestMessage> order)
+    private async Task<bool> WriteAsync(string client, string register, string value, Func<int> replica, Func<HttpRequestMessage> write)
     {
         var key = Guid.NewGuid().ToString();
         var invoked = Stopwatch.GetTimestamp();
         for (var attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            if (await AttemptAsync(replica(), order(), key, $"{client}: {register} = {value}") is { } index)
+            if (await AttemptAsync(replica(), write(), key, $"{client}: {register} = {value}") is { } index)
             {
                 var answered = Stopwatch.GetTimestamp();
                 _acknowledged.Add(new(index, invoked, answered, $"{register} = {value}"));
@@ -217,14 +217,14 @@ public sealed class OrderClients : IAsyncDisposable
     }
 
     /// <summary>Returns the index of the write request, or null if its result is unknown.</summary>
-    private async Task<ulong?> AttemptAsync(int replica, HttpRequestMessage order, string key, string name)
+    private async Task<ulong?> AttemptAsync(int replica, HttpRequestMessage write, string key, string name)
     {
         try
         {
-            using (order)
+            using (write)
             {
-                order.Headers.Add("Idempotency-Key", key);
-                using var response = await _http[replica].SendAsync(order);
+                write.Headers.Add("Idempotency-Key", key);
+                using var response = await _http[replica].SendAsync(write);
                 if (response.StatusCode == HttpStatusCode.OK)
                 {
                     return (await response.Content.ReadFromJsonAsync<JsonElement>()).GetProperty("index").GetUInt64();
