@@ -97,7 +97,8 @@ public sealed class HistoryTests
             (long from, long to) = (Math.Min(times[2 * i], times[(2 * i) + 1]), Math.Max(times[2 * i], times[(2 * i) + 1]));
             int value = random.Next(commands + 1);
             history.Add(
-                i < commands ? Write($"{i}", from, random.Next(4) == 0 ? null : to) : Read(value == commands ? Nothing : $"{value}", from, to));
+                i < commands ? Write($"{i}", from, random.Next(4) == 0 ? null : to)
+                    : Read(value == commands ? Nothing : $"{value}", from, to));
         }
 
         return history.ToImmutable();

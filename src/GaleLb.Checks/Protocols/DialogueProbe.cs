@@ -61,11 +61,11 @@ internal static class DialogueProbe
         return true;
     }
 
-    private static CheckResult Mismatch(ProbeTarget target, ProbeConnection connection, CheckStep step, string place)
+    private static CheckResult Mismatch(ProbeTarget target, ProbeConnection connection, CheckStep step, string position)
     {
         string expected = step.IsHex
-            ? $"{AnswerText.Quote(step.Text)} (hexadecimal) was expected{place}"
-            : $"{AnswerText.Quote(step.Text)} was expected{place}";
+            ? $"{AnswerText.Quote(step.Text)} (hexadecimal) was expected{position}"
+            : $"{AnswerText.Quote(step.Text)} was expected{position}";
         if (connection.HasTimedOut && connection.Received.TrimStart("\r\n"u8).IsEmpty)
         {
             CheckResult late = CheckResult.Late(target.EndPoint, connection.IsUdp);

@@ -58,24 +58,24 @@ internal static class MemberCommands
             ClusterDocument cluster = ApiClient.Parse(await call.Api.GetAsync("cluster", cancellation), CliJson.Default.ClusterDocument);
             MemberDocument member = cluster.Members.FirstOrDefault(m => m.Id == gone)
                 ?? throw new ApiException($"no member has the id {gone}; to add a waiting replica: galectl cluster add ADDRESS");
-            string place = given ?? member.Address;
-            if (cluster.Members.FirstOrDefault(m => m.Address == place && m.Id != gone) is { } other)
+            string wanted = given ?? member.Address;
+            if (cluster.Members.FirstOrDefault(m => m.Address == wanted && m.Id != gone) is { } other)
             {
-                throw new ApiException($"the address {place} belongs to member {other.Id}; nothing was removed");
+                throw new ApiException($"the address {wanted} belongs to member {other.Id}; nothing was removed");
             }
 
-            if (place == member.Address && !write.IsForced(parsed)
-                && !cluster.Waiting.Concat(cluster.Refused).Any(s => s.Address == place && s.Id != gone))
+            if (wanted == member.Address && !write.IsForced(parsed)
+                && !cluster.Waiting.Concat(cluster.Refused).Any(s => s.Address == wanted && s.Id != gone))
             {
                 throw new ApiException(
-                    $"no empty replica waits at {place}: start one there with an empty data_directory, or remove {gone} anyway with "
+                    $"no empty replica waits at {wanted}: start one there with an empty data_directory, or remove {gone} anyway with "
                     + "--force");
             }
 
             // Members ignore replicas at addresses that are not configured. So let the leader check whether a replica waits there.
-            if (place != member.Address && !write.IsForced(parsed))
+            if (wanted != member.Address && !write.IsForced(parsed))
             {
-                await call.Api.SendAsync(Admission(place) with { Path = "cluster/members?dry_run=true" }, cancellation);
+                await call.Api.SendAsync(Admission(wanted) with { Path = "cluster/members?dry_run=true" }, cancellation);
             }
 
             // Use a separate key for each request. With the same key, the second one would be rejected.
@@ -92,13 +92,13 @@ internal static class MemberCommands
 
             try
             {
-                ApiRequest admission = Admission(place) with { IdempotencyKey = write.KeyOf(parsed, "add") };
+                ApiRequest admission = Admission(wanted) with { IdempotencyKey = write.KeyOf(parsed, "add") };
                 return Math.Max(removed, await write.SendAsync(call, parsed, admission, cancellation));
             }
             catch (ApiException e)
             {
                 throw new ApiException(
-                    $"member {gone} was removed, but {place} was not added: {e.Message}\nTo add it: galectl cluster add {place}");
+                    $"member {gone} was removed, but {wanted} was not added: {e.Message}\nTo add it: galectl cluster add {wanted}");
             }
         });
         return command;

@@ -66,7 +66,7 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
     }
 
     /// <summary>The services that the section of the public interface defines: one for each of its protocols.</summary>
-    public ImmutableArray<PlacedService> DefaultServices()
+    public ImmutableArray<ServiceSection> DefaultServices()
     {
         if (publicSide.IsWrong(ClientsPortKey))
         {
@@ -78,7 +78,7 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
         ForwardingMode forwarding = publicSide.Get(LoadBalancerSchema.PublicInterface.Forwarding);
         return
         [
-            .. publicSide.Get(LoadBalancerSchema.PublicInterface.Protocols).Select((protocol, i) => new PlacedService(
+            .. publicSide.Get(LoadBalancerSchema.PublicInterface.Protocols).Select((protocol, i) => new ServiceSection(
                 new ServiceDefinition(
                     i == 0 ? "default" : protocol == Protocol.Udp ? "default-udp" : "default-tcp",
                     addresses, port, protocol, forwarding, HashPolicy.FiveTuple, port),
@@ -87,7 +87,7 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
     }
 
     /// <summary>Checks what failover needs: service addresses that belong to no replica, and packet programs.</summary>
-    public void CheckFailover(ImmutableArray<PlacedService> services, SectionValues quorum, SectionValues dataPlane)
+    public void CheckFailover(ImmutableArray<ServiceSection> services, SectionValues quorum, SectionValues dataPlane)
     {
         ConfigurationKey<AddressFailover> key = LoadBalancerSchema.PublicInterface.Failover;
         AddressFailover failover = publicSide.Get(key);
@@ -124,7 +124,7 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
             $", which cannot move between replicas (failover = {name}); expected one that no machine has");
 
         // L2 and L3 are checked in any case.
-        foreach (PlacedService service in services.Where(s => s.Options.Forwarding == ForwardingMode.L4).DistinctBy(s => s.Section))
+        foreach (ServiceSection service in services.Where(s => s.Options.Forwarding == ForwardingMode.L4).DistinctBy(s => s.Section))
         {
             ServiceValidation.CheckNoReplicas(
                 service, quorum, $", which cannot move between replicas (failover = {name}); expected another address");

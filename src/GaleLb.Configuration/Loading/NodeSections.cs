@@ -11,14 +11,14 @@ internal static class NodeSections
 {
     /// <returns>The nodes and sources that are complete. For the others, errors were already reported.</returns>
     public static (ImmutableArray<NodeDefinition> Nodes, ImmutableArray<NodeSource> Sources) Read(
-        IEnumerable<SectionValues> sections, ImmutableArray<PlacedService> services, SectionValues quorum, SectionValues security)
+        IEnumerable<SectionValues> sections, ImmutableArray<ServiceSection> services, SectionValues quorum, SectionValues security)
     {
         Dictionary<string, SectionValues> names = new(StringComparer.Ordinal);
         List<(NodeDefinition Node, SectionValues Section)> nodes = [];
         ImmutableArray<NodeSource>.Builder sources = ImmutableArray.CreateBuilder<NodeSource>();
         foreach (SectionValues section in sections)
         {
-            CheckPlace(section);
+            CheckOrigin(section);
             CheckServices(section, services);
             if (!section.IsGiven(LoadBalancerSchema.Nodes.Name))
             {
@@ -80,10 +80,10 @@ internal static class NodeSections
     }
 
     /// <summary>Checks that exactly one key says where the nodes are.</summary>
-    private static void CheckPlace(SectionValues section)
+    private static void CheckOrigin(SectionValues section)
     {
-        ConfigurationKey[] places = [LoadBalancerSchema.Nodes.Ip, LoadBalancerSchema.Nodes.Dns, LoadBalancerSchema.Nodes.File];
-        ConfigurationKey[] given = [.. places.Where(section.IsWritten)];
+        ConfigurationKey[] origins = [LoadBalancerSchema.Nodes.Ip, LoadBalancerSchema.Nodes.Dns, LoadBalancerSchema.Nodes.File];
+        ConfigurationKey[] given = [.. origins.Where(section.IsWritten)];
         ImmutableArray<IPEndPoint> servers = section.Get(LoadBalancerSchema.Nodes.NameServers);
         if (given.Length == 0)
         {
@@ -149,7 +149,7 @@ internal static class NodeSections
         }
     }
 
-    private static void CheckLimit(SectionValues section, NodeDefinition node, ImmutableArray<PlacedService> services)
+    private static void CheckLimit(SectionValues section, NodeDefinition node, ImmutableArray<ServiceSection> services)
     {
         if (node.FindLimitObstacle(services.Select(s => s.Options)) is { } obstacle)
         {
@@ -158,7 +158,7 @@ internal static class NodeSections
         }
     }
 
-    private static void CheckServices(SectionValues section, ImmutableArray<PlacedService> services)
+    private static void CheckServices(SectionValues section, ImmutableArray<ServiceSection> services)
     {
         ImmutableArray<string> named = section.Get(LoadBalancerSchema.Nodes.Services);
         string[] known = [.. services.Select(s => s.Options.Name)];

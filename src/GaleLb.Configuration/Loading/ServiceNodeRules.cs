@@ -14,10 +14,10 @@ namespace GaleLb.Configuration.Loading;
 internal static class ServiceNodeRules
 {
     public static void Check(
-        ImmutableArray<PlacedService> services, ImmutableArray<NodeDefinition> nodes, ImmutableArray<NodeSource> sources)
+        ImmutableArray<ServiceSection> services, ImmutableArray<NodeDefinition> nodes, ImmutableArray<NodeSource> sources)
     {
         ILookup<string, NodeDefinition> named = nodes.ToLookup(node => node.Name, StringComparer.Ordinal);
-        foreach (PlacedService service in services)
+        foreach (ServiceSection service in services)
         {
             ServiceDefinition definition = service.Options;
             for (int i = 0; i < definition.Nodes.Items.Length; i++)

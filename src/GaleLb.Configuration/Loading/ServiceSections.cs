@@ -9,11 +9,11 @@ namespace GaleLb.Configuration.Loading;
 internal static class ServiceSections
 {
     /// <summary>Returns the services with a valid name and port. For the others, errors were already reported.</summary>
-    public static ImmutableArray<PlacedService> Place(IEnumerable<SectionValues> sections) =>
+    public static ImmutableArray<ServiceSection> Read(IEnumerable<SectionValues> sections) =>
     [
         .. sections
             .Where(s => s.IsGiven(LoadBalancerSchema.Services.Name) && s.IsGiven(LoadBalancerSchema.Services.Port))
-            .Select(s => new PlacedService(
+            .Select(s => new ServiceSection(
                 Options(s), s, LoadBalancerSchema.Services.Port, LoadBalancerSchema.Services.Addresses,
                 LoadBalancerSchema.Services.Forwarding)),
     ];

@@ -11,7 +11,7 @@ namespace GaleLb.Configuration.Loading;
 internal static class ServiceValidation
 {
     public static void Check(
-        ImmutableArray<PlacedService> services, InterfaceSections interfaces, SectionValues quorum, SectionValues dataPlane)
+        ImmutableArray<ServiceSection> services, InterfaceSections interfaces, SectionValues quorum, SectionValues dataPlane)
     {
         if (services.Length > ForwardingTable.ServicesMax)
         {
@@ -20,7 +20,7 @@ internal static class ServiceValidation
             return;
         }
 
-        foreach (PlacedService service in services.Where(s => s.Options.Addresses.Length > ServiceDefinition.AddressesMax)
+        foreach (ServiceSection service in services.Where(s => s.Options.Addresses.Length > ServiceDefinition.AddressesMax)
             .DistinctBy(s => s.Section))
         {
             service.Section.Error(
@@ -28,7 +28,7 @@ internal static class ServiceValidation
                 $"has {service.Options.Addresses.Length} addresses; expected at most {ServiceDefinition.AddressesMax}");
         }
 
-        foreach (PlacedService service in services.Where(s => s.Options.Allow.Length > ServiceDefinition.AllowMax))
+        foreach (ServiceSection service in services.Where(s => s.Options.Allow.Length > ServiceDefinition.AllowMax))
         {
             service.Section.Error(
                 LoadBalancerSchema.Services.Allow,
@@ -48,11 +48,11 @@ internal static class ServiceValidation
     /// <summary>
     /// QUIC clients can continue a connection from another port (RFC 9000, section 9). With "five_tuple", they can then reach another node.
     /// </summary>
-    private static void WarnOfQuic(ImmutableArray<PlacedService> services)
+    private static void WarnOfQuic(ImmutableArray<ServiceSection> services)
     {
         const ushort quic = 443;
         ConfigurationKey hash = LoadBalancerSchema.Services.Hash;
-        foreach (PlacedService service in services.Where(s =>
+        foreach (ServiceSection service in services.Where(s =>
             s.Options is { Protocol: Protocol.Udp, Port: <= quic, LastPort: >= quic } && !s.Section.IsGiven(hash)
             && !s.Section.IsWrong(hash)))
         {
@@ -62,10 +62,10 @@ internal static class ServiceValidation
         }
     }
 
-    private static void CheckNames(ImmutableArray<PlacedService> services)
+    private static void CheckNames(ImmutableArray<ServiceSection> services)
     {
-        Dictionary<string, PlacedService> byName = new(StringComparer.Ordinal);
-        foreach (PlacedService service in services.Where(s => !byName.TryAdd(s.Options.Name, s)))
+        Dictionary<string, ServiceSection> byName = new(StringComparer.Ordinal);
+        foreach (ServiceSection service in services.Where(s => !byName.TryAdd(s.Options.Name, s)))
         {
             ConfigurationKey name = LoadBalancerSchema.Services.Name;
             int first = byName[service.Options.Name].Section.PositionOf(name).Line;
@@ -79,7 +79,7 @@ internal static class ServiceValidation
     /// clients could never reach the service.
     /// </summary>
     private static void CheckPorts(
-        ImmutableArray<PlacedService> services, InterfaceSections interfaces, SectionValues quorum, SectionValues dataPlane)
+        ImmutableArray<ServiceSection> services, InterfaceSections interfaces, SectionValues quorum, SectionValues dataPlane)
     {
         Dictionary<ushort, string> taken = [];
         foreach ((string key, _, ushort port) in interfaces.ControlPorts())
@@ -98,7 +98,7 @@ internal static class ServiceValidation
         }
 
         IPAddress[] replicas = [.. quorum.Get(LoadBalancerSchema.Quorum.Addresses).Select(replica => replica.Ip)];
-        foreach (PlacedService service in services.Where(s => s.Options.Addresses.IsEmpty || s.Options.Addresses.Intersect(replicas).Any())
+        foreach (ServiceSection service in services.Where(s => s.Options.Addresses.IsEmpty || s.Options.Addresses.Intersect(replicas).Any())
             .DistinctBy(s => (s.Section, s.Options.Port)))
         {
             foreach (ushort port in taken.Keys.Where(p => p >= service.Options.Port && p <= service.Options.LastPort).Order().Take(1))
@@ -111,10 +111,10 @@ internal static class ServiceValidation
         }
     }
 
-    private static void CheckFrontends(ImmutableArray<PlacedService> services)
+    private static void CheckFrontends(ImmutableArray<ServiceSection> services)
     {
         Dictionary<(string Address, Protocol Protocol), List<ServiceDefinition>> taken = [];
-        foreach (PlacedService service in services)
+        foreach (ServiceSection service in services)
         {
             ServiceDefinition options = service.Options;
             foreach (IPAddress? address in options.Addresses.DefaultIfEmpty<IPAddress?>(null))
@@ -138,9 +138,9 @@ internal static class ServiceValidation
         }
     }
 
-    private static void CheckTargets(ImmutableArray<PlacedService> services)
+    private static void CheckTargets(ImmutableArray<ServiceSection> services)
     {
-        foreach (PlacedService service in services)
+        foreach (ServiceSection service in services)
         {
             if (service.Options.CheckPortFault is { } fault)
             {
@@ -149,7 +149,7 @@ internal static class ServiceValidation
         }
 
         ConfigurationKey target = LoadBalancerSchema.Services.TargetPort;
-        foreach (PlacedService service in services.Where(
+        foreach (ServiceSection service in services.Where(
             s => s.Options.TargetPort + (s.Options.LastPort - s.Options.Port) > ushort.MaxValue))
         {
             int ports = service.Options.LastPort - service.Options.Port + 1;
@@ -159,9 +159,9 @@ internal static class ServiceValidation
         }
     }
 
-    private static void CheckProxyProtocol(ImmutableArray<PlacedService> services)
+    private static void CheckProxyProtocol(ImmutableArray<ServiceSection> services)
     {
-        foreach (PlacedService service in services.Where(
+        foreach (ServiceSection service in services.Where(
             s => s.Options is { ProxyProtocol: true } and not { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4 }))
         {
             service.Section.Error(LoadBalancerSchema.Services.ProxyProtocol,
@@ -171,10 +171,10 @@ internal static class ServiceValidation
         }
     }
 
-    private static void CheckBackupNodes(ImmutableArray<PlacedService> services)
+    private static void CheckBackupNodes(ImmutableArray<ServiceSection> services)
     {
         ConfigurationKey names = LoadBalancerSchema.Services.BackupNodes, others = LoadBalancerSchema.Services.MinNodes;
-        foreach (PlacedService service in services.Where(s => !s.Section.IsWrong(names)).DistinctBy(s => s.Section))
+        foreach (ServiceSection service in services.Where(s => !s.Section.IsWrong(names)).DistinctBy(s => s.Section))
         {
             ImmutableArray<string> backups = service.Options.BackupNodes;
             if (backups.Length > ServiceDefinition.BackupNodesMax)
@@ -193,9 +193,9 @@ internal static class ServiceValidation
     }
 
     /// <summary>L3 and L2 nodes have the service address themselves, so no replica may use it.</summary>
-    private static void CheckDirectReturn(ImmutableArray<PlacedService> services, SectionValues quorum)
+    private static void CheckDirectReturn(ImmutableArray<ServiceSection> services, SectionValues quorum)
     {
-        foreach (PlacedService service in services.Where(s => s.Options.Forwarding != ForwardingMode.L4).DistinctBy(s => s.Section))
+        foreach (ServiceSection service in services.Where(s => s.Options.Forwarding != ForwardingMode.L4).DistinctBy(s => s.Section))
         {
             string mode = service.Options.Forwarding == ForwardingMode.L3 ? "l3" : "l2";
             if (service.Options.Addresses.IsEmpty && !service.Section.IsWrong(service.AddressesKey))
@@ -218,7 +218,7 @@ internal static class ServiceValidation
 
     /// <summary>Reports the service's addresses that belong to replicas.</summary>
     /// <param name="expected">The end of the message.</param>
-    public static void CheckNoReplicas(PlacedService service, SectionValues quorum, string expected) =>
+    public static void CheckNoReplicas(ServiceSection service, SectionValues quorum, string expected) =>
         CheckNoReplicas(service.Section, service.AddressesKey, service.Options.Addresses, quorum, expected);
 
     /// <summary>Reports the addresses of a key that belong to replicas.</summary>

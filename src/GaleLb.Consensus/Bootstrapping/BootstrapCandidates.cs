@@ -62,8 +62,8 @@ internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnu
             return $"the replica at {member.Address} belongs to a cluster: waits to be added to it (galectl cluster add)";
         if (Copied() is { } copied)
             return copied;
-        ImmutableArray<PeerIntroduction?> places = Places();
-        int present = places.Count(s => s is not null);
+        ImmutableArray<PeerIntroduction?> candidates = Candidates();
+        int present = candidates.Count(s => s is not null);
         if (present >= Majority)
             return null;
         // Members of a cluster do not respond to replicas at unknown addresses.
@@ -71,37 +71,37 @@ internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnu
             ? $"; if they already belong to a cluster, add this replica to it (galectl cluster add {ownAddress})"
             : "";
         return $"{present} of {Addresses.Length} listed replicas are present and agree, {Majority} are needed: waits for "
-            + $"{Absent(places)}{stranger}";
+            + $"{Absent(candidates)}{stranger}";
     }
 
     /// <summary>
     /// Returns the future member for each configured address, including this replica. Null if no empty replica with the same list is known
     /// there.
     /// </summary>
-    public ImmutableArray<PeerIntroduction?> Places()
+    public ImmutableArray<PeerIntroduction?> Candidates()
     {
-        var places = ImmutableArray.CreateBuilder<PeerIntroduction?>(Addresses.Length);
+        var candidates = ImmutableArray.CreateBuilder<PeerIntroduction?>(Addresses.Length);
         foreach (string address in Addresses)
         {
             if (address == ownAddress)
-                places.Add(new PeerIntroduction(self, ownAddress, Empty: true, Addresses));
+                candidates.Add(new PeerIntroduction(self, ownAddress, Empty: true, Addresses));
             else if (_heard.TryGetValue(address, out PeerIntroduction? peer) && peer.Empty && !peer.Id.IsNone && Agrees(peer))
-                places.Add(peer);
+                candidates.Add(peer);
             else
-                places.Add(null);
+                candidates.Add(null);
         }
 
-        return places.MoveToImmutable();
+        return candidates.MoveToImmutable();
     }
 
-    public static bool IsComplete(ImmutableArray<PeerIntroduction?> places) => !places.Contains(null);
+    public static bool IsComplete(ImmutableArray<PeerIntroduction?> candidates) => !candidates.Contains(null);
 
-    public string Absent(ImmutableArray<PeerIntroduction?> places)
+    public string Absent(ImmutableArray<PeerIntroduction?> candidates)
     {
         List<string> absent = [];
-        for (int i = 0; i < places.Length; i++)
+        for (int i = 0; i < candidates.Length; i++)
         {
-            if (places[i] is not null)
+            if (candidates[i] is not null)
                 continue;
             absent.Add(_heard.TryGetValue(Addresses[i], out PeerIntroduction? peer) && !Agrees(peer)
                 ? $"{Addresses[i]} (its list differs: {string.Join(", ", peer.Peers)})"

@@ -53,33 +53,33 @@ public sealed class BootstrapPolicy(
             return new BootstrapDecision(null, obstacle);
         }
 
-        ImmutableArray<PeerIntroduction?> places = _candidates.Places();
-        TimeSpan due = Due(places, now);
+        ImmutableArray<PeerIntroduction?> candidates = _candidates.Candidates();
+        TimeSpan due = Due(candidates, now);
         if (now < due)
         {
-            return new BootstrapDecision(null, $"a majority is present; waits briefly for {_candidates.Absent(places)}");
+            return new BootstrapDecision(null, $"a majority is present; waits briefly for {_candidates.Absent(candidates)}");
         }
 
-        Membership membership = MembershipOf(places);
+        Membership membership = MembershipOf(candidates);
         if (membership.Equals(_bootstrapping))
             return new BootstrapDecision(null, "bootstrap: waits for votes");
         _bootstrapping = membership;
         return new BootstrapDecision(membership, "bootstrap: waits for votes");
     }
 
-    private TimeSpan Due(ImmutableArray<PeerIntroduction?> places, TimeSpan now)
+    private TimeSpan Due(ImmutableArray<PeerIntroduction?> candidates, TimeSpan now)
     {
         _majoritySince ??= now;
-        return _majoritySince.Value + (BootstrapCandidates.IsComplete(places) ? TimeSpan.Zero : options.Grace);
+        return _majoritySince.Value + (BootstrapCandidates.IsComplete(candidates) ? TimeSpan.Zero : options.Grace);
     }
 
-    private Membership MembershipOf(ImmutableArray<PeerIntroduction?> places)
+    private Membership MembershipOf(ImmutableArray<PeerIntroduction?> candidates)
     {
-        List<Member> members = new(places.Length);
-        for (int i = 0; i < places.Length; i++)
+        List<Member> members = new(candidates.Length);
+        for (int i = 0; i < candidates.Length; i++)
         {
             string address = _candidates.Addresses[i];
-            members.Add(places[i] is { } peer
+            members.Add(candidates[i] is { } peer
                 ? new Member(peer.Id, address, MemberRole.Voter)
                 : new Member(VacantId(address), address, MemberRole.Voter, Vacant: true));
         }

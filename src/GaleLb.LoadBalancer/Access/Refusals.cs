@@ -44,7 +44,7 @@ internal sealed class Refusals(ILogger<Refusals> log)
     /// <summary>Counts a refused caller. <paramref name="detail"/> has the reason, without secrets.</summary>
     public void Add(ListenerKind port, RefusalReason reason, IPAddress? caller, string detail)
     {
-        Interlocked.Increment(ref _counts[Place(port, reason)]);
+        Interlocked.Increment(ref _counts[IndexOf(port, reason)]);
         IPAddress address = CallerAddress.Normalize(caller) ?? IPAddress.None;
         // Log it once, since refused callers usually retry.
         if (IsNew(port, address, detail))
@@ -55,7 +55,7 @@ internal sealed class Refusals(ILogger<Refusals> log)
     public Action<IPEndPoint?, TlsRefusal> OfHandshakes(ListenerKind port) => (caller, refusal) =>
         Add(port, refusal.IsCertificate ? RefusalReason.Certificate : RefusalReason.Handshake, caller?.Address, refusal.Reason);
 
-    public ulong Count(ListenerKind port, RefusalReason reason) => (ulong)Interlocked.Read(ref _counts[Place(port, reason)]);
+    public ulong Count(ListenerKind port, RefusalReason reason) => (ulong)Interlocked.Read(ref _counts[IndexOf(port, reason)]);
 
     /// <summary>The name of a port in logs and metrics.</summary>
     public static string Name(ListenerKind port) => port switch
@@ -79,5 +79,5 @@ internal sealed class Refusals(ILogger<Refusals> log)
         }
     }
 
-    private static int Place(ListenerKind port, RefusalReason reason) => (int)port * Reasons + (int)reason;
+    private static int IndexOf(ListenerKind port, RefusalReason reason) => (int)port * Reasons + (int)reason;
 }

@@ -139,10 +139,10 @@ internal sealed record PacketExplanation(
             return Result("refuse", found);
         }
         RingRow ring = table.Rings.First(row => row.Id == id);
-        IEnumerable<(int Slot, NodeRow Node)> places = FlowHash.Slots(source, destination, protocol, found.Hash, table.HashSeed)
+        IEnumerable<(int Slot, NodeRow Node)> choices = FlowHash.Slots(source, destination, protocol, found.Hash, table.HashSeed)
             .Select(slot => (slot, table.Nodes.First(row => row.Index == ring.Slots[slot])));
         // NAT cannot translate between IPv4 and IPv6.
-        (int slot, NodeRow? node) = places.FirstOrDefault(
+        (int slot, NodeRow? node) = choices.FirstOrDefault(
             p => found.Forwarding != ForwardingMode.L4 || p.Node.Address.AddressFamily == destination.AddressFamily);
         if (node is null)
         {

@@ -27,7 +27,7 @@ internal sealed class ApiTokens(string path, ImmutableArray<(byte[] Token, ApiRo
     /// <exception cref="StartException">The file cannot be read, a line is not as expected, or there is no token.</exception>
     public static ApiTokens Load(string path)
     {
-        Dictionary<string, int> places = new(StringComparer.Ordinal);
+        Dictionary<string, int> lines = new(StringComparer.Ordinal);
         ImmutableArray<(byte[], ApiRole, string?)>.Builder tokens = ImmutableArray.CreateBuilder<(byte[], ApiRole, string?)>();
         foreach ((int number, string line) in TokenFile.Read(path))
         {
@@ -48,8 +48,8 @@ internal sealed class ApiTokens(string path, ImmutableArray<(byte[] Token, ApiRo
             };
             if (!token.All(c => c is > ' ' and < '\x7F'))
                 throw new StartException($"{path}:{number}: the token contains characters other than printable ASCII");
-            if (!places.TryAdd(token, number))
-                throw new StartException($"{path}:{number}: the same token is already in line {places[token]}");
+            if (!lines.TryAdd(token, number))
+                throw new StartException($"{path}:{number}: the same token is already in line {lines[token]}");
             tokens.Add((Encoding.ASCII.GetBytes(token), role, group));
         }
         return new ApiTokens(path, tokens.ToImmutable());

@@ -75,8 +75,8 @@ internal sealed class GroupRequestParser(
             catch (Problem problem)
             {
                 string path = $"{section}.{name}";
-                Problem placed = problem.Document.Field?.StartsWith(path, StringComparison.Ordinal) == true ? problem : problem.At(path);
-                content.Rejected.Add(new RejectionDocument { Field = placed.Document.Field!, Detail = placed.Message });
+                Problem located = problem.Document.Field?.StartsWith(path, StringComparison.Ordinal) == true ? problem : problem.At(path);
+                content.Rejected.Add(new RejectionDocument { Field = located.Document.Field!, Detail = located.Message });
                 content.Kept.Add(path);
             }
         }

@@ -89,7 +89,7 @@ internal sealed class ResponseBuffers(TimeProvider time, ILogger log, long bytes
                 Remove(oldest.Value);
             }
 
-            sending.Place = _open.AddLast(sending);
+            sending.Entry = _open.AddLast(sending);
         }
 
         foreach (Sending one in slowest)
@@ -100,7 +100,7 @@ internal sealed class ResponseBuffers(TimeProvider time, ILogger log, long bytes
     {
         lock (_gate)
         {
-            if (sending.Place is null)
+            if (sending.Entry is null)
                 return;
             sending.Unread -= bytes;
             _unread -= bytes;
@@ -115,11 +115,11 @@ internal sealed class ResponseBuffers(TimeProvider time, ILogger log, long bytes
 
     private void Remove(Sending sending)
     {
-        if (sending.Place is not { } place)
+        if (sending.Entry is not { } entry)
             return;
-        _open.Remove(place);
+        _open.Remove(entry);
         _unread -= sending.Unread;
-        sending.Place = null;
+        sending.Entry = null;
     }
 
     private void CutOff(Sending sending, string why)
@@ -137,7 +137,7 @@ internal sealed class ResponseBuffers(TimeProvider time, ILogger log, long bytes
         public long Unread { get; set; } = unread;
 
         /// <summary>Null while the buffer is not counted.</summary>
-        public LinkedListNode<Sending>? Place { get; set; }
+        public LinkedListNode<Sending>? Entry { get; set; }
     }
 }
 

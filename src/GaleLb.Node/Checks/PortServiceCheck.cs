@@ -14,26 +14,26 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Servi
     public async Task<ServiceReport> CheckAsync(CancellationToken cancellationToken)
     {
         // Several services may use the same port in the same way.
-        PortTarget[] places = [.. targets.Select(Place).Distinct()];
-        CheckResult[] results = await Task.WhenAll(places.Select(place => probe.RunAsync(ProbeOf(place), cancellationToken)));
-        HashSet<PortTarget> failed = [.. places.Where((_, i) => results[i].Outcome != CheckOutcome.Passed)];
-        HashSet<PortTarget> draining = [.. places.Where((_, i) => results[i].Outcome == CheckOutcome.Draining)];
+        PortTarget[] ports = [.. targets.Select(Resolve).Distinct()];
+        CheckResult[] results = await Task.WhenAll(ports.Select(port => probe.RunAsync(ProbeOf(port), cancellationToken)));
+        HashSet<PortTarget> failed = [.. ports.Where((_, i) => results[i].Outcome != CheckOutcome.Passed)];
+        HashSet<PortTarget> draining = [.. ports.Where((_, i) => results[i].Outcome == CheckOutcome.Draining)];
         if (failed.Count == 0)
             return ServiceReport.Serving;
         string detail = string.Join("; ", results.Where(result => result.Outcome != CheckOutcome.Passed).Select(result => result.Detail));
-        return failed.Count - draining.Count == places.Length
+        return failed.Count - draining.Count == ports.Length
             ? new ServiceReport(ServingStatus.NotServing, [], detail)
             : new ServiceReport(ServingStatus.Serving, ServicesAt(failed), detail) { Draining = ServicesAt(draining) };
     }
 
-    private ProbeTarget ProbeOf(PortTarget place) => new(place.Check, place.EndPoint)
+    private ProbeTarget ProbeOf(PortTarget port) => new(port.Check, port.EndPoint)
     {
-        ExpectsHeader = proxyPorts.Any(ports => ports.Contains(place.EndPoint.Port)),
-        AsksByTcp = place.AsksByTcp,
+        ExpectsHeader = proxyPorts.Any(ports => ports.Contains(port.EndPoint.Port)),
+        AsksByTcp = port.AsksByTcp,
     };
 
-    private ImmutableArray<string> ServicesAt(HashSet<PortTarget> places) =>
-        [.. targets.Where(target => places.Contains(Place(target))).Select(target => target.Service)];
+    private ImmutableArray<string> ServicesAt(HashSet<PortTarget> ports) =>
+        [.. targets.Where(target => ports.Contains(Resolve(target))).Select(target => target.Service)];
 
-    private static PortTarget Place(PortTarget target) => target with { Service = "" };
+    private static PortTarget Resolve(PortTarget target) => target with { Service = "" };
 }

@@ -75,7 +75,7 @@ internal sealed class KernelTunnelHost : ITunnelHost
 
     private sealed class Unwrapper(Decapsulator program, string device, List<string> warnings) : IUnwrapper
     {
-        public string Description => $"on {device}, {Place(program.Mode)}{string.Concat(warnings.Select(w => $"; {w}"))}";
+        public string Description => $"on {device}, {HookName(program.Mode)}{string.Concat(warnings.Select(w => $"; {w}"))}";
 
         public bool IsAttached => Try(() => program.IsAttached);
 
@@ -91,7 +91,7 @@ internal sealed class KernelTunnelHost : ITunnelHost
 
         public void Dispose() => program.Dispose();
 
-        private static string Place(XdpMode mode) => mode switch
+        private static string HookName(XdpMode mode) => mode switch
         {
             XdpMode.Native => "native XDP",
             XdpMode.Tc => "TC",

@@ -103,5 +103,6 @@ public sealed record RecordMemberCommand(string Member, string Text, MemberReque
     /// <summary>The version from which on all members can continue on another consensus engine.</summary>
     public const uint MoveVersionMin = 6;
 
-    public override CommandKind Kind => Request == MemberRequestKind.None ? CommandKind.RecordMemberCommand : CommandKind.RecordMemberRequest;
+    public override CommandKind Kind =>
+        Request == MemberRequestKind.None ? CommandKind.RecordMemberCommand : CommandKind.RecordMemberRequest;
 }

@@ -63,7 +63,8 @@ internal static class NodeCommandRules
             return refusal;
         t.PutNode(node, node with { OrderedWeight = command.Weight });
         t.Record(EventKind.NodeChanged, node.Name,
-            command.Weight is { } weight ? new(TextCode.WeightOrdered, node.EffectiveWeight, weight) : new(TextCode.WeightOwn, node.Weight));
+            command.Weight is { } weight
+                ? new(TextCode.WeightOrdered, node.EffectiveWeight, weight) : new(TextCode.WeightOwn, node.Weight));
         return t.Ok();
     }
 

@@ -170,8 +170,8 @@ public sealed class ForwardingTableTests
         ForwardingTableBuilder builder = new();
         ForwardingTable before = builder.Next(cluster.State);
 
-        foreach (BlockCommand command in new BlockCommand[] { new BlockClients(prefix, null, ""), new UnblockClients(prefix), new BlockClients(
-            prefix, null, "") })
+        BlockCommand[] commands = [new BlockClients(prefix, null, ""), new UnblockClients(prefix), new BlockClients(prefix, null, "")];
+        foreach (BlockCommand command in commands)
         {
             cluster.Apply(command).IsOk.Should().BeTrue();
             ForwardingTable after = builder.Next(cluster.State);

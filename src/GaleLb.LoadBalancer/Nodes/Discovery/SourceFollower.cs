@@ -14,8 +14,8 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 /// </summary>
 /// <param name="findObstacle">Returns why a node cannot be used; null if it can.</param>
 internal sealed class SourceFollower(
-    IReplica replica, ClusterMachine machine, CommandProposer proposer, NodeUseSurveyor surveyor, Func<NodeDefinition, string?> findObstacle,
-    TimeProvider time, ILogger<SourceFollower> log)
+    IReplica replica, ClusterMachine machine, CommandProposer proposer, NodeUseSurveyor surveyor,
+    Func<NodeDefinition, string?> findObstacle, TimeProvider time, ILogger<SourceFollower> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
