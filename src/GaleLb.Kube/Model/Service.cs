@@ -1,0 +1,59 @@
+using System.Text.Json.Serialization;
+
+namespace GaleLb.Kube.Model;
+
+internal sealed record Service : IKubeObject
+{
+    public ObjectMeta Metadata { get; set; } = new();
+    public ServiceSpec Spec { get; set; } = new();
+    public ServiceStatus Status { get; set; } = new();
+}
+
+internal sealed record ServiceSpec
+{
+    public string Type { get; set; } = "";
+    public string? LoadBalancerClass { get; set; }
+    public IReadOnlyList<ServicePort> Ports { get; set; } = [];
+    public IReadOnlyList<string> IpFamilies { get; set; } = [];
+    public string? IpFamilyPolicy { get; set; }
+    public string? ExternalTrafficPolicy { get; set; }
+    public int HealthCheckNodePort { get; set; }
+    public string? SessionAffinity { get; set; }
+    public IReadOnlyList<string> LoadBalancerSourceRanges { get; set; } = [];
+
+    [JsonPropertyName("loadBalancerIP")]
+    public string? LoadBalancerIp { get; set; }
+}
+
+internal sealed record ServicePort
+{
+    public int Port { get; set; }
+    public string Protocol { get; set; } = "TCP";
+    public string Name { get; set; } = "";
+
+    /// <summary>Zero if the Service has no node ports.</summary>
+    public int NodePort { get; set; }
+}
+
+internal sealed record ServiceStatus
+{
+    public LoadBalancerStatus LoadBalancer { get; set; } = new();
+    public IReadOnlyList<Condition> Conditions { get; set; } = [];
+}
+
+internal sealed record LoadBalancerStatus
+{
+    public IReadOnlyList<Ingress> Ingress { get; set; } = [];
+}
+
+/// <param name="IpMode">"VIP" if packets reach the nodes with this address, "Proxy" if they reach a node port.</param>
+internal sealed record Ingress(string? Ip = null, string? IpMode = null);
+
+internal sealed record Condition
+{
+    public string Type { get; set; } = "";
+    public string Status { get; set; } = "";
+    public string Reason { get; set; } = "";
+    public string Message { get; set; } = "";
+    public string LastTransitionTime { get; set; } = "";
+}
