@@ -73,10 +73,10 @@ static __always_inline int has_client(const struct gale_flow *found, const struc
  * Updates the flow that was found. Packets of one side may come here and those of the other side there, so what either has closed stays
  * closed. -ENOENT if the slot has another flow by now, or the client another one at the same port.
  */
-static __always_inline int copy_update(const struct flow_order *order, const struct gale_copy *copy)
+static __always_inline int copy_update(const struct flow_args *args, const struct gale_copy *copy)
 {
 	const struct gale_flow *flow = &copy->flow;
-	__u32 slot_number = order->slot, number = slot_number >> SLOT_BITS;
+	__u32 slot_number = args->slot, number = slot_number >> SLOT_BITS;
 	struct flow_lock *lock = flow_lock(number);
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
 	enum gale_port_mark mark = GALE_PORT_HELD;
@@ -92,7 +92,7 @@ static __always_inline int copy_update(const struct flow_order *order, const str
 	slot = slot_at(set, slot_number);
 	bpf_spin_lock(&lock->lock);
 	is_later = (__s32)(flow->created_ms - slot->created_ms) >= REOPENED_MS;
-	if (slot->version != order->version || slot->traits & GALE_FLOW_REPLACED) {
+	if (slot->version != args->version || slot->traits & GALE_FLOW_REPLACED) {
 		error = -ENOENT;
 	} else if (flow->node_generation == GALE_GENERATION_ENDED) {
 		/* Unless the report is about an earlier connection at the same ports. */
@@ -131,18 +131,18 @@ static __always_inline int copy_update(const struct flow_order *order, const str
 	start = proxy_start(slot_number);
 	if (start && !error && copy->proxy)
 		*start = copy->proxy_start;
-	return error ? error : port_set(order, mark);
+	return error ? error : port_set(args, mark);
 }
 
 /* Deletes the flow that was found, if it is still the copy with this number. */
-static __always_inline int copy_delete(const struct flow_order *order, __u16 copied)
+static __always_inline int copy_delete(const struct flow_args *args, __u16 copied)
 {
-	__u32 slot_number = order->slot, number = slot_number >> SLOT_BITS;
+	__u32 slot_number = args->slot, number = slot_number >> SLOT_BITS;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
 
 	if (!set || slot_at(set, slot_number)->copied != copied)
 		return -ENOENT;
-	return flow_change_from(FLOW_ORDER_SWEEP, FLOW_DELETE, 0, 0);
+	return flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, 0, 0);
 }
 
 /* Whether this replica has ended the connections of the copy's service to its node. The other replica may not know that yet. */
@@ -157,13 +157,13 @@ static __always_inline int copy_has_departed(const struct gale_copy *copy)
 SEC("tc")
 int gale_copy(struct __sk_buff *skb)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_SWEEP);
+	struct flow_args *args = flow_args(FLOW_ARGS_SWEEP);
 	struct gale_copying *counts;
 	struct gale_copy *copy;
 	__u32 zero = 0, number;
 
 	counts = bpf_map_lookup_elem(&copying, &zero);
-	if (!counts || !order)
+	if (!counts || !args)
 		return 0;
 	number = counts->next;
 	copy = bpf_map_lookup_elem(&copies, &number);
@@ -171,39 +171,39 @@ int gale_copy(struct __sk_buff *skb)
 		return 0;
 	counts->next++;
 
-	flow_turn(&copy->flow, copy->key.protocol, &order->key);
-	if (flow_find_reverse_order(FLOW_ORDER_SWEEP) >= 0) {
+	flow_turn(&copy->flow, copy->key.protocol, &args->key);
+	if (flow_find_reverse_global(FLOW_ARGS_SWEEP) >= 0) {
 		if (copy->flow.state == GALE_FLOW_NONE) {
-			if (has_client(&order->found, &copy->key))
-				copy_delete(order, copy->copied);
+			if (has_client(&args->found, &copy->key))
+				copy_delete(args, copy->copied);
 			return 0;
 		}
-		if (has_client(&order->found, &copy->key) && !copy_update(order, copy)) {
+		if (has_client(&args->found, &copy->key) && !copy_update(args, copy)) {
 			counts->updated++;
 			return 0;
 		}
 		/* The other replica has given this port to another flow. If that one is older, it does not know the present one yet. */
-		if ((__s32)(order->found.created_ms - copy->flow.created_ms) >= REOPENED_MS)
+		if ((__s32)(args->found.created_ms - copy->flow.created_ms) >= REOPENED_MS)
 			return 0;
-		flow_change_from(FLOW_ORDER_SWEEP, FLOW_DELETE, 0, 0);
+		flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, 0, 0);
 	}
 	if (copy->flow.state == GALE_FLOW_NONE || state_is_over(copy->flow.state) || copy_has_departed(copy))
 		return 0;
 
-	order->key = copy->key;
-	if (flow_find_order(FLOW_ORDER_SWEEP) >= 0) {
+	args->key = copy->key;
+	if (flow_find_global(FLOW_ARGS_SWEEP) >= 0) {
 		/* The client has opened another connection from the same port. The later one counts. */
-		if ((__s32)(copy->flow.created_ms - order->found.created_ms) < 0)
+		if ((__s32)(copy->flow.created_ms - args->found.created_ms) < 0)
 			return 0;
-		flow_change_from(FLOW_ORDER_SWEEP, FLOW_DELETE, 0, 0);
+		flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, 0, 0);
 	}
-	order->flow = copy->flow;
-	order->flow.last_seen_ms = copy_last_seen(copy, copy->flow.state);
-	order->flow.direction = copy->proxy;
-	order->proxy_start = copy->proxy_start;
-	order->copied = copy->copied;
-	flow_set_diffs(&order->key, &order->flow);
-	if (flow_restore(order))
+	args->flow = copy->flow;
+	args->flow.last_seen_ms = copy_last_seen(copy, copy->flow.state);
+	args->flow.direction = copy->proxy;
+	args->proxy_start = copy->proxy_start;
+	args->copied = copy->copied;
+	flow_set_diffs(&args->key, &args->flow);
+	if (flow_restore(args))
 		counts->refused++;
 	else
 		counts->added++;

@@ -79,30 +79,30 @@ struct {
 } former_entries SEC(".maps");
 
 /* Updates a flow that has already been moved, with what its packets have changed in the former table since then. */
-static __always_inline void move_changes(const struct flow_order *order)
+static __always_inline void move_changes(const struct flow_args *args)
 {
-	const struct gale_flow *flow = &order->flow;
+	const struct gale_flow *flow = &args->flow;
 	__u32 how = (flow->fin_client ? CLOSE_CLIENT_FIN : 0) | (flow->fin_node ? CLOSE_NODE_FIN : 0) |
 		    (flow->state == GALE_FLOW_CLOSED ? CLOSE_RESET : 0);
 
 	if (!flow_is_half_open(flow))
-		port_set(order, GALE_PORT_HELD);
+		port_set(args, GALE_PORT_HELD);
 	if (!flow_is_half_open(flow) || flow->state == GALE_FLOW_SYN_RECEIVED)
-		flow_change_from(FLOW_ORDER_SWEEP, FLOW_ADVANCE, flow->state, flow->last_seen_ms);
+		flow_change_from(FLOW_ARGS_SWEEP, FLOW_ADVANCE, flow->state, flow->last_seen_ms);
 	/* In UDP flows and half-open ones, fin_node has another meaning. */
-	if (how && order->key.protocol == IPPROTO_TCP && !flow_is_half_open(flow))
-		flow_change_from(FLOW_ORDER_SWEEP, FLOW_CLOSE, how, 0);
+	if (how && args->key.protocol == IPPROTO_TCP && !flow_is_half_open(flow))
+		flow_change_from(FLOW_ARGS_SWEEP, FLOW_CLOSE, how, 0);
 }
 
-/* Moves the flow in order. */
-static __always_inline void move_flow(struct gale_move *counts, struct flow_order *order)
+/* Moves the flow in args. */
+static __always_inline void move_flow(struct gale_move *counts, struct flow_args *args)
 {
-	if (flow_find_order(FLOW_ORDER_SWEEP) >= 0) {
-		if (order->found.source_port == order->flow.source_port)
-			move_changes(order);
-	} else if (flow_restore(order)) {
+	if (flow_find_global(FLOW_ARGS_SWEEP) >= 0) {
+		if (args->found.source_port == args->flow.source_port)
+			move_changes(args);
+	} else if (flow_restore(args)) {
 		/* These flows may have lost their port to another one in the former table already. */
-		counts->lost += !state_gives_way(order->flow.state) && order->flow.state != GALE_FLOW_CLOSED;
+		counts->lost += !state_gives_way(args->flow.state) && args->flow.state != GALE_FLOW_CLOSED;
 	} else {
 		counts->moved++;
 	}
@@ -111,7 +111,7 @@ static __always_inline void move_flow(struct gale_move *counts, struct flow_orde
 SEC("xdp")
 int gale_move(struct xdp_md *ctx)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_SWEEP);
+	struct flow_args *args = flow_args(FLOW_ARGS_SWEEP);
 	struct gale_flow_addresses *addresses;
 	struct gale_proxy_starts *starts;
 	struct gale_flow_slot *slot;
@@ -120,7 +120,7 @@ int gale_move(struct xdp_md *ctx)
 	__u32 zero = 0, number, index, version;
 
 	counts = bpf_map_lookup_elem(&move, &zero);
-	if (!counts || !order)
+	if (!counts || !args)
 		return XDP_DROP;
 	number = counts->next >> SLOT_BITS;
 	index = counts->next & SLOT_MASK;
@@ -136,21 +136,21 @@ int gale_move(struct xdp_md *ctx)
 		return XDP_DROP;
 	version = *(volatile __u32 *)&slot->version;
 	barrier();
-	slot_copy(slot, addresses, index, GALE_FLOW_FORWARD, &order->flow);
-	slot_copy_key(slot, addresses, index, &order->key);
+	slot_copy(slot, addresses, index, GALE_FLOW_FORWARD, &args->flow);
+	slot_copy_key(slot, addresses, index, &args->key);
 	starts = bpf_map_lookup_elem(&former_starts, &number);
 	if (starts)
-		order->proxy_start = starts->first[index];
+		args->proxy_start = starts->first[index];
 	barrier();
 	if (!(version & 1) && version == *(volatile __u32 *)&slot->version)
-		move_flow(counts, order);
+		move_flow(counts, args);
 	return XDP_DROP;
 }
 
 SEC("xdp")
 int gale_move_entries(struct xdp_md *ctx)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_SWEEP);
+	struct flow_args *args = flow_args(FLOW_ARGS_SWEEP);
 	__u32 zero = 0, number, version;
 	struct gale_entry_set *set;
 	struct gale_entry *entry;
@@ -158,7 +158,7 @@ int gale_move_entries(struct xdp_md *ctx)
 	__u64 index;
 
 	counts = bpf_map_lookup_elem(&move, &zero);
-	if (!counts || !order)
+	if (!counts || !args)
 		return XDP_DROP;
 	number = counts->next >> SLOT_BITS;
 	index = counts->next & SLOT_MASK;
@@ -172,18 +172,18 @@ int gale_move_entries(struct xdp_md *ctx)
 	entry = (struct gale_entry *)set + (index & SLOT_MASK);
 	version = *(volatile __u32 *)&entry->version;
 	barrier();
-	order->key = entry->key;
-	order->flow = entry->flow;
+	args->key = entry->key;
+	args->flow = entry->flow;
 	barrier();
-	if (version & 1 || version != *(volatile __u32 *)&entry->version || order->flow.direction != GALE_FLOW_FORWARD)
+	if (version & 1 || version != *(volatile __u32 *)&entry->version || args->flow.direction != GALE_FLOW_FORWARD)
 		return XDP_DROP;
 	/*
 	 * The node may have sent packets since the client's last one: their time is in the other entry. A flow in TIME_WAIT may have lost
 	 * that entry and its port to another flow.
 	 */
-	if (!state_gives_way(order->flow.state))
-		order->flow.last_seen_ms = bpf_ktime_get_ns() / 1000000;
-	move_flow(counts, order);
+	if (!state_gives_way(args->flow.state))
+		args->flow.last_seen_ms = bpf_ktime_get_ns() / 1000000;
+	move_flow(counts, args);
 	return XDP_DROP;
 }
 

@@ -22,21 +22,21 @@ static __always_inline int client_is_excepted(const struct gale_address *client,
 
 /*
  * Returns why the client whose flow was looked up last may not have another connection now, or 0. A global function, for the reason given
- * at flow_reserve_order.
+ * at flow_reserve_global.
  */
-__attribute__((noinline)) int client_refusal_order(__u32 service_id)
+__attribute__((noinline)) int client_refusal_global(__u32 service_id)
 {
 	struct gale_service_policy *policy = policy_lookup(service_id);
 	struct gale_tally_passes *passes = tally_passes_lookup();
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_tally_key key = {};
 	struct gale_address *client;
 	struct gale_tally *tally;
 	int reason;
 
-	if (!policy || !passes || !order)
+	if (!policy || !passes || !args)
 		return 0;
-	client = &order->key.source;
+	client = &args->key.source;
 	if (address_is_ipv4(client))
 		tally_key(&key, policy->first_id, 0, client->word[3], 4);
 	else
@@ -55,7 +55,7 @@ __attribute__((noinline)) int client_refusal_order(__u32 service_id)
 
 static __always_inline int client_refusal(const struct gale_service *service)
 {
-	return unlikely(service->flags & GALE_SERVICE_CLIENT_LIMITS) ? client_refusal_order(service->service_id) : 0;
+	return unlikely(service->flags & GALE_SERVICE_CLIENT_LIMITS) ? client_refusal_global(service->service_id) : 0;
 }
 
 #endif

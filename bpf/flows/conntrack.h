@@ -78,14 +78,14 @@ maybe_unused static __noinline int flow_track_close(struct gale_flow *flow, __u8
 /* Confirms the half-open flow that was found last. 0, or -1 if it has just lost its port or slot. */
 static __always_inline int flow_settle(__u8 state, __u32 now_ms)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 
-	if (!order)
+	if (!args)
 		return -1;
 	if (is_explaining())
 		return 0;
 	/* The port first: from then on no other flow takes it. */
-	return port_set(order, GALE_PORT_HELD) || flow_change(FLOW_ADVANCE, state, now_ms) ? -1 : 0;
+	return port_set(args, GALE_PORT_HELD) || flow_change(FLOW_ADVANCE, state, now_ms) ? -1 : 0;
 }
 
 /*

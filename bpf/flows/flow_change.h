@@ -52,7 +52,7 @@ enum { HARM_CLAIM_SHIFT = 16 };
  * How harmful it is to take a port with GALE_PORT_HALF_OPEN. 0 if no UDP flow may still get an answer there. Otherwise the enum flow_claim
  * that it needs, above the time for which it would still be kept.
  */
-static __always_inline __u32 port_harm(const struct flow_order *order, __u64 word, __u32 place)
+static __always_inline __u32 port_harm(const struct flow_args *args, __u64 word, __u32 place)
 {
 	__u32 slot_number = word, number = slot_number >> SLOT_BITS, claim = CLAIM_WAITING, age, seen_ms;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
@@ -67,22 +67,22 @@ static __always_inline __u32 port_harm(const struct flow_order *order, __u64 wor
 			return 0;
 		if (slot->fin_node > slot->fin_client)
 			claim = CLAIM_ANSWERED;
-	} else if (order->key.protocol != IPPROTO_UDP) {
+	} else if (args->key.protocol != IPPROTO_UDP) {
 		return 0;
 	} else if (slot->protocol) {
 		seen_ms = slot->created_ms; /* The flow was deleted or evicted before this one took its slot. */
 	}
-	age = ms_since(seen_ms, order->flow.last_seen_ms);
+	age = ms_since(seen_ms, args->flow.last_seen_ms);
 	return age < QUESTION_MS ? claim << HARM_CLAIM_SHIFT | (QUESTION_MS - age) : 0;
 }
 
 enum { RESERVED_PORTS = 3 }; /* a mask: every fourth port */
 
 /*
- * Whether a handshake keeps the port with GALE_PORT_HALF_OPEN from the SYN in order: if it is young, and at some ports from all first SYNs.
+ * Whether a handshake keeps the port with GALE_PORT_HALF_OPEN from the SYN in args: if it is young, and at some ports from all first SYNs.
  * So a flood leaves old handshakes there, whose ports repeated SYNs can take.
  */
-static __always_inline int port_is_spared(const struct flow_order *order, __u64 word, __u32 place)
+static __always_inline int port_is_spared(const struct flow_args *args, __u64 word, __u32 place)
 {
 	__u32 slot_number = word, number = slot_number >> SLOT_BITS;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
@@ -91,30 +91,30 @@ static __always_inline int port_is_spared(const struct flow_order *order, __u64 
 	if (!set)
 		return 0;
 	slot = slot_at(set, slot_number);
-	if (!slot->protocol || slot->port_place != place || !slot_is_handshake(slot) || slot_number == order->slot)
+	if (!slot->protocol || slot->port_place != place || !slot_is_handshake(slot) || slot_number == args->slot)
 		return 0;
-	return slot_is_young(slot, order->flow.last_seen_ms) ||
-	       (order->syn == SYN_FIRST && (bpf_ntohs(slot->source_port) & RESERVED_PORTS) == RESERVED_PORTS);
+	return slot_is_young(slot, args->flow.last_seen_ms) ||
+	       (args->syn == SYN_FIRST && (bpf_ntohs(slot->source_port) & RESERVED_PORTS) == RESERVED_PORTS);
 }
 
 /*
- * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's place in the order,
+ * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's place in args,
  * or -EEXIST. If it was that of another connection, fin_node of the new flow says so. If it is or was that of a recent UDP flow, port_harm
- * of the order does.
+ * in args does.
  */
-__attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
+__attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 {
-	struct flow_order *order = flow_order(order_place);
+	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
 	__u64 *word, found, expected = 0, spare = 0;
 	__u32 place, free = 0, mark, harm, spare_place = 0;
 	struct port_places places;
 	int has_free = 0;
 
-	if (!settings || !order)
+	if (!settings || !args)
 		return -EINVAL;
-	order->port_harm = 0;
-	port_places(settings, &order->other_key, &places);
+	args->port_harm = 0;
+	port_places(settings, &args->other_key, &places);
 #pragma clang loop unroll(disable)
 	for (int n = 0; n < PORT_PLACES; n++) {
 		place = port_place(&places, n);
@@ -126,7 +126,7 @@ __attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
 		if (port_has_tag(found, places.tag)) {
 			if (claim == CLAIM_FREE)
 				return -EEXIST;
-			if (mark != GALE_PORT_HALF_OPEN && !port_is_over(settings, found, place, order->flow.last_seen_ms, claim))
+			if (mark != GALE_PORT_HALF_OPEN && !port_is_over(settings, found, place, args->flow.last_seen_ms, claim))
 				return -EEXIST;
 			has_free = 1;
 			free = place;
@@ -139,7 +139,7 @@ __attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
 		}
 		/* If the flow that ended was evicted, nothing else frees its place. */
 		if (mark == GALE_PORT_HALF_OPEN || (mark == GALE_PORT_ENDED && !has_free && !spare && claim != CLAIM_FREE &&
-						    port_is_over(settings, found, place, order->flow.last_seen_ms, CLAIM_TAKEN))) {
+						    port_is_over(settings, found, place, args->flow.last_seen_ms, CLAIM_TAKEN))) {
 			spare = found;
 			spare_place = place;
 		}
@@ -150,42 +150,42 @@ __attribute__((noinline)) int port_claim_order(__u32 order_place, __u32 claim)
 		free = spare_place;
 		expected = spare;
 	}
-	if (order->syn && claim == CLAIM_TAKEN && expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN &&
-	    port_is_spared(order, expected, free)) {
-		order->has_spared = 1;
+	if (args->syn && claim == CLAIM_TAKEN && expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN &&
+	    port_is_spared(args, expected, free)) {
+		args->has_spared = 1;
 		return -EEXIST;
 	}
-	if (order->syn && has_free && expected && claim != CLAIM_OWN)
-		order->flow.fin_node |= PORT_INHERITED;
+	if (args->syn && has_free && expected && claim != CLAIM_OWN)
+		args->flow.fin_node |= PORT_INHERITED;
 	/* A SYN that takes the very port of a half-open flow takes that of a SYN. */
-	if (expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN && (!has_free || order->key.protocol == IPPROTO_UDP)) {
-		order->port_harm = port_harm(order, expected, free);
-		if (has_free && order->port_harm >> HARM_CLAIM_SHIFT > claim)
+	if (expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN && (!has_free || args->key.protocol == IPPROTO_UDP)) {
+		args->port_harm = port_harm(args, expected, free);
+		if (has_free && args->port_harm >> HARM_CLAIM_SHIFT > claim)
 			return -EEXIST;
 	}
 	/* All places are those of other ports. Another port would be no better, so this one takes the place that does the least harm. */
 #pragma clang loop unroll(disable)
-	for (int n = 0; n < PORT_PLACES && !has_free && order->port_harm; n++) {
+	for (int n = 0; n < PORT_PLACES && !has_free && args->port_harm; n++) {
 		place = port_place(&places, n);
 		word = bpf_map_lookup_elem(&flow_ports, &place);
 		found = word ? *(volatile __u64 *)word : 0;
 		if (found >> PORT_MARK_SHIFT != GALE_PORT_HALF_OPEN)
 			continue;
-		harm = port_harm(order, found, place);
-		if (harm < order->port_harm) {
-			order->port_harm = harm;
+		harm = port_harm(args, found, place);
+		if (harm < args->port_harm) {
+			args->port_harm = harm;
 			free = place;
 			expected = found;
 		}
 	}
-	order->port_place = free;
-	return port_replace(free, expected, order->slot | places.tag | (__u64)port_mark(order->flow.state) << PORT_MARK_SHIFT);
+	args->port_place = free;
+	return port_replace(free, expected, args->slot | places.tag | (__u64)port_mark(args->flow.state) << PORT_MARK_SHIFT);
 }
 
 /* Sets the mark of the port of the flow that was found last, or frees it. -EEXIST if another flow has the port. */
-static __always_inline int port_set(const struct flow_order *order, enum gale_port_mark mark)
+static __always_inline int port_set(const struct flow_args *args, enum gale_port_mark mark)
 {
-	__u32 place = order->port_place, slot = order->slot;
+	__u32 place = args->port_place, slot = args->slot;
 	struct flow_lock *lock = flow_lock(place >> 3);
 	__u64 *word = bpf_map_lookup_elem(&flow_ports, &place), found;
 	int error = 0;
@@ -236,9 +236,9 @@ static __always_inline void slot_close(struct gale_flow_slot *slot, __u32 how)
 }
 
 /* The body of flow_change. */
-__attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change, __u32 value, __u32 now_ms)
+__attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change, __u32 value, __u32 now_ms)
 {
-	struct flow_order *order = flow_order(order_place);
+	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
 	enum gale_port_mark mark = GALE_PORT_FREE;
 	__u32 number, slot_number, *changes, before, after, node_index;
@@ -247,9 +247,9 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 	struct flow_lock *lock;
 	int error = 0, marks = 0;
 
-	if (!order || !settings)
+	if (!args || !settings)
 		return -EINVAL;
-	slot_number = order->slot;
+	slot_number = args->slot;
 	number = slot_number >> SLOT_BITS;
 	lock = flow_lock(number);
 	set = bpf_map_lookup_elem(&flow_table, &number);
@@ -261,7 +261,7 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 	bpf_spin_lock(&lock->lock);
 	before = slot->state;
 	node_index = slot->node_index;
-	if (slot->version != order->version) {
+	if (slot->version != args->version) {
 		error = -ENOENT;
 	} else if ((change == FLOW_WITHDRAW || change == FLOW_ABANDON) && slot->state != GALE_FLOW_SYN_SENT) {
 		error = -EEXIST;
@@ -324,19 +324,19 @@ __attribute__((noinline)) int flow_change_order(__u32 order_place, __u32 change,
 	if (after == GALE_FLOW_NONE && before >= GALE_FLOW_UDP_ONE_WAY && ms_since(slot->last_seen_ms, clock_ms()) < QUESTION_MS)
 		mark = GALE_PORT_HALF_OPEN;
 	if (marks && change != FLOW_ABANDON)
-		port_set(order, mark);
+		port_set(args, mark);
 	return error;
 }
 
-/* Changes the flow that was found last for this order. 0, or -ENOENT if it does not exist any more or must stay. */
-static __always_inline int flow_change_from(__u32 order_place, __u32 change, __u32 value, __u32 now_ms)
+/* Changes the flow that was found last with these arguments. 0, or -ENOENT if it does not exist any more or must stay. */
+static __always_inline int flow_change_from(__u32 args_index, __u32 change, __u32 value, __u32 now_ms)
 {
-	return is_explaining() ? 0 : flow_change_order(order_place, change, value, now_ms);
+	return is_explaining() ? 0 : flow_change_global(args_index, change, value, now_ms);
 }
 
 static __always_inline int flow_change(__u32 change, __u32 value, __u32 now_ms)
 {
-	return flow_change_from(FLOW_ORDER_PACKET, change, value, now_ms);
+	return flow_change_from(FLOW_ARGS_PACKET, change, value, now_ms);
 }
 
 /*

@@ -10,28 +10,28 @@
 
 /*
  * Marks the flow that was found last as ended, and adds enum gale_end_mark to its sides. 0, or -ENOENT. A global function, for the reason
- * given at flow_reserve_order.
+ * given at flow_reserve_global.
  */
-__attribute__((noinline)) int flow_mark_ended(__u32 order_place, __u32 client_marks, __u32 node_marks)
+__attribute__((noinline)) int flow_mark_ended(__u32 args_index, __u32 client_marks, __u32 node_marks)
 {
-	struct flow_order *order = flow_order(order_place);
+	struct flow_args *args = flow_args(args_index);
 	struct gale_flow_slot *slot;
 	struct gale_flow_set *set;
 	struct flow_lock *lock;
 	__u32 number, now_ms;
 	int error = -ENOENT;
 
-	if (!order || is_explaining())
+	if (!args || is_explaining())
 		return 0;
-	number = order->slot >> SLOT_BITS;
+	number = args->slot >> SLOT_BITS;
 	lock = flow_lock(number);
 	set = bpf_map_lookup_elem(&flow_table, &number);
 	if (!lock || !set)
 		return -ENOENT;
 	now_ms = clock_ms();
-	slot = slot_at(set, order->slot);
+	slot = slot_at(set, args->slot);
 	bpf_spin_lock(&lock->lock);
-	if (slot->version == order->version) {
+	if (slot->version == args->version) {
 		/* An idle flow would expire before its ends are told. */
 		if (slot->node_generation != GALE_GENERATION_ENDED)
 			slot->last_seen_ms = now_ms;
@@ -45,11 +45,11 @@ __attribute__((noinline)) int flow_mark_ended(__u32 order_place, __u32 client_ma
 }
 
 /* Ends the flow that was found last, unless it has ended before. The generation comes first, so that the flow's copies get it. */
-static __always_inline int flow_end(__u32 order_place, __u32 generation, __u32 client_marks, __u32 node_marks)
+static __always_inline int flow_end(__u32 args_index, __u32 generation, __u32 client_marks, __u32 node_marks)
 {
-	if (generation != GALE_GENERATION_ENDED && !flow_mark_ended(order_place, 0, 0))
-		flow_change_from(order_place, FLOW_CLOSE, CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN, 0);
-	return flow_mark_ended(order_place, client_marks, node_marks);
+	if (generation != GALE_GENERATION_ENDED && !flow_mark_ended(args_index, 0, 0))
+		flow_change_from(args_index, FLOW_CLOSE, CLOSE_RESET | CLOSE_CLIENT_FIN | CLOSE_NODE_FIN, 0);
+	return flow_mark_ended(args_index, client_marks, node_marks);
 }
 
 /* Ends the flow of a packet that is refused, whatever its state. */
@@ -57,26 +57,26 @@ static __always_inline void flow_give_up(const struct gale_flow *flow)
 {
 	__u32 from_node = flow->direction & GALE_FLOW_REVERSE;
 
-	flow_end(FLOW_ORDER_PACKET, flow->node_generation, (1 - from_node) * GALE_END_HEARD, from_node * GALE_END_HEARD);
+	flow_end(FLOW_ARGS_PACKET, flow->node_generation, (1 - from_node) * GALE_END_HEARD, from_node * GALE_END_HEARD);
 }
 
 /* Ends or deletes a flow for user space. Returns enum gale_end_result. */
 static __always_inline int flow_end_requested(const struct gale_end_request *request)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_END);
+	struct flow_args *args = flow_args(FLOW_ARGS_END);
 	__u32 number = request->slot >> SLOT_BITS;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
 	struct gale_flow_slot *slot;
 
-	if (!order || !set)
+	if (!args || !set)
 		return GALE_END_GONE;
 	slot = slot_at(set, request->slot);
-	order->slot = request->slot;
-	order->version = request->version;
-	order->port_place = slot->port_place;
+	args->slot = request->slot;
+	args->version = request->version;
+	args->port_place = slot->port_place;
 	if (request->deletes || slot->protocol != IPPROTO_TCP || state_is_half_open(slot->state))
-		return flow_change_from(FLOW_ORDER_END, FLOW_DELETE, 0, 0) ? GALE_END_GONE : GALE_END_DELETED;
-	return flow_end(FLOW_ORDER_END, slot->node_generation, GALE_END_ASKED, GALE_END_ASKED) ? GALE_END_GONE : GALE_END_CLOSED;
+		return flow_change_from(FLOW_ARGS_END, FLOW_DELETE, 0, 0) ? GALE_END_GONE : GALE_END_DELETED;
+	return flow_end(FLOW_ARGS_END, slot->node_generation, GALE_END_ASKED, GALE_END_ASKED) ? GALE_END_GONE : GALE_END_CLOSED;
 }
 
 #endif

@@ -6,24 +6,24 @@
 #include "flows/flow_slot.h"
 
 /* Finds the flow of a client's packet, by the requested key. Returns its slot, or -1 if there is none or it is being replaced right now. */
-__attribute__((noinline)) int flow_find_order(__u32 order_place)
+__attribute__((noinline)) int flow_find_global(__u32 args_index)
 {
-	struct flow_order *order = flow_order(order_place);
+	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
 	struct gale_flow_set *set;
 	struct flow_place place;
 	__u32 index;
 	__u64 equal;
 
-	if (!settings || !order)
+	if (!settings || !args)
 		return -1;
-	flow_place(settings, &order->key, &place);
+	flow_place(settings, &args->key, &place);
 	set = bpf_map_lookup_elem(&flow_table, &place.set);
 	if (!set)
 		return -1;
 	/* Most flows are in the slot that their hash prefers. Then this reads one cache line. */
 	index = place.preferred;
-	if (likely(slot_read(slot_at(set, index), place.set << SLOT_BITS | index, order, GALE_FLOW_FORWARD)))
+	if (likely(slot_read(slot_at(set, index), place.set << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
 		return place.set << SLOT_BITS | index;
 	/* Most others are in the slot beside it, which the processor reads from memory at the same time as the tags. */
 	(void)*(const volatile __u8 *)&slot_at(set, index ^ 1)->protocol;
@@ -31,18 +31,18 @@ __attribute__((noinline)) int flow_find_order(__u32 order_place)
 #pragma clang loop unroll(disable)
 	for (int n = 0; n < CANDIDATES_MAX && equal; n++) {
 		index = tags_lowest(equal);
-		if (likely(slot_read(slot_at(set, index), place.set << SLOT_BITS | index, order, GALE_FLOW_FORWARD)))
+		if (likely(slot_read(slot_at(set, index), place.set << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
 			return place.set << SLOT_BITS | index;
 		equal &= equal - 1;
 	}
 	return -1;
 }
 
-/* Finds the flow for a client's packet with flow_find_order. */
-static __always_inline int flow_find(struct flow_order *order, const struct gale_flow_key *key)
+/* Finds the flow for a client's packet with flow_find_global. */
+static __always_inline int flow_find(struct flow_args *args, const struct gale_flow_key *key)
 {
-	order->key = *key;
-	return flow_find_order(FLOW_ORDER_PACKET);
+	args->key = *key;
+	return flow_find_global(FLOW_ARGS_PACKET);
 }
 
 /* The places of a source port in flow_ports. Flows that choose their port need one; others may find the first ones taken. */
@@ -75,19 +75,19 @@ static __always_inline int port_has_tag(__u64 word, __u64 tag)
 	return word && (word & 0xffffull << PORT_TAG_SHIFT) == tag;
 }
 
-/* Finds the flow of a node's packet, by the requested key. Returns its slot or -1, like flow_find_order. */
-__attribute__((noinline)) int flow_find_reverse_order(__u32 order_place)
+/* Finds the flow of a node's packet, by the requested key. Returns its slot or -1, like flow_find_global. */
+__attribute__((noinline)) int flow_find_reverse_global(__u32 args_index)
 {
-	struct flow_order *order = flow_order(order_place);
+	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
 	struct port_places places;
 	struct gale_flow_set *set;
 	__u32 place, number;
 	__u64 *word;
 
-	if (!settings || !order)
+	if (!settings || !args)
 		return -1;
-	port_places(settings, &order->key, &places);
+	port_places(settings, &args->key, &places);
 #pragma clang loop unroll(disable)
 	for (int n = 0; n < PORT_PLACES; n++) {
 		place = port_place(&places, n);
@@ -99,25 +99,25 @@ __attribute__((noinline)) int flow_find_reverse_order(__u32 order_place)
 		place = *word;
 		number = place >> SLOT_BITS;
 		set = bpf_map_lookup_elem(&flow_table, &number);
-		if (set && slot_read(slot_at(set, place), place, order, GALE_FLOW_REVERSE))
+		if (set && slot_read(slot_at(set, place), place, args, GALE_FLOW_REVERSE))
 			return place;
 	}
 	return -1;
 }
 
-static __always_inline int flow_find_reverse(struct flow_order *order, const struct gale_flow_key *key)
+static __always_inline int flow_find_reverse(struct flow_args *args, const struct gale_flow_key *key)
 {
-	order->key = *key;
-	return flow_find_reverse_order(FLOW_ORDER_PACKET);
+	args->key = *key;
+	return flow_find_reverse_global(FLOW_ARGS_PACKET);
 }
 
 /* Whether the flow that was found last still has its source port. Confirmed flows always do. */
-static __always_inline int flow_has_port(const struct flow_order *order)
+static __always_inline int flow_has_port(const struct flow_args *args)
 {
-	__u32 place = order->port_place;
+	__u32 place = args->port_place;
 	__u64 *word = bpf_map_lookup_elem(&flow_ports, &place);
 
-	return word && *word && (__u32)*word == order->slot;
+	return word && *word && (__u32)*word == args->slot;
 }
 
 #endif

@@ -88,7 +88,7 @@ static __always_inline struct flow_node_set *flow_node_set(const struct packet *
 
 /*
  * Like flow_node, for packets that may change the stored state. hash is that of the flow. Packet and service are in flow_openings. A global
- * function, for the reason given at flow_reserve_order.
+ * function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 {

@@ -35,7 +35,7 @@ enum { FAMILY_TRIES_MAX = 64 }; /* with one node in ten of the packet's IP versi
 
 /*
  * Returns the node in the ring for a hash, or -1. NAT does not translate between IPv4 and IPv6. If a service has nodes of both, the search
- * skips nodes of the other version. A global function, for the reason given at flow_reserve_order.
+ * skips nodes of the other version. A global function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int ring_choose(__u32 ring_number, __u32 hash, __u32 ipv6)
 {
@@ -161,7 +161,7 @@ static __always_inline int port_has_changed(const struct packet *packet, const s
 
 /*
  * Whether the repeated SYN in flow_openings, which no node has answered, leaves its node: it follows the current ring, or goes to a node that
- * answers. A global function, for the reason given at flow_reserve_order.
+ * answers. A global function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int syn_has_successor(void)
 {
@@ -205,16 +205,16 @@ static __always_inline int has_successor(const struct packet *packet, const stru
  */
 static __noinline int flow_continue(struct packet *packet, struct gale_service *service, struct gale_flow *flow)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
 	struct gale_node *node;
 	__u32 now_ms;
 	int reason;
 
-	if (!settings || !order)
+	if (!settings || !args)
 		return GALE_DROP_NO_NODES;
 	now_ms = clock_ms();
-	if (!flow_has_port(order) || ms_since(flow->last_seen_ms, now_ms) >= flow_timeout_ms(settings, flow))
+	if (!flow_has_port(args) || ms_since(flow->last_seen_ms, now_ms) >= flow_timeout_ms(settings, flow))
 		return -1;
 	node = node_lookup(flow->node_index);
 	if (!node || !node_takes(node, flow->node_generation, service->service_id, packet)) {
@@ -269,7 +269,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 
 /*
  * Applies the policy of its service to the packet in flow_openings, which is to open a flow. 0, or the reason to refuse it. A global
- * function, for the reason given at flow_reserve_order.
+ * function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int flow_apply_policy(void)
 {
@@ -296,7 +296,7 @@ __attribute__((noinline)) int flow_apply_policy(void)
 
 /*
  * Returns another node for the flow in flow_openings, whose own is full, has no free port or does not answer ARP, or -1. A global function,
- * for the reason given at flow_reserve_order.
+ * for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int flow_choose_again(__u32 reason)
 {
@@ -314,10 +314,10 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
 }
 
 /*
- * The body of flow_open. A global function, for the reason given at flow_reserve_order: opening flows is most of the program, and is
+ * The body of flow_open. A global function, for the reason given at flow_reserve_global: opening flows is most of the program, and is
  * reached on many paths.
  */
-__attribute__((noinline)) int flow_open_order(void)
+__attribute__((noinline)) int flow_open_global(void)
 {
 	struct flow_opening *opening = flow_opening();
 	int result, other;
@@ -368,7 +368,7 @@ static __always_inline int flow_open(const struct packet *packet, const struct g
 	opening->moves = 0;
 	if (half_open)
 		opening->flow = *flow;
-	reason = flow_open_order();
+	reason = flow_open_global();
 	if (unlikely(is_unattended(opening->flow.created_ms)))
 		sweep_unattended(); /* not from there: there is too little stack left */
 	*flow = opening->flow;

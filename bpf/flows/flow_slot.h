@@ -147,9 +147,9 @@ static __always_inline int state_may_lose_port(__u8 state)
 	return state >= GALE_FLOW_FIN && state <= GALE_FLOW_CLOSED;
 }
 
-static __always_inline struct flow_order *flow_order(__u32 order_place)
+static __always_inline struct flow_args *flow_args(__u32 args_index)
 {
-	return bpf_map_lookup_elem(&flow_orders, &order_place);
+	return bpf_map_lookup_elem(&flow_arguments, &args_index);
 }
 
 /* Addresses of IPv4 are mapped: ::ffff:a.b.c.d. */
@@ -259,19 +259,19 @@ static __always_inline void slot_copy_key(const struct gale_flow_slot *slot, str
 }
 
 /* Copies the flow of a slot into found, if it has the requested key and is not being replaced right now. */
-static __always_inline int slot_read(const struct gale_flow_slot *slot, __u32 number, struct flow_order *order,
+static __always_inline int slot_read(const struct gale_flow_slot *slot, __u32 number, struct flow_args *args,
 				     enum gale_flow_direction direction)
 {
 	__u32 version = *(const volatile __u32 *)&slot->version;
 
 	barrier();
-	if (!slot_has(slot, number, &order->key, direction))
+	if (!slot_has(slot, number, &args->key, direction))
 		return 0;
-	slot_copy(slot, unlikely(slot->traits & GALE_FLOW_IPV6) ? flow_addresses_of(number) : NULL, number, direction, &order->found);
-	order->port_place = slot->port_place;
+	slot_copy(slot, unlikely(slot->traits & GALE_FLOW_IPV6) ? flow_addresses_of(number) : NULL, number, direction, &args->found);
+	args->port_place = slot->port_place;
 	barrier();
-	order->slot = number;
-	order->version = version;
+	args->slot = number;
+	args->version = version;
 	return !(version & 1) && version == *(const volatile __u32 *)&slot->version;
 }
 

@@ -164,14 +164,14 @@ static __always_inline struct flow_lock *flow_lock(__u32 number)
 
 /*
  * Takes a slot for the requested key: that of a flow with the same key, a free one, that of the oldest half-open flow, or that of a
- * deserted one. Until flow_write or flow_discard, the slot belongs to the caller. Returns 0 with the slot in the order, -EEXIST if another
+ * deserted one. Until flow_write or flow_discard, the slot belongs to the caller. Returns 0 with the slot in args, -EEXIST if another
  * processor just opens this flow, -EBUSY if a first SYN would evict a young handshake, or -ENOSPC if no flow of the bucket gives way. These
- * are global functions, so that the verifier checks them once instead of on each path that leads here. Their arguments are in flow_orders,
+ * are global functions, so that the verifier checks them once instead of on each path that leads here. Their arguments are in flow_arguments,
  * because kernels before 5.13 allow no pointers to them.
  */
-__attribute__((noinline)) int flow_reserve_order(__u32 order_place)
+__attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 {
-	struct flow_order *order = flow_order(order_place);
+	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
 	struct gale_flow_addresses *addresses;
 	struct gale_flow_slot *slot;
@@ -182,9 +182,9 @@ __attribute__((noinline)) int flow_reserve_order(__u32 order_place)
 	int index, result = 0;
 	__u32 evicted = GALE_FLOW_NONE, evicted_node = 0;
 
-	if (!settings || !order)
+	if (!settings || !args)
 		return -EINVAL;
-	key = &order->key;
+	key = &args->key;
 	flow_place(settings, key, &place);
 	lock = flow_lock(place.set);
 	set = bpf_map_lookup_elem(&flow_table, &place.set);
@@ -197,15 +197,15 @@ __attribute__((noinline)) int flow_reserve_order(__u32 order_place)
 	if (index < 0)
 		index = set_free(set, place.preferred);
 	if (index < 0) {
-		index = set_oldest(set, order->flow.last_seen_ms >> RANK_SHIFT, place.pattern);
+		index = set_oldest(set, args->flow.last_seen_ms >> RANK_SHIFT, place.pattern);
 		slot = slot_at(set, index);
-		if (index >= 0 && order->syn == SYN_FIRST && slot_is_handshake(slot) && slot_is_young(slot, order->flow.last_seen_ms)) {
+		if (index >= 0 && args->syn == SYN_FIRST && slot_is_handshake(slot) && slot_is_young(slot, args->flow.last_seen_ms)) {
 			index = -1;
 			result = -EBUSY;
 		}
 	}
 	if (index < 0)
-		index = set_deserted(set, order->flow.last_seen_ms, settings->timeout_ms[GALE_FLOW_FIN]);
+		index = set_deserted(set, args->flow.last_seen_ms, settings->timeout_ms[GALE_FLOW_FIN]);
 	slot = slot_at(set, index);
 	if (index < 0) {
 		result = result ? result : -ENOSPC;
@@ -213,12 +213,12 @@ __attribute__((noinline)) int flow_reserve_order(__u32 order_place)
 		result = -EEXIST;
 	} else {
 		result = 0;
-		order->slot = place.set << SLOT_BITS | (index & SLOT_MASK);
+		args->slot = place.set << SLOT_BITS | (index & SLOT_MASK);
 		if (slot->protocol) {
 			evicted = slot->state;
 			evicted_node = slot->node_index;
 		}
-		order->evicted = evicted;
+		args->evicted = evicted;
 		*(volatile __u32 *)&slot->version += 1;
 		barrier();
 		slot->client = key->source.word[3];
@@ -236,16 +236,16 @@ __attribute__((noinline)) int flow_reserve_order(__u32 order_place)
 	}
 	bpf_spin_unlock(&lock->lock);
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && evicted != GALE_FLOW_NONE)
-		limit_count(evicted_node, order->slot, limit_state(evicted_node, evicted, slot_seen_ms(slot)), GALE_FLOW_NONE);
+		limit_count(evicted_node, args->slot, limit_state(evicted_node, evicted, slot_seen_ms(slot)), GALE_FLOW_NONE);
 	return result;
 }
 
-/* Fills the reserved slot with the flow of the order, from the client to the node. */
-static __always_inline void flow_write(struct flow_order *order)
+/* Fills the reserved slot with the flow in args, from the client to the node. */
+static __always_inline void flow_write(struct flow_args *args)
 {
-	__u32 slot_number = order->slot, number = slot_number >> SLOT_BITS;
+	__u32 slot_number = args->slot, number = slot_number >> SLOT_BITS;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
-	struct gale_flow *flow = &order->flow;
+	struct gale_flow *flow = &args->flow;
 	struct gale_flow_addresses *addresses;
 	struct gale_flow_slot *slot;
 
@@ -265,8 +265,8 @@ static __always_inline void flow_write(struct flow_order *order)
 	slot->last_seen_ms = flow->last_seen_ms;
 	slot->created_ms = flow->created_ms;
 	slot->proxy = flow->direction & ~GALE_FLOW_REVERSE;
-	slot->copied = order->copied;
-	slot->port_place = order->port_place;
+	slot->copied = args->copied;
+	slot->port_place = args->port_place;
 	slot->address_csum_diff = flow->address_csum_diff;
 	slot->port_csum_diff = flow->port_csum_diff;
 	if (slot->traits & GALE_FLOW_IPV6) {
@@ -277,15 +277,15 @@ static __always_inline void flow_write(struct flow_order *order)
 		}
 	}
 	barrier();
-	order->version = slot->version + 1;
-	*(volatile __u32 *)&slot->version = order->version;
+	args->version = slot->version + 1;
+	*(volatile __u32 *)&slot->version = args->version;
 	*mark_at(set->rank, slot_number) = flow_rank(flow->state, flow->last_seen_ms);
 }
 
 /* Frees the reserved slot. */
-static __always_inline void flow_discard(struct flow_order *order)
+static __always_inline void flow_discard(struct flow_args *args)
 {
-	__u32 slot_number = order->slot, number = slot_number >> SLOT_BITS;
+	__u32 slot_number = args->slot, number = slot_number >> SLOT_BITS;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
 
 	if (!set)

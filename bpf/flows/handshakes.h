@@ -35,20 +35,20 @@ static __always_inline struct gale_node_ports *node_ports_lookup(__u32 node_inde
 
 /*
  * Whether the SYN with the requested key was dropped before. With is_dropped, notes that it is dropped now. A global function, for the
- * reason given at flow_reserve_order.
+ * reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int syn_was_dropped(__u32 is_dropped)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
 	struct dropped_syn_set *set;
 	__u16 *place, mark;
 	__u32 number;
 	__u64 hash;
 
-	if (!order || !settings)
+	if (!args || !settings)
 		return 0;
-	hash = flow_hash(&order->key, ~settings->flow_seed, ((const __u64 *)&order->key)[4]);
+	hash = flow_hash(&args->key, ~settings->flow_seed, ((const __u64 *)&args->key)[4]);
 	number = (hash >> 32) % DROPPED_SYN_SETS;
 	set = bpf_map_lookup_elem(&dropped_syns, &number);
 	if (!set)
@@ -66,28 +66,28 @@ static __always_inline int syn_drop(void)
 	return GALE_DROP_HANDSHAKES;
 }
 
-/* Finds out whether the SYN in order is a repeated one, if that matters. Returns whether a search for a port has just failed. */
-static __always_inline int syn_meets_crowd(struct flow_order *order)
+/* Finds out whether the SYN in args is a repeated one, if that matters. Returns whether a search for a port has just failed. */
+static __always_inline int syn_meets_crowd(struct flow_args *args)
 {
-	struct gale_node_ports *ports = node_ports_lookup(order->flow.node_index);
+	struct gale_node_ports *ports = node_ports_lookup(args->flow.node_index);
 
-	if (likely(!ports || ports->crowded_port != order->flow.destination_port ||
-		   ms_since(ports->crowded_ms, order->flow.last_seen_ms) >= CROWD_MEMORY_MS))
+	if (likely(!ports || ports->crowded_port != args->flow.destination_port ||
+		   ms_since(ports->crowded_ms, args->flow.last_seen_ms) >= CROWD_MEMORY_MS))
 		return 0;
 	if (syn_was_dropped(0))
-		order->syn = SYN_REPEATED;
-	return ms_since(order->syn == SYN_REPEATED ? ports->overrun_ms : ports->crowded_ms, order->flow.last_seen_ms) < CROWDED_MS;
+		args->syn = SYN_REPEATED;
+	return ms_since(args->syn == SYN_REPEATED ? ports->overrun_ms : ports->crowded_ms, args->flow.last_seen_ms) < CROWDED_MS;
 }
 
-/* Drops the SYN in order, which has found no port because of handshakes. */
-static __always_inline int syn_note_crowd(const struct flow_order *order)
+/* Drops the SYN in args, which has found no port because of handshakes. */
+static __always_inline int syn_note_crowd(const struct flow_args *args)
 {
-	struct gale_node_ports *ports = node_ports_lookup(order->flow.node_index);
+	struct gale_node_ports *ports = node_ports_lookup(args->flow.node_index);
 
 	if (ports) {
-		ports->crowded_port = order->flow.destination_port;
-		ports->crowded_ms = order->flow.last_seen_ms;
-		ports->overrun_ms = order->flow.last_seen_ms - (order->syn == SYN_REPEATED ? 0 : CROWDED_MS);
+		ports->crowded_port = args->flow.destination_port;
+		ports->crowded_ms = args->flow.last_seen_ms;
+		ports->overrun_ms = args->flow.last_seen_ms - (args->syn == SYN_REPEATED ? 0 : CROWDED_MS);
 	}
 	return syn_drop();
 }

@@ -20,7 +20,7 @@ enum {
 
 _Static_assert(GALE_NODES_MAX == 1 << RANK_TRY && LEAST_TRIES_MAX == 1 << (RANK_LOAD - RANK_TRY), "the parts of a rank fit");
 
-/* Returns the rank of a node for the packet in flow_openings. Global functions, for the reason given at flow_reserve_order. */
+/* Returns the rank of a node for the packet in flow_openings. Global functions, for the reason given at flow_reserve_global. */
 __attribute__((noinline)) __u64 least_rank(__u32 node_index, __u32 weight, __u32 first_id)
 {
 	struct gale_tally_passes *passes = tally_passes_lookup();

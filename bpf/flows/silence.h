@@ -45,7 +45,7 @@ static __always_inline struct gale_silence *silence_lookup(__u32 node_index)
 
 /*
  * Notes a SYN that goes to a node, unless the node has just answered another one. client and flow: a bit each. Global functions, for the
- * reason given at flow_reserve_order.
+ * reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int silence_begin(__u32 node_index, __u32 client, __u32 flow)
 {
@@ -113,7 +113,7 @@ static __always_inline int is_exhausted(const struct gale_silence *silence, __u3
 	return silence->exhausted_ms && (__u32)(now_ms - silence->exhausted_ms) < EXHAUSTED_MS;
 }
 
-/* Notes that a new flow has found no source port towards a node. A global function, for the reason given at flow_reserve_order. */
+/* Notes that a new flow has found no source port towards a node. A global function, for the reason given at flow_reserve_global. */
 __attribute__((noinline)) int silence_note_exhausted(__u32 node_index)
 {
 	struct gale_silence *silence = silence_lookup(node_index);
@@ -125,7 +125,7 @@ __attribute__((noinline)) int silence_note_exhausted(__u32 node_index)
 
 /*
  * Returns a node of a ring other than the avoided one, or -1. Adds OTHER_DOUBTFUL if all that were found have not answered lately or had no
- * free port. A global function, for the reason given at flow_reserve_order.
+ * free port. A global function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, __u32 avoided, __u32 service_id, __u32 family)
 {
@@ -165,7 +165,7 @@ static __always_inline int choose_other(const struct gale_flow_key *key, const s
 				 address_is_ipv4(&key->source) ? FAMILY_IPV4 : FAMILY_IPV6);
 }
 
-/* Whether a node has room for a new flow, and whether it answers. Global functions, for the reason given at flow_reserve_order. */
+/* Whether a node has room for a new flow, and whether it answers. Global functions, for the reason given at flow_reserve_global. */
 enum node_room { ROOM_NO = 0, ROOM_BUT_SILENT = 1, ROOM_YES = 2 };
 
 __attribute__((noinline)) int node_room(__u32 node_index, __u32 ipv6)
@@ -253,9 +253,9 @@ __attribute__((noinline)) int syn_node(__u32 ring_number, __u32 service_id, __u3
 
 /*
  * The body of syn_is_retried. key is that of the client's packets, in flow_openings. A global function, for the reason given at
- * flow_reserve_order.
+ * flow_reserve_global.
  */
-__attribute__((noinline)) int syn_is_retried_order(void)
+__attribute__((noinline)) int syn_is_retried_global(void)
 {
 	struct flow_opening *opening = flow_opening();
 	struct gale_config *settings = config_lookup();
@@ -295,7 +295,7 @@ static __always_inline int syn_is_retried(struct gale_flow_key *key, const struc
 	other_key = &opening->packet.key;
 	flow_turn(flow, key->protocol, other_key);
 	opening->flow = *flow;
-	if (!syn_is_retried_order())
+	if (!syn_is_retried_global())
 		return 0;
 	flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_REFUSED) << 8, clock_ms());
 	return 1;

@@ -51,68 +51,68 @@ static __always_inline struct flow_opening *flow_opening(void)
 	return bpf_map_lookup_elem(&flow_openings, &zero);
 }
 
-/* Claims the source port of the new flow in order. 0, or -EEXIST if it is taken. */
-static __always_inline int source_claim(struct flow_order *order, __u32 claim)
+/* Claims the source port of the new flow in args. 0, or -EEXIST if it is taken. */
+static __always_inline int source_claim(struct flow_args *args, __u32 claim)
 {
-	flow_turn(&order->flow, order->key.protocol, &order->other_key);
-	return is_explaining() ? 0 : port_claim_order(FLOW_ORDER_PACKET, claim);
+	flow_turn(&args->flow, args->key.protocol, &args->other_key);
+	return is_explaining() ? 0 : port_claim_global(FLOW_ARGS_PACKET, claim);
 }
 
-/* Completes the new flow in order, and copies it to the opening. */
-static __always_inline int source_finish(struct flow_order *order, struct flow_opening *opening)
+/* Completes the new flow in args, and copies it to the opening. */
+static __always_inline int source_finish(struct flow_args *args, struct flow_opening *opening)
 {
 	struct gale_config *settings = config_lookup();
 
-	flow_set_diffs(&order->key, &order->flow);
+	flow_set_diffs(&args->key, &args->flow);
 	if (!is_explaining()) {
-		flow_write(order);
+		flow_write(args);
 		if (unlikely(settings && settings->flags & GALE_CONFIG_LIMITS))
-			limit_count(order->flow.node_index, order->slot, GALE_FLOW_NONE, order->flow.state);
+			limit_count(args->flow.node_index, args->slot, GALE_FLOW_NONE, args->flow.state);
 	}
-	opening->flow = order->flow;
+	opening->flow = args->flow;
 	return 0;
 }
 
 /*
  * Frees the port of the UDP flow that had the reserved slot, unless it may still get an answer. Its age cannot be told later. A global
- * function, for the reason given at flow_reserve_order.
+ * function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int source_free_evicted(void)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_flow_slot *slot;
 	struct gale_flow_set *set;
 	__u32 number;
 
-	if (!order)
+	if (!args)
 		return 0;
-	number = order->slot >> SLOT_BITS;
+	number = args->slot >> SLOT_BITS;
 	set = bpf_map_lookup_elem(&flow_table, &number);
 	if (!set)
 		return 0;
-	slot = slot_at(set, order->slot);
-	order->port_place = slot->port_place;
-	return ms_since(slot->last_seen_ms, order->flow.last_seen_ms) < QUESTION_MS ? 0 : port_set(order, GALE_PORT_FREE);
+	slot = slot_at(set, args->slot);
+	args->port_place = slot->port_place;
+	return ms_since(slot->last_seen_ms, args->flow.last_seen_ms) < QUESTION_MS ? 0 : port_set(args, GALE_PORT_FREE);
 }
 
 /* Reserves a slot for the flow of the opening. 0, or the reason why not. */
-static __always_inline int source_begin(struct flow_order *order, const struct flow_opening *opening)
+static __always_inline int source_begin(struct flow_args *args, const struct flow_opening *opening)
 {
 	int error;
 
-	order->key = opening->packet.key;
-	order->flow = opening->flow;
-	order->syn = order->key.protocol != IPPROTO_TCP ? SYN_NONE : opening->half_open ? SYN_REPEATED : SYN_FIRST;
-	if (order->syn && syn_meets_crowd(order))
+	args->key = opening->packet.key;
+	args->flow = opening->flow;
+	args->syn = args->key.protocol != IPPROTO_TCP ? SYN_NONE : opening->half_open ? SYN_REPEATED : SYN_FIRST;
+	if (args->syn && syn_meets_crowd(args))
 		return syn_drop();
-	error = is_explaining() ? 0 : flow_reserve_order(FLOW_ORDER_PACKET);
+	error = is_explaining() ? 0 : flow_reserve_global(FLOW_ARGS_PACKET);
 	if (unlikely(error == -EBUSY)) {
 		if (!syn_was_dropped(0))
 			return syn_drop();
-		order->syn = SYN_REPEATED;
-		error = flow_reserve_order(FLOW_ORDER_PACKET);
+		args->syn = SYN_REPEATED;
+		error = flow_reserve_global(FLOW_ARGS_PACKET);
 	}
-	if (!error && !is_explaining() && order->evicted == GALE_FLOW_UDP_ONE_WAY)
+	if (!error && !is_explaining() && args->evicted == GALE_FLOW_UDP_ONE_WAY)
 		source_free_evicted();
 	if (likely(!error))
 		return 0;
@@ -121,46 +121,46 @@ static __always_inline int source_begin(struct flow_order *order, const struct f
 }
 
 /*
- * Claims the port at cursor, among the ports of all source addresses, for the new flow in flow_orders. 0, -EEXIST if it is taken, or the
+ * Claims the port at cursor, among the ports of all source addresses, for the new flow in flow_arguments. 0, -EEXIST if it is taken, or the
  * reason to refuse the address. A global function, so that the verifier checks it once instead of for each try.
  */
 __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 {
 	struct gale_config *settings = config_lookup();
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_next_hop *hop;
 	int reason;
 
-	if (!settings || !order)
+	if (!settings || !args)
 		return GALE_DROP_NO_SOURCE;
-	hop = next_hop_lookup(order->flow.node_index);
+	hop = next_hop_lookup(args->flow.node_index);
 	if (!hop)
 		return GALE_DROP_UNRESOLVED;
-	if (!source_select(settings, hop, cursor, &order->flow))
+	if (!source_select(settings, hop, cursor, &args->flow))
 		return -EEXIST;
-	reason = unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&order->flow.source) : 0;
+	reason = unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&args->flow.source) : 0;
 	if (reason)
 		return reason;
-	reason = source_claim(order, claim == CLAIM_FREE && order->is_scarce ? CLAIM_TAKEN : claim);
-	if (likely(!order->port_harm) || is_explaining())
+	reason = source_claim(args, claim == CLAIM_FREE && args->is_scarce ? CLAIM_TAKEN : claim);
+	if (likely(!args->port_harm) || is_explaining())
 		return reason;
 	if (!reason) {
-		count_reason(order->port_harm >> HARM_CLAIM_SHIFT == CLAIM_ANSWERED ? GALE_PORT_REUSED_ANSWERED : GALE_PORT_REUSED_WAITING,
+		count_reason(args->port_harm >> HARM_CLAIM_SHIFT == CLAIM_ANSWERED ? GALE_PORT_REUSED_ANSWERED : GALE_PORT_REUSED_WAITING,
 			     0);
-	} else if (!order->resort_harm || order->port_harm < order->resort_harm) {
-		order->resort_harm = order->port_harm;
-		order->resort_cursor = cursor;
+	} else if (!args->resort_harm || args->port_harm < args->resort_harm) {
+		args->resort_harm = args->port_harm;
+		args->resort_cursor = cursor;
 	}
 	return reason;
 }
 
 /* If a SYN has found no free port, the next one does not look for one first. In a flood, that saves half of the tries. */
-static __always_inline void source_note_scarcity(const struct flow_order *order)
+static __always_inline void source_note_scarcity(const struct flow_args *args)
 {
-	struct gale_node_ports *ports = node_ports_lookup(order->flow.node_index);
+	struct gale_node_ports *ports = node_ports_lookup(args->flow.node_index);
 
 	if (ports)
-		ports->is_scarce = order->flow.fin_node & PORT_INHERITED;
+		ports->is_scarce = args->flow.fin_node & PORT_INHERITED;
 }
 
 /*
@@ -170,14 +170,14 @@ __attribute__((noinline)) int source_choose(void)
 {
 	struct flow_opening *opening = flow_opening();
 	struct gale_config *settings = config_lookup();
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	__u32 node_index, candidates, cursor, start, claim;
 	struct gale_node_ports *ports;
 	struct gale_next_hop *hop;
 	__u32 *stored;
 	int reason, refusal = GALE_DROP_PORTS;
 
-	if (!settings || !opening || !order)
+	if (!settings || !opening || !args)
 		return GALE_DROP_NO_SOURCE;
 	node_index = opening->flow.node_index;
 	hop = next_hop_lookup(node_index);
@@ -188,14 +188,14 @@ __attribute__((noinline)) int source_choose(void)
 	ports = node_ports_lookup(node_index);
 	if (!stored || !ports || !candidates)
 		return GALE_DROP_NO_SOURCE;
-	reason = source_begin(order, opening);
+	reason = source_begin(args, opening);
 	if (reason)
 		return reason;
 	/* After a first start, the node may still have ports of an earlier process in TIME_WAIT. */
 	start = *stored ? *stored : bpf_get_prandom_u32();
-	order->resort_harm = 0;
-	order->has_spared = 0;
-	order->is_scarce = order->syn ? ports->is_scarce : 0;
+	args->resort_harm = 0;
+	args->has_spared = 0;
+	args->is_scarce = args->syn ? ports->is_scarce : 0;
 
 #pragma clang loop unroll(disable)
 	for (int try = 1; try <= SOURCE_TRIES_MAX; try++) {
@@ -205,11 +205,11 @@ __attribute__((noinline)) int source_choose(void)
 			<= SOURCE_TRIES_NEXT ? start + try - SOURCE_TRIES_FREE : bpf_get_prandom_u32();
 		cursor %= candidates;
 		claim = try > SOURCE_TRIES_FREE ? CLAIM_TAKEN : CLAIM_FREE;
-		if (try % SOURCE_TRIES_ANSWERED == 0 && order->resort_harm &&
-		    (try % SOURCE_TRIES_WAITING == 0 || order->resort_harm >> HARM_CLAIM_SHIFT == CLAIM_ANSWERED)) {
-			cursor = order->resort_cursor;
-			claim = order->resort_harm >> HARM_CLAIM_SHIFT;
-			order->resort_harm = 0;
+		if (try % SOURCE_TRIES_ANSWERED == 0 && args->resort_harm &&
+		    (try % SOURCE_TRIES_WAITING == 0 || args->resort_harm >> HARM_CLAIM_SHIFT == CLAIM_ANSWERED)) {
+			cursor = args->resort_cursor;
+			claim = args->resort_harm >> HARM_CLAIM_SHIFT;
+			args->resort_harm = 0;
 		}
 		reason = source_try(cursor, claim);
 		if (reason > 0)
@@ -218,16 +218,16 @@ __attribute__((noinline)) int source_choose(void)
 			continue;
 		if (!is_explaining())
 			*stored = cursor ? cursor : candidates;
-		if (order->syn && order->is_scarce != (order->flow.fin_node & PORT_INHERITED))
-			source_note_scarcity(order);
-		return source_finish(order, opening);
+		if (args->syn && args->is_scarce != (args->flow.fin_node & PORT_INHERITED))
+			source_note_scarcity(args);
+		return source_finish(args, opening);
 	}
 	if (is_explaining())
 		return refusal;
-	flow_discard(order);
+	flow_discard(args);
 	/* The cursor stays at the oldest handshakes. */
-	if (order->has_spared)
-		return syn_note_crowd(order);
+	if (args->has_spared)
+		return syn_note_crowd(args);
 	*stored = (start + SOURCE_TRIES_MAX) % candidates + candidates;
 	return refusal;
 }
@@ -236,21 +236,21 @@ __attribute__((noinline)) int source_choose(void)
 __attribute__((noinline)) int source_keep(void)
 {
 	struct flow_opening *opening = flow_opening();
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	int reason;
 
-	if (!opening || !order)
+	if (!opening || !args)
 		return GALE_DROP_NO_SOURCE;
 	if (!next_hop_lookup(opening->flow.node_index))
 		return GALE_DROP_UNRESOLVED;
-	reason = source_begin(order, opening);
+	reason = source_begin(args, opening);
 	if (reason)
 		return reason;
-	order->flow.source = opening->packet.key.source;
-	order->flow.source_port = opening->packet.key.source_port;
-	if (!source_claim(order, CLAIM_OWN))
-		return source_finish(order, opening);
-	flow_discard(order);
+	args->flow.source = opening->packet.key.source;
+	args->flow.source_port = opening->packet.key.source_port;
+	if (!source_claim(args, CLAIM_OWN))
+		return source_finish(args, opening);
+	flow_discard(args);
 	return GALE_DROP_PORTS;
 }
 

@@ -94,34 +94,34 @@ static __always_inline int is_source_address(const struct gale_config *settings,
 }
 
 /*
- * Whether new flows may get the destination of the requested key in flow_orders, so that the host does not use it. A global function, for
- * the reason given at flow_reserve_order.
+ * Whether new flows may get the destination of the requested key in flow_arguments, so that the host does not use it. A global function, for
+ * the reason given at flow_reserve_global.
  */
-__attribute__((noinline)) int is_nat_destination_order(void)
+__attribute__((noinline)) int is_nat_destination_global(void)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_source_ports *ports = source_ports_lookup();
 	struct gale_config *settings = config_lookup();
 	int index, ipv6;
 	__u32 port;
 
-	if (!order || !ports || !settings)
+	if (!args || !ports || !settings)
 		return 0;
-	port = bpf_ntohs(order->key.destination_port);
+	port = bpf_ntohs(args->key.destination_port);
 	if (port < GALE_PORT_LOWEST)
 		return 0;
-	ipv6 = !address_is_ipv4(&order->key.destination);
-	index = source_index(settings, &order->key.destination, ipv6);
+	ipv6 = !address_is_ipv4(&args->key.destination);
+	index = source_index(settings, &args->key.destination, ipv6);
 	if (index >= 0 && ((__u32)index < (ipv6 ? ports->exclusive_v6 : ports->exclusive_v4) ||
 			   (port >= settings->port_first && port <= settings->port_last && !port_set_has(ports->skipped, port))))
 		return 1;
-	return settings->flags & GALE_CONFIG_LEASES && lease_is_source(&order->key.destination);
+	return settings->flags & GALE_CONFIG_LEASES && lease_is_source(&args->key.destination);
 }
 
-static __always_inline int is_nat_destination(struct flow_order *order, const struct gale_flow_key *key)
+static __always_inline int is_nat_destination(struct flow_args *args, const struct gale_flow_key *key)
 {
-	order->key = *key;
-	return is_nat_destination_order();
+	args->key = *key;
+	return is_nat_destination_global();
 }
 
 #endif

@@ -30,10 +30,10 @@ static __always_inline int set_is_empty(const struct gale_flow_set *set)
 }
 
 /* Whether the service of the flow in a slot was removed. */
-static __always_inline int slot_is_removed(const struct gale_flow_slot *slot, __u32 slot_number, struct flow_order *order)
+static __always_inline int slot_is_removed(const struct gale_flow_slot *slot, __u32 slot_number, struct flow_args *args)
 {
 	struct gale_flow_addresses *addresses = flow_addresses_of(slot_number);
-	struct gale_flow_key *key = &order->key;
+	struct gale_flow_key *key = &args->key;
 
 	if (!addresses)
 		return 0;
@@ -55,11 +55,11 @@ static __always_inline void sweep_count(const struct gale_flow_slot *slot, __u32
 	tally_flow(node_index, slot_number, GALE_FLOW_NONE, state, TALLY_SWEPT);
 }
 
-/* Checks the flow in a slot. A global function, for the reason given at flow_reserve_order. */
+/* Checks the flow in a slot. A global function, for the reason given at flow_reserve_global. */
 __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 {
-	__u32 order_place = walk == SWEEP_OF_USER ? FLOW_ORDER_SWEEP : FLOW_ORDER_UNATTENDED, number = slot_number >> SLOT_BITS;
-	struct flow_order *order = flow_order(order_place);
+	__u32 args_index = walk == SWEEP_OF_USER ? FLOW_ARGS_SWEEP : FLOW_ARGS_UNATTENDED, number = slot_number >> SLOT_BITS;
+	struct flow_args *args = flow_args(args_index);
 	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
 	struct gale_config *settings = config_lookup();
@@ -67,29 +67,29 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	__u32 now_ms, timeout_ms;
 	int is_half_open, has_port, is_removed = 0;
 
-	if (!counts || !order || !set || !settings || !*mark_at(set->tag, slot_number))
+	if (!counts || !args || !set || !settings || !*mark_at(set->tag, slot_number))
 		return 0;
 	slot = slot_at(set, slot_number);
-	order->slot = slot_number;
-	order->version = *(volatile __u32 *)&slot->version;
+	args->slot = slot_number;
+	args->version = *(volatile __u32 *)&slot->version;
 	barrier();
-	if (order->version & 1)
+	if (args->version & 1)
 		return 0;
-	order->port_place = slot->port_place;
-	order->found.state = slot->state;
-	order->found.fin_node = slot->fin_node;
-	order->found.service_id = slot->service_id;
-	is_half_open = flow_is_half_open(&order->found);
+	args->port_place = slot->port_place;
+	args->found.state = slot->state;
+	args->found.fin_node = slot->fin_node;
+	args->found.service_id = slot->service_id;
+	is_half_open = flow_is_half_open(&args->found);
 	now_ms = clock_ms();
-	timeout_ms = flow_timeout_ms(settings, &order->found);
-	if (unlikely(settings->flags & GALE_CONFIG_REMOVED) && slot_is_removed(slot, slot_number, order)) {
+	timeout_ms = flow_timeout_ms(settings, &args->found);
+	if (unlikely(settings->flags & GALE_CONFIG_REMOVED) && slot_is_removed(slot, slot_number, args)) {
 		is_removed = 1;
 		if (timeout_ms > settings->timeout_ms[GALE_FLOW_FIN])
 			timeout_ms = settings->timeout_ms[GALE_FLOW_FIN];
 	}
 	if (ms_since(slot->last_seen_ms, now_ms) > timeout_ms) {
-		has_port = flow_has_port(order);
-		if (!flow_change_from(order_place, FLOW_EXPIRE, timeout_ms, now_ms)) {
+		has_port = flow_has_port(args);
+		if (!flow_change_from(args_index, FLOW_EXPIRE, timeout_ms, now_ms)) {
 			*(has_port ? &counts->expired : &counts->orphans) += 1;
 			return 0;
 		}
@@ -99,7 +99,7 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	counts->removed += is_removed;
 	if (is_half_open)
 		counts->half_open++;
-	else if (order->found.state != GALE_FLOW_TIME_WAIT && order->found.state != GALE_FLOW_CLOSED)
+	else if (args->found.state != GALE_FLOW_TIME_WAIT && args->found.state != GALE_FLOW_CLOSED)
 		counts->flows++;
 	return 0;
 }

@@ -68,12 +68,12 @@ static __always_inline __u64 proxy_segment_sum(const __u32 *segment, const void 
 
 /*
  * Replaces the payload of a client's segment, whose flow was found last, by its header or by nothing. action: PROXY_OPEN,
- * PROXY_HEADER or PROXY_PROBE. Returns the IP length, or -1. A global function, for the reason given at flow_reserve_order.
+ * PROXY_HEADER or PROXY_PROBE. Returns the IP length, or -1. A global function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 action)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
-	__u32 *start = order ? proxy_start(order->slot) : NULL;
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
+	__u32 *start = args ? proxy_start(args->slot) : NULL;
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end, *l3;
 	__u32 length, tcp_length, ip_length, sum;
 	struct tcphdr *tcp;
@@ -85,7 +85,7 @@ __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32
 	if (!start || (void *)(tcp + 1) > end)
 		return -1;
 	tcp_length = tcp->doff * 4;
-	length = action == PROXY_HEADER ? proxy_length(&order->key) : 0;
+	length = action == PROXY_HEADER ? proxy_length(&args->key) : 0;
 	if (public_resize(ctx, l4_offset + tcp_length, length))
 		return -1;
 	is_partial = public_is_half_summed(ctx, l4_offset + offsetof(struct tcphdr, urg_ptr));
@@ -99,10 +99,10 @@ __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32
 		tcp->seq = bpf_htonl(*start);
 		((__u8 *)tcp)[TCP_FLAGS_OFFSET] = length ? TCP_PSH | TCP_ACK : TCP_ACK;
 	}
-	if (length && proxy_write_header((void *)tcp + tcp_length, end, &order->key))
+	if (length && proxy_write_header((void *)tcp + tcp_length, end, &args->key))
 		return -1;
 	tcp->check = 0;
-	sum = pseudo_sum(&order->key, tcp_length + length, IPPROTO_TCP, 0);
+	sum = pseudo_sum(&args->key, tcp_length + length, IPPROTO_TCP, 0);
 	if (is_partial)
 		tcp->check = csum_fold(sum);
 	else
@@ -110,7 +110,7 @@ __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32
 
 	ip_length = l4_offset - l3_offset + tcp_length + length;
 	l3 = data + l3_offset;
-	if (address_is_ipv4(&order->key.source)) {
+	if (address_is_ipv4(&args->key.source)) {
 		struct iphdr *ip = l3;
 		__be16 old;
 
@@ -131,20 +131,20 @@ __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32
 
 /*
  * Overwrites options of Multipath TCP, with which a client could put its data before the header. It then uses plain TCP. Returns whether
- * there were any, or -1. The checksum is not updated. A global function, for the reason given at flow_reserve_order.
+ * there were any, or -1. The checksum is not updated. A global function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32 l4_offset, __u32 tcp_length)
 {
-	volatile struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	volatile struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	__u8 *tcp, *end;
 
 	l4_offset &= HEADER_OFFSET_MASK;
-	if (!order)
+	if (!args)
 		return -1;
 	if (tcp_length <= sizeof(struct tcphdr))
 		return 0;
-	order->option_next = sizeof(struct tcphdr);
-	order->option_erased = 0;
+	args->option_next = sizeof(struct tcphdr);
+	args->option_erased = 0;
 	if ((void *)(long)ctx->data + l4_offset + (tcp_length & OPTION_OFFSET_MASK) > (void *)(long)ctx->data_end &&
 	    public_pull(ctx, l4_offset + tcp_length))
 		return -1;
@@ -156,42 +156,42 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 
 		if (n >= tcp_length || at + 1 > end)
 			break;
-		if (n == order->option_next) {
+		if (n == args->option_next) {
 			if (at[0] == OPTION_END || n + 1 >= tcp_length || at + 2 > end || (at[0] != OPTION_PADDING && at[1] < 2))
 				break;
-			order->option_next = n + (at[0] == OPTION_PADDING ? 1 : at[1]);
+			args->option_next = n + (at[0] == OPTION_PADDING ? 1 : at[1]);
 			if (at[0] == TCP_OPTION_MULTIPATH)
-				order->option_erased = order->option_next;
+				args->option_erased = args->option_next;
 		}
-		if (n < order->option_erased)
+		if (n < args->option_erased)
 			*at = OPTION_PADDING;
 	}
-	return !!order->option_erased;
+	return !!args->option_erased;
 }
 
 /*
  * Prepares a client's segment for a node that gets a header. Its flow was found last. Returns the segment's IP length, or the negative
- * reason to drop it. A global function, for the reason given at flow_reserve_order.
+ * reason to drop it. A global function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int proxy_to_node(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 ip_length)
 {
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct tcphdr *tcp = data + (l4_offset & HEADER_OFFSET_MASK);
 	int action = PROXY_SHIFT, result;
 	__u32 payload;
 	__be32 old;
 	__u8 flags;
 
-	if (!order || (void *)(tcp + 1) > end)
+	if (!args || (void *)(tcp + 1) > end)
 		return -GALE_DROP_REWRITE;
 	flags = ((__u8 *)tcp)[TCP_FLAGS_OFFSET];
 	payload = ip_length - (l4_offset - l3_offset) - tcp->doff * 4;
-	if (unlikely(!proxy_is_open(order->found.direction) || flags & (TCP_SYN | TCP_RST) || order->found.fin_node))
+	if (unlikely(!proxy_is_open(args->found.direction) || flags & (TCP_SYN | TCP_RST) || args->found.fin_node))
 		action = proxy_admit(flags, bpf_ntohl(tcp->seq), bpf_ntohl(tcp->ack_seq), payload, public_segment_size(ctx));
 	if (likely(action == PROXY_SHIFT)) {
 		old = tcp->seq;
-		tcp->seq = bpf_htonl(bpf_ntohl(old) + proxy_length(&order->key));
+		tcp->seq = bpf_htonl(bpf_ntohl(old) + proxy_length(&args->key));
 		result = public_l4_csum_update(ctx, l4_offset + offsetof(struct tcphdr, check), csum_word_diff(old, tcp->seq));
 		return result ? -GALE_DROP_REWRITE : ip_length;
 	}
@@ -260,11 +260,11 @@ static __always_inline __u32 proxy_translate_sack(struct tcphdr *tcp, void *end,
 
 /*
  * Translates a node's segment for the client. Its flow was found last. proxy and state are those before the segment. 0, or -1. A global
- * function, for the reason given at flow_reserve_order.
+ * function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_offset, __u32 proxy, __u32 state)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	__u32 length, acknowledged, diff, *start;
 	int counts_header = 1;
 	void *data, *end;
@@ -276,7 +276,7 @@ __attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_of
 	data = (void *)(long)skb->data;
 	end = (void *)(long)skb->data_end;
 	tcp = data + l4_offset;
-	if (!order || (void *)(tcp + 1) > end)
+	if (!args || (void *)(tcp + 1) > end)
 		return -1;
 	flags = ((__u8 *)tcp)[TCP_FLAGS_OFFSET];
 	if (!(flags & (TCP_ACK | TCP_RST)) || (state == GALE_FLOW_SYN_SENT && !(flags & TCP_SYN)))
@@ -297,11 +297,11 @@ __attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_of
 		if ((flags & (TCP_SYN | TCP_ACK)) != TCP_ACK)
 			return 0;
 	}
-	length = proxy_length(&order->key);
+	length = proxy_length(&args->key);
 	if (likely(counts_header)) {
 		acknowledged -= length;
 	} else {
-		start = proxy_start(order->slot);
+		start = proxy_start(args->slot);
 		if (start && (__s32)(acknowledged - *start) > 0)
 			acknowledged = *start;
 	}

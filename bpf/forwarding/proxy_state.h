@@ -69,20 +69,20 @@ static __always_inline int proxy_fits_cookie(__u32 excess, __u32 payload, __u32 
 /* Decides about a client's segment, whose flow was found last. Returns enum proxy_action. Inlined, because its caller is low on stack. */
 static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknowledged, __u32 payload, __u32 segment_size)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_proxy_check *check;
 	__u32 proxy, set = 0, *start;
 	enum proxy_action action;
 
-	if (!order)
+	if (!args)
 		return PROXY_DROP;
-	start = proxy_start(order->slot);
-	check = proxy_check(order->slot);
+	start = proxy_start(args->slot);
+	check = proxy_check(args->slot);
 	if (!start || !check)
 		return PROXY_DROP;
-	proxy = order->found.direction;
+	proxy = args->found.direction;
 	if (flags & (TCP_SYN | TCP_RST)) {
-		if (order->found.state != GALE_FLOW_SYN_SENT) {
+		if (args->found.state != GALE_FLOW_SYN_SENT) {
 			if (flags & TCP_RST)
 				proxy_note_time(check);
 			set = GALE_PROXY_DOUBTED;
@@ -91,7 +91,7 @@ static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknow
 	} else if (proxy_is_open(proxy)) {
 		/* The node has sent its FIN, and may have forgotten the connection. Even an empty segment could begin another one. */
 		if (proxy & GALE_PROXY_ANSWERED &&
-		    proxy_fits_cookie(acknowledged - sequence - proxy_length(&order->key) - check->distance, payload, segment_size))
+		    proxy_fits_cookie(acknowledged - sequence - proxy_length(&args->key) - check->distance, payload, segment_size))
 			set = GALE_PROXY_NO_LATE_DATA;
 		action = payload && (proxy | set) & GALE_PROXY_NO_LATE_DATA ? PROXY_DROP : PROXY_SHIFT;
 	} else if (proxy & GALE_PROXY_TAKEN) {
@@ -113,19 +113,19 @@ static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknow
 
 /*
  * Follows a node's segment that is a reset, or has an acknowledgement. Its flow was found last. Returns whether the acknowledgement counts
- * the header. A global function, for the reason given at flow_reserve_order.
+ * the header. A global function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 acknowledged, __u32 proxy)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	__u32 set = 0, clear = 0, distance = sequence + 1 - acknowledged, *start;
 	struct gale_proxy_check *check;
 	int has_moved;
 
-	if (!order)
+	if (!args)
 		return 0;
-	start = proxy_start(order->slot);
-	check = proxy_check(order->slot);
+	start = proxy_start(args->slot);
+	check = proxy_check(args->slot);
 	if (!start || !check)
 		return 0;
 	if (flags & TCP_RST) {
@@ -149,7 +149,7 @@ __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 ac
 			check->distance = distance;
 		}
 	} else if (flags & TCP_ACK) {
-		if (proxy & GALE_PROXY_TAKEN || (__s32)(acknowledged - *start) >= (__s32)proxy_length(&order->key)) {
+		if (proxy & GALE_PROXY_TAKEN || (__s32)(acknowledged - *start) >= (__s32)proxy_length(&args->key)) {
 			set |= GALE_PROXY_SENT | GALE_PROXY_TAKEN;
 			clear |= GALE_PROXY_EARLY;
 		} else {
@@ -166,8 +166,8 @@ __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 ac
  */
 static __always_inline int proxy_hides_reset(__u32 proxy, __u8 flags)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
-	struct gale_proxy_check *check = order ? proxy_check(order->slot) : NULL;
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
+	struct gale_proxy_check *check = args ? proxy_check(args->slot) : NULL;
 
 	if (!check || (flags & (TCP_RST | TCP_ACK)) != TCP_RST || proxy & (GALE_PROXY_TAKEN | GALE_PROXY_DOUBTED) ||
 	    ms_since(check->since_ms, clock_ms()) >= PROXY_EARLY_MS)

@@ -67,16 +67,16 @@ static __always_inline int is_for_other_end(const struct packet *packet, const s
 static __noinline int public_removed(struct public_md *ctx, struct packet *packet)
 {
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_next_hop *hop;
 	struct gale_flow *flow;
 	int goes_on;
 
-	if (!packet || !order || is_malformed(packet, public_length(ctx, packet, data + (packet->l3_offset & HEADER_OFFSET_MASK), end)) ||
-	    flow_find(order, &packet->key) < 0)
+	if (!packet || !args || is_malformed(packet, public_length(ctx, packet, data + (packet->l3_offset & HEADER_OFFSET_MASK), end)) ||
+	    flow_find(args, &packet->key) < 0)
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
-	flow = &order->found;
-	if (is_opening(packet) || packet->key.protocol != IPPROTO_TCP || !flow_has_port(order)) {
+	flow = &args->found;
+	if (is_opening(packet) || packet->key.protocol != IPPROTO_TCP || !flow_has_port(args)) {
 		flow_change(FLOW_DELETE, 0, 0);
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	}
@@ -97,12 +97,12 @@ static __noinline int public_removed(struct public_md *ctx, struct packet *packe
 /* The same for a node's packet, whose flow was found. Returns the reason to refuse it, or 0 to let it go on. */
 static __noinline int private_removed(struct __sk_buff *skb, struct packet *packet)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_flow *flow;
 
-	if (!packet || !order)
+	if (!packet || !args)
 		return 0;
-	flow = &order->found;
+	flow = &args->found;
 	if (service_find(&flow->source, flow->source_port, packet->key.protocol))
 		return 0;
 	if (packet->key.protocol != IPPROTO_TCP) {

@@ -195,7 +195,7 @@ struct {
  * Arguments and results of the functions that read and write flows. These are global functions, so that the verifier checks them once
  * instead of on each path that leads to them, and kernels before 5.13 allow no pointers in their arguments. Only the programs use this map.
  */
-struct flow_order {
+struct flow_args {
 	struct gale_flow_key key;
 	struct gale_flow_key other_key;
 	struct gale_flow flow; /* to be inserted */
@@ -221,20 +221,20 @@ struct flow_order {
  * Each has its own, because a packet may arrive while user space runs gale_sweep, and a packet that sweeps itself still needs the flow that it
  * has found.
  */
-enum flow_order_place {
-	FLOW_ORDER_PACKET = 0,
-	FLOW_ORDER_SWEEP = 1,
-	FLOW_ORDER_UNATTENDED = 2,
-	FLOW_ORDER_END = 3,
-	FLOW_ORDERS = 4,
+enum flow_args_index {
+	FLOW_ARGS_PACKET = 0,
+	FLOW_ARGS_SWEEP = 1,
+	FLOW_ARGS_UNATTENDED = 2,
+	FLOW_ARGS_END = 3,
+	FLOW_ARGS_COUNT = 4,
 };
 
 struct {
 	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
-	__uint(max_entries, FLOW_ORDERS);
+	__uint(max_entries, FLOW_ARGS_COUNT);
 	__type(key, __u32);
-	__type(value, struct flow_order);
-} flow_orders SEC(".maps");
+	__type(value, struct flow_args);
+} flow_arguments SEC(".maps");
 
 struct {
 	__uint(type, BPF_MAP_TYPE_ARRAY);

@@ -83,11 +83,11 @@ static __always_inline int flow_accept(struct gale_flow *flow, __u32 now_ms)
 /* A node's packet for a half-open flow. 0 with flow updated, -1 if the packet does not belong to it, or a reason to refuse. */
 static __noinline int flow_answer(struct packet *packet, struct gale_flow *flow)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_node *node;
 	__u32 now_ms;
 
-	if (!packet || !flow || !order || !flow_has_port(order))
+	if (!packet || !flow || !args || !flow_has_port(args))
 		return -1;
 	node = node_lookup(flow->node_index);
 	if (!node || !node_accepts(node, flow->node_generation)) {
@@ -141,39 +141,39 @@ static __noinline int flow_update_state_reverse(struct packet *packet, struct ga
  * Whether a packet without a flow can belong to one that is not in the new table yet. Without source NAT, that is every segment to a client: the
  * kernel would send it there from the node's address.
  */
-static __always_inline int may_have_flow(struct packet *packet, const struct gale_config *settings, struct flow_order *order)
+static __always_inline int may_have_flow(struct packet *packet, const struct gale_config *settings, struct flow_args *args)
 {
 	if (is_control_port(packet->key.protocol, packet->key.destination_port))
 		return 0;
 	return (settings->flags & GALE_CONFIG_NO_SOURCE_NAT && packet->key.protocol == IPPROTO_TCP) ||
-	       is_nat_destination(order, &packet->key);
+	       is_nat_destination(args, &packet->key);
 }
 
 static __always_inline int private_l4(struct __sk_buff *skb, struct packet *packet)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
 	struct gale_flow own, *flow;
 	struct gale_node *node;
 	int reason = 0, refused, slot;
 	__u32 bytes;
 
-	if (!settings || !order || has_stopped(settings))
+	if (!settings || !args || has_stopped(settings))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	/* Without source NAT, this is the client's address and port, which can be any. */
 	if (likely(!(settings->flags & GALE_CONFIG_NO_SOURCE_NAT))) {
 		if (unlikely(is_control_port(packet->key.protocol, packet->key.destination_port)) &&
-		    !is_nat_destination(order, &packet->key))
+		    !is_nat_destination(args, &packet->key))
 			return private_exit(packet, GALE_PASS_CONTROL, TC_ACT_OK);
 		if (!is_source_address(settings, &packet->key.destination, packet->traits & PACKET_IPV6))
 			return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	}
 	if (unlikely(is_malformed(packet, skb->len - packet->l3_offset)))
-		return is_nat_destination(order, &packet->key) ? private_exit(packet, GALE_DROP_MALFORMED, TC_ACT_SHOT)
-							       : private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+		return is_nat_destination(args, &packet->key) ? private_exit(packet, GALE_DROP_MALFORMED, TC_ACT_SHOT)
+							      : private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 
-	slot = flow_find_reverse(order, &packet->key);
-	flow = &order->found;
+	slot = flow_find_reverse(args, &packet->key);
+	flow = &args->found;
 	if (unlikely(settings->flags & GALE_CONFIG_REMOVED) && slot >= 0) {
 		reason = private_removed(skb, packet);
 		if (reason)
@@ -195,7 +195,7 @@ static __always_inline int private_l4(struct __sk_buff *skb, struct packet *pack
 		return private_refuse(skb, packet, reason);
 	/* Pass it to the kernel: the host may have a socket there, or netfilter a translation. Otherwise the kernel refuses it. */
 	if (unlikely(reason < 0))
-		return settings->flags & GALE_CONFIG_MOVING && may_have_flow(packet, settings, order)
+		return settings->flags & GALE_CONFIG_MOVING && may_have_flow(packet, settings, args)
 			   ? private_exit(packet, GALE_DROP_NAT_UNKNOWN, TC_ACT_SHOT)
 			   : private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	if (unlikely(packet->traits & PACKET_FRAGMENT_FIRST) && fragment_remember(packet))

@@ -25,13 +25,13 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 	struct gale_config *settings = config_lookup();
 	struct icmp_header *icmp;
 	struct packet quoted;
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_flow *flow;
 	void *data, *end;
 	__u64 diff = 0;
 	int nobody;
 
-	if (!settings || !packet || !order)
+	if (!settings || !packet || !args)
 		return TC_ACT_OK;
 	if (has_stopped(settings))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
@@ -45,8 +45,8 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 	    packet->ip_length > skb->len - packet->l3_offset || parse_quote(data, end, packet, &quoted) ||
 	    !address_equal(&quoted.key.destination, &packet->key.destination))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
-	flow = &order->found;
-	if (find_quoted(order, &quoted, GALE_FLOW_REVERSE))
+	flow = &args->found;
+	if (find_quoted(args, &quoted, GALE_FLOW_REVERSE))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	if (packet->ttl <= 1)
 		return private_exit(packet, GALE_DROP_TTL, TC_ACT_SHOT);

@@ -22,10 +22,10 @@
  */
 static __noinline int flow_update_state(struct packet *packet, struct gale_flow *flow, struct gale_service *service, __u32 refused)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
 
-	if (!packet || !flow || !settings || !order)
+	if (!packet || !flow || !settings || !args)
 		return GALE_DROP_NO_FLOW;
 	/*
 	 * If only the client has reset the flow, its node must answer the SYN: only the node knows whether the connection is over. Not if
@@ -33,7 +33,7 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
 	 */
 	if (is_opening(packet) &&
 	    (refused || flow_is_over(flow) ||
-	     (flow->state == GALE_FLOW_CLOSED && (!flow_has_port(order) || ring_has_moved(packet, service, settings, flow->node_index))))) {
+	     (flow->state == GALE_FLOW_CLOSED && (!flow_has_port(args) || ring_has_moved(packet, service, settings, flow->node_index))))) {
 		/*
 		 * The node may still send packets, and keep the port in TIME_WAIT. Without source NAT, the new flow needs the same port.
 		 */
@@ -41,7 +41,7 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
 		return packet->key.protocol == IPPROTO_TCP || refused ? -1 : 0;
 	}
 	/* Another flow may use the source port by now. A late segment must not affect it. */
-	if (state_may_lose_port(flow->state) && !flow_has_port(order))
+	if (state_may_lose_port(flow->state) && !flow_has_port(args))
 		return GALE_DROP_NO_FLOW;
 	if (refused) {
 		if (packet->key.protocol == IPPROTO_TCP)
@@ -60,23 +60,23 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
  */
 static __noinline int flow_goes_one_way(struct packet *packet, struct gale_flow *flow)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_node *node;
 
-	if (!packet || !flow || !order || flow->state != GALE_FLOW_UDP_ONE_WAY || flow->fin_node || flow_is_stale(flow, clock_ms()))
+	if (!packet || !flow || !args || flow->state != GALE_FLOW_UDP_ONE_WAY || flow->fin_node || flow_is_stale(flow, clock_ms()))
 		return 0;
 	node = node_lookup(flow->node_index);
-	if (!node || !node_takes(node, flow->node_generation, flow->service_id, packet) || !flow_has_port(order))
+	if (!node || !node_takes(node, flow->node_generation, flow->service_id, packet) || !flow_has_port(args))
 		return 0;
 	if (flow->fin_client < BRIEF_DATAGRAMS)
 		flow_note_datagram(packet, flow, clock_ms());
 	return 1;
 }
 
-/* Whether a packet with the requested key belongs to a flow as a node's. A global function, for the reason given at flow_reserve_order. */
-__attribute__((noinline)) int is_response_order(void)
+/* Whether a packet with the requested key belongs to a flow as a node's. A global function, for the reason given at flow_reserve_global. */
+__attribute__((noinline)) int is_response_global(void)
 {
-	return is_nat_destination_order() && flow_find_reverse_order(FLOW_ORDER_PACKET) >= 0;
+	return is_nat_destination_global() && flow_find_reverse_global(FLOW_ARGS_PACKET) >= 0;
 }
 
 /*
@@ -85,12 +85,12 @@ __attribute__((noinline)) int is_response_order(void)
  */
 static __always_inline int is_response(const struct packet *packet)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 
-	if (!order || is_syn(packet))
+	if (!args || is_syn(packet))
 		return 0;
-	order->key = packet->key;
-	return is_response_order();
+	args->key = packet->key;
+	return is_response_global();
 }
 
 /*
@@ -99,12 +99,12 @@ static __always_inline int is_response(const struct packet *packet)
  */
 static __noinline int flow_has_ended(const struct packet *packet, __u32 length)
 {
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 
-	if (!packet || !order || packet->key.protocol != IPPROTO_TCP || (packet->tcp_flags & (TCP_SYN | TCP_ACK)) != TCP_ACK ||
-	    is_malformed(packet, length) || flow_find(order, &packet->key) < 0 || order->found.node_generation != GALE_GENERATION_ENDED)
+	if (!packet || !args || packet->key.protocol != IPPROTO_TCP || (packet->tcp_flags & (TCP_SYN | TCP_ACK)) != TCP_ACK ||
+	    is_malformed(packet, length) || flow_find(args, &packet->key) < 0 || args->found.node_generation != GALE_GENERATION_ENDED)
 		return 0;
-	flow_mark_ended(FLOW_ORDER_PACKET, GALE_END_HEARD, 0);
+	flow_mark_ended(FLOW_ARGS_PACKET, GALE_END_HEARD, 0);
 	return 1;
 }
 
@@ -145,17 +145,17 @@ static __noinline int public_l4_proxy(struct public_md *ctx, struct packet *pack
 	return public_send_framed(ctx, packet, hop) ? PUBLIC_DROP : bpf_redirect(hop->ifindex, 0);
 }
 
-/* Finds or opens the flow of a client's packet for a service with NAT. 0 with the flow in flow_orders, or -1 with the packet's verdict. */
+/* Finds or opens the flow of a client's packet for a service with NAT. 0 with the flow in flow_arguments, or -1 with the packet's verdict. */
 static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *packet, struct gale_service *service,
-					  struct flow_order *order, int *verdict)
+					  struct flow_args *args, int *verdict)
 {
-	struct gale_flow *flow = &order->found;
+	struct gale_flow *flow = &args->found;
 	int slot, confirmed, refused, reason = 0;
 	struct gale_node *node;
 
 	if (unlikely(is_syn(packet)))
 		choose_ahead(packet, service);
-	slot = flow_find(order, &packet->key);
+	slot = flow_find(args, &packet->key);
 	if (unlikely(slot < 0) && (is_response(packet) || is_for_host(ctx, packet, service))) {
 		*verdict = public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 		return -1;
@@ -194,7 +194,7 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
  * Responses of nodes to the ports of source NAT may come here too, and have no such flow. Most datagrams have none either.
  */
 static __always_inline int has_open_flow(struct public_md *ctx, struct packet *packet, const struct gale_config *settings,
-					 struct flow_order *order, void *l3, void *l4, void *end)
+					 struct flow_args *args, void *l3, void *l4, void *end)
 {
 	struct gale_flow *flow;
 	struct gale_node *node;
@@ -206,8 +206,8 @@ static __always_inline int has_open_flow(struct public_md *ctx, struct packet *p
 	    packet->traits & (PACKET_BLOCKED | PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER | PACKET_OPTIONS) ||
 	    public_is_for_tc(packet, l4, end, settings->public_mtu) || is_malformed(packet, public_length(ctx, packet, l3, end)))
 		return 0;
-	slot = flow_find(order, &packet->key);
-	flow = &order->found;
+	slot = flow_find(args, &packet->key);
+	flow = &args->found;
 	if (slot < 0 || flow->state != GALE_FLOW_ESTABLISHED)
 		return 0;
 	node = node_lookup(flow->node_index);
@@ -218,10 +218,10 @@ static __always_inline int has_open_flow(struct public_md *ctx, struct packet *p
 	return 1;
 }
 
-/* Forwards a client's packet by the flow in flow_orders. l3 and l4 point to its headers. */
-static __always_inline int public_l4(struct public_md *ctx, struct packet *packet, struct flow_order *order, void *l3, void *l4)
+/* Forwards a client's packet by the flow in flow_arguments. l3 and l4 point to its headers. */
+static __always_inline int public_l4(struct public_md *ctx, struct packet *packet, struct flow_args *args, void *l3, void *l4)
 {
-	struct gale_flow *flow = &order->found;
+	struct gale_flow *flow = &args->found;
 	__u32 node_index = flow->node_index;
 	struct gale_next_hop *hop = next_hop_lookup(node_index);
 
@@ -268,7 +268,7 @@ static __always_inline int public_packet(struct public_md *ctx)
 	void *data, *end, *cursor, *l3;
 	struct gale_service *service;
 	struct gale_config *settings;
-	struct flow_order *order;
+	struct flow_args *args;
 	struct packet packet;
 	int protocol, reason, verdict;
 	__u32 zero = 0;
@@ -312,10 +312,10 @@ static __always_inline int public_packet(struct public_md *ctx)
 
 	if (unlikely(is_control_port(protocol, packet.key.destination_port)) && !service_has_control_port(&packet.key))
 		return public_exit(&packet, GALE_PASS_CONTROL, PUBLIC_PASS);
-	order = flow_order(FLOW_ORDER_PACKET);
-	if (unlikely(!order))
+	args = flow_args(FLOW_ARGS_PACKET);
+	if (unlikely(!args))
 		return public_exit(&packet, GALE_DROP_NO_FLOW, PUBLIC_DROP);
-	if (!has_open_flow(ctx, &packet, settings, order, l3, cursor, end)) {
+	if (!has_open_flow(ctx, &packet, settings, args, l3, cursor, end)) {
 		service = service_lookup(&packet.key);
 		if (!service)
 			return unlikely(settings->flags & GALE_CONFIG_REMOVED) ? public_removed(ctx, &packet)
@@ -347,10 +347,10 @@ static __always_inline int public_packet(struct public_md *ctx)
 		if (service->forwarding != GALE_FORWARD_L4)
 			return public_stateless(ctx, &packet, &packet, service,
 						service->forwarding == GALE_FORWARD_L3 ? GALE_FORWARDED_L3 : GALE_FORWARDED_L2);
-		if (public_l4_flow(ctx, &packet, service, order, &verdict))
+		if (public_l4_flow(ctx, &packet, service, args, &verdict))
 			return verdict;
 	}
-	return public_l4(ctx, &packet, order, l3, cursor);
+	return public_l4(ctx, &packet, args, l3, cursor);
 }
 
 #endif

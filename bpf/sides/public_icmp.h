@@ -75,31 +75,31 @@ static __noinline int public_echo(struct public_md *ctx, struct packet *packet)
 }
 
 /* Finds the flow for the quote's key, unless it has lost its port or its node was removed. 0, or -1. */
-static __always_inline int find_quoted(struct flow_order *order, const struct packet *quoted, __u8 direction)
+static __always_inline int find_quoted(struct flow_args *args, const struct packet *quoted, __u8 direction)
 {
 	struct gale_node *node;
 
-	if ((direction == GALE_FLOW_FORWARD ? flow_find(order, &quoted->key) : flow_find_reverse(order, &quoted->key)) < 0)
+	if ((direction == GALE_FLOW_FORWARD ? flow_find(args, &quoted->key) : flow_find_reverse(args, &quoted->key)) < 0)
 		return -1;
-	if (!flow_has_port(order))
+	if (!flow_has_port(args))
 		return -1;
-	node = node_lookup(order->found.node_index);
-	return node && node_accepts(node, order->found.node_generation) ? 0 : -1;
+	node = node_lookup(args->found.node_index);
+	return node && node_accepts(node, args->found.node_generation) ? 0 : -1;
 }
 
 /* Forwards an error about a translated flow to its node. */
 static __noinline int public_icmp_l4(struct public_md *ctx, struct packet *packet, struct packet *quoted)
 {
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
-	struct flow_order *order = flow_order(FLOW_ORDER_PACKET);
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_next_hop *hop;
 	struct gale_flow *flow;
 	__u64 diff = 0;
 
-	if (!packet || !quoted || !order)
+	if (!packet || !quoted || !args)
 		return PUBLIC_DROP;
-	flow = &order->found;
-	if (find_quoted(order, quoted, GALE_FLOW_FORWARD))
+	flow = &args->found;
+	if (find_quoted(args, quoted, GALE_FLOW_FORWARD))
 		return public_exit(packet, GALE_DROP_NO_FLOW, PUBLIC_DROP);
 	hop = next_hop_lookup(flow->node_index);
 	if (!hop)
