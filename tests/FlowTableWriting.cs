@@ -10,7 +10,7 @@ namespace GaleLb.DataPlane.Flows;
 /// </summary>
 internal static class FlowTableWriting
 {
-    private const int PortPlaces = 6;
+    private const int PortCandidates = 6;
     private const int PortShift = 8;
     private const int PortTagShift = 32;
     private const int PortMarkShift = 48;
@@ -31,9 +31,9 @@ internal static class FlowTableWriting
     /// <summary>Finds the flow of a node's packet, also as the client's packets see it.</summary>
     public static bool TryLookUpReverse(this FlowTable table, in GaleFlowKey key, out GaleFlowKey client, out GaleFlow flow)
     {
-        foreach ((uint place, ulong tag) in table.PlacesOf(key))
+        foreach ((uint index, ulong tag) in table.CandidatesOf(key))
         {
-            ulong word = Volatile.Read(ref table.Port(place));
+            ulong word = Volatile.Read(ref table.Port(index));
             if (word >> PortMarkShift != 0 && TagOf(word) == tag
                 && table.TryCopy((int)((uint)word >> SlotBits), (int)(word & SlotMask), out client, out flow)
                 && flow.OtherDirection(client.Protocol) == key)
@@ -52,12 +52,12 @@ internal static class FlowTableWriting
     public static void Put(this FlowTable table, in GaleFlowKey key, in GaleFlow flow)
     {
         table.Remove(key);
-        (int number, ushort tag) = FlowTable.Place(key, table.Sets, table.Seed);
+        (int number, ushort tag) = FlowTable.Position(key, table.Sets, table.Seed);
         ref GaleFlowSet set = ref table.At(number);
         int index = ((ReadOnlySpan<ushort>)set.Tag)[..GaleLimit.FlowSlots].IndexOf((ushort)0);
         if (index < 0) throw new InvalidOperationException($"bucket {number} is full");
         ref GaleFlowSlot slot = ref set.Slot[index];
-        slot.PortPlace = table.TakePort(flow, key.Protocol, (uint)((number << SlotBits) | index));
+        slot.PortIndex = table.TakePort(flow, key.Protocol, (uint)((number << SlotBits) | index));
         Write(ref slot, key, flow);
         table.SetHigh(number, index, FlowTable.End.Client, key.Source);
         table.SetHigh(number, index, FlowTable.End.Service, key.Destination);
@@ -71,7 +71,7 @@ internal static class FlowTableWriting
     /// <summary>Removes a flow. No program may write at the same time. Returns false if there is none.</summary>
     public static bool Remove(this FlowTable table, in GaleFlowKey key)
     {
-        int number = FlowTable.Place(key, table.Sets, table.Seed).Set;
+        int number = FlowTable.Position(key, table.Sets, table.Seed).Set;
         ref GaleFlowSet set = ref table.At(number);
         for (int index = 0; index < GaleLimit.FlowSlots; index++)
         {
@@ -82,7 +82,7 @@ internal static class FlowTableWriting
             }
 
             ref GaleFlowSlot slot = ref set.Slot[index];
-            if ((uint)table.Port(slot.PortPlace) == (uint)((number << SlotBits) | index)) table.Port(slot.PortPlace) = 0;
+            if ((uint)table.Port(slot.PortIndex) == (uint)((number << SlotBits) | index)) table.Port(slot.PortIndex) = 0;
             set.Tag[index] = 0;
             slot.Protocol = 0;
             slot.Version += 2;
@@ -97,10 +97,10 @@ internal static class FlowTableWriting
     /// </summary>
     public static bool RemovePort(this FlowTable table, in GaleFlowKey key)
     {
-        foreach ((uint place, ulong tag) in table.PlacesOf(key))
+        foreach ((uint index, ulong tag) in table.CandidatesOf(key))
         {
-            if (table.Port(place) == 0 || TagOf(table.Port(place)) != tag) continue;
-            table.Port(place) = 0;
+            if (table.Port(index) == 0 || TagOf(table.Port(index)) != tag) continue;
+            table.Port(index) = 0;
             return true;
         }
 
@@ -137,15 +137,15 @@ internal static class FlowTableWriting
     private static ulong TagOf(ulong word) => (word >> PortTagShift) & 0xffff;
 
     /// <summary>Where a node's packet may find the slot of its flow, and the tag there.</summary>
-    private static (uint Place, ulong Tag)[] PlacesOf(this FlowTable table, in GaleFlowKey key)
+    private static (uint Index, ulong Tag)[] CandidatesOf(this FlowTable table, in GaleFlowKey key)
     {
         ulong hash = FlowTable.Hash(
             key, table.Seed, ((ulong)key.Protocol << 32) | BinaryPrimitives.ReadUInt16LittleEndian(FlowTable.Bytes(key)[32..]));
         uint port = key.DestinationPort.Host, mask = (uint)table.PortMemory.Count - 1;
         ulong tag = ((hash >> 44) ^ (port * 0x9e37)) & 0xffff;
-        (uint, ulong)[] places = new (uint, ulong)[PortPlaces];
-        for (int number = 0; number < PortPlaces; number++) places[number] = ((uint)((hash >> (number * PortShift)) + port) & mask, tag);
-        return places;
+        (uint, ulong)[] candidates = new (uint, ulong)[PortCandidates];
+        for (int number = 0; number < PortCandidates; number++) candidates[number] = ((uint)((hash >> (number * PortShift)) + port) & mask, tag);
+        return candidates;
     }
 
     private static uint TakePort(this FlowTable table, in GaleFlow flow, byte protocol, uint slot)
@@ -155,11 +155,11 @@ internal static class FlowTableWriting
             : flow.State == GaleFlowState.TimeWait
             ? GalePortMark.Ended
             : GalePortMark.Held;
-        foreach ((uint place, ulong tag) in table.PlacesOf(flow.OtherDirection(protocol)))
+        foreach ((uint index, ulong tag) in table.CandidatesOf(flow.OtherDirection(protocol)))
         {
-            if (table.Port(place) != 0) continue;
-            table.Port(place) = slot | (tag << PortTagShift) | ((ulong)mark << PortMarkShift);
-            return place;
+            if (table.Port(index) != 0) continue;
+            table.Port(index) = slot | (tag << PortTagShift) | ((ulong)mark << PortMarkShift);
+            return index;
         }
 
         throw new InvalidOperationException($"port {flow.SourcePort} is taken");
@@ -168,6 +168,6 @@ internal static class FlowTableWriting
     private static void SetHigh(this FlowTable table, int set, int slot, FlowTable.End end, in GaleAddress address) =>
         MemoryMarshal.AsBytes(new ReadOnlySpan<GaleAddress>(in address))[..FlowTable.HighBytes].CopyTo(table.High(set, slot, end));
 
-    private static ref ulong Port(this FlowTable table, uint place) =>
-        ref Unsafe.As<byte, ulong>(ref MemoryMarshal.GetReference(table.PortMemory.Element((int)place)));
+    private static ref ulong Port(this FlowTable table, uint index) =>
+        ref Unsafe.As<byte, ulong>(ref MemoryMarshal.GetReference(table.PortMemory.Element((int)index)));
 }

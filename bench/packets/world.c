@@ -233,11 +233,11 @@ static void end_half_open(const struct world *world, int established)
 			if (established) {
 				slot->state = slot->protocol == IPPROTO_TCP ? GALE_FLOW_ESTABLISHED : GALE_FLOW_UDP;
 				set->rank[index] = 0;
-				world->ports[slot->port_place] |= (uint64_t)GALE_PORT_HELD << 48;
+				world->ports[slot->port_index] |= (uint64_t)GALE_PORT_HELD << 48;
 			} else {
 				set->tag[index] = 0;
 				slot->protocol = 0;
-				world->ports[slot->port_place] = 0;
+				world->ports[slot->port_index] = 0;
 			}
 		}
 	}

@@ -62,11 +62,11 @@ def trailer_cases(f):
 
 def malformed_cases(f):
     talk = Conversation(f)
-    place = ETHERNET + (20 if f is V4 else 40) + 12
+    offset = ETHERNET + (20 if f is V4 else 40) + 12
     for forwarding in (0, L3, L2):
         case = Case("lengths: tcp header longer than its packet drops, forwarding %d" % forwarding, world(f, forwarding=forwarding))
         syn = bytearray(talk.from_client(flags="S", seq=ISN_CLIENT) + TRAILER)
-        syn[place] = 0x80
+        syn[offset] = 0x80
         case.step(PUBLIC, bytes(syn), "drop", None, {"DROP_MALFORMED": 1}, half_open=[])
         yield case
 

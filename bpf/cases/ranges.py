@@ -13,8 +13,8 @@ FIRST, LAST = 10001, 10999
 
 def ranged(f, protocol=TCP_NUMBER, shift=0, forwarding=0, flags=CONFIG_RANGES, extra=()):
     """A range of ports of the VIP besides the service on port 80."""
-    places = service_range(f.vip, FIRST, LAST, protocol, shift=shift, forwarding=forwarding)
-    return world(f, protocol, extra=[*places, *extra], flags=flags)
+    entries = service_range(f.vip, FIRST, LAST, protocol, shift=shift, forwarding=forwarding)
+    return world(f, protocol, extra=[*entries, *extra], flags=flags)
 
 
 def cases_of(f):

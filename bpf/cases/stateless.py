@@ -201,8 +201,8 @@ def public_mtu_cases(f):
     case = opened(Case("l4 node's packet too big whose checksum looks half done: answered as any other",
                        world(f, public_mtu=1400)), talk)
     half = bytearray(answer(1401))
-    place = 14 + head - 20 + 16
-    half[place:place + 2] = struct.pack(">H", pseudo_sum(f, f.nodes[0], f.source, TCP_NUMBER, 1401 - head + 20))
+    offset = 14 + head - 20 + 16
+    half[offset:offset + 2] = struct.pack(">H", pseudo_sum(f, f.nodes[0], f.source, TCP_NUMBER, 1401 - head + 20))
     case.step(PRIVATE, bytes(half), "redirect", told(bytes(half)), {"ANSWERED_TOO_BIG": 1})
     yield case
 

@@ -28,7 +28,7 @@ STATES = ["NONE", "SYN_SENT", "SYN_RECEIVED", "ESTABLISHED", "FIN", "TIME_WAIT",
 
 
 class Family:
-    """The same places in IPv4 and in IPv6, so that every case can be told once."""
+    """The same hosts in IPv4 and in IPv6, so that every case is written once."""
 
     def __init__(self, name, client, other_client, vip, stranger, source, nodes, l3):
         self.name, self.client, self.other_client, self.vip, self.stranger = name, client, other_client, vip, stranger
@@ -155,10 +155,10 @@ def idle_timeout(service_id, milliseconds):
     return entry("idle_timeouts", struct.pack("<I", service_id), struct.pack("<I", milliseconds))
 
 
-def block(prefix, place=1):
+def block(prefix, index=1):
     network = ipaddress.ip_network(prefix)
     length = network.prefixlen + (96 if network.version == 4 else 0)
-    return entry("blocks", struct.pack("<I", length) + address(str(network.network_address)), struct.pack("<I", place))
+    return entry("blocks", struct.pack("<I", length) + address(str(network.network_address)), struct.pack("<I", index))
 
 
 def ring(number, *indexes):

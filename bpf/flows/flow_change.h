@@ -11,10 +11,10 @@ static __always_inline enum gale_port_mark port_mark(__u8 state)
 }
 
 /* Replaces a word of flow_ports, unless it has changed. Before 5.12, BPF has no instruction for that. */
-static __always_inline int port_replace(__u32 place, __u64 expected, __u64 next)
+static __always_inline int port_replace(__u32 port_index, __u64 expected, __u64 next)
 {
-	struct flow_lock *lock = flow_lock(place >> 3);
-	__u64 *word = bpf_map_lookup_elem(&flow_ports, &place);
+	struct flow_lock *lock = flow_lock(port_index >> 3);
+	__u64 *word = bpf_map_lookup_elem(&flow_ports, &port_index);
 	int changed;
 
 	if (!lock || !word)
@@ -28,7 +28,7 @@ static __always_inline int port_replace(__u32 place, __u64 expected, __u64 next)
 }
 
 /* Whether a new flow may take the port of a flow that is not half-open. */
-static __always_inline int port_is_over(const struct gale_config *settings, __u64 word, __u32 place, __u32 now_ms, __u32 claim)
+static __always_inline int port_is_over(const struct gale_config *settings, __u64 word, __u32 port_index, __u32 now_ms, __u32 claim)
 {
 	__u32 slot_number = word, number = slot_number >> SLOT_BITS;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
@@ -37,7 +37,7 @@ static __always_inline int port_is_over(const struct gale_config *settings, __u6
 	if (!set)
 		return 0;
 	slot = slot_at(set, slot_number);
-	if (!slot->protocol || slot->port_place != place)
+	if (!slot->protocol || slot->port_index != port_index)
 		return 1; /* another flow has that slot */
 	if (slot_is_deserted(slot, now_ms, settings->timeout_ms[GALE_FLOW_FIN]))
 		return 1;
@@ -52,7 +52,7 @@ enum { HARM_CLAIM_SHIFT = 16 };
  * How harmful it is to take a port with GALE_PORT_HALF_OPEN. 0 if no UDP flow may still get an answer there. Otherwise the enum flow_claim
  * that it needs, above the time for which it would still be kept.
  */
-static __always_inline __u32 port_harm(const struct flow_args *args, __u64 word, __u32 place)
+static __always_inline __u32 port_harm(const struct flow_args *args, __u64 word, __u32 port_index)
 {
 	__u32 slot_number = word, number = slot_number >> SLOT_BITS, claim = CLAIM_WAITING, age, seen_ms;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
@@ -62,7 +62,7 @@ static __always_inline __u32 port_harm(const struct flow_args *args, __u64 word,
 		return 0;
 	slot = slot_at(set, slot_number);
 	seen_ms = slot->last_seen_ms;
-	if (slot->protocol && slot->port_place == place) {
+	if (slot->protocol && slot->port_index == port_index) {
 		if (slot->protocol != IPPROTO_UDP)
 			return 0;
 		if (slot->fin_node > slot->fin_client)
@@ -82,7 +82,7 @@ enum { RESERVED_PORTS = 3 }; /* a mask: every fourth port */
  * Whether a handshake keeps the port with GALE_PORT_HALF_OPEN from the SYN in args: if it is young, and at some ports from all first SYNs.
  * So a flood leaves old handshakes there, whose ports repeated SYNs can take.
  */
-static __always_inline int port_is_spared(const struct flow_args *args, __u64 word, __u32 place)
+static __always_inline int port_is_spared(const struct flow_args *args, __u64 word, __u32 port_index)
 {
 	__u32 slot_number = word, number = slot_number >> SLOT_BITS;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
@@ -91,14 +91,14 @@ static __always_inline int port_is_spared(const struct flow_args *args, __u64 wo
 	if (!set)
 		return 0;
 	slot = slot_at(set, slot_number);
-	if (!slot->protocol || slot->port_place != place || !slot_is_handshake(slot) || slot_number == args->slot)
+	if (!slot->protocol || slot->port_index != port_index || !slot_is_handshake(slot) || slot_number == args->slot)
 		return 0;
 	return slot_is_young(slot, args->flow.last_seen_ms) ||
 	       (args->syn == SYN_FIRST && (bpf_ntohs(slot->source_port) & RESERVED_PORTS) == RESERVED_PORTS);
 }
 
 /*
- * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's place in args,
+ * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's index in args,
  * or -EEXIST. If it was that of another connection, fin_node of the new flow says so. If it is or was that of a recent UDP flow, port_harm
  * in args does.
  */
@@ -107,47 +107,47 @@ __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
 	__u64 *word, found, expected = 0, spare = 0;
-	__u32 place, free = 0, mark, harm, spare_place = 0;
-	struct port_places places;
+	__u32 port_index, free = 0, mark, harm, spare_index = 0;
+	struct port_candidates candidates;
 	int has_free = 0;
 
 	if (!settings || !args)
 		return -EINVAL;
 	args->port_harm = 0;
-	port_places(settings, &args->other_key, &places);
+	port_candidates(settings, &args->other_key, &candidates);
 #pragma clang loop unroll(disable)
-	for (int n = 0; n < PORT_PLACES; n++) {
-		place = port_place(&places, n);
-		word = bpf_map_lookup_elem(&flow_ports, &place);
+	for (int n = 0; n < PORT_CANDIDATES; n++) {
+		port_index = port_candidate(&candidates, n);
+		word = bpf_map_lookup_elem(&flow_ports, &port_index);
 		if (!word)
 			return -EINVAL;
 		found = *(volatile __u64 *)word;
 		mark = found >> PORT_MARK_SHIFT;
-		if (port_has_tag(found, places.tag)) {
+		if (port_has_tag(found, candidates.tag)) {
 			if (claim == CLAIM_FREE)
 				return -EEXIST;
-			if (mark != GALE_PORT_HALF_OPEN && !port_is_over(settings, found, place, args->flow.last_seen_ms, claim))
+			if (mark != GALE_PORT_HALF_OPEN && !port_is_over(settings, found, port_index, args->flow.last_seen_ms, claim))
 				return -EEXIST;
 			has_free = 1;
-			free = place;
+			free = port_index;
 			expected = found;
 			break;
 		}
 		if (!found && !has_free) {
 			has_free = 1;
-			free = place;
+			free = port_index;
 		}
-		/* If the flow that ended was evicted, nothing else frees its place. */
+		/* If the flow that ended was evicted, nothing else frees its word. */
 		if (mark == GALE_PORT_HALF_OPEN || (mark == GALE_PORT_ENDED && !has_free && !spare && claim != CLAIM_FREE &&
-						    port_is_over(settings, found, place, args->flow.last_seen_ms, CLAIM_TAKEN))) {
+						    port_is_over(settings, found, port_index, args->flow.last_seen_ms, CLAIM_TAKEN))) {
 			spare = found;
-			spare_place = place;
+			spare_index = port_index;
 		}
 	}
 	if (!has_free) {
 		if (claim == CLAIM_FREE || !spare)
 			return -EEXIST;
-		free = spare_place;
+		free = spare_index;
 		expected = spare;
 	}
 	if (args->syn && claim == CLAIM_TAKEN && expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN &&
@@ -163,31 +163,31 @@ __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 		if (has_free && args->port_harm >> HARM_CLAIM_SHIFT > claim)
 			return -EEXIST;
 	}
-	/* All places are those of other ports. Another port would be no better, so this one takes the place that does the least harm. */
+	/* All candidates hold other ports. Another port would be no better, so this one takes the word that does the least harm. */
 #pragma clang loop unroll(disable)
-	for (int n = 0; n < PORT_PLACES && !has_free && args->port_harm; n++) {
-		place = port_place(&places, n);
-		word = bpf_map_lookup_elem(&flow_ports, &place);
+	for (int n = 0; n < PORT_CANDIDATES && !has_free && args->port_harm; n++) {
+		port_index = port_candidate(&candidates, n);
+		word = bpf_map_lookup_elem(&flow_ports, &port_index);
 		found = word ? *(volatile __u64 *)word : 0;
 		if (found >> PORT_MARK_SHIFT != GALE_PORT_HALF_OPEN)
 			continue;
-		harm = port_harm(args, found, place);
+		harm = port_harm(args, found, port_index);
 		if (harm < args->port_harm) {
 			args->port_harm = harm;
-			free = place;
+			free = port_index;
 			expected = found;
 		}
 	}
-	args->port_place = free;
-	return port_replace(free, expected, args->slot | places.tag | (__u64)port_mark(args->flow.state) << PORT_MARK_SHIFT);
+	args->port_index = free;
+	return port_replace(free, expected, args->slot | candidates.tag | (__u64)port_mark(args->flow.state) << PORT_MARK_SHIFT);
 }
 
 /* Sets the mark of the port of the flow that was found last, or frees it. -EEXIST if another flow has the port. */
 static __always_inline int port_set(const struct flow_args *args, enum gale_port_mark mark)
 {
-	__u32 place = args->port_place, slot = args->slot;
-	struct flow_lock *lock = flow_lock(place >> 3);
-	__u64 *word = bpf_map_lookup_elem(&flow_ports, &place), found;
+	__u32 port_index = args->port_index, slot = args->slot;
+	struct flow_lock *lock = flow_lock(port_index >> 3);
+	__u64 *word = bpf_map_lookup_elem(&flow_ports, &port_index), found;
 	int error = 0;
 
 	if (!lock || !word)

@@ -73,7 +73,7 @@ static __always_inline int flow_end_requested(const struct gale_end_request *req
 	slot = slot_at(set, request->slot);
 	args->slot = request->slot;
 	args->version = request->version;
-	args->port_place = slot->port_place;
+	args->port_index = slot->port_index;
 	if (request->deletes || slot->protocol != IPPROTO_TCP || state_is_half_open(slot->state))
 		return flow_change_from(FLOW_ARGS_END, FLOW_DELETE, 0, 0) ? GALE_END_GONE : GALE_END_DELETED;
 	return flow_end(FLOW_ARGS_END, slot->node_generation, GALE_END_ASKED, GALE_END_ASKED) ? GALE_END_GONE : GALE_END_CLOSED;

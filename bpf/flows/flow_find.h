@@ -11,28 +11,28 @@ __attribute__((noinline)) int flow_find_global(__u32 args_index)
 	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
 	struct gale_flow_set *set;
-	struct flow_place place;
+	struct flow_position position;
 	__u32 index;
 	__u64 equal;
 
 	if (!settings || !args)
 		return -1;
-	flow_place(settings, &args->key, &place);
-	set = bpf_map_lookup_elem(&flow_table, &place.set);
+	flow_position(settings, &args->key, &position);
+	set = bpf_map_lookup_elem(&flow_table, &position.set);
 	if (!set)
 		return -1;
 	/* Most flows are in the slot that their hash prefers. Then this reads one cache line. */
-	index = place.preferred;
-	if (likely(slot_read(slot_at(set, index), place.set << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
-		return place.set << SLOT_BITS | index;
+	index = position.preferred;
+	if (likely(slot_read(slot_at(set, index), position.set << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
+		return position.set << SLOT_BITS | index;
 	/* Most others are in the slot beside it, which the processor reads from memory at the same time as the tags. */
 	(void)*(const volatile __u8 *)&slot_at(set, index ^ 1)->protocol;
-	equal = tags_equal(set, place.pattern);
+	equal = tags_equal(set, position.pattern);
 #pragma clang loop unroll(disable)
 	for (int n = 0; n < CANDIDATES_MAX && equal; n++) {
 		index = tags_lowest(equal);
-		if (likely(slot_read(slot_at(set, index), place.set << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
-			return place.set << SLOT_BITS | index;
+		if (likely(slot_read(slot_at(set, index), position.set << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
+			return position.set << SLOT_BITS | index;
 		equal &= equal - 1;
 	}
 	return -1;
@@ -45,10 +45,10 @@ static __always_inline int flow_find(struct flow_args *args, const struct gale_f
 	return flow_find_global(FLOW_ARGS_PACKET);
 }
 
-/* The places of a source port in flow_ports. Flows that choose their port need one; others may find the first ones taken. */
-enum { PORT_PLACES = 6, PORT_SHIFT = 8, PORT_TAG_SHIFT = 32, PORT_MARK_SHIFT = 48 };
+/* The words of flow_ports that may hold a source port. Flows that choose their port need one; others may find the first ones taken. */
+enum { PORT_CANDIDATES = 6, PORT_SHIFT = 8, PORT_TAG_SHIFT = 32, PORT_MARK_SHIFT = 48 };
 
-struct port_places {
+struct port_candidates {
 	__u64 hash; /* of all but the port */
 	__u32 port;
 	__u32 mask;
@@ -56,18 +56,19 @@ struct port_places {
 };
 
 /* key: that of a node's packet. Its destination port is the source port. */
-static __always_inline void port_places(const struct gale_config *settings, const struct gale_flow_key *key, struct port_places *places)
+static __always_inline void port_candidates(const struct gale_config *settings, const struct gale_flow_key *key,
+					    struct port_candidates *candidates)
 {
-	places->hash = flow_hash(key, settings->flow_seed, (__u64)key->protocol << 32 | key->source_port);
-	places->port = bpf_ntohs(key->destination_port);
-	places->mask = (1u << (settings->flow_port_bits & 31)) - 1;
-	/* Multiplied, because two ports in the same place would otherwise often have the same tag. */
-	places->tag = ((places->hash >> 44 ^ places->port * 0x9e37) & 0xffff) << PORT_TAG_SHIFT;
+	candidates->hash = flow_hash(key, settings->flow_seed, (__u64)key->protocol << 32 | key->source_port);
+	candidates->port = bpf_ntohs(key->destination_port);
+	candidates->mask = (1u << (settings->flow_port_bits & 31)) - 1;
+	/* Multiplied, because two ports in the same word would otherwise often have the same tag. */
+	candidates->tag = ((candidates->hash >> 44 ^ candidates->port * 0x9e37) & 0xffff) << PORT_TAG_SHIFT;
 }
 
-static __always_inline __u32 port_place(const struct port_places *places, __u32 number)
+static __always_inline __u32 port_candidate(const struct port_candidates *candidates, __u32 number)
 {
-	return (places->hash >> (number * PORT_SHIFT)) + places->port & places->mask;
+	return (candidates->hash >> (number * PORT_SHIFT)) + candidates->port & candidates->mask;
 }
 
 static __always_inline int port_has_tag(__u64 word, __u64 tag)
@@ -80,27 +81,27 @@ __attribute__((noinline)) int flow_find_reverse_global(__u32 args_index)
 {
 	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
-	struct port_places places;
+	struct port_candidates candidates;
 	struct gale_flow_set *set;
-	__u32 place, number;
+	__u32 index, number;
 	__u64 *word;
 
 	if (!settings || !args)
 		return -1;
-	port_places(settings, &args->key, &places);
+	port_candidates(settings, &args->key, &candidates);
 #pragma clang loop unroll(disable)
-	for (int n = 0; n < PORT_PLACES; n++) {
-		place = port_place(&places, n);
-		word = bpf_map_lookup_elem(&flow_ports, &place);
+	for (int n = 0; n < PORT_CANDIDATES; n++) {
+		index = port_candidate(&candidates, n);
+		word = bpf_map_lookup_elem(&flow_ports, &index);
 		if (!word)
 			return -1;
-		if (!port_has_tag(*word, places.tag))
+		if (!port_has_tag(*word, candidates.tag))
 			continue;
-		place = *word;
-		number = place >> SLOT_BITS;
+		index = *word;
+		number = index >> SLOT_BITS;
 		set = bpf_map_lookup_elem(&flow_table, &number);
-		if (set && slot_read(slot_at(set, place), place, args, GALE_FLOW_REVERSE))
-			return place;
+		if (set && slot_read(slot_at(set, index), index, args, GALE_FLOW_REVERSE))
+			return index;
 	}
 	return -1;
 }
@@ -114,8 +115,8 @@ static __always_inline int flow_find_reverse(struct flow_args *args, const struc
 /* Whether the flow that was found last still has its source port. Confirmed flows always do. */
 static __always_inline int flow_has_port(const struct flow_args *args)
 {
-	__u32 place = args->port_place;
-	__u64 *word = bpf_map_lookup_elem(&flow_ports, &place);
+	__u32 index = args->port_index;
+	__u64 *word = bpf_map_lookup_elem(&flow_ports, &index);
 
 	return word && *word && (__u32)*word == args->slot;
 }

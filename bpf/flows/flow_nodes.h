@@ -17,7 +17,7 @@
 /* The low half of a word; the high half is of the flow's hash. */
 enum {
 	KNOWN_NODE = 0x3fff,	   /* its index */
-	KNOWN_HALF_OPEN = 1 << 14, /* three states; 0: the place is free */
+	KNOWN_HALF_OPEN = 1 << 14, /* three states; 0: the way is free */
 	KNOWN_ENDING = 2 << 14,
 	KNOWN_SETTLED = 3 << 14,
 	KNOWN_STATE = 3 << 14,
@@ -92,7 +92,7 @@ static __always_inline struct flow_node_set *flow_node_set(const struct packet *
  */
 __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 {
-	__u32 first = hash >> 16, place = first, state, mark;
+	__u32 first = hash >> 16, way = first, state, mark;
 	struct flow_opening *opening = flow_opening();
 	enum known_room room = ROOM_NONE;
 	struct gale_service *service;
@@ -111,12 +111,12 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 		word = set->known[(first + i) % FLOW_NODE_WAYS];
 		if (word >> 32 == hash >> 32 && word & KNOWN_STATE) {
 			known = word;
-			place = first + i;
+			way = first + i;
 			break;
 		}
 		if (known_room(word) > room) {
 			room = known_room(word);
-			place = first + i;
+			way = first + i;
 		}
 	}
 	state = known_state(packet, known);
@@ -141,7 +141,7 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 	}
 	word = hash >> 32 << 32 | mark | state;
 	if (word != known)
-		set->known[place % FLOW_NODE_WAYS] = word;
+		set->known[way % FLOW_NODE_WAYS] = word;
 	return current;
 }
 

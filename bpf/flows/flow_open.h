@@ -112,7 +112,7 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 	flow->state = packet->key.protocol == IPPROTO_TCP ? GALE_FLOW_SYN_SENT : GALE_FLOW_UDP_ONE_WAY;
 	flow->direction = service->flags & GALE_SERVICE_PROXY ? GALE_PROXY_HEADER : 0;
 	if (unlikely(limits_are_counted(settings))) {
-		/* Until the flow itself is counted. Otherwise several processors could take the last place. */
+		/* Until the flow itself is counted. Otherwise several processors could exceed the limit. */
 		limit_hold(node_index, 1);
 		if (node_is_full(node_index, !is_explaining())) {
 			limit_hold(node_index, -1);

@@ -30,7 +30,7 @@ enum {
 };
 
 /* The position of a key. */
-struct flow_place {
+struct flow_position {
 	__u64 pattern; /* its tag, four times */
 	__u32 set;
 	__u32 preferred; /* its slot, if that was free */
@@ -46,14 +46,15 @@ static __always_inline __u64 flow_hash(const struct gale_flow_key *key, __u32 se
 	return hash_word(hash_word(a, b), last);
 }
 
-static __always_inline void flow_place(const struct gale_config *settings, const struct gale_flow_key *key, struct flow_place *place)
+static __always_inline void flow_position(const struct gale_config *settings, const struct gale_flow_key *key,
+					  struct flow_position *position)
 {
 	__u64 hash = flow_hash(key, settings->flow_seed, ((const __u64 *)key)[4]);
 	__u64 tag = hash & 0xffff;
 
-	place->pattern = (tag > TAG_REPLACED ? tag : TAG_REPLACED + 1) * TAG_LOW;
-	place->set = ((hash >> 32) * settings->flow_sets) >> 32;
-	place->preferred = (((__u32)hash >> 16) * GALE_FLOW_SLOTS) >> 16;
+	position->pattern = (tag > TAG_REPLACED ? tag : TAG_REPLACED + 1) * TAG_LOW;
+	position->set = ((hash >> 32) * settings->flow_sets) >> 32;
+	position->preferred = (((__u32)hash >> 16) * GALE_FLOW_SLOTS) >> 16;
 }
 
 typedef __u64 __attribute__((may_alias)) tag_word_t;
@@ -268,7 +269,7 @@ static __always_inline int slot_read(const struct gale_flow_slot *slot, __u32 nu
 	if (!slot_has(slot, number, &args->key, direction))
 		return 0;
 	slot_copy(slot, unlikely(slot->traits & GALE_FLOW_IPV6) ? flow_addresses_of(number) : NULL, number, direction, &args->found);
-	args->port_place = slot->port_place;
+	args->port_index = slot->port_index;
 	barrier();
 	args->slot = number;
 	args->version = version;

@@ -177,7 +177,7 @@ __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 	struct gale_flow_slot *slot;
 	struct gale_flow_key *key;
 	struct gale_flow_set *set;
-	struct flow_place place;
+	struct flow_position position;
 	struct flow_lock *lock;
 	int index, result = 0;
 	__u32 evicted = GALE_FLOW_NONE, evicted_node = 0;
@@ -185,19 +185,19 @@ __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 	if (!settings || !args)
 		return -EINVAL;
 	key = &args->key;
-	flow_place(settings, key, &place);
-	lock = flow_lock(place.set);
-	set = bpf_map_lookup_elem(&flow_table, &place.set);
-	addresses = bpf_map_lookup_elem(&flow_addresses, &place.set);
+	flow_position(settings, key, &position);
+	lock = flow_lock(position.set);
+	set = bpf_map_lookup_elem(&flow_table, &position.set);
+	addresses = bpf_map_lookup_elem(&flow_addresses, &position.set);
 	if (!lock || !set || !addresses)
 		return -EINVAL;
 
 	bpf_spin_lock(&lock->lock);
-	index = set_find(set, addresses, key, place.pattern);
+	index = set_find(set, addresses, key, position.pattern);
 	if (index < 0)
-		index = set_free(set, place.preferred);
+		index = set_free(set, position.preferred);
 	if (index < 0) {
-		index = set_oldest(set, args->flow.last_seen_ms >> RANK_SHIFT, place.pattern);
+		index = set_oldest(set, args->flow.last_seen_ms >> RANK_SHIFT, position.pattern);
 		slot = slot_at(set, index);
 		if (index >= 0 && args->syn == SYN_FIRST && slot_is_handshake(slot) && slot_is_young(slot, args->flow.last_seen_ms)) {
 			index = -1;
@@ -213,7 +213,7 @@ __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 		result = -EEXIST;
 	} else {
 		result = 0;
-		args->slot = place.set << SLOT_BITS | (index & SLOT_MASK);
+		args->slot = position.set << SLOT_BITS | (index & SLOT_MASK);
 		if (slot->protocol) {
 			evicted = slot->state;
 			evicted_node = slot->node_index;
@@ -232,7 +232,7 @@ __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 			__builtin_memcpy(address_high(addresses, index, END_SERVICE), &key->destination, 12);
 		}
 		*mark_at(set->rank, index) = 0;
-		*mark_at(set->tag, index) = place.pattern;
+		*mark_at(set->tag, index) = position.pattern;
 	}
 	bpf_spin_unlock(&lock->lock);
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && evicted != GALE_FLOW_NONE)
@@ -266,7 +266,7 @@ static __always_inline void flow_write(struct flow_args *args)
 	slot->created_ms = flow->created_ms;
 	slot->proxy = flow->direction & ~GALE_FLOW_REVERSE;
 	slot->copied = args->copied;
-	slot->port_place = args->port_place;
+	slot->port_index = args->port_index;
 	slot->address_csum_diff = flow->address_csum_diff;
 	slot->port_csum_diff = flow->port_csum_diff;
 	if (slot->traits & GALE_FLOW_IPV6) {

@@ -15,7 +15,7 @@ enum {
 	DROPPED_SYN_MARKS = 32,
 };
 
-/* 16 bits of the hash of each SYN that was dropped, until another one takes their place. Only the programs use this map. */
+/* 16 bits of the hash of each SYN that was dropped, until another one replaces them. Only the programs use this map. */
 struct dropped_syn_set {
 	__u16 mark[DROPPED_SYN_MARKS];
 };
@@ -42,7 +42,7 @@ __attribute__((noinline)) int syn_was_dropped(__u32 is_dropped)
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
 	struct dropped_syn_set *set;
-	__u16 *place, mark;
+	__u16 *stored, mark;
 	__u32 number;
 	__u64 hash;
 
@@ -53,11 +53,11 @@ __attribute__((noinline)) int syn_was_dropped(__u32 is_dropped)
 	set = bpf_map_lookup_elem(&dropped_syns, &number);
 	if (!set)
 		return 0;
-	place = mark_at(set->mark, hash >> 16);
+	stored = mark_at(set->mark, hash >> 16);
 	mark = hash | 1;
 	if (is_dropped)
-		*place = mark;
-	return *place == mark;
+		*stored = mark;
+	return *stored == mark;
 }
 
 static __always_inline int syn_drop(void)

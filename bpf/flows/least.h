@@ -50,16 +50,16 @@ __attribute__((noinline)) __u64 least_try(__u32 service_id, __u32 hash, __u32 tr
 {
 	struct gale_service_policy *policy = policy_lookup(service_id);
 	struct gale_member *member;
-	__u32 members, place;
+	__u32 members, key;
 
 	members = policy ? policy->members : 0;
 	if (!policy || try >= members)
 		return RANK_NONE;
-	place = members <= LEAST_TRIES_MAX ? hash % members +
+	key = members <= LEAST_TRIES_MAX ? hash % members +
 	try : hash_word(hash, try)
 		>> 32;
-	place = (__u32)policy->first_id << 16 | place % members;
-	member = bpf_map_lookup_elem(&service_members, &place);
+	key = (__u32)policy->first_id << 16 | key % members;
+	member = bpf_map_lookup_elem(&service_members, &key);
 	return member ? least_rank(member->node_index, member->weight, policy->first_id) | try << RANK_TRY : RANK_NONE;
 }
 

@@ -91,7 +91,7 @@ __attribute__((noinline)) int source_free_evicted(void)
 	if (!set)
 		return 0;
 	slot = slot_at(set, args->slot);
-	args->port_place = slot->port_place;
+	args->port_index = slot->port_index;
 	return ms_since(slot->last_seen_ms, args->flow.last_seen_ms) < QUESTION_MS ? 0 : port_set(args, GALE_PORT_FREE);
 }
 

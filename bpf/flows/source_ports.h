@@ -68,7 +68,7 @@ static __always_inline int source_select(const struct gale_config *settings, con
 	return !port_set_has(ports->skipped, port);
 }
 
-/* Returns the place of an address in the list of its IP version, or -1. */
+/* Returns the index of an address in the list of its IP version, or -1. */
 static __always_inline int source_index(const struct gale_config *settings, const struct gale_address *address, int ipv6)
 {
 	const struct gale_address *sources = ipv6 ? settings->source_v6 : settings->source_v4;

@@ -75,7 +75,7 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	barrier();
 	if (args->version & 1)
 		return 0;
-	args->port_place = slot->port_place;
+	args->port_index = slot->port_index;
 	args->found.state = slot->state;
 	args->found.fin_node = slot->fin_node;
 	args->found.service_id = slot->service_id;

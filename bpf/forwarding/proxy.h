@@ -254,7 +254,7 @@ static __always_inline __u32 proxy_translate_sack(struct tcphdr *tcp, void *end,
 		sum += csum_word_diff(old, *word);
 	}
 	sum = csum_fold(sum);
-	/* At an odd place, each byte counts for the other half of a word. */
+	/* At an odd offset, each byte counts for the other half of a word. */
 	return found & 1 ? (__u16)(sum << 8 | sum >> 8) : sum;
 }
 

@@ -235,7 +235,7 @@ static __always_inline int xdp_send_framed(struct xdp_md *ctx, const struct pack
 	return 0;
 }
 
-/* TC keeps the outermost tag beside the frame; the helpers know that place. 0, or -1. */
+/* TC keeps the outermost tag beside the frame; the helpers look there too. 0, or -1. */
 static __always_inline int skb_pop_tags(struct __sk_buff *skb)
 {
 #pragma clang loop unroll(full)

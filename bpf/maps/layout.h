@@ -170,7 +170,7 @@ enum gale_reason {
 	/* dropped */
 	GALE_DROP_NOT_ALLOWED = 32, /* the service is for other clients */
 	GALE_DROP_NODE_FULL = 33,   /* every node that was found has as many connections as it may have */
-	GALE_DROP_PROXY = 34, /* data that could take the place of a PROXY protocol header, or a reset because a node has missed one */
+	GALE_DROP_PROXY = 34,	    /* data that could pass for a PROXY protocol header, or a reset because a node has missed one */
 	/* counted besides: as a last resort, a new flow took the source port of a UDP flow within 5 s of its last question */
 	GALE_PORT_REUSED_ANSWERED = 35, /* that flow had an answer for each question */
 	GALE_PORT_REUSED_WAITING = 36,	/* it had not: a late answer may reach another client */
@@ -271,7 +271,7 @@ struct gale_node_limit {
 	__u64 connections;
 	__u64 swept;	  /* what gale_sweep has found in its present pass. User space then corrects connections by the difference */
 	__u32 limit;	  /* 0: none */
-	__u32 crowded_ms; /* since when handshakes take the last places; 0: they do not */
+	__u32 crowded_ms; /* since when handshakes fill the rest of the limit; 0: they do not */
 };
 
 /* Value of service_policies (ARRAY by service id). All zeros for a service without least_connections and client_limits. */
@@ -391,7 +391,7 @@ struct gale_flow_slot {
 	__u16 service_id;
 	__u32 last_seen_ms; /* by packets of both directions; written at most once a second */
 	__u32 created_ms;
-	__u32 port_place;	 /* index in flow_ports */
+	__u32 port_index;	 /* index in flow_ports */
 	__u32 address_csum_diff; /* from the client to the node; the other direction has the complement */
 	__u32 port_csum_diff;
 } __attribute__((aligned(64)));

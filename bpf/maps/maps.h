@@ -202,7 +202,7 @@ struct flow_args {
 	struct gale_flow found;
 	__u32 slot;    /* of found, or reserved for flow */
 	__u32 version; /* of that slot */
-	__u32 port_place;
+	__u32 port_index;
 	__u32 evicted;	     /* enum gale_flow_state: of the flow that had the reserved slot */
 	__u32 port_harm;     /* of the port that was claimed or tried last; see port_harm */
 	__u32 resort_harm;   /* the least one of the ports that were tried for flow; 0: there is none */

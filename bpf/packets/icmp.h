@@ -130,12 +130,12 @@ static __always_inline __u64 csum_negative(__u64 diff)
 	return (__u16)~csum_fold(diff);
 }
 
-/* Updates the transport checksum at place, if the quote contains it. Returns by how much it changed. */
-static __always_inline __u64 translate_quoted_check(void *transport, void *end, const struct packet *quoted, __u32 place, __u64 diff)
+/* Updates the transport checksum at offset, if the quote contains it. Returns by how much it changed. */
+static __always_inline __u64 translate_quoted_check(void *transport, void *end, const struct packet *quoted, __u32 offset, __u64 diff)
 {
-	__sum16 *field = transport + place;
+	__sum16 *field = transport + offset;
 
-	if ((void *)(field + 1) > end || quoted->l4_offset - quoted->l3_offset + place + sizeof(*field) > quoted->ip_length)
+	if ((void *)(field + 1) > end || quoted->l4_offset - quoted->l3_offset + offset + sizeof(*field) > quoted->ip_length)
 		return 0;
 	*field = csum_update(*field, diff);
 	return csum_negative(diff);
@@ -147,15 +147,15 @@ static __always_inline __u64 translate_quoted_check(void *transport, void *end, 
  */
 static __noinline __u32 translate_quoted_number(void *transport, void *end, struct packet *quoted, int is_client)
 {
-	__u32 place = is_client ? offsetof(struct tcphdr, seq) : offsetof(struct tcphdr, ack_seq);
-	__be32 *number = transport + place, old;
+	__u32 offset = is_client ? offsetof(struct tcphdr, seq) : offsetof(struct tcphdr, ack_seq);
+	__be32 *number = transport + offset, old;
 	__u32 length;
 	__u64 diff;
 
 	if (!quoted)
 		return 0;
 	length = proxy_length(&quoted->key);
-	if ((void *)(number + 1) > end || quoted->l4_offset - quoted->l3_offset + place + sizeof(*number) > quoted->ip_length)
+	if ((void *)(number + 1) > end || quoted->l4_offset - quoted->l3_offset + offset + sizeof(*number) > quoted->ip_length)
 		return 0;
 	old = *number;
 	*number = bpf_htonl(bpf_ntohl(old) + (is_client ? -length : length));

@@ -77,7 +77,7 @@ static __always_inline __u32 find_larger_mss(void *options, void *end, __u32 len
 	return *present > mss ? found + 2 : 0;
 }
 
-/* What a TCP checksum's sum changes by; a value at an odd place lies in two words, its bytes the other way round. */
+/* What a TCP checksum's sum changes by; a value at an odd offset lies in two words, its bytes the other way round. */
 static __always_inline void mss_words(__u32 offset, __u32 from, __u32 to, __be16 *old, __be16 *new)
 {
 	*old = offset & 1 ? (__be16)from : bpf_htons(from);

@@ -41,7 +41,7 @@ enum packet_trait {
 	PACKET_FRAGMENT_LATER = 4, /* carries no ports: those of the key are 0 */
 	PACKET_OPTIONS = 8,	   /* IPv4 options or IPv6 extension headers */
 	PACKET_VLAN = 16,
-	PACKET_BLOCKED = 32, /* its source is in blocks, at the place in block */
+	PACKET_BLOCKED = 32, /* its source is in blocks, with the index in block */
 	PACKET_QUOTED = 64,  /* quoted by an ICMP error, so its TCP flags are unknown */
 };
 

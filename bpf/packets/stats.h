@@ -10,13 +10,13 @@
 static __always_inline void count_reason(__u32 reason, __u64 bytes)
 {
 	struct gale_counter *counter;
-	__u32 place;
+	__u32 index;
 
 	trace_reason(reason);
 	if (is_explaining())
 		return;
-	place = reason % GALE_STATS_MAX;
-	counter = reason < GALE_STATS_MAX ? bpf_map_lookup_elem(&stats, &place) : bpf_map_lookup_elem(&more_stats, &place);
+	index = reason % GALE_STATS_MAX;
+	counter = reason < GALE_STATS_MAX ? bpf_map_lookup_elem(&stats, &index) : bpf_map_lookup_elem(&more_stats, &index);
 	if (likely(counter)) {
 		counter->packets++;
 		counter->bytes += bytes;
@@ -32,14 +32,14 @@ static __always_inline int public_exit(const struct packet *packet, __u32 reason
 }
 
 /* Counts a packet of a blocked client to a service, by its range and by its reason. */
-static __always_inline void count_blocked(__u32 place, __u64 bytes)
+static __always_inline void count_blocked(__u32 index, __u64 bytes)
 {
 	struct gale_counter *counter;
 
 	count_reason(GALE_DROP_BLOCKED, bytes);
 	if (is_explaining())
 		return;
-	counter = bpf_map_lookup_elem(&block_stats, &place);
+	counter = bpf_map_lookup_elem(&block_stats, &index);
 	if (likely(counter)) {
 		counter->packets++;
 		counter->bytes += bytes;

@@ -110,7 +110,7 @@ static __always_inline __s64 limit_free(const struct gale_node_limit *limit, __s
 
 /*
  * Whether a node has as many connections as it may have, apart from the caller's own handshakes. Handshakes count, so that many clients at
- * once do not exceed the limit. If they take the last places for longer than a handshake needs, they are a flood of SYNs, and only confirmed
+ * once do not exceed the limit. If they fill the rest of the limit for longer than a handshake needs, they are a flood of SYNs, and only confirmed
  * flows count.
  */
 __attribute__((noinline)) int node_is_full(__u32 node_index, __u32 own)
@@ -135,7 +135,7 @@ __attribute__((noinline)) int node_is_full(__u32 node_index, __u32 own)
 	return 1;
 }
 
-/* Whether a client must wait with its connection: during a flood of SYNs, more handshakes begin than the node has places. */
+/* Whether a client must wait with its connection: during a flood of SYNs, more handshakes begin than the node has room for. */
 __attribute__((noinline)) int node_lets_wait(__u32 node_index)
 {
 	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);

@@ -54,7 +54,7 @@ static __always_inline int has_stopped(const struct gale_config *settings)
 	return unlikely(settings->flags & GALE_CONFIG_STOPPED) && deadline_has_passed(&forward_until);
 }
 
-/* The service whose range of ports has this place. */
+/* The service whose range of ports contains this address and port. */
 static __noinline struct gale_service *range_find(const struct gale_address *address, __be16 port, __u8 protocol)
 {
 	struct gale_service_key key;
@@ -128,22 +128,22 @@ static __always_inline __be16 service_port_at(const struct gale_service *service
 static __always_inline void mark_blocked(struct packet *packet)
 {
 	struct gale_block_key key;
-	__u32 *place, *around;
+	__u32 *index, *around;
 
 	key.prefix_length = 128;
 	key.address = packet->key.source;
-	place = bpf_map_lookup_elem(&blocks, &key);
-	if (!place)
+	index = bpf_map_lookup_elem(&blocks, &key);
+	if (!index)
 		return;
 	/* IPv4 addresses are mapped into IPv6. An IPv6 range that contains all of them, such as ::/0, must match only IPv6 addresses. */
 	if (!(packet->traits & PACKET_IPV6)) {
 		key.address.word[2] = bpf_htonl(0x0000fffe);
 		around = bpf_map_lookup_elem(&blocks, &key);
-		if (around && *around == *place)
+		if (around && *around == *index)
 			return;
 	}
 	packet->traits |= PACKET_BLOCKED;
-	packet->block = *place;
+	packet->block = *index;
 }
 
 /* Whether a service with GALE_SERVICE_ALLOW is for this client. */

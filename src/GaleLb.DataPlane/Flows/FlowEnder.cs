@@ -148,8 +148,8 @@ internal sealed class FlowEnder : IDisposable
                 uint version = Volatile.Read(ref bucket.Slot[slot].Version);
                 if (!flows.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || IsSettled(flow) || !selects(key, flow)) continue;
                 bool isForeign = heldSources is not null && bucket.Slot[slot].Copied != 0 && !heldSources.Contains(flow.Source);
-                uint place = (uint)((set * SlotsInSet) + slot);
-                GaleEndRequest request = new() { Slot = place, Version = version, Deletes = isForeign ? 1u : 0 };
+                uint position = (uint)((set * SlotsInSet) + slot);
+                GaleEndRequest request = new() { Slot = position, Version = version, Deletes = isForeign ? 1u : 0 };
                 GaleEndResult result = RunProgram(request);
                 if (result == GaleEndResult.Closed) _notices?.Add(request);
                 if (result != GaleEndResult.Gone && flow.State != GaleFlowState.Closed) ended++;

@@ -51,7 +51,7 @@ internal sealed class FlowSweeper : IDisposable
         _counts = counts;
         _limits = limits;
         _packets = packets;
-        _end = PlaceAfter(sets);
+        _end = PositionAfter(sets);
         _time = time;
         _afterStep = afterStep;
         TimeSpan even = WalkTime / Math.Max(1, _end / StepSize);
@@ -92,7 +92,7 @@ internal sealed class FlowSweeper : IDisposable
     }
 
     /// <summary>The position at which a pass over this number of buckets ends.</summary>
-    public static ulong PlaceAfter(uint sets) => (ulong)sets << SlotBits;
+    public static ulong PositionAfter(uint sets) => (ulong)sets << SlotBits;
 
     /// <summary>Lets a kernel program process a number of slots that does not block a core for long.</summary>
     public static void RunStep(BpfProgram program, int slots = StepSize)

@@ -114,7 +114,7 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     /// <summary>Finds the flow of a client's packet.</summary>
     public bool TryLookUp(in GaleFlowKey key, out GaleFlow flow)
     {
-        (int set, ushort tag) = Place(key, Sets, seed);
+        (int set, ushort tag) = Position(key, Sets, seed);
         for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
         {
             if (At(set).Tag[slot] == tag && TryCopy(set, slot, out GaleFlowKey has, out flow) && has == key
@@ -147,7 +147,7 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
         Volatile.Read(ref At(set).Rank[0]);
     }
 
-    public static (int Set, ushort Tag) Place(in GaleFlowKey key, int sets, uint seed)
+    public static (int Set, ushort Tag) Position(in GaleFlowKey key, int sets, uint seed)
     {
         ulong hash = Hash(key, seed, Word(Bytes(key), 4));
         return ((int)((hash >> 32) * (uint)sets >> 32), (ushort)Math.Max(hash & 0xffff, ReplacedTag + 1));

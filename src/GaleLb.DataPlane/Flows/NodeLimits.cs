@@ -37,7 +37,7 @@ internal sealed class NodeLimits(BpfMappedArray memory, BpfMappedArray givenUp) 
     }
 
     /// <summary>
-    /// Notes the nodes that a table gives up, once their packets are refused. If such a node returns, its former flows take no places.
+    /// Notes the nodes that a table gives up, once their packets are refused. If such a node returns, its former flows do not count.
     /// </summary>
     public void NoteGivenUp(ImmutableArray<NodeRow> nodes, uint nowMs)
     {

@@ -45,9 +45,9 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
     /// <summary>By address and port, as for packets: a service may have had another id when the flow began.</summary>
     private ServiceRow? ServiceOf(in GaleFlowKey key)
     {
-        (GaleAddress Address, ushort Port, byte Protocol) place = (key.Destination, key.DestinationPort.Host, key.Protocol);
-        if (!_services.TryGetValue(place, out ServiceRow? service))
-            _services[place] = service = Find(place.Address.ToIPAddress(), place.Port, (Protocol)place.Protocol);
+        (GaleAddress Address, ushort Port, byte Protocol) destination = (key.Destination, key.DestinationPort.Host, key.Protocol);
+        if (!_services.TryGetValue(destination, out ServiceRow? service))
+            _services[destination] = service = Find(destination.Address.ToIPAddress(), destination.Port, (Protocol)destination.Protocol);
         return service;
     }
 

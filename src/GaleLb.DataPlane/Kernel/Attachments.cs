@@ -46,7 +46,7 @@ internal sealed class Attachments(
         // Attach this before XDP is replaced in another mode: it forwards packets in the meantime.
         TcFilter? inTc = programs.TcBehind is { } program ? AttachInTc(program) : null;
         // If the two interfaces were swapped in the configuration before, the pass program is attached where the public one belongs.
-        if (XdpHook.PlaceOfLeft(pins.XdpPrivateLink, network)?.Ifindex == publicLink.Ifindex) XdpHook.TakeOffLeft(pins.XdpPrivateLink);
+        if (XdpHook.InterfaceOfLeft(pins.XdpPrivateLink, network)?.Ifindex == publicLink.Ifindex) XdpHook.TakeOffLeft(pins.XdpPrivateLink);
         XdpHook xdp = XdpHook.Attach(programs.Public, publicLink, pins.XdpPublicLink, choice.Mode, warnings, rollback);
         XdpHook? pass = xdp.Mode == XdpMode.Native && device.Ifindex != publicLink.Ifindex
             ? AttachPass(programs.XdpPass, device, choice, pins, warnings, rollback)

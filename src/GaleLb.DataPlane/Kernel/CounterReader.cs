@@ -9,7 +9,7 @@ namespace GaleLb.DataPlane.Kernel;
 /// <summary>Sums the per-CPU counters of the packet programs.</summary>
 internal static class CounterReader
 {
-    public static Counters Read(KernelMaps maps, ForwardingTable? table, CounterSlots places, SweeperCounters sweeper)
+    public static Counters Read(KernelMaps maps, ForwardingTable? table, CounterSlots slots, SweeperCounters sweeper)
     {
         ImmutableArray<ReasonCounter> reasons = [.. Enum.GetValues<GaleReason>().Select(r => ReadReason(maps, r))];
         if (table is null) return new Counters(reasons, [], [], sweeper);
@@ -20,12 +20,12 @@ internal static class CounterReader
                 {
                     Open = n.MaxConnections > 0 ? maps.Limits.ReadOpen(n.Index) : null,
                 })],
-            ReadServices(maps, table, places),
+            ReadServices(maps, table, slots),
             sweeper);
     }
 
     /// <summary>Counts from a service's former ids are added to its first current id.</summary>
-    public static ImmutableArray<ServiceCounter> ReadServices(KernelMaps maps, ForwardingTable table, CounterSlots places)
+    public static ImmutableArray<ServiceCounter> ReadServices(KernelMaps maps, ForwardingTable table, CounterSlots slots)
     {
         HashSet<string> seen = new(StringComparer.Ordinal);
         return
@@ -34,7 +34,7 @@ internal static class CounterReader
             {
                 TrafficCounter traffic = ReadTraffic(maps.ServiceStats, s.Id.Value);
                 return new ServiceCounter(
-                    s.Id, s.Name, seen.Add(s.Name) && places.FormerOf(s.Name) is { } former ? traffic.Plus(former) : traffic);
+                    s.Id, s.Name, seen.Add(s.Name) && slots.FormerOf(s.Name) is { } former ? traffic.Plus(former) : traffic);
             }),
         ];
     }
@@ -43,8 +43,8 @@ internal static class CounterReader
     public static BlockCounter ReadBlock(KernelMaps maps, ClientPrefix prefix)
     {
         // The trie finds the longest matching prefix. For a range that is an entry, that is the entry itself.
-        if (!maps.Blocks.TryLookUp(GaleBlockKey.From(prefix), out uint place)) return default;
-        (ulong packets, ulong bytes) = ReadSum(maps.BlockStats, place);
+        if (!maps.Blocks.TryLookUp(GaleBlockKey.From(prefix), out uint index)) return default;
+        (ulong packets, ulong bytes) = ReadSum(maps.BlockStats, index);
         return new BlockCounter(packets, bytes);
     }
 

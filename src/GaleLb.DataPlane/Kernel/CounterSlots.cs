@@ -61,6 +61,6 @@ internal sealed class CounterSlots(KernelMaps maps)
         _former = _former.SetItem(service, _former.TryGetValue(service, out TrafficCounter? earlier) ? earlier.Plus(counted) : counted);
     }
 
-    private static void Clear(BpfMap stats, uint place) =>
-        stats.UpdateBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<uint>(in place)), new byte[stats.UserValueSize]);
+    private static void Clear(BpfMap stats, uint index) =>
+        stats.UpdateBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<uint>(in index)), new byte[stats.UserValueSize]);
 }

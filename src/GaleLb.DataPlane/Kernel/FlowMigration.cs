@@ -136,7 +136,7 @@ internal sealed class FlowMigration
 
     private ulong Move()
     {
-        ulong end = FlowSweeper.PlaceAfter(_formerSets);
+        ulong end = FlowSweeper.PositionAfter(_formerSets);
         _counts.Update(0u, default(GaleMove));
         GaleMove moved;
         do

@@ -27,7 +27,7 @@ public sealed partial class KernelDataPlane
 
     private void FindFlows(NodeRow[] rows, NodeActivity[] activity)
     {
-        Dictionary<(ushort Index, uint Generation), int> places =
+        Dictionary<(ushort Index, uint Generation), int> positions =
             rows.Index().ToDictionary(row => (row.Item.Index.Value, row.Item.Generation.Value), row => row.Index);
         uint nowMs = MonotonicClock.Milliseconds(_time);
         using FlowTable flows = OpenFlows();
@@ -36,12 +36,12 @@ public sealed partial class KernelDataPlane
             for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
             {
                 if (!flows.TryRead(set, slot, out _, out GaleFlow flow)) continue;
-                if (!places.TryGetValue((flow.NodeIndex, flow.NodeGeneration), out int place)) continue;
+                if (!positions.TryGetValue((flow.NodeIndex, flow.NodeGeneration), out int position)) continue;
                 // As for max_connections, a half-closed connection that has long been silent is over.
                 bool isOpen = flow.State is GaleFlowState.SynReceived or GaleFlowState.Established
                     || (flow.State == GaleFlowState.Fin && (int)(nowMs - flow.LastSeenMs) < _options.Timeouts.Fin.TotalMilliseconds);
-                if (isOpen) activity[place] = activity[place] with { HasConnections = true };
-                if (flow.State == GaleFlowState.Udp) activity[place] = activity[place] with { HasDatagramFlows = true };
+                if (isOpen) activity[position] = activity[position] with { HasConnections = true };
+                if (flow.State == GaleFlowState.Udp) activity[position] = activity[position] with { HasDatagramFlows = true };
             }
         }
     }

@@ -56,14 +56,14 @@ public sealed partial class KernelDataPlane
 
             if (plan.Any(step => step is RemoveServiceEntry or RemoveRange)) LookForRemoved();
             _mayHaveUnserved |= UnservedFlows.MayFollow(plan, _image);
-            _counterPlaces.Prepare(_table, next, _image);
+            _counterSlots.Prepare(_table, next, _image);
             int limits = WriteLimits(next);
             int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
             Execute(plan, next);
             if (_mayHaveUnserved) _ender.Follow(next, bound);
             _mayHaveUnserved = false;
             _programs.Maps.Limits.NoteGivenUp(next.Nodes, MonotonicClock.Milliseconds(_time));
-            _counterPlaces.Settle(_table, next);
+            _counterSlots.Settle(_table, next);
             _unserved = [.. Overlaps(next, bound), .. ServicesWithoutL2(next)];
             _table = next;
             return new ApplyResult(next.Index, next.Digest, plan.Length + limits + timeouts, _time.GetElapsedTime(started));

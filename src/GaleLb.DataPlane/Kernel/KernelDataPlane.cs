@@ -48,7 +48,7 @@ public sealed partial class KernelDataPlane : IDataPlane
     private readonly Link _privateLink;
     private readonly TaskCompletionSource<string> _fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly RedirectErrors? _redirectErrors;
-    private readonly CounterSlots _counterPlaces;
+    private readonly CounterSlots _counterSlots;
     private ForwardingTable? _table;
     private ImmutableArray<string> _unserved = [];
     private readonly Lock _explaining = new();
@@ -107,7 +107,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _programs = ProgramSet.Load(options, _pins, tcBehind: _choice.NeedsTcBehind, tcMeanwhile: changesXdp, rollback);
         rollback.OnFailure(_programs.Dispose);
         KernelMaps maps = _programs.Maps;
-        _counterPlaces = new CounterSlots(maps);
+        _counterSlots = new CounterSlots(maps);
         _deadMan = new DeadMan(maps, options.DeadMan, time);
         if (options.MovesAddresses)
         {
@@ -278,7 +278,7 @@ public sealed partial class KernelDataPlane : IDataPlane
     {
         ForwardingTable? current;
         lock (_gate) current = _table;
-        return CounterReader.Read(_programs.Maps, current, _counterPlaces, _sweeper.Counters) with
+        return CounterReader.Read(_programs.Maps, current, _counterSlots, _sweeper.Counters) with
         {
             RedirectErrors = _redirectErrors?.Count ?? 0,
         };
@@ -288,7 +288,7 @@ public sealed partial class KernelDataPlane : IDataPlane
     {
         ForwardingTable? current;
         lock (_gate) current = _table;
-        return current is null ? [] : CounterReader.ReadServices(_programs.Maps, current, _counterPlaces);
+        return current is null ? [] : CounterReader.ReadServices(_programs.Maps, current, _counterSlots);
     }
 
     public ImmutableArray<string> ReadUnansweredNodes(TimeSpan silence)

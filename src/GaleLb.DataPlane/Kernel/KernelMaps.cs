@@ -106,7 +106,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         for (int at = 0; at < plan.Length;)
         {
             int end = at + 1;
-            while (end < plan.Length && plan[end].GetType() == plan[at].GetType() && !IsSamePlace(plan[end - 1], plan[end])) end++;
+            while (end < plan.Length && plan[end].GetType() == plan[at].GetType() && !IsSameEntry(plan[end - 1], plan[end])) end++;
             ReadOnlySpan<MapOperation> run = plan.AsSpan()[at..end];
             ExecuteRun(run);
             foreach (MapOperation operation in run) image.Record(operation, nowMs);
@@ -138,7 +138,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
         foreach ((uint id, GaleServicePolicy policy) in ReadAll<uint, GaleServicePolicy>(ServicePolicies).Where(p => p.Value != default))
             image.Policies[new ServiceId((ushort)id)] = policy;
-        foreach ((MemberPlace place, GaleMember member) in ReadAll<MemberPlace, GaleMember>(ServiceMembers)) image.Members[place] = member;
+        foreach ((MemberKey key, GaleMember member) in ReadAll<MemberKey, GaleMember>(ServiceMembers)) image.Members[key] = member;
         ReadBlocks(image);
         foreach (GaleRangeKey key in ServiceRanges.Keys<GaleRangeKey>())
         {
@@ -196,7 +196,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         return new NodeLimits(map.MapMemory(), givenUp.MapMemory());
     }
 
-    private static bool IsSamePlace(MapOperation first, MapOperation second) =>
+    private static bool IsSameEntry(MapOperation first, MapOperation second) =>
         first is WriteNode a && second is WriteNode b && a.Index == b.Index;
 
     private static IEnumerable<(TKey Key, TValue Value)> ReadAll<TKey, TValue>(BpfMap map)
@@ -298,20 +298,20 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     /// <summary>An earlier version used the same index for all ranges. Give each its own.</summary>
     private void ReadBlocks(MapImage image)
     {
-        HashSet<uint> places = [];
+        HashSet<uint> indexes = [];
         List<GaleBlockKey> shared = [];
         foreach (GaleBlockKey key in Blocks.Keys<GaleBlockKey>())
         {
-            if (Blocks.TryLookUp(key, out uint place) && place < GaleLimit.BlocksMax && places.Add(place))
-                image.Blocks[key] = new BlockPlace((int)place);
+            if (Blocks.TryLookUp(key, out uint index) && index < GaleLimit.BlocksMax && indexes.Add(index))
+                image.Blocks[key] = new BlockIndex((int)index);
             else shared.Add(key);
         }
 
         uint next = 0;
         foreach (GaleBlockKey key in shared)
         {
-            while (!places.Add(next)) next++;
-            image.Blocks[key] = new BlockPlace((int)next);
+            while (!indexes.Add(next)) next++;
+            image.Blocks[key] = new BlockIndex((int)next);
             Write(new WriteBlock(key, image.Blocks[key]));
         }
     }
@@ -326,15 +326,15 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
     private void Write(WriteMember member)
     {
-        if (member.Value == default) ServiceMembers.Delete(member.Place);
-        else ServiceMembers.Update(member.Place, member.Value);
+        if (member.Value == default) ServiceMembers.Delete(member.Key);
+        else ServiceMembers.Update(member.Key, member.Value);
     }
 
     private void Write(WriteBlock block)
     {
-        uint place = (uint)block.Place.Value;
-        BlockStats.UpdateBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<uint>(in place)), new byte[BlockStats.UserValueSize]);
-        Blocks.Update(block.Key, place);
+        uint index = (uint)block.Index.Value;
+        BlockStats.UpdateBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<uint>(in index)), new byte[BlockStats.UserValueSize]);
+        Blocks.Update(block.Key, index);
     }
 
     /// <summary>Sets one flag of the active configuration.</summary>

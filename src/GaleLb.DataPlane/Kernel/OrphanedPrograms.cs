@@ -76,12 +76,12 @@ public static class OrphanedPrograms
     {
         if (!pins.IsOfThisNamespace) return false;
         // Ignore the pass program: it is attached to the device below a VLAN, which other instances may use too.
-        Link?[] places =
+        Link?[] links =
         [
-            XdpHook.PlaceOfLeft(pins.XdpPublicLink, network),
+            XdpHook.InterfaceOfLeft(pins.XdpPublicLink, network),
             TcFilter.FindLeft(pins, pins.TcPublicProgram, network)?.Device,
             TcFilter.FindLeft(pins, pins.TcPrivateProgram, network)?.Device,
         ];
-        return places.All(p => p is null) || places.Any(p => interfaces.Contains(p?.Name));
+        return links.All(p => p is null) || links.Any(p => interfaces.Contains(p?.Name));
     }
 }

@@ -87,7 +87,7 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
     }
 
     /// <summary>Returns the interface to which the pinned program of an earlier process is attached; null if there is none.</summary>
-    public static Link? PlaceOfLeft(string pin, NetworkSnapshot network)
+    public static Link? InterfaceOfLeft(string pin, NetworkSnapshot network)
     {
         if (!PinDirectory.Has(pin)) return null;
         using BpfLink left = BpfLink.OpenPinned(pin);

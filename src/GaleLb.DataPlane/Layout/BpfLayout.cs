@@ -213,7 +213,7 @@ public partial record struct GaleFlowSlot
     [FieldOffset(44)] public uint LastSeenMs;
     [FieldOffset(48)] public uint CreatedMs;
     /// <summary>index in flow_ports</summary>
-    [FieldOffset(52)] public uint PortPlace;
+    [FieldOffset(52)] public uint PortIndex;
     /// <summary>from the client to the node; the other direction has the complement</summary>
     [FieldOffset(56)] public uint AddressCsumDiff;
     [FieldOffset(60)] public uint PortCsumDiff;
@@ -288,7 +288,7 @@ public partial record struct GaleNodeLimit
     [FieldOffset(8)] public ulong Swept;
     /// <summary>0: none</summary>
     [FieldOffset(16)] public uint Limit;
-    /// <summary>since when handshakes take the last places; 0: they do not</summary>
+    /// <summary>since when handshakes fill the rest of the limit; 0: they do not</summary>
     [FieldOffset(20)] public uint CrowdedMs;
 }
 
@@ -820,7 +820,7 @@ public enum GaleReason : byte
     DropNotAllowed = 32,
     /// <summary>every node that was found has as many connections as it may have</summary>
     DropNodeFull = 33,
-    /// <summary>data that could take the place of a PROXY protocol header, or a reset because a node has missed one</summary>
+    /// <summary>data that could pass for a PROXY protocol header, or a reset because a node has missed one</summary>
     DropProxy = 34,
     /// <summary>that flow had an answer for each question</summary>
     PortReusedAnswered = 35,

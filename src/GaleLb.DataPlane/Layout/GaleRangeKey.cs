@@ -3,7 +3,7 @@ namespace GaleLb.DataPlane.Layout;
 public partial record struct GaleRangeKey
 {
     /// <summary>The number of key bits before the port.</summary>
-    private const uint PlaceBits = 144;
+    private const uint AddressAndProtocolBits = 144;
 
     /// <summary>
     /// Returns the blocks that together cover the ports from <paramref name="first"/> to <paramref name="last"/>, at most 30.
@@ -16,7 +16,7 @@ public partial record struct GaleRangeKey
             while (bits < 16 && port % (2 << bits) == 0 && port + (2 << bits) - 1 <= last) bits++;
             yield return new GaleRangeKey
             {
-                PrefixLength = PlaceBits + 16 - (uint)bits,
+                PrefixLength = AddressAndProtocolBits + 16 - (uint)bits,
                 Address = address,
                 Protocol = protocol,
                 Port = new Be16((ushort)port),

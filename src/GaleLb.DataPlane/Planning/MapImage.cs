@@ -35,7 +35,7 @@ public sealed class MapImage
     public SortedDictionary<RingSlot, long> Retired { get; } = [];
 
     /// <summary>Blocked client ranges, and the index of the counter of each.</summary>
-    public Dictionary<GaleBlockKey, BlockPlace> Blocks { get; } = [];
+    public Dictionary<GaleBlockKey, BlockIndex> Blocks { get; } = [];
 
     /// <summary>The programs use <see cref="Blocks"/>.</summary>
     public bool BlocksEnforced { get; set; }
@@ -47,7 +47,7 @@ public sealed class MapImage
     public Dictionary<ServiceId, GaleServicePolicy> Policies { get; } = [];
 
     /// <summary>The nodes of services with least_connections.</summary>
-    public Dictionary<MemberPlace, GaleMember> Members { get; } = [];
+    public Dictionary<MemberKey, GaleMember> Members { get; } = [];
 
     public uint HashSeed { get; set; }
 
@@ -74,8 +74,8 @@ public sealed class MapImage
                 else Policies[policy.Service] = policy.Value;
                 break;
             case WriteMember member:
-                if (member.Value == default) Members.Remove(member.Place);
-                else Members[member.Place] = member.Value;
+                if (member.Value == default) Members.Remove(member.Key);
+                else Members[member.Key] = member.Value;
                 break;
             case WriteService service:
                 Services[service.Key] = service.Value;
@@ -106,7 +106,7 @@ public sealed class MapImage
                 Allowed.Remove(allowed.Key);
                 break;
             case WriteBlock block:
-                Blocks[block.Key] = block.Place;
+                Blocks[block.Key] = block.Index;
                 break;
             case RemoveBlock block:
                 Blocks.Remove(block.Key);

@@ -10,8 +10,8 @@ namespace GaleLb.DataPlane.Planning;
 public abstract record MapOperation;
 
 /// <summary>Blocks clients in this range. Takes effect only while <see cref="EnforceBlocks"/> is on.</summary>
-/// <param name="Place">The index of the packet counter, which restarts at 0.</param>
-public sealed record WriteBlock(GaleBlockKey Key, BlockPlace Place) : MapOperation;
+/// <param name="Index">The index of the packet counter, which restarts at 0.</param>
+public sealed record WriteBlock(GaleBlockKey Key, BlockIndex Index) : MapOperation;
 
 public sealed record RemoveBlock(GaleBlockKey Key) : MapOperation;
 
@@ -39,7 +39,7 @@ public sealed record WriteDepartures(Generation Node, ImmutableArray<ServiceId> 
 public sealed record WritePolicy(ServiceId Service, GaleServicePolicy Value) : MapOperation;
 
 /// <summary>Writes a node of a service with least_connections. A value of zeros removes it.</summary>
-public sealed record WriteMember(MemberPlace Place, GaleMember Value) : MapOperation;
+public sealed record WriteMember(MemberKey Key, GaleMember Value) : MapOperation;
 
 /// <summary>Clears the next hop of an index before another node gets it.</summary>
 public sealed record ClearNextHop(NodeIndex Index) : MapOperation;

@@ -50,8 +50,8 @@ public static class Planner
     private static ImmutableArray<MapOperation> Plan(
         MapImage image, ForwardingTable table, LocalBinding binding, ReadOnlySpan<GaleNode> nodes, long nowMs, long graceMs)
     {
-        Dictionary<RingId, RingSlot> slots = PlaceRings(image, table, nowMs, graceMs, out List<WriteRing> newRings);
-        ServicePlaces wanted = WantedServices(table, binding, slots);
+        Dictionary<RingId, RingSlot> slots = AssignRingSlots(image, table, nowMs, graceMs, out List<WriteRing> newRings);
+        ServiceKeys wanted = WantedServices(table, binding, slots);
 
         List<int> changed = Differences(nodes, image.Nodes);
         bool someHolderChanges = false;
@@ -110,13 +110,13 @@ public static class Planner
         // If old and new ranges do not fit together, remove as many old ones as necessary first.
         int excess = Math.Max(0, image.Blocks.Count + added.Count - GaleLimit.BlocksMax);
         List<MapOperation> block = [.. gone.Take(excess)];
-        HashSet<BlockPlace> taken = [.. image.Blocks.Values];
+        HashSet<BlockIndex> taken = [.. image.Blocks.Values];
         foreach (RemoveBlock early in gone.Take(excess)) taken.Remove(image.Blocks[early.Key]);
         int next = 0;
         foreach (GaleBlockKey key in added)
         {
-            while (taken.Contains(new BlockPlace(next))) next++;
-            block.Add(new WriteBlock(key, new BlockPlace(next++)));
+            while (taken.Contains(new BlockIndex(next))) next++;
+            block.Add(new WriteBlock(key, new BlockIndex(next++)));
         }
 
         List<MapOperation> unblock = [.. gone.Skip(excess)];
@@ -139,10 +139,10 @@ public static class Planner
         }
 
         bool gone = wanted == default;
-        List<MapOperation> place = gone || namedBefore ? after : before;
+        List<MapOperation> phase = gone || namedBefore ? after : before;
         if (namedBefore && namedAfter && !gone) before.Add(new WriteNode(index, default));
-        place.Add(new ClearNextHop(index));
-        place.Add(new WriteNode(index, wanted));
+        phase.Add(new ClearNextHop(index));
+        phase.Add(new WriteNode(index, wanted));
     }
 
     /// <summary>No ring may have a node that has left its service: such a node would lose each UDP flow with its next packet.</summary>
@@ -165,7 +165,7 @@ public static class Planner
     }
 
     /// <summary>Finds the index of each used ring: one that already has this content, or a free one.</summary>
-    private static Dictionary<RingId, RingSlot> PlaceRings(
+    private static Dictionary<RingId, RingSlot> AssignRingSlots(
         MapImage image, ForwardingTable table, long nowMs, long graceMs, out List<WriteRing> newRings)
     {
         HashSet<RingId> named = [.. table.Services.Where(s => s.Ring is not null).Select(s => s.Ring!.Value)];
@@ -210,10 +210,10 @@ public static class Planner
 
     /// <summary>Returns a message for each service that does not get an address, a port or its scheduler on this replica.</summary>
     public static ImmutableArray<string> Overlaps(ForwardingTable table, LocalBinding binding) =>
-        [.. ServicePlaces.Of(table, binding, _ => default).Warnings, .. new ServicePolicies(table).Warnings];
+        [.. ServiceKeys.Of(table, binding, _ => default).Warnings, .. new ServicePolicies(table).Warnings];
 
-    private static ServicePlaces WantedServices(ForwardingTable table, LocalBinding binding, Dictionary<RingId, RingSlot> slots) =>
-        ServicePlaces.Of(table, binding, row => new GaleService
+    private static ServiceKeys WantedServices(ForwardingTable table, LocalBinding binding, Dictionary<RingId, RingSlot> slots) =>
+        ServiceKeys.Of(table, binding, row => new GaleService
         {
             Ring = row.Ring is null ? GaleLimit.RingNone
                 : slots.TryGetValue(row.Ring.Value, out RingSlot slot) ? (uint)slot.Value
@@ -228,7 +228,7 @@ public static class Planner
                 | ServicePolicies.FlagsOf(row),
         });
 
-    private static void PlanRanges(MapImage image, ServicePlaces wanted, List<MapOperation> before, List<MapOperation> gone)
+    private static void PlanRanges(MapImage image, ServiceKeys wanted, List<MapOperation> before, List<MapOperation> gone)
     {
         foreach ((GaleRangeKey key, ushort first) in wanted.Ranges)
         {
@@ -268,14 +268,14 @@ public static class Planner
     /// </summary>
     private static List<int> Differences(ReadOnlySpan<GaleNode> one, ReadOnlySpan<GaleNode> other)
     {
-        List<int> places = [];
+        List<int> indexes = [];
         for (int i = 0; i < one.Length; i++)
         {
             i += MemoryMarshal.AsBytes(one[i..]).CommonPrefixLength(MemoryMarshal.AsBytes(other[i..])) / Unsafe.SizeOf<GaleNode>();
-            if (i < one.Length) places.Add(i);
+            if (i < one.Length) indexes.Add(i);
         }
 
-        return places;
+        return indexes;
     }
 
     private static bool[] NamedNodes(MapImage image)

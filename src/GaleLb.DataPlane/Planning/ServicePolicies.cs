@@ -12,7 +12,7 @@ internal sealed class ServicePolicies
     private const uint SecondNs = 1_000_000_000;
 
     private readonly Dictionary<ServiceId, GaleServicePolicy> _policies = [];
-    private readonly Dictionary<MemberPlace, GaleMember> _members = [];
+    private readonly Dictionary<MemberKey, GaleMember> _members = [];
 
     public ServicePolicies(ForwardingTable table)
     {
@@ -50,7 +50,7 @@ internal sealed class ServicePolicies
     /// </summary>
     public IEnumerable<MapOperation> Plan(MapImage image) =>
     [
-        .. image.Members.Keys.Where(place => !_members.ContainsKey(place)).Select(place => new WriteMember(place, default)),
+        .. image.Members.Keys.Where(key => !_members.ContainsKey(key)).Select(key => new WriteMember(key, default)),
         .. _members.Where(member => image.Members.GetValueOrDefault(member.Key) != member.Value)
             .Select(member => new WriteMember(member.Key, member.Value)),
         .. image.Policies.Keys.Union(_policies.Keys).Where(id => image.Policies.GetValueOrDefault(id) != _policies.GetValueOrDefault(id))
@@ -69,7 +69,7 @@ internal sealed class ServicePolicies
         }
 
         for (ushort n = 0; n < nodes.Length; n++)
-            _members.Add(new MemberPlace(n, first.Id), new GaleMember { NodeIndex = nodes[n].Node.Value, Weight = nodes[n].Weight });
+            _members.Add(new MemberKey(n, first.Id), new GaleMember { NodeIndex = nodes[n].Node.Value, Weight = nodes[n].Weight });
         return (ushort)nodes.Length;
     }
 }

@@ -11,7 +11,7 @@ namespace GaleLb.DataPlane.Planning;
 /// <em>self</em>, otherwise the first. Only this replica knows what <em>self</em> stands for, so a clash must not stop the
 /// other services.
 /// </summary>
-internal sealed class ServicePlaces
+internal sealed class ServiceKeys
 {
     private const byte Icmp = 1;
     private const byte IcmpV6 = 58;
@@ -20,7 +20,7 @@ internal sealed class ServicePlaces
     private readonly List<string> _warnings = [];
     private int _leftOut;
 
-    private ServicePlaces()
+    private ServiceKeys()
     {
     }
 
@@ -36,9 +36,9 @@ internal sealed class ServicePlaces
         + "with their ports"];
 
     /// <param name="valueOf">Creates the map value of a service.</param>
-    public static ServicePlaces Of(ForwardingTable table, LocalBinding binding, Func<ServiceRow, GaleService> valueOf)
+    public static ServiceKeys Of(ForwardingTable table, LocalBinding binding, Func<ServiceRow, GaleService> valueOf)
     {
-        ServicePlaces places = new();
+        ServiceKeys keys = new();
         foreach (ServiceRow row in table.Services.OrderBy(row => row.Address is null))
         {
             GaleService value = valueOf(row);
@@ -52,16 +52,16 @@ internal sealed class ServicePlaces
                 }
                 else if (!reserved.IsEmpty)
                 {
-                    places._warnings.Add(
+                    keys._warnings.Add(
                         $"service {row.Name} gets nothing at {address} port {string.Join(", ", reserved)} {row.Protocol}: the address is "
                         + "this machine's own, where the ports of gale-lb and protected_ports stay with the machine");
                 }
 
-                places.Add(row, address, value with { Flags = value.Flags | flags });
+                keys.Add(row, address, value with { Flags = value.Flags | flags });
             }
         }
 
-        return places;
+        return keys;
     }
 
     private void Add(ServiceRow row, IPAddress address, GaleService value)
@@ -69,12 +69,12 @@ internal sealed class ServicePlaces
         GaleAddress mapped = GaleAddress.From(address);
         if (!_taken.TryGetValue((mapped, (byte)row.Protocol), out TakenPorts? taken))
             _taken.Add((mapped, (byte)row.Protocol), taken = new TakenPorts());
-        List<Place> free = [new Place(row.Port, row.LastPort, row.Name)];
-        foreach (Place other in taken.Within(row.Port, row.LastPort))
+        List<PortSpan> free = [new PortSpan(row.Port, row.LastPort, row.Name)];
+        foreach (PortSpan other in taken.Within(row.Port, row.LastPort))
         {
             string ports = PortText.Of(Math.Max(other.First, row.Port), Math.Min(other.Last, row.LastPort));
             _warnings.Add($"service {row.Name} gets nothing at {address} port {ports} {row.Protocol}: that is service {other.Service}'s");
-            free = [.. free.SelectMany(place => place.Without(other))];
+            free = [.. free.SelectMany(span => span.Without(other))];
         }
 
         if (free.Count == 0) return;
@@ -88,7 +88,7 @@ internal sealed class ServicePlaces
             Range = row.IsRange ? (byte)1 : (byte)0,
         };
         GaleRangeKey[] blocks = row.IsRange
-            ? [.. free.SelectMany(place => GaleRangeKey.Cover(mapped, (byte)row.Protocol, place.First, place.Last))]
+            ? [.. free.SelectMany(span => GaleRangeKey.Cover(mapped, (byte)row.Protocol, span.First, span.Last))]
             : [];
         if (Services.Count >= GaleLimit.ServicesMax || Ranges.Count + blocks.Length > GaleLimit.RangesMax)
         {
@@ -96,7 +96,7 @@ internal sealed class ServicePlaces
             return;
         }
 
-        foreach (Place place in free) taken.Add(place);
+        foreach (PortSpan span in free) taken.Add(span);
         Services.Add(key, value);
         foreach (GaleRangeKey block in blocks) Ranges.Add(block, first);
 
@@ -112,26 +112,26 @@ internal sealed class ServicePlaces
     /// <summary>The ports of one address that earlier services use. Single ports are frequent, ranges are rare.</summary>
     private sealed class TakenPorts
     {
-        private readonly Dictionary<ushort, Place> _single = [];
-        private readonly List<Place> _ranges = [];
+        private readonly Dictionary<ushort, PortSpan> _single = [];
+        private readonly List<PortSpan> _ranges = [];
 
-        public void Add(Place place)
+        public void Add(PortSpan span)
         {
-            if (place.First == place.Last) _single.Add(place.First, place);
-            else _ranges.Add(place);
+            if (span.First == span.Last) _single.Add(span.First, span);
+            else _ranges.Add(span);
         }
 
-        public IEnumerable<Place> Within(ushort first, ushort last)
+        public IEnumerable<PortSpan> Within(ushort first, ushort last)
         {
-            IEnumerable<Place> single = _single.Values.Where(place => place.First >= first && place.First <= last);
-            if (first == last) single = _single.TryGetValue(first, out Place one) ? new[] { one } : Array.Empty<Place>();
-            return single.Concat(_ranges.Where(place => place.First <= last && place.Last >= first)).OrderBy(place => place.First);
+            IEnumerable<PortSpan> single = _single.Values.Where(span => span.First >= first && span.First <= last);
+            if (first == last) single = _single.TryGetValue(first, out PortSpan one) ? new[] { one } : Array.Empty<PortSpan>();
+            return single.Concat(_ranges.Where(span => span.First <= last && span.Last >= first)).OrderBy(span => span.First);
         }
     }
 
-    private readonly record struct Place(ushort First, ushort Last, string Service)
+    private readonly record struct PortSpan(ushort First, ushort Last, string Service)
     {
-        public IEnumerable<Place> Without(Place other)
+        public IEnumerable<PortSpan> Without(PortSpan other)
         {
             if (other.First > Last || other.Last < First)
             {
