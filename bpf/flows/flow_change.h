@@ -43,7 +43,7 @@ static __always_inline int port_is_over(const struct gale_config *settings, __u6
 		return 1;
 	if (claim == CLAIM_OWN)
 		return slot->state == GALE_FLOW_TIME_WAIT || slot->state == GALE_FLOW_CLOSED;
-	return slot->state == GALE_FLOW_TIME_WAIT && (__s32)(now_ms - slot->last_seen_ms) >= LAST_WORDS_MS;
+	return slot->state == GALE_FLOW_TIME_WAIT && (__s32)(now_ms - slot->last_seen_ms) >= PORT_REUSE_DELAY_MS;
 }
 
 enum { HARM_CLAIM_SHIFT = 16 };

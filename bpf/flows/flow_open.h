@@ -26,7 +26,7 @@ static __always_inline int is_opening(const struct packet *packet)
 	return packet->key.protocol == IPPROTO_UDP ? !(packet->traits & PACKET_FRAGMENT_LATER) : is_syn(packet);
 }
 
-static __always_inline int dead_man_has_struck(const struct gale_config *settings)
+static __always_inline int dead_man_expired(const struct gale_config *settings)
 {
 	return settings->flags & GALE_CONFIG_DEAD_MAN && deadline_has_passed(&dead_man);
 }
@@ -87,7 +87,7 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 
 	if (!settings || !packet || !service || !flow)
 		return GALE_DROP_NO_NODES;
-	if (dead_man_has_struck(settings))
+	if (dead_man_expired(settings))
 		return GALE_DROP_DEAD_MAN;
 	if (is_from_service(packet))
 		return GALE_DROP_MALFORMED;

@@ -73,7 +73,7 @@ static __always_inline int set_oldest(const struct gale_flow_set *set, __u32 now
 
 enum {
 	/* After its FIN, a node may retransmit lost segments for this long: three times the minimum timeout of Linux. */
-	LAST_WORDS_MS = 2000 + LAST_SEEN_GRAIN_MS,
+	PORT_REUSE_DELAY_MS = 2000 + LAST_SEEN_GRAIN_MS,
 	/* A node may answer a datagram for this long: resolvers wait 5 s. */
 	QUESTION_MS = 5000 + LAST_SEEN_GRAIN_MS,
 	/* A UDP flow is a brief exchange, such as the questions for all kinds of addresses of a name, until it exceeds one of these. */
@@ -95,10 +95,11 @@ static __always_inline __u64 slot_is_silent(const struct gale_flow_slot *slot, _
 	return both;
 }
 
-/* Whether the flow is half-closed and has been silent for closing_ms, or was reset and has been silent for LAST_WORDS_MS. */
+/* Whether the flow is half-closed and has been silent for closing_ms, or was reset and has been silent for PORT_REUSE_DELAY_MS. */
 static __always_inline __u64 slot_is_deserted(const struct gale_flow_slot *slot, __u32 now_ms, __u32 closing_ms)
 {
-	return slot_is_silent(slot, GALE_FLOW_FIN, now_ms, closing_ms) | slot_is_silent(slot, GALE_FLOW_CLOSED, now_ms, LAST_WORDS_MS);
+	return slot_is_silent(slot, GALE_FLOW_FIN, now_ms, closing_ms) |
+	       slot_is_silent(slot, GALE_FLOW_CLOSED, now_ms, PORT_REUSE_DELAY_MS);
 }
 
 /* Selects a deserted flow to evict from a bucket without evictable ones, or -1. Without branches, like set_oldest. */
@@ -150,7 +151,7 @@ enum flow_syn {
 /* When a new flow may take a source port that another flow has. */
 enum flow_claim {
 	CLAIM_FREE = 0,	    /* never */
-	CLAIM_TAKEN = 1,    /* if that flow is half-open, has been in TIME_WAIT for LAST_WORDS_MS, or is deserted */
+	CLAIM_TAKEN = 1,    /* if that flow is half-open, has been in TIME_WAIT for PORT_REUSE_DELAY_MS, or is deserted */
 	CLAIM_ANSWERED = 2, /* also within QUESTION_MS of the last datagram of a UDP flow, if it has all its answers */
 	CLAIM_WAITING = 3,  /* also if it has not */
 	CLAIM_OWN = 4,	    /* if that flow is half-open or closed: it belonged to the same client, or is older */

@@ -31,7 +31,7 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 	if (unlikely(packet->ttl <= 1 && service->forwarding == GALE_FORWARD_L3))
 		return refuse(ctx, packet, GALE_DROP_TTL);
 	if (unlikely(settings->flags & GALE_CONFIG_DEAD_MAN) && choosing->key.protocol == IPPROTO_TCP && is_opening(choosing) &&
-	    dead_man_has_struck(settings))
+	    dead_man_expired(settings))
 		return refuse(ctx, packet, GALE_DROP_DEAD_MAN);
 	hash = hash_flow(&choosing->key, service->hash, settings->hash_seed);
 	node_index = flow_node(ctx, choosing, service, hash, ring_lookup(service->ring, ring_slot(hash)));

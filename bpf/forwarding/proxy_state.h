@@ -29,6 +29,12 @@ enum proxy_action {
 	PROXY_DROP,
 };
 
+/* For the flow of a client's packet: its direction is 0, so every bit that is set is one of enum gale_flow_proxy. */
+static __always_inline int flow_has_proxy_header(const struct gale_flow *flow)
+{
+	return flow->direction;
+}
+
 static __always_inline struct gale_proxy_check *proxy_check(__u64 slot)
 {
 	__u32 number = slot >> SLOT_BITS;

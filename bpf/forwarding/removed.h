@@ -85,7 +85,7 @@ static __noinline int public_removed(struct public_md *ctx, struct packet *packe
 	flow_give_up(flow);
 	if (!goes_on || !hop)
 		return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
-	if (public_make_reset(ctx, packet) || (unlikely(flow->direction) && public_proxy(ctx, packet, flow)) ||
+	if (public_make_reset(ctx, packet) || (unlikely(flow_has_proxy_header(flow)) && public_proxy(ctx, packet, flow)) ||
 	    public_rewrite(ctx, packet, flow, (void *)(long)ctx->data + (packet->l3_offset & HEADER_OFFSET_MASK),
 			   (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK)) ||
 	    public_send_framed(ctx, packet, hop))

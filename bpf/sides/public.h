@@ -235,7 +235,7 @@ static __always_inline int public_l4(struct public_md *ctx, struct packet *packe
 	if (unlikely(packet->tcp_flags & TCP_SYN))
 		clamp_opening(ctx, packet);
 
-	if (unlikely(flow->direction))
+	if (unlikely(flow_has_proxy_header(flow)))
 		return public_l4_proxy(ctx, packet, flow);
 	if (public_rewrite(ctx, packet, flow, l3, l4))
 		return refuse(ctx, packet, GALE_DROP_REWRITE);
@@ -248,7 +248,7 @@ static __always_inline int public_l4(struct public_md *ctx, struct packet *packe
 }
 
 /* Handles rare cases: IPv4 options, and first fragments. 0, or the reason to refuse. */
-static __noinline int attend_unusual(struct public_md *ctx, struct packet *packet)
+static __noinline int handle_options_and_fragments(struct public_md *ctx, struct packet *packet)
 {
 	__u32 options;
 
@@ -340,7 +340,7 @@ static __always_inline int public_packet(struct public_md *ctx)
 		if (unlikely(is_malformed(&packet, public_length(ctx, &packet, l3, end))))
 			return refuse(ctx, &packet, GALE_DROP_MALFORMED);
 		if (unlikely(packet.traits & (PACKET_FRAGMENT_FIRST | PACKET_OPTIONS))) {
-			reason = attend_unusual(ctx, &packet);
+			reason = handle_options_and_fragments(ctx, &packet);
 			if (reason)
 				return refuse(ctx, &packet, reason);
 		}
