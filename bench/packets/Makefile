@@ -9,7 +9,7 @@ all: $(OUT)/packets $(OUT)/reset.bpf.o $(OUT)/floor.bpf.o
 $(OUT)/%.bpf.o: %.bpf.c cell.h | $(OUT)
 	$(CLANG) $(BPFFLAGS) -c $< -o $@
 
-$(OUT)/packets: packets.c world.c frame.c katran.c measure.h cell.h $(BPF)/maps/layout.h | $(OUT)
+$(OUT)/packets: packets.c world.c frame.c katran.c measure.h cell.h $(wildcard $(BPF)/maps/*layout.h) | $(OUT)
 	$(CC) -O2 -g -Wall -Wextra -Werror -I$(BPF) -o $@ packets.c world.c frame.c katran.c -lbpf
 
 $(OUT):

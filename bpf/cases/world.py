@@ -2,7 +2,7 @@
 """Named addresses, map entries as bytes, and the shape of a case: what the case files are written from.
 
 Packets are built by scapy, which knows nothing of the packet programs; map entries are packed here by hand from the
-comments of maps/layout.h, not from the mirrors of user space.
+comments of maps/*_layout.h, not from the mirrors of user space.
 """
 import ipaddress
 import struct

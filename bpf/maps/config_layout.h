@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* Settings of a replica. maps/layout.h has the rules for these types. */
+#ifndef GALELB_CONFIG_LAYOUT_H
+#define GALELB_CONFIG_LAYOUT_H
+
+#include "maps/flow_layout.h"
+
+/* The response to packets that no node can get. */
+enum gale_refusal {
+	GALE_REFUSE_RESET = 0, /* TCP reset, ICMP port unreachable for UDP */
+	GALE_REFUSE_DROP = 1,
+};
+
+enum gale_config_flag {
+	GALE_CONFIG_NO_SOURCE_NAT = 1, /* source_nat = "off": nodes see the client's address */
+	GALE_CONFIG_BLOCKS = 2,	       /* blocks is not empty: look there first */
+	GALE_CONFIG_DEAD_MAN = 4,      /* dead_man is on: new flows only before the deadline */
+	GALE_CONFIG_CLAMP_MSS = 8,     /* L4: limit the MSS in SYN packets to the MTU of the interfaces */
+	GALE_CONFIG_STOPPED = 16,      /* gale-lb was stopped: forward only until forward_until */
+	GALE_CONFIG_MOVING = 32,       /* flows are being moved here from another table or replica: do not refuse packets without a flow */
+	GALE_CONFIG_RANGES = 64,       /* service_ranges is not empty: look there for what services does not have */
+	GALE_CONFIG_LEASES = 128,      /* address_leases is not empty: some service addresses move between replicas */
+	GALE_CONFIG_REMOVED = 256,     /* flows of removed services may exist */
+	GALE_CONFIG_FLOWS_FIRST = 512, /* all services use L4 and take all clients: packets of open flows need no look at services */
+	GALE_CONFIG_LIMITS = 1024,     /* count flows: some nodes have a limit in node_limits, or some services a policy */
+	GALE_CONFIG_POLICIES_ONLY = 2048, /* with GALE_CONFIG_LIMITS: no node has a limit, so node_limits needs no counts */
+};
+
+/*
+ * Value of control_ports (ARRAY of one): the ports of the host that no service can take over. Port p, in host order, is bit (p & 63) of
+ * word (p >> 6).
+ */
+struct gale_control_ports {
+	__u64 tcp[GALE_PORT_WORDS];
+	__u64 udp[GALE_PORT_WORDS];
+};
+
+/* Value of source_ports (ARRAY of one). The first source addresses in config may be exclusive: the host does not use them. */
+struct gale_source_ports {
+	__u32 exclusive_v4; /* how many */
+	__u32 exclusive_v6;
+	__u64 skipped[GALE_PORT_WORDS]; /* ports of the other addresses that flows do not get; bits as in control_ports */
+};
+
+/* dead_man: ARRAY of one __u64, CLOCK_MONOTONIC in ns: new flows are refused after it (GALE_CONFIG_DEAD_MAN). */
+
+/* forward_until: ARRAY of one __u64, CLOCK_MONOTONIC in ns: every packet passes after it (GALE_CONFIG_STOPPED). */
+
+/*
+ * public_mac: ARRAY of one __u64, the public interface's address as it is in a frame, then two zeros. Frames for others are not ours. 0:
+ * it has none, and all are.
+ */
+
+/* Value of config (ARRAY of one): settings that can change at run time. */
+struct gale_config {
+	__u32 flags; /* enum gale_config_flag */
+	__u32 hash_seed;
+	__u32 public_ifindex;
+	__u32 private_ifindex;
+	__u16 port_first; /* NAT source ports of addresses that are not exclusive; inclusive, host order */
+	__u16 port_last;
+	__u8 on_node_failure; /* enum gale_refusal */
+	__u8 on_no_nodes;     /* enum gale_refusal */
+	__u8 on_no_flow;      /* enum gale_refusal: for TCP packets without a flow */
+	__u8 source_v4_count;
+	__u8 source_v6_count;
+	__u8 tunnel_bits_v4; /* L3: the number of low bits of the tunnel source that vary by flow */
+	__u8 tunnel_bits_v6;
+	__u8 flow_port_bits;		    /* flow_ports has 2 to this power elements */
+	__u32 public_mtu;		    /* of the public interface; larger responses of nodes are rejected with an ICMP error */
+	__u32 timeout_ms[GALE_FLOW_STATES]; /* by enum gale_flow_state; element 0 is unused */
+	__u32 flow_sets;		    /* buckets of flow_table. The position of a flow depends on it, flow_seed and flow_port_bits */
+	__u32 flow_seed;
+	struct gale_address source_v4[GALE_SOURCES_MAX]; /* IPv4 is mapped to IPv6 */
+	struct gale_address source_v6[GALE_SOURCES_MAX];
+	struct gale_address tunnel_source_v4; /* L3: outer source address */
+	struct gale_address tunnel_source_v6;
+};
+
+/* Section .rodata.options: set once, after opening and before loading. */
+struct gale_options {
+	__u32 explain;		  /* only with tracing. 1: write only to trace_scratch, which contains the result */
+	__u32 coarse_clock;	  /* 1: the kernel supports bpf_ktime_get_coarse_ns (5.11), which is faster */
+	__u32 private_headerless; /* 1: packets on the private interface begin with their IP header (WireGuard, TUN) */
+	__u32 tc_behind;	  /* gale_xdp_public only. 1: gale_tc_public follows it and forwards the packets that XDP cannot */
+	__u32 copy_flows;	  /* 1: flow_changes tells which flows have changed. If not, the verifier removes that code */
+};
+
+GALE_ASSERT_SIZE(gale_control_ports, 16384);
+GALE_ASSERT_SIZE(gale_source_ports, 8200);
+GALE_ASSERT_SIZE(gale_config, 364);
+GALE_ASSERT_SIZE(gale_options, 20);
+
+#endif
