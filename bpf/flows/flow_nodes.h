@@ -146,8 +146,8 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 }
 
 /*
- * Returns the node of a packet, -1, or NODE_IS_HOST. hash selects the bucket, current is the node in the ring. The packet may be one that an
- * ICMP error quotes.
+ * Returns the node of a packet, -1, or NODE_IS_HOST. hash selects the bucket, current is the node in the ring. The packet may be one that
+ * an ICMP error quotes.
  */
 static __always_inline int flow_node(struct public_md *ctx, struct packet *packet, struct gale_service *service, __u32 hash, int current)
 {

@@ -160,8 +160,8 @@ static __always_inline int port_has_changed(const struct packet *packet, const s
 }
 
 /*
- * Whether the repeated SYN in flow_openings, which no node has answered, leaves its node: it follows the current ring, or goes to a node that
- * answers. A global function, for the reason given at flow_reserve_global.
+ * Whether the repeated SYN in flow_openings, which no node has answered, leaves its node: it follows the current ring, or goes to a node
+ * that answers. A global function, for the reason given at flow_reserve_global.
  */
 __attribute__((noinline)) int syn_has_successor(void)
 {

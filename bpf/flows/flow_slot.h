@@ -142,7 +142,9 @@ static __always_inline int state_gives_way(__u8 state)
 	return state_is_half_open(state) || state == GALE_FLOW_TIME_WAIT;
 }
 
-/* Whether others may take the port of a flow in this state if none are free. The flow then exists on, so its packets must check the port. */
+/*
+ * Whether others may take the port of a flow in this state if none are free. The flow then exists on, so its packets must check the port.
+ */
 static __always_inline int state_may_lose_port(__u8 state)
 {
 	return state >= GALE_FLOW_FIN && state <= GALE_FLOW_CLOSED;

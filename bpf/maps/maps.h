@@ -218,8 +218,8 @@ struct flow_args {
 };
 
 /*
- * Each has its own, because a packet may arrive while user space runs gale_sweep, and a packet that sweeps itself still needs the flow that it
- * has found.
+ * Each has its own, because a packet may arrive while user space runs gale_sweep, and a packet that sweeps itself still needs the flow that
+ * it has found.
  */
 enum flow_args_index {
 	FLOW_ARGS_PACKET = 0,

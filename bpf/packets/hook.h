@@ -115,8 +115,8 @@ static __always_inline int public_l4_csum_update(struct xdp_md *ctx, __u32 offse
 }
 
 /*
- * The new bytes come from the headroom, because some drivers leave no room behind the frame. The headers are moved there: 14 bytes, and then
- * words of 4.
+ * The new bytes come from the headroom, because some drivers leave no room behind the frame. The headers are moved there: 14 bytes, and
+ * then words of 4.
  */
 static __always_inline int public_resize(struct xdp_md *ctx, __u32 offset, __u32 length)
 {

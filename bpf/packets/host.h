@@ -13,8 +13,9 @@
 _Static_assert(offsetof(struct gale_flow_key, protocol) == sizeof(((struct bpf_sock_tuple *)0)->ipv6), "a key begins with a tuple");
 
 /*
- * Whether the host has a socket for a packet that belongs to no flow. Listening sockets do not count: their port is the service's. A datagram
- * socket without a peer may be a server or a client. In a range of ports it counts as a client, because the kernel may have chosen its port.
+ * Whether the host has a socket for a packet that belongs to no flow. Listening sockets do not count: their port is the service's. A
+ * datagram socket without a peer may be a server or a client. In a range of ports it counts as a client, because the kernel may have chosen
+ * its port.
  */
 static __noinline int host_has_socket(struct public_md *ctx, struct packet *packet, __u32 service_flags)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
- * Traces single packets: what arrived, what was decided and what left. Only galelb_trace.bpf.c does so; in the other programs these functions
- * are empty. The data of the current packet is collected in trace_scratch. With the option explain, trace_scratch is also the result:
- * nothing is sent, and no other map is written.
+ * Traces single packets: what arrived, what was decided and what left. Only galelb_trace.bpf.c does so; in the other programs these
+ * functions are empty. The data of the current packet is collected in trace_scratch. With the option explain, trace_scratch is also the
+ * result: nothing is sent, and no other map is written.
  */
 #ifndef GALELB_TRACE_H
 #define GALELB_TRACE_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
- * max_connections of nodes. Packets count flows when they open, confirm or end one. gale_sweep counts all of them in each pass, so errors do
- * not last. Only while some node has a limit. The same calls count for services/tally.h.
+ * max_connections of nodes. Packets count flows when they open, confirm or end one. gale_sweep counts all of them in each pass, so errors
+ * do not last. Only while some node has a limit. The same calls count for services/tally.h.
  */
 #ifndef GALELB_LIMIT_H
 #define GALELB_LIMIT_H
@@ -110,8 +110,8 @@ static __always_inline __s64 limit_free(const struct gale_node_limit *limit, __s
 
 /*
  * Whether a node has as many connections as it may have, apart from the caller's own handshakes. Handshakes count, so that many clients at
- * once do not exceed the limit. If they fill the rest of the limit for longer than a handshake needs, they are a flood of SYNs, and only confirmed
- * flows count.
+ * once do not exceed the limit. If they fill the rest of the limit for longer than a handshake needs, they are a flood of SYNs, and only
+ * confirmed flows count.
  */
 __attribute__((noinline)) int node_is_full(__u32 node_index, __u32 own)
 {

@@ -138,8 +138,8 @@ static __noinline int flow_update_state_reverse(struct packet *packet, struct ga
 }
 
 /*
- * Whether a packet without a flow can belong to one that is not in the new table yet. Without source NAT, that is every segment to a client: the
- * kernel would send it there from the node's address.
+ * Whether a packet without a flow can belong to one that is not in the new table yet. Without source NAT, that is every segment to a
+ * client: the kernel would send it there from the node's address.
  */
 static __always_inline int may_have_flow(struct packet *packet, const struct gale_config *settings, struct flow_args *args)
 {

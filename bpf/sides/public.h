@@ -145,7 +145,9 @@ static __noinline int public_l4_proxy(struct public_md *ctx, struct packet *pack
 	return public_send_framed(ctx, packet, hop) ? PUBLIC_DROP : bpf_redirect(hop->ifindex, 0);
 }
 
-/* Finds or opens the flow of a client's packet for a service with NAT. 0 with the flow in flow_arguments, or -1 with the packet's verdict. */
+/*
+ * Finds or opens the flow of a client's packet for a service with NAT. 0 with the flow in flow_arguments, or -1 with the packet's verdict.
+ */
 static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *packet, struct gale_service *service,
 					  struct flow_args *args, int *verdict)
 {
