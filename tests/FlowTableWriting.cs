@@ -144,7 +144,8 @@ internal static class FlowTableWriting
         uint port = key.DestinationPort.Host, mask = (uint)table.PortMemory.Count - 1;
         ulong tag = ((hash >> 44) ^ (port * 0x9e37)) & 0xffff;
         (uint, ulong)[] candidates = new (uint, ulong)[PortCandidates];
-        for (int number = 0; number < PortCandidates; number++) candidates[number] = ((uint)((hash >> (number * PortShift)) + port) & mask, tag);
+        for (int number = 0; number < PortCandidates; number++)
+            candidates[number] = ((uint)((hash >> (number * PortShift)) + port) & mask, tag);
         return candidates;
     }
 

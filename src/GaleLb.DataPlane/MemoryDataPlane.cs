@@ -58,7 +58,8 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public void WhenNetworkChanged(Action changed)
     {
-        lock (_gate) _followers.Add(time.CreateTimer(_ => changed(), null, NetworkInterval, NetworkInterval));
+        lock (_gate)
+            _followers.Add(time.CreateTimer(_ => changed(), null, NetworkInterval, NetworkInterval));
     }
 
     public ApplyResult Apply(ForwardingTable table)
@@ -71,7 +72,8 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
             {
                 long now = (long)time.GetElapsedTime(0, started).TotalMilliseconds;
                 ImmutableArray<MapOperation> plan = Planner.Plan(Image, table, new LocalBinding(SelfAddresses), now, graceMs: 0);
-                foreach (MapOperation operation in plan) Image.Record(operation, now);
+                foreach (MapOperation operation in plan)
+                    Image.Record(operation, now);
                 _table = table;
                 return new ApplyResult(table.Index, table.Digest, plan.Length, time.GetElapsedTime(started));
             }

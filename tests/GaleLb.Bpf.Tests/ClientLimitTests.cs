@@ -100,7 +100,8 @@ public sealed class ClientLimitTests(PacketRig rig) : IClassFixture<PacketRig>
         _service.Sweep();
         _service.Connect(At(Greedy, 2)).Should().Be(Reset);
 
-        for (int set = 0; set < rig.Table.Sets; set++) rig.FlowSet(set) = default;
+        for (int set = 0; set < rig.Table.Sets; set++)
+            rig.FlowSet(set) = default;
         _service.Sweep();
 
         Ports(Greedy, 3, 3).Select(_service.Connect).Should().Equal(0, 0, Reset);

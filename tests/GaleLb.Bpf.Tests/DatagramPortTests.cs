@@ -29,7 +29,8 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
         SetUp();
         ParsedFrame waiting = Exchange(0, questions, answers: questions - 1);
 
-        for (int client = 1; client <= Others; client++) Exchange(client, questions, answers: questions);
+        for (int client = 1; client <= Others; client++)
+            Exchange(client, questions, answers: questions);
 
         Answer(waiting).Should().Be(World.Client(ipv4, 0));
         Reused().Should().Be(((ulong)(Others - Ports + 1), 0ul));
@@ -44,11 +45,13 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
         rig.Map("services").Update(
             new GaleServiceKey { Address = GaleAddress.From(Service.Address), Port = new Be16(_port), Protocol = PacketBuilder.Udp },
             new GaleService { ServiceId = 1, TargetPort = new Be16(8080) });
-        for (int lookUp = 0; lookUp < 130 * Ports; lookUp++) Exchange(lookUp % Ports, questions: 2, answers: 2);
+        for (int lookUp = 0; lookUp < 130 * Ports; lookUp++)
+            Exchange(lookUp % Ports, questions: 2, answers: 2);
         rig.Flows(halfOpen: false).Should().BeEmpty();
         ParsedFrame waiting = Exchange(0, questions: 2, answers: 1);
 
-        for (int client = Ports; client < 3 * Ports; client++) Exchange(client, questions: 2, answers: 2);
+        for (int client = Ports; client < 3 * Ports; client++)
+            Exchange(client, questions: 2, answers: 2);
 
         Answer(waiting).Should().Be(World.Client(_ipv4, 0));
         Reused().Should().Be((2ul * Ports, 0ul));
@@ -60,7 +63,8 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
         SetUp();
         ParsedFrame old = Exchange(0, answers: 0);
         rig.Age(QuestionMs);
-        for (int client = 1; client < Ports; client++) Exchange(client);
+        for (int client = 1; client < Ports; client++)
+            Exchange(client);
 
         Ask(Ports).Source.Should().Be(old.Source);
 
@@ -75,7 +79,8 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
         rig.Age(QuestionMs);
         Ask(0);
 
-        for (int client = 1; client < 3 * Ports; client++) Exchange(client);
+        for (int client = 1; client < 3 * Ports; client++)
+            Exchange(client);
 
         Answer(repeating).Should().Be(World.Client(_ipv4, 0));
     }
@@ -87,7 +92,8 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
         SetUp();
         ParsedFrame oldest = Ask(0);
         rig.Age(1_000);
-        for (int client = 1; client < Ports; client++) Ask(client);
+        for (int client = 1; client < Ports; client++)
+            Ask(client);
 
         Ask(Ports).Source.Should().Be(oldest.Source);
 
@@ -104,7 +110,8 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
         rig.Flows(halfOpen: true).Should().BeEmpty();
         SetNode(GaleNodeFlag.Valid);
 
-        for (int client = 1; client < 3 * Ports; client++) Exchange(client).Source.Should().NotBe(deleted.Source);
+        for (int client = 1; client < 3 * Ports; client++)
+            Exchange(client).Source.Should().NotBe(deleted.Source);
     }
 
     [RootTheory]
@@ -118,7 +125,8 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
 
         for (int client = 0; client < 3 * Many; client++)
         {
-            if (client % GaleLimit.FlowSlots == 0) Age(small, laterMs);
+            if (client % GaleLimit.FlowSlots == 0)
+                Age(small, laterMs);
             small.Run(GaleObject.XdpPublic, PacketBuilder.Build(World.Client(ipv4: true, client), World.VipFour, PacketBuilder.Udp));
         }
 
@@ -133,7 +141,8 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
         rig.Age(milliseconds);
         foreach (ref ushort rank in (Span<ushort>)rig.FlowSet(0).Rank)
         {
-            if (rank != 0) rank = (ushort)(0x8000 | (ushort)(rank - (milliseconds >> 5)));
+            if (rank != 0)
+                rank = (ushort)(0x8000 | (ushort)(rank - (milliseconds >> 5)));
         }
     }
 
@@ -156,8 +165,10 @@ public sealed class DatagramPortTests(PacketRig rig) : IClassFixture<PacketRig>
     private ParsedFrame Exchange(int client, int questions = 1, int answers = 1)
     {
         ParsedFrame atNode = Ask(client);
-        for (int n = 1; n < questions; n++) Ask(client).Source.Should().Be(atNode.Source);
-        for (int n = 0; n < answers; n++) Answer(atNode).Should().Be(World.Client(_ipv4, client));
+        for (int n = 1; n < questions; n++)
+            Ask(client).Source.Should().Be(atNode.Source);
+        for (int n = 0; n < answers; n++)
+            Answer(atNode).Should().Be(World.Client(_ipv4, client));
         return atNode;
     }
 

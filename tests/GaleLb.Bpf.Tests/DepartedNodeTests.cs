@@ -46,7 +46,8 @@ public sealed class DepartedNodeTests(PacketRig rig) : IClassFixture<PacketRig>
     public void Connection_NodeHasLeftItsService_GoesToAnotherNodeForGood(ForwardingMode forwarding)
     {
         World.SetUp(rig, 2, _ => 0, forwarding: forwarding);
-        foreach (byte flags in (byte[])[PacketBuilder.Syn, PacketBuilder.Ack, PacketBuilder.Ack]) Send(PacketBuilder.Tcp, flags);
+        foreach (byte flags in (byte[])[PacketBuilder.Syn, PacketBuilder.Ack, PacketBuilder.Ack])
+            Send(PacketBuilder.Tcp, flags);
         rig.PutRing(0, _ => 1);
 
         Leave(new ServiceId(2));

@@ -22,7 +22,8 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
         SetUp(Ports);
         for (int client = 0; client < 5 * Ports; client++)
         {
-            if (client % Ports == 0) rig.Age(LastWordsMs);
+            if (client % Ports == 0)
+                rig.Age(LastWordsMs);
             ParsedFrame atNode = _talk.Establish(client);
             (byClient ? _talk.FromClient(client, Rst) : _talk.FromNode(atNode, Rst)).Should().NotBeNull();
         }
@@ -67,7 +68,8 @@ public sealed class EndedPortTests(PacketRig rig) : IClassFixture<PacketRig>
         Dialogue talk = new(small);
         for (int client = 0; client < 3 * GaleLimit.FlowSlots; client++)
         {
-            if (client % GaleLimit.FlowSlots == 0) small.Age(LastWordsMs);
+            if (client % GaleLimit.FlowSlots == 0)
+                small.Age(LastWordsMs);
             talk.Establish(client);
             talk.FromClient(client, Rst);
         }

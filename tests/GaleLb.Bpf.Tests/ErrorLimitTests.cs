@@ -31,7 +31,8 @@ public sealed class ErrorLimitTests(PacketRig rig) : IClassFixture<PacketRig>
 
         ulong before = rig.Counters()[answer].Packets;
         Stopwatch watch = Stopwatch.StartNew();
-        for (int n = 0; n < 4 * perSecond * BpfObject.PossibleCpus; n++) Send(World.Client(ipv4, 1));
+        for (int n = 0; n < 4 * perSecond * BpfObject.PossibleCpus; n++)
+            Send(World.Client(ipv4, 1));
         double seconds = watch.Elapsed.TotalSeconds;
         ulong sent = rig.Counters()[answer].Packets - before;
 

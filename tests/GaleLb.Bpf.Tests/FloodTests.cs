@@ -121,7 +121,8 @@ public sealed class FloodTests(PacketRig shared) : IClassFixture<PacketRig>
             atNode.Source.Address.Should().Be(World.SourceFour, $"connection {number} is not refused");
             Forward(rig, client, PacketBuilder.Fin | PacketBuilder.Ack);
             Answer(rig, atNode, PacketBuilder.Tcp, PacketBuilder.Fin | PacketBuilder.Ack);
-            if (number % (Ports / 2) == 0) LetNodesHaveSpoken(rig);
+            if (number % (Ports / 2) == 0)
+                LetNodesHaveSpoken(rig);
         }
 
         Forward(rig, open, PacketBuilder.Ack).Source.Should().Be(held);
@@ -192,7 +193,8 @@ public sealed class FloodTests(PacketRig shared) : IClassFixture<PacketRig>
 
         Forward(rig, next, PacketBuilder.Syn).Source.Should().Be(atNode.Source);
 
-        for (int times = 0; times < 2; times++) Answer(rig, atNode, PacketBuilder.Tcp, PacketBuilder.Ack).Destination.Should().Be(next);
+        for (int times = 0; times < 2; times++)
+            Answer(rig, atNode, PacketBuilder.Tcp, PacketBuilder.Ack).Destination.Should().Be(next);
         Finish(rig, next, atNode);
         Forward(rig, next, PacketBuilder.Fin | PacketBuilder.Ack);
         rig.Flows(halfOpen: false).Single(found => found.Flow.Direction == GaleFlowDirection.Reverse).Flow.State

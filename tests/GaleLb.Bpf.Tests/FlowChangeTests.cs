@@ -102,8 +102,10 @@ public sealed class FlowChangeTests
         slot.Copied = 5;
         slot.LastSeenMs += 60_000; // copies are kept for longer
 
-        if (fromClient) ToNode(rig, client, Ack);
-        else FromNode(rig, atNode, Ack);
+        if (fromClient)
+            ToNode(rig, client, Ack);
+        else
+            FromNode(rig, atNode, Ack);
 
         slot.Copied.Should().Be(0);
     }
@@ -115,7 +117,8 @@ public sealed class FlowChangeTests
         World.SetUp(rig, 1, _ => 0);
         foreach (int set in Enumerable.Range(0, rig.Table.Sets))
         {
-            foreach (ref GaleFlowSlot slot in (Span<GaleFlowSlot>)rig.FlowSet(set).Slot) slot.Copied = 5;
+            foreach (ref GaleFlowSlot slot in (Span<GaleFlowSlot>)rig.FlowSet(set).Slot)
+                slot.Copied = 5;
         }
 
         ToNode(rig, World.Client(ipv4: true, 1), PacketBuilder.Syn);
@@ -128,7 +131,8 @@ public sealed class FlowChangeTests
         using PacketRig rig = PacketRig.Load();
         World.SetUp(rig, 1, _ => 0);
         rig.Map(FlowCopier.Changes).Info.MaxEntries.Should().Be(1);
-        for (int number = 0; number < 2_000; number++) Establish(rig, World.Client(ipv4: true, number));
+        for (int number = 0; number < 2_000; number++)
+            Establish(rig, World.Client(ipv4: true, number));
 
         rig.Map(FlowCopier.Changes).TryLookUp(0u, out uint marks).Should().BeTrue();
         marks.Should().Be(0);
@@ -140,7 +144,8 @@ public sealed class FlowChangeTests
         {
             foreach (ref GaleFlowSlot slot in (Span<GaleFlowSlot>)rig.FlowSet(set).Slot)
             {
-                if (slot.Protocol != 0) return ref slot;
+                if (slot.Protocol != 0)
+                    return ref slot;
             }
         }
 

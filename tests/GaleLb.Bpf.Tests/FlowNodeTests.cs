@@ -24,7 +24,8 @@ public sealed class FlowNodeTests(PacketRig rig) : IClassFixture<PacketRig>
     {
         SetUp();
         Open(Clients.Take(Ways));
-        foreach (IPEndPoint other in Clients.Skip(Ways)) Send(other, PacketBuilder.Syn);
+        foreach (IPEndPoint other in Clients.Skip(Ways))
+            Send(other, PacketBuilder.Syn);
 
         Turn();
 
@@ -36,7 +37,8 @@ public sealed class FlowNodeTests(PacketRig rig) : IClassFixture<PacketRig>
     {
         SetUp();
         Open(Clients.Take(Ways));
-        foreach (IPEndPoint other in Clients.Skip(Ways)) Send(other, PacketBuilder.Ack);
+        foreach (IPEndPoint other in Clients.Skip(Ways))
+            Send(other, PacketBuilder.Ack);
 
         Turn();
 
@@ -118,7 +120,8 @@ public sealed class FlowNodeTests(PacketRig rig) : IClassFixture<PacketRig>
         SetUp();
         Open(Clients.Take(Ways + 1));
         // one of them was pushed out
-        foreach (IPEndPoint client in (IPEndPoint[])[.. Clients[..4], .. Clients[..4]]) Send(client, PacketBuilder.Ack);
+        foreach (IPEndPoint client in (IPEndPoint[])[.. Clients[..4], .. Clients[..4]])
+            Send(client, PacketBuilder.Ack);
         Open(Clients.Take((Ways + 1)..(Ways + 4)));
 
         Turn();
@@ -134,7 +137,8 @@ public sealed class FlowNodeTests(PacketRig rig) : IClassFixture<PacketRig>
             for (int port = 1024; port < 65_536; port++)
             {
                 IPEndPoint client = new(new IPAddress([198, 18, 0, (byte)address]), port);
-                if (RingModel.FlowHash(client, World.VipFour, protocol, World.Seed) % Sets == 5) yield return client;
+                if (RingModel.FlowHash(client, World.VipFour, protocol, World.Seed) % Sets == 5)
+                    yield return client;
             }
         }
     }
@@ -147,7 +151,8 @@ public sealed class FlowNodeTests(PacketRig rig) : IClassFixture<PacketRig>
         {
             uint hash = RingModel.Hash(client, World.VipFour, PacketBuilder.Tcp, sourceOnly: false, World.Seed);
             uint bits = hash ^ ((uint)BinaryPrimitives.ReverseEndianness((ushort)client.Port) << 16);
-            if (!seen.TryAdd(bits, client) && SlotOf(seen[bits]) % 2 != SlotOf(client) % 2) return (seen[bits], client);
+            if (!seen.TryAdd(bits, client) && SlotOf(seen[bits]) % 2 != SlotOf(client) % 2)
+                return (seen[bits], client);
         }
 
         throw new InvalidOperationException("there are no two such clients among them");

@@ -126,7 +126,8 @@ public sealed class FlowTableTests
                         ((ours.Flow.Source, ours.Flow.SourcePort), (ours.Flow.Destination, ours.Flow.DestinationPort)));
                 }
 
-                if (!rig.Table.TryLookUp(ours.Key, out GaleFlow found)) continue;
+                if (!rig.Table.TryLookUp(ours.Key, out GaleFlow found))
+                    continue;
                 read++;
                 (found with { LastSeenMs = 0 }).Should().Be(ours.Flow with { LastSeenMs = 0 });
             }

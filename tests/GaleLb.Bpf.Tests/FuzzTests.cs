@@ -32,7 +32,8 @@ public abstract class FuzzTests(PacketRig rig)
             FrameFactory make = new(new Random(seed));
             foreach (bool ipv4 in (bool[])[true, false])
             {
-                foreach (ushort port in FuzzWorld.Ports) SpoilEach(seed, make.NewTuple(ipv4, PacketBuilder.Udp, port), make, seen);
+                foreach (ushort port in FuzzWorld.Ports)
+                    SpoilEach(seed, make.NewTuple(ipv4, PacketBuilder.Udp, port), make, seen);
                 SpoilEach(seed, make.Echo(ipv4, FuzzWorld.Vips[ipv4 ? 0 : 1]), seen);
             }
         }
@@ -103,7 +104,8 @@ public abstract class FuzzTests(PacketRig rig)
         FrameFactory make = new(new Random(0));
         ushort port = run.World.PortOf(ForwardingMode.L4, FuzzWorld.Vips[0]);
         FiveTuple[] datagrams = [.. Enumerable.Range(0, Flows).Select(_ => make.NewTuple(true, PacketBuilder.Udp, port))];
-        foreach (FiveTuple client in datagrams) Must(GaleObject.XdpPublic, make.Transport(client));
+        foreach (FiveTuple client in datagrams)
+            Must(GaleObject.XdpPublic, make.Transport(client));
         rig.Map("sweep").Update(SweepOfPackets, default(GaleSweep)); // They begin again.
 
         for (int n = 0; n < Flows; n++)
@@ -116,7 +118,8 @@ public abstract class FuzzTests(PacketRig rig)
             Must(GaleObject.XdpPublic, make.Transport(client));
         }
 
-        foreach (FiveTuple client in datagrams) Must(GaleObject.XdpPublic, make.Transport(client));
+        foreach (FiveTuple client in datagrams)
+            Must(GaleObject.XdpPublic, make.Transport(client));
 
         void Must(string program, byte[] frame) => run.Feed(new FuzzInput(program, frame, Must: true));
     }
@@ -135,13 +138,15 @@ public abstract class FuzzTests(PacketRig rig)
             FiveTuple client = make.NewTuple(ipv4, PacketBuilder.Tcp, run.World.PortOf(ForwardingMode.L4, FuzzWorld.Vips[ipv4 ? 0 : 1]));
             run.World.Service(client.Destination, client.DestinationPort, PacketBuilder.Tcp)!.Proxy.Should().BeTrue();
             List<(string Program, byte[] Frame, byte[] After)> steps = [];
-            if (Step(GaleObject.XdpPublic, make.Opening(client, PacketBuilder.Syn)) != FuzzOutcome.ForwardedL4) continue;
+            if (Step(GaleObject.XdpPublic, make.Opening(client, PacketBuilder.Syn)) != FuzzOutcome.ForwardedL4)
+                continue;
             Translation translation = run.Checker.Find(client)!.Value;
             FiveTuple answer = new(translation.Node, translation.NodePort, translation.Source, translation.SourcePort, PacketBuilder.Tcp);
             Step(GaleObject.TcPrivate, make.Segment(answer, PacketBuilder.Syn | PacketBuilder.Ack, 8, 1, hasData: false))
                 .Should().Be(FuzzOutcome.ReturnedL4);
             byte[] request = make.Segment(client, PacketBuilder.Ack, 1, 9, hasData: true);
-            for (int n = 0; n < 2; n++) Step(GaleObject.XdpPublic, request).Should().Be(FuzzOutcome.ForwardedL4);
+            for (int n = 0; n < 2; n++)
+                Step(GaleObject.XdpPublic, request).Should().Be(FuzzOutcome.ForwardedL4);
             Step(GaleObject.TcPrivate, make.Transport(answer)).Should().Be(FuzzOutcome.ReturnedL4);
             connections++;
 
@@ -199,7 +204,8 @@ public abstract class FuzzTests(PacketRig rig)
         seen.Add(outcome);
         byte[] after = run.After;
         uint verdict = outcome is FuzzOutcome.Passed ? 2u : outcome is FuzzOutcome.Dropped ? 1u : 4u;
-        if (outcome == FuzzOutcome.Dropped) return;
+        if (outcome == FuzzOutcome.Dropped)
+            return;
         for (int at = 0; at < after.Length; at++)
         {
             byte[] spoiled = [.. after];

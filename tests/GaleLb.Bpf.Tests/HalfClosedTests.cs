@@ -41,7 +41,8 @@ public sealed class HalfClosedTests
     {
         using PacketRig rig = SetUp(flowSets: 1, ports: 1_000);
         List<IPEndPoint> open = [.. Enumerable.Range(0, GaleLimit.FlowSlots - 1).Select(n => World.Client(ipv4: true, n))];
-        foreach (IPEndPoint client in open) Establish(rig, client);
+        foreach (IPEndPoint client in open)
+            Establish(rig, client);
         IPEndPoint ended = HalfClose(rig, World.Client(ipv4: true, 100)).Client;
         IPEndPoint late = World.Client(ipv4: true, 101), later = World.Client(ipv4: true, 102);
 
@@ -53,7 +54,8 @@ public sealed class HalfClosedTests
         Finish(rig, late, atNode);
         ToNode(rig, later, PacketBuilder.Syn).Destination.Should().Be(later, "open ones never give way");
         ToNode(rig, ended, PacketBuilder.Ack).Destination.Should().Be(ended);
-        foreach (IPEndPoint client in open) ToNode(rig, client, PacketBuilder.Ack).Source.Address.Should().Be(World.SourceFour);
+        foreach (IPEndPoint client in open)
+            ToNode(rig, client, PacketBuilder.Ack).Source.Address.Should().Be(World.SourceFour);
     }
 
     private static PacketRig SetUp(uint flowSets, int ports = Ports)

@@ -51,9 +51,11 @@ public sealed class HandshakeTests(PacketRig rig) : IClassFixture<PacketRig>
         SetUp(rig, Ports);
         ParsedFrame[] young = [.. Enumerable.Range(0, Ports).Select(_talk.Begin)];
 
-        for (int times = 0; times < 3; times++) _talk.FromClient(Ports, Syn).Should().BeNull();
+        for (int times = 0; times < 3; times++)
+            _talk.FromClient(Ports, Syn).Should().BeNull();
 
-        for (int client = 0; client < Ports; client++) _talk.Finish(client, young[client]);
+        for (int client = 0; client < Ports; client++)
+            _talk.Finish(client, young[client]);
     }
 
     [RootFact]

@@ -109,7 +109,8 @@ public abstract class HostConnectionTests(PacketRig rig)
                 Flags = flags | GaleServiceFlag.HostPorts | (isRange ? GaleServiceFlag.Range : GaleServiceFlag.None),
                 TargetPort = new Be16(isRange ? (ushort)0 : (ushort)8080),
             });
-        if (!isRange) return;
+        if (!isRange)
+            return;
         foreach (GaleRangeKey block in GaleRangeKey.Cover(address, protocol, (ushort)own.Port, (ushort)own.Port))
             rig.Map("service_ranges").Update(block, new Be16((ushort)own.Port));
     }

@@ -26,7 +26,8 @@ public sealed class LeastConnectionsTests(PacketRig rig) : IClassFixture<PacketR
             int[] counts = Counts(clients.Select(_service.Connect), 3);
             counts.Order().Should().Equal(3, 3, 4);
             withFour.Add(Array.IndexOf(counts, 4));
-            foreach (IPEndPoint client in clients) _service.Close(client);
+            foreach (IPEndPoint client in clients)
+                _service.Close(client);
         }
 
         withFour.Should().HaveCount(3, "the hash decides among equal nodes");
@@ -84,14 +85,16 @@ public sealed class LeastConnectionsTests(PacketRig rig) : IClassFixture<PacketR
         _service.Begin(Least, [100, 100]);
         rig.PutRing(0, _ => 0);
         Queue<IPEndPoint> open = new(Clients(0, 100));
-        foreach (IPEndPoint client in open) _service.Connect(client);
+        foreach (IPEndPoint client in open)
+            _service.Connect(client);
         _service.Evict("node_tallies");
         int steps = 0;
 
         _service.Sweep(() => ++steps < 20);
         _service.Sweep(() =>
         {
-            if (open.Count > 70) _service.Close(open.Dequeue());
+            if (open.Count > 70)
+                _service.Close(open.Dequeue());
             return true;
         });
 
@@ -140,7 +143,8 @@ public sealed class LeastConnectionsTests(PacketRig rig) : IClassFixture<PacketR
     private static int[] Counts(IEnumerable<int> nodes, int count)
     {
         int[] counts = new int[count];
-        foreach (int node in nodes) counts[node]++;
+        foreach (int node in nodes)
+            counts[node]++;
         return counts;
     }
 }

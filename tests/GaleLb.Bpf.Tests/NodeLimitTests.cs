@@ -20,7 +20,8 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     public NodeLimitTests(PacketRig rig)
     {
         _rig = rig;
-        if (!Environment.IsPrivilegedProcess) return;
+        if (!Environment.IsPrivilegedProcess)
+            return;
         BpfMappedArray limits = rig.Map("node_limits").MapMemory(), givenUp = rig.Map("node_given_up").MapMemory();
         limits.Bytes.Clear();
         givenUp.Bytes.Clear();
@@ -60,7 +61,8 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     public void Syn_OneNodeOfTwentyHasRoom_FindsIt()
     {
         Begin(nodes: 20, limited: 19, limit: 1);
-        for (int client = 0; client < 500; client++) Connect(client);
+        for (int client = 0; client < 500; client++)
+            Connect(client);
         Dropped().Should().BeLessThan(10, "about one in 700 does not find it at once");
         Enumerable.Range(0, 19).Sum(node => _limits!.ReadOpen(new NodeIndex((ushort)node))).Should().Be(19);
     }
@@ -71,7 +73,8 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     public void Syn_AllNodesHaveTheirLimit_IsDroppedUntilAConnectionEnds(byte ending)
     {
         Begin(nodes: 2, limited: 2, limit: 3);
-        for (int client = 0; client < 6; client++) Connect(client).Should().BeGreaterThanOrEqualTo(0);
+        for (int client = 0; client < 6; client++)
+            Connect(client).Should().BeGreaterThanOrEqualTo(0);
 
         Connect(6).Should().Be(-1);
         Dropped().Should().Be(1);
@@ -91,7 +94,8 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     public void Syn_FloodHasTakenTheLastPlaces_GoesOnAfterASecondWithoutExceedingTheLimit()
     {
         Begin(nodes: 1, limited: 1, limit: 2);
-        for (int client = 100; client < 200; client++) BeginHandshake(client);
+        for (int client = 100; client < 200; client++)
+            BeginHandshake(client);
         Dropped().Should().Be(98);
 
         SetCrowded(secondsAgo: 1);
@@ -107,10 +111,12 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     public void Ack_OthersHaveTakenTheLastPlaces_IsForwardedOnceThereIsRoom()
     {
         Begin(nodes: 1, limited: 1, limit: 2);
-        for (int client = 100; client < 200; client++) BeginHandshake(client);
+        for (int client = 100; client < 200; client++)
+            BeginHandshake(client);
         SetCrowded(secondsAgo: 1);
         byte[][] begun = [.. Enumerable.Range(0, 3).Select(client => Send(client, PacketBuilder.Syn)!)];
-        foreach (byte[] syn in begun) Answer(ParsedFrame.From(syn), PacketBuilder.Syn | PacketBuilder.Ack);
+        foreach (byte[] syn in begun)
+            Answer(ParsedFrame.From(syn), PacketBuilder.Syn | PacketBuilder.Ack);
 
         Enumerable.Range(0, 3).Select(client => NodeOf(Send(client, PacketBuilder.Ack))).Should().Equal(0, 0, -1);
 
@@ -138,7 +144,8 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     public void Sweep_CountIsWrong_CorrectsIt()
     {
         Begin(nodes: 2, limited: 1, limit: 5);
-        for (int client = 0; client < 60; client++) Connect(client);
+        for (int client = 0; client < 60; client++)
+            Connect(client);
         _rig.Map("node_limits").Update(0u, new GaleNodeLimit { Limit = 5, Connections = 77ul << 32 });
 
         Sweep();
@@ -152,7 +159,8 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     public void Sweep_FlowsChangeMeanwhile_CountsThemOnce()
     {
         Begin(nodes: 1, limited: 1, limit: 10_000);
-        for (int client = 0; client < 600; client++) Connect(client);
+        for (int client = 0; client < 600; client++)
+            Connect(client);
 
         Sweep(meanwhile: step =>
         {
@@ -171,7 +179,8 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     public void Sweep_AnotherNodeHasTheIndexNow_DoesNotCountFlowsOfTheFormer()
     {
         Begin(nodes: 1, limited: 1, limit: 5);
-        for (int client = 0; client < 3; client++) Connect(client);
+        for (int client = 0; client < 3; client++)
+            Connect(client);
         _rig.Map("nodes").Update(
             0u, new GaleNode { Address = GaleAddress.From(World.NodeFour(0)), Generation = 2, Flags = GaleNodeFlag.Valid });
 
@@ -190,8 +199,10 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
         config.TimeoutMs[(int)GaleFlowState.Fin] = HourMs / 4;
         _rig.PutConfig(config);
         ParsedFrame[] atNode = [Open(0), Open(1)];
-        if (isClosedByNode) Answer(atNode[0], PacketBuilder.Fin | PacketBuilder.Ack);
-        else Send(0, PacketBuilder.Fin | PacketBuilder.Ack);
+        if (isClosedByNode)
+            Answer(atNode[0], PacketBuilder.Fin | PacketBuilder.Ack);
+        else
+            Send(0, PacketBuilder.Fin | PacketBuilder.Ack);
         _rig.Age(HourMs / 8);
         Sweep();
         Connect(2).Should().Be(-1);
@@ -247,7 +258,8 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     /// <summary>Returns the node that accepts the connection, or -1.</summary>
     private int Connect(int client)
     {
-        if (Send(client, PacketBuilder.Syn) is not { } syn) return -1;
+        if (Send(client, PacketBuilder.Syn) is not { } syn)
+            return -1;
         Answer(ParsedFrame.From(syn), PacketBuilder.Syn | PacketBuilder.Ack);
         return NodeOf(Send(client, PacketBuilder.Ack));
     }

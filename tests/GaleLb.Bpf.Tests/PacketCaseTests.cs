@@ -24,7 +24,8 @@ public sealed class PacketCaseTestsHeaderless(HeaderlessPacketRig rig) : IClassF
         foreach (PacketCase one in PacketCase.All)
         {
             PacketStep[] ofNodes = [.. one.Steps.Where(s => s.Program == GaleObject.TcPrivate)];
-            if (ofNodes.Length > 0 && ofNodes.All(s => HeaderlessPacketRig.CanDeliver(s.PacketBytes))) names.Add(one.Name);
+            if (ofNodes.Length > 0 && ofNodes.All(s => HeaderlessPacketRig.CanDeliver(s.PacketBytes)))
+                names.Add(one.Name);
         }
 
         return names;

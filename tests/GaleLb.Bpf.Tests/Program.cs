@@ -40,13 +40,15 @@ foreach (FuzzOptions part in parts.Where(p => p.Packets > 0))
     FuzzRunner runner = new(rig, part);
     Stopwatch watch = Stopwatch.StartNew();
     IReadOnlyList<string>? failure = runner.Run();
-    foreach (string line in failure ?? []) Console.WriteLine(line);
+    foreach (string line in failure ?? [])
+        Console.WriteLine(line);
     double seconds = watch.Elapsed.TotalSeconds;
     Console.WriteLine(
         $"fuzz packets: {runner.Packets:N0} packets in {runner.Sessions:N0} sessions {(failure is null ? "clean" : "FAILED")} with "
         + $"clients' in {part.Hook.ToString()!.ToUpperInvariant()} "
         + $"in {seconds:F1} s ({runner.Packets / seconds:N0} packets/s): {runner.Summary}");
-    if (failure is not null) return 1;
+    if (failure is not null)
+        return 1;
 }
 
 return 0;

@@ -119,7 +119,8 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
     public void Sweep_FullTable_ChecksEverySlot()
     {
         Begin();
-        for (ushort port = 1; port <= 1_000; port++) Add(port, port % 2 == 0 ? LongAgo : Lately);
+        for (ushort port = 1; port <= 1_000; port++)
+            Add(port, port % 2 == 0 ? LongAgo : Lately);
         Sweep().Should().Be(new GaleSweep { Flows = 500, Expired = 500 });
         Left().Should().Be(500);
     }
@@ -131,7 +132,8 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
     public void OpeningFlows_WhileNobodyHasSweptForHalfAMinute_TakesOutWhatIsOver(uint unattendedMs, int left)
     {
         Begin();
-        for (ushort port = 1; port <= 500; port++) Add(port, LongAgo);
+        for (ushort port = 1; port <= 500; port++)
+            Add(port, LongAgo);
         rig.Map("sweep").Update(1u, new GaleSweep { AttendedMs = Stamp(unattendedMs) });
 
         // Four buckets of the table are checked for each new flow.

@@ -69,7 +69,8 @@ public abstract class TraceTests(TraceTests.Rig traced)
     {
         PacketCase any = PacketCase.All.First(c => CaseRun.Reasons(c.Steps[0]).SequenceEqual([GaleReason.ForwardedL4]));
         traced.Filter(Everything with { OneIn = 10 });
-        for (int i = 0; i < 100; i++) traced.Run(any);
+        for (int i = 0; i < 100; i++)
+            traced.Run(any);
         traced.Told().Count.Should().BeInRange(
             100 / 10 - BpfObject.PossibleCpus, (100 / 10) + BpfObject.PossibleCpus, "each CPU counts for itself");
     }
@@ -100,7 +101,8 @@ public abstract class TraceTests(TraceTests.Rig traced)
         protected Rig(PublicHook hook)
         {
             Packets = PacketRig.LoadTraced(hook: hook);
-            if (Environment.IsPrivilegedProcess) _ring = new BpfRingBuffer(Packets.Map("traces"));
+            if (Environment.IsPrivilegedProcess)
+                _ring = new BpfRingBuffer(Packets.Map("traces"));
         }
 
         public PacketRig Packets { get; }

@@ -48,7 +48,8 @@ public abstract class TruncationTests(PacketRig rig)
     private static int LengthSaid(byte[] frame)
     {
         int offset = 12;
-        while (frame[offset] is 0x81 or 0x88) offset += 4;
+        while (frame[offset] is 0x81 or 0x88)
+            offset += 4;
         offset += 2;
         return frame[offset - 2] switch
         {

@@ -66,7 +66,8 @@ public sealed class UnansweredNodesTests(PacketRig rig) : IClassFixture<PacketRi
     /// <summary>Sends a SYN, and returns the frame that reached the node.</summary>
     private byte[] Send(bool reset = true)
     {
-        if (reset) World.SetUp(rig, 1, _ => 0);
+        if (reset)
+            World.SetUp(rig, 1, _ => 0);
         rig.IgnoreWaits();
         (uint verdict, byte[] frame) = rig.Run(
             GaleObject.XdpPublic, PacketBuilder.Build(Client, World.VipFour, PacketBuilder.Tcp, PacketBuilder.Syn));

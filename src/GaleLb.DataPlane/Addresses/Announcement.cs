@@ -33,7 +33,8 @@ internal static class Announcement
     public static byte[] Question(IPAddress address, IPAddress from, MacAddress mac)
     {
         byte[] target = address.GetAddressBytes();
-        if (address.AddressFamily == AddressFamily.InterNetwork) return Arp(target, from.GetAddressBytes(), mac.ToBytes());
+        if (address.AddressFamily == AddressFamily.InterNetwork)
+            return Arp(target, from.GetAddressBytes(), mac.ToBytes());
         byte[] group = [.. IPAddress.Parse("ff02::1:ff00:0").GetAddressBytes()[..13], .. target[13..]];
         return Neighbour(SolicitationType, target, from.GetAddressBytes(), group, mac.ToBytes());
     }
@@ -41,7 +42,8 @@ internal static class Announcement
     /// <summary>Returns the sender of an ARP packet or the target of a neighbour advertisement; null for other frames.</summary>
     public static (IPAddress Address, MacAddress By)? ReadClaim(ReadOnlySpan<byte> frame)
     {
-        if (frame.Length < EthernetSize + ArpSize) return null;
+        if (frame.Length < EthernetSize + ArpSize)
+            return null;
         ReadOnlySpan<byte> packet = frame[EthernetSize..];
         return BinaryPrimitives.ReadUInt16BigEndian(frame[12..]) switch
         {
@@ -100,9 +102,12 @@ internal static class Announcement
     private static ushort Checksum(ReadOnlySpan<byte> addresses, ReadOnlySpan<byte> message)
     {
         uint sum = (uint)message.Length + Icmpv6;
-        for (int i = 0; i < addresses.Length; i += 2) sum += BinaryPrimitives.ReadUInt16BigEndian(addresses[i..]);
-        for (int i = 0; i < message.Length; i += 2) sum += BinaryPrimitives.ReadUInt16BigEndian(message[i..]);
-        while (sum > 0xFFFF) sum = (sum & 0xFFFF) + (sum >> 16);
+        for (int i = 0; i < addresses.Length; i += 2)
+            sum += BinaryPrimitives.ReadUInt16BigEndian(addresses[i..]);
+        for (int i = 0; i < message.Length; i += 2)
+            sum += BinaryPrimitives.ReadUInt16BigEndian(message[i..]);
+        while (sum > 0xFFFF)
+            sum = (sum & 0xFFFF) + (sum >> 16);
         return (ushort)~sum;
     }
 }

@@ -31,7 +31,8 @@ internal sealed class AnnouncementSchedule
     {
         _isUnanswered |= isClaimed;
         TimeSpan next = _sent < First.Length ? _begun + First[_sent] : _last + Interval;
-        if (now < next && !(_isUnanswered && now >= _last + ClaimInterval)) return false;
+        if (now < next && !(_isUnanswered && now >= _last + ClaimInterval))
+            return false;
         _isUnanswered = false;
         _sent++;
         _last = now;

@@ -44,7 +44,8 @@ internal sealed class ArpSettings(Link publicLink, Link privateLink, bool movesA
 
     private bool IsShared(TimeSpan now)
     {
-        if (_isShared) return true;
+        if (_isShared)
+            return true;
         if (_probe is not null)
         {
             _isShared = _probe.HasArrived();

@@ -11,7 +11,8 @@ internal static class BootClock
         {
             const int BootTime = 7;
             long* time = stackalloc long[2]; // struct timespec: seconds, nanoseconds
-            if (LibC.clock_gettime(BootTime, time) != 0) throw BpfException.LastError("read the clock");
+            if (LibC.clock_gettime(BootTime, time) != 0)
+                throw BpfException.LastError("read the clock");
             return TimeSpan.FromSeconds(time[0]) + TimeSpan.FromTicks(time[1] / 100);
         }
     }

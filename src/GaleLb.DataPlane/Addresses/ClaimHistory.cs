@@ -43,7 +43,8 @@ internal sealed class ClaimHistory
     /// <summary>Records a lease. After a gap, another replica may have had the address.</summary>
     public void Hold(IPAddress address, TimeSpan until, TimeSpan now)
     {
-        if (!_leases.TryGetValue(address, out Lease? lease) || lease.Until < now) _leases[address] = lease = new Lease(now);
+        if (!_leases.TryGetValue(address, out Lease? lease) || lease.Until < now)
+            _leases[address] = lease = new Lease(now);
         lease.Until = until;
     }
 
@@ -51,7 +52,8 @@ internal sealed class ClaimHistory
 
     public void NoteClaim(IPAddress address, MacAddress by, TimeSpan now)
     {
-        if (!_leases.TryGetValue(address, out Lease? lease) || now < lease.ListensFrom || now > lease.Until) return;
+        if (!_leases.TryGetValue(address, out Lease? lease) || now < lease.ListensFrom || now > lease.Until)
+            return;
         if (!_claims.TryGetValue(address, out Dictionary<MacAddress, (TimeSpan First, TimeSpan Last)>? machines))
             _claims[address] = machines = [];
         if (machines.TryGetValue(by, out (TimeSpan First, TimeSpan Last) known))
@@ -67,7 +69,8 @@ internal sealed class ClaimHistory
 
     public void NoteProxy(MacAddress proxy, TimeSpan now)
     {
-        if (_proxies.Count < MachinesMax || _proxies.ContainsKey(proxy)) _proxies[proxy] = now;
+        if (_proxies.Count < MachinesMax || _proxies.ContainsKey(proxy))
+            _proxies[proxy] = now;
     }
 
     /// <summary>Returns the addresses to ask for now. The caller does so.</summary>
@@ -76,7 +79,8 @@ internal sealed class ClaimHistory
         List<IPAddress> due = [];
         foreach ((IPAddress address, Lease lease) in _leases)
         {
-            if (now < lease.AskAt || now > lease.Until) continue;
+            if (now < lease.AskAt || now > lease.Until)
+                continue;
             lease.AskAt = now + QuestionInterval;
             due.Add(address);
         }
@@ -89,7 +93,8 @@ internal sealed class ClaimHistory
     {
         foreach ((MacAddress proxy, TimeSpan at) in _proxies)
         {
-            if (now > at + Memory + QuestionInterval) _proxies.Remove(proxy);
+            if (now > at + Memory + QuestionInterval)
+                _proxies.Remove(proxy);
         }
 
         List<(IPAddress Address, MacAddress By)> conflicts = [];
@@ -97,11 +102,14 @@ internal sealed class ClaimHistory
         {
             foreach ((MacAddress by, (TimeSpan first, TimeSpan last)) in machines)
             {
-                if (now > last + Memory) machines.Remove(by);
-                else if (last >= first + Confirmation && !_proxies.ContainsKey(by)) conflicts.Add((address, by));
+                if (now > last + Memory)
+                    machines.Remove(by);
+                else if (last >= first + Confirmation && !_proxies.ContainsKey(by))
+                    conflicts.Add((address, by));
             }
 
-            if (machines.Count == 0) _claims.Remove(address);
+            if (machines.Count == 0)
+                _claims.Remove(address);
         }
 
         return conflicts;

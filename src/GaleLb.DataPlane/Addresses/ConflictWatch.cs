@@ -71,13 +71,15 @@ internal sealed class ConflictWatch : IDisposable
     /// <exception cref="BpfException">A question could not be sent.</exception>
     public void Run(TimeSpan now)
     {
-        if (now < _readAt + ReadInterval) return;
+        if (now < _readAt + ReadInterval)
+            return;
         _readAt = now;
         NetworkSnapshot network = _network;
         Read(_arp, network, now);
         Read(_advertisements, network, now);
         _conflicts = [.. History.FindConflicts(now).Select(c => new AddressConflict(c.Address, c.By.ToString(), _link.Name))];
-        if (History.TakeQuestions(now) is { Count: > 0 } due && network.Find(_link.Ifindex) is { } link) Ask(due, link.Mac, network);
+        if (History.TakeQuestions(now) is { Count: > 0 } due && network.Find(_link.Ifindex) is { } link)
+            Ask(due, link.Mac, network);
     }
 
     public void Dispose()
@@ -92,9 +94,12 @@ internal sealed class ConflictWatch : IDisposable
         for (int i = 0; i < FramesMax && socket.Receive(frame) is > 0 and var length; i++)
         {
             // Another interface of this machine may be on the same segment, and Linux answers there too.
-            if (Announcement.ReadClaim(frame[..length]) is not var (address, by) || network.Links.Any(l => l.Mac == by)) continue;
-            if (network.AddressesOf(_link.Ifindex).Any(a => a.Address.Equals(address))) History.NoteProxy(by, now);
-            else History.NoteClaim(address, by, now);
+            if (Announcement.ReadClaim(frame[..length]) is not var (address, by) || network.Links.Any(l => l.Mac == by))
+                continue;
+            if (network.AddressesOf(_link.Ifindex).Any(a => a.Address.Equals(address)))
+                History.NoteProxy(by, now);
+            else
+                History.NoteClaim(address, by, now);
         }
     }
 
@@ -104,7 +109,8 @@ internal sealed class ConflictWatch : IDisposable
         {
             IPAddress[] own = [.. network.AddressesOf(_link.Ifindex).Select(a => a.Address).Where(a => a.AddressFamily == family.Key)];
             IPAddress? from = family.Key == AddressFamily.InterNetwork ? IPAddress.Any : own.MaxBy(a => a.IsIPv6LinkLocal);
-            if (from is null) continue;
+            if (from is null)
+                continue;
             // Only a proxy answers the first question.
             foreach (IPAddress address in own.OrderBy(a => a.IsIPv6LinkLocal).Take(1).Concat(family))
                 _arp.Send(Announcement.Question(address, from, mac));

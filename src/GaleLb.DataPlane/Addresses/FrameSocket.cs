@@ -24,7 +24,8 @@ internal sealed class FrameSocket : IDisposable
         BinaryPrimitives.WriteInt32LittleEndian(address[4..], ifindex);
         // Protocol 0: it receives nothing before it is bound.
         RawSocketHandle handle = RawSocketHandle.Open(FamilyPacket, protocol: 0, address, "open a packet socket (CAP_NET_RAW)");
-        if (filter.IsEmpty || TryAttach(handle, filter)) return new FrameSocket(handle);
+        if (filter.IsEmpty || TryAttach(handle, filter))
+            return new FrameSocket(handle);
         BpfException failure = BpfException.LastError("attach a filter to a packet socket");
         handle.Dispose();
         throw failure;
@@ -35,7 +36,8 @@ internal sealed class FrameSocket : IDisposable
     {
         fixed (byte* bytes = frame)
         {
-            if (LibC.send(_handle, bytes, (nuint)frame.Length, 0) < 0) throw BpfException.LastError("send an Ethernet frame");
+            if (LibC.send(_handle, bytes, (nuint)frame.Length, 0) < 0)
+                throw BpfException.LastError("send an Ethernet frame");
         }
     }
 
@@ -43,7 +45,8 @@ internal sealed class FrameSocket : IDisposable
     public unsafe int Receive(Span<byte> frame)
     {
         const int DoNotWait = 0x40;
-        fixed (byte* bytes = frame) return Math.Max(0, (int)LibC.recv(_handle, bytes, (nuint)frame.Length, DoNotWait));
+        fixed (byte* bytes = frame)
+            return Math.Max(0, (int)LibC.recv(_handle, bytes, (nuint)frame.Length, DoNotWait));
     }
 
     public void Dispose() => _handle.Dispose();

@@ -93,7 +93,8 @@ internal sealed class MovingAddresses : IDisposable
         // An earlier process may have held addresses, and its leases may still run.
         foreach (GaleAddress address in maps.AddressLeases.Keys<GaleAddress>())
         {
-            if (maps.AddressLeases.TryLookUp(address, out GaleLease lease)) _written[address] = lease;
+            if (maps.AddressLeases.TryLookUp(address, out GaleLease lease))
+                _written[address] = lease;
         }
 
         _known = [.. _written.Keys.Select(a => a.ToIPAddress())];
@@ -111,7 +112,8 @@ internal sealed class MovingAddresses : IDisposable
         get
         {
             ulong now = (ulong)BootClock.Now.Ticks * 100;
-            lock (_gate) return [.. _held.Keys.Where(a => _written[a].Flags.HasFlag(GaleLeaseFlag.Source) && _written[a].UntilNs >= now)];
+            lock (_gate)
+                return [.. _held.Keys.Where(a => _written[a].Flags.HasFlag(GaleLeaseFlag.Source) && _written[a].UntilNs >= now)];
         }
     }
 
@@ -120,7 +122,8 @@ internal sealed class MovingAddresses : IDisposable
     {
         get
         {
-            lock (_gate) return [.. _written.Where(a => a.Value.Flags.HasFlag(GaleLeaseFlag.Source)).Select(a => a.Key)];
+            lock (_gate)
+                return [.. _written.Where(a => a.Value.Flags.HasFlag(GaleLeaseFlag.Source)).Select(a => a.Key)];
         }
     }
 
@@ -129,7 +132,8 @@ internal sealed class MovingAddresses : IDisposable
     {
         get
         {
-            lock (_gate) return [.. _held.Keys.Select(a => a.ToIPAddress())];
+            lock (_gate)
+                return [.. _held.Keys.Select(a => a.ToIPAddress())];
         }
     }
 
@@ -141,7 +145,8 @@ internal sealed class MovingAddresses : IDisposable
     {
         get
         {
-            lock (_gate) return HasLink(_publicLink) && (!_flags.HasFlag(GaleLeaseFlag.Routed) || HasLink(_privateLink));
+            lock (_gate)
+                return HasLink(_publicLink) && (!_flags.HasFlag(GaleLeaseFlag.Routed) || HasLink(_privateLink));
         }
     }
 
@@ -155,7 +160,8 @@ internal sealed class MovingAddresses : IDisposable
     /// <param name="network">Without the addresses that move.</param>
     public void Follow(NetworkSnapshot network)
     {
-        if (network.Find(_privateLink.Name) is { } side && side.Ifindex == _privateLink.Ifindex) _privateLink = side;
+        if (network.Find(_privateLink.Name) is { } side && side.Ifindex == _privateLink.Ifindex)
+            _privateLink = side;
         _publicWatch?.Follow(network);
         _privateWatch?.Follow(network);
     }
@@ -186,7 +192,8 @@ internal sealed class MovingAddresses : IDisposable
             {
                 for (int i = 0; i < keys.Length; i++)
                 {
-                    if ((leases[i].IsSource == leases[i].Until > TimeSpan.Zero) != isFirst) continue;
+                    if ((leases[i].IsSource == leases[i].Until > TimeSpan.Zero) != isFirst)
+                        continue;
                     string? refusal = Apply(keys[i], leases[i], now);
                     problem ??= refusal;
                 }
@@ -202,7 +209,8 @@ internal sealed class MovingAddresses : IDisposable
             }
 
             // The programs expect copies from the start. The first leases are applied when this replica has them.
-            if (haveMoved || !_hasApplied) ExpectCopies(now);
+            if (haveMoved || !_hasApplied)
+                ExpectCopies(now);
             _hasApplied = true;
             if (isOther)
             {
@@ -279,7 +287,8 @@ internal sealed class MovingAddresses : IDisposable
             _written[address] = next;
         }
 
-        if (!isHeld || (now > lease.Until && (isClaimed || !_flags.HasFlag(GaleLeaseFlag.Keep)))) return Release(address);
+        if (!isHeld || (now > lease.Until && (isClaimed || !_flags.HasFlag(GaleLeaseFlag.Keep))))
+            return Release(address);
         if (!_held.TryGetValue(address, out Held? mine))
         {
             _held[address] = mine = lease.IsSource ? new Held(now, _privateLink, _privateWatch) : new Held(now, _publicLink, _publicWatch);
@@ -288,12 +297,14 @@ internal sealed class MovingAddresses : IDisposable
 
         mine.Watch?.History.Hold(lease.Address, lease.Until, now);
         // This replica may be cut off, and others open connections meanwhile.
-        if (now > lease.Until) ExpectCopies(now);
+        if (now > lease.Until)
+            ExpectCopies(now);
         try
         {
             _addresses.Keep(mine.Link.Ifindex, lease.Address, now);
             // Without a lease, a source address may be another replica's, which has not been heard here yet.
-            if ((now <= lease.Until || !lease.IsSource) && mine.Announcements.IsDue(now, isClaimed)) Announce(lease);
+            if ((now <= lease.Until || !lease.IsSource) && mine.Announcements.IsDue(now, isClaimed))
+                Announce(lease);
             return null;
         }
         catch (BpfException e)
@@ -305,10 +316,12 @@ internal sealed class MovingAddresses : IDisposable
     /// <summary>Whether the leases are for the same addresses as last time, as usual.</summary>
     private bool AreLast(IReadOnlyList<ServiceAddressLease> leases)
     {
-        if (_last is null || _last.Length != leases.Count) return false;
+        if (_last is null || _last.Length != leases.Count)
+            return false;
         for (int i = 0; i < _last.Length; i++)
         {
-            if (!_last[i].Equals(leases[i].Address)) return false;
+            if (!_last[i].Equals(leases[i].Address))
+                return false;
         }
 
         return true;
@@ -333,21 +346,26 @@ internal sealed class MovingAddresses : IDisposable
 
     private void ExpectCopies(TimeSpan now)
     {
-        if (!_expectsCopies) return;
-        if (_arrived is null) _maps.ExpectFlows(true);
+        if (!_expectsCopies)
+            return;
+        if (_arrived is null)
+            _maps.ExpectFlows(true);
         _arrived = now;
     }
 
     private void Announce(ServiceAddressLease lease)
     {
-        if (lease.IsSource) _privateFrames?.Send(Announcement.Frame(lease.Address, _privateLink.Mac));
-        else _publicFrames.Send(Announcement.Frame(lease.Address, _maps.ReadPublicMac()));
+        if (lease.IsSource)
+            _privateFrames?.Send(Announcement.Frame(lease.Address, _privateLink.Mac));
+        else
+            _publicFrames.Send(Announcement.Frame(lease.Address, _maps.ReadPublicMac()));
     }
 
     /// <summary>Removes an address from the interface if this process has put it there.</summary>
     private string? Release(GaleAddress address)
     {
-        if (!_held.Remove(address, out Held? mine)) return null;
+        if (!_held.Remove(address, out Held? mine))
+            return null;
         mine.Watch?.History.Release(address.ToIPAddress());
         try
         {

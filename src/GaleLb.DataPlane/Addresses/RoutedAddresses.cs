@@ -39,7 +39,8 @@ public sealed class RoutedAddresses : IDisposable
     {
         get
         {
-            lock (_gate) return [.. _inUse];
+            lock (_gate)
+                return [.. _inUse];
         }
     }
 
@@ -50,7 +51,8 @@ public sealed class RoutedAddresses : IDisposable
         try
         {
             using TemporaryAddresses left = new(Lifetime);
-            if (left.RemoveAll(Loopback)) Task.Delay(Withdrawal, time).GetAwaiter().GetResult();
+            if (left.RemoveAll(Loopback))
+                Task.Delay(Withdrawal, time).GetAwaiter().GetResult();
         }
         catch (BpfException e)
         {
@@ -60,7 +62,8 @@ public sealed class RoutedAddresses : IDisposable
 
     public void Dispose()
     {
-        lock (_gate) _present.Dispose();
+        lock (_gate)
+            _present.Dispose();
     }
 
     internal static bool MayHaveAdded(Netlink.InterfaceAddress address) => address is { Ifindex: Loopback, HasLifetime: true };

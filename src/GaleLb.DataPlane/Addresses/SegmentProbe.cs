@@ -41,7 +41,8 @@ internal sealed class SegmentProbe : IDisposable
         Span<byte> received = stackalloc byte[FrameSize];
         while (_receiver.Receive(received) is > 0 and var length)
         {
-            if (received[..length].SequenceEqual(_frame)) return true;
+            if (received[..length].SequenceEqual(_frame))
+                return true;
         }
 
         return false;

@@ -40,7 +40,8 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
     /// <exception cref="BpfException">The kernel refused.</exception>
     public KeptAddress Keep(int ifindex, IPAddress address, TimeSpan now)
     {
-        if (_readAt is null || now >= _readAt + ReadInterval) Read(now);
+        if (_readAt is null || now >= _readAt + ReadInterval)
+            Read(now);
         bool isPresent = _present.TryGetValue((ifindex, address), out bool hasLifetime);
         if (isPresent && !hasLifetime)
         {
@@ -64,9 +65,11 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
     /// <exception cref="BpfException">The kernel refused.</exception>
     public bool Remove(int ifindex, IPAddress address)
     {
-        if (_readAt is null) Read(TimeSpan.Zero);
+        if (_readAt is null)
+            Read(TimeSpan.Zero);
         _renewed.Remove((ifindex, address));
-        if (!_present.GetValueOrDefault((ifindex, address))) return false;
+        if (!_present.GetValueOrDefault((ifindex, address)))
+            return false;
         _present.Remove((ifindex, address));
         try
         {
@@ -86,7 +89,8 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
     {
         Read(TimeSpan.Zero);
         bool hasRemoved = false;
-        foreach ((_, IPAddress address) in _present.Keys.Where(a => a.Ifindex == ifindex).ToArray()) hasRemoved |= Remove(ifindex, address);
+        foreach ((_, IPAddress address) in _present.Keys.Where(a => a.Ifindex == ifindex).ToArray())
+            hasRemoved |= Remove(ifindex, address);
         return hasRemoved;
     }
 
@@ -99,7 +103,8 @@ public sealed class TemporaryAddresses(TimeSpan lifetime, bool isHostOnly = fals
             NetlinkRequests.DumpAddresses(),
             (in NetlinkMessage message) =>
             {
-                if (message.Type != NetlinkType.NewAddress || InterfaceAddress.Parse(message.Payload) is not { } found) return;
+                if (message.Type != NetlinkType.NewAddress || InterfaceAddress.Parse(message.Payload) is not { } found)
+                    return;
                 // The same address can be there twice, with different subnets.
                 (int, IPAddress) key = (found.Ifindex, found.Address);
                 _present[key] = found.HasLifetime && _present.GetValueOrDefault(key, true);

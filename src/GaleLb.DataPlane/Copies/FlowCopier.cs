@@ -73,7 +73,8 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         try
         {
             FlowTable.SetSizes(obj, (uint)flows.Sets);
-            foreach (BpfMapDefinition map in ProgramSet.Pinned(obj).Where(m => m.Name != Changes)) map.SetPinPath(pins.Path(map.Name));
+            foreach (BpfMapDefinition map in ProgramSet.Pinned(obj).Where(m => m.Name != Changes))
+                map.SetPinPath(pins.Path(map.Name));
             obj.Load();
             using BpfMap pinned = BpfMap.OpenPinned(pins.Path(Changes));
             return new FlowCopier(flows, pinned.MapMemory(), obj, allSources, time);
@@ -107,13 +108,15 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
             for (int set = 0; set < marks.Length; set++)
             {
                 int next = marks[set..].IndexOfAnyExcept(0ul);
-                if (next < 0) return;
+                if (next < 0)
+                    return;
                 set += next;
                 // First the marks, then the flows: what changes meanwhile is marked again.
                 for (ulong changed = Interlocked.Exchange(ref marks[set], 0); changed != 0; changed &= changed - 1)
                 {
                     int slot = BitOperations.TrailingZeroCount(changed);
-                    if (!ReadChanged(set, slot, found, ageMs)) Interlocked.Or(ref marks[set], 1ul << slot);
+                    if (!ReadChanged(set, slot, found, ageMs))
+                        Interlocked.Or(ref marks[set], 1ul << slot);
                 }
             }
         }
@@ -139,7 +142,8 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     {
         lock (_inserting)
         {
-            if (++_number == 0) _number = 1;
+            if (++_number == 0)
+                _number = 1;
             return _number;
         }
     }
@@ -195,11 +199,13 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
 
                     bool isKept = copied == 0
                         && ((int)(flow.LastSeenMs - (sinceMs - SeenGrainMs)) >= 0 || (int)(flow.CreatedMs - (sinceMs - NewMs)) >= 0);
-                    if (!isKept) old.Add(new GaleCopy { Key = key, Flow = flow with { State = GaleFlowState.None }, Copied = copied });
+                    if (!isKept)
+                        old.Add(new GaleCopy { Key = key, Flow = flow with { State = GaleFlowState.None }, Copied = copied });
                 }
             }
 
-            if (old.Count < StepSize - GaleLimit.FlowSlots && set < Sets - 1) continue;
+            if (old.Count < StepSize - GaleLimit.FlowSlots && set < Sets - 1)
+                continue;
             lock (_inserting)
             {
                 ObjectDisposedException.ThrowIf(_disposed, this);
@@ -217,7 +223,8 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         {
             lock (_inserting)
             {
-                if (_disposed) return;
+                if (_disposed)
+                    return;
                 _disposed = true;
                 _table.Dispose();
                 _changes.Dispose();
@@ -233,7 +240,8 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         for (int set = 0; set < marks.Length; set++)
         {
             int next = marks[set..].IndexOfAnyExcept(0ul);
-            if (next < 0) return;
+            if (next < 0)
+                return;
             set += next;
             for (ulong changed = marks[set]; changed != 0; changed &= changed - 1)
                 _table.Prefetch(set, BitOperations.TrailingZeroCount(changed));
@@ -243,16 +251,20 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
     /// <summary>Returns false if the flow is still too young.</summary>
     private bool ReadChanged(int set, int slot, ICollection<FlowRecord> found, int ageMs)
     {
-        if (!_table.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || flow.Direction != GaleFlowDirection.Forward) return true;
+        if (!_table.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || flow.Direction != GaleFlowDirection.Forward)
+            return true;
         int age = (int)(NowMs - flow.CreatedMs);
         if (flow.State == GaleFlowState.SynReceived)
         {
-            if (ageMs > 0) return age > HandshakeMs;
+            if (ageMs > 0)
+                return age > HandshakeMs;
             flow = flow with { State = GaleFlowState.Established };
         }
 
-        if (FlowTable.IsHalfOpen(flow.State)) return true;
-        if (age < ageMs) return flow.State is GaleFlowState.TimeWait or GaleFlowState.Closed;
+        if (FlowTable.IsHalfOpen(flow.State))
+            return true;
+        if (age < ageMs)
+            return flow.State is GaleFlowState.TimeWait or GaleFlowState.Closed;
         found.Add(Record(set, slot, key, flow));
         return true;
     }

@@ -23,11 +23,14 @@ public sealed class FlowDecoder
             throw new InvalidDataException($"routes of {definitions.Length} bytes; expected a multiple of {FlowRoute.Size}");
         if (_routes.Count + (definitions.Length / FlowRoute.Size) > FlowEncoder.RoutesMax)
             throw new InvalidDataException($"more routes than {FlowEncoder.RoutesMax} in one stream");
-        for (; !definitions.IsEmpty; definitions = definitions[FlowRoute.Size..]) _routes.Add(FlowRoute.Read(definitions));
+        for (; !definitions.IsEmpty; definitions = definitions[FlowRoute.Size..])
+            _routes.Add(FlowRoute.Read(definitions));
 
         _records.Clear();
-        if (_records.Capacity > KeptMax) _records.Capacity = 0;
-        while (!flows.IsEmpty) _records.Add(Read(ref flows, nowMs));
+        if (_records.Capacity > KeptMax)
+            _records.Capacity = 0;
+        while (!flows.IsEmpty)
+            _records.Add(Read(ref flows, nowMs));
         return _records;
     }
 
@@ -36,7 +39,8 @@ public sealed class FlowDecoder
         byte head = Take(ref from, 1)[0];
         GaleFlowState state = (GaleFlowState)(head & FlowEncoder.StateMask);
         uint number = ReadNumber(ref from);
-        if (number >= _routes.Count) throw new InvalidDataException($"route {number} of a flow; expected one of {_routes.Count}");
+        if (number >= _routes.Count)
+            throw new InvalidDataException($"route {number} of a flow; expected one of {_routes.Count}");
         FlowRoute route = _routes[(int)number];
         if (state is not (GaleFlowState.Established or GaleFlowState.Fin or GaleFlowState.TimeWait or GaleFlowState.Closed
             or GaleFlowState.Udp))
@@ -53,7 +57,8 @@ public sealed class FlowDecoder
         }
 
         Take(ref from, address.Length).CopyTo(address);
-        if (client.IsIPv4 != route.IsIPv4) throw new InvalidDataException($"client {client} of an IPv6 service; expected an IPv6 address");
+        if (client.IsIPv4 != route.IsIPv4)
+            throw new InvalidDataException($"client {client} of an IPv6 service; expected an IPv6 address");
         Be16 clientPort = MemoryMarshal.Read<Be16>(Take(ref from, sizeof(ushort)));
         Be16 sourcePort = MemoryMarshal.Read<Be16>(Take(ref from, sizeof(ushort)));
         uint idle = ReadNumber(ref from), age = ReadNumber(ref from);
@@ -99,7 +104,8 @@ public sealed class FlowDecoder
 
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> from, int length)
     {
-        if (from.Length < length) throw new InvalidDataException($"a flow ends after {from.Length} of {length} bytes");
+        if (from.Length < length)
+            throw new InvalidDataException($"a flow ends after {from.Length} of {length} bytes");
         ReadOnlySpan<byte> taken = from[..length];
         from = from[length..];
         return taken;

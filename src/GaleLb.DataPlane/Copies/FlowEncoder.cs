@@ -34,7 +34,8 @@ public sealed class FlowEncoder
     {
         _definitions.ResetWrittenCount();
         _flows.ResetWrittenCount();
-        foreach (ref readonly FlowRecord record in records) Add(record, nowMs);
+        foreach (ref readonly FlowRecord record in records)
+            Add(record, nowMs);
         return (_definitions.WrittenMemory, _flows.WrittenMemory);
     }
 
@@ -56,7 +57,8 @@ public sealed class FlowEncoder
             | (proxy != GaleFlowProxy.None ? Proxy : 0) | (proxy.HasFlag(GaleFlowProxy.Taken) ? ProxyTaken : 0));
         WriteNumber(to, ref at, number);
         ReadOnlySpan<byte> client = MemoryMarshal.AsBytes(new ReadOnlySpan<GaleAddress>(in key.Source));
-        if (route.IsIPv4) client = client[12..];
+        if (route.IsIPv4)
+            client = client[12..];
         client.CopyTo(to[at..]);
         at += client.Length;
         WritePort(to, ref at, key.SourcePort);
@@ -85,7 +87,8 @@ public sealed class FlowEncoder
     /// <summary>Seven bits in each byte, the lowest first. The highest bit is set if another byte follows.</summary>
     private static void WriteNumber(Span<byte> to, ref int at, uint value)
     {
-        for (; value >= 0x80; value >>= 7) to[at++] = (byte)(value | 0x80);
+        for (; value >= 0x80; value >>= 7)
+            to[at++] = (byte)(value | 0x80);
         to[at++] = (byte)value;
     }
 }

@@ -44,7 +44,8 @@ internal readonly record struct FlowRoute(
             MemoryMarshal.Read<GaleAddress>(from[1..]), Port(from[49..]), from[0], MemoryMarshal.Read<GaleAddress>(from[17..]),
             Port(from[51..]), MemoryMarshal.Read<GaleAddress>(from[33..]), BinaryPrimitives.ReadUInt32LittleEndian(from[53..]),
             BinaryPrimitives.ReadUInt16LittleEndian(from[57..]), BinaryPrimitives.ReadUInt16LittleEndian(from[59..]));
-        if (route.Protocol is not (Tcp or Udp)) throw new InvalidDataException($"protocol {route.Protocol} of a route; expected 6 or 17");
+        if (route.Protocol is not (Tcp or Udp))
+            throw new InvalidDataException($"protocol {route.Protocol} of a route; expected 6 or 17");
         if (route.Node.IsIPv4 != route.IsIPv4 || route.Source.IsIPv4 != route.IsIPv4)
         {
             throw new InvalidDataException(

@@ -115,7 +115,8 @@ public sealed class Decapsulator : IDisposable
         try
         {
             loading.SkipProgram(isInTc ? GaleNodeObject.XdpUnwrap : GaleNodeObject.TcUnwrap);
-            if (device.IsHeaderless) loading.SetSection(".rodata.headerless", 1u);
+            if (device.IsHeaderless)
+                loading.SetSection(".rodata.headerless", 1u);
             loading.Load();
             BpfProgram unwrap = Undone(loading.OpenProgram(isInTc ? GaleNodeObject.TcUnwrap : GaleNodeObject.XdpUnwrap));
             BpfMap roles = Undone(loading.OpenMap(GaleNodeObject.Addresses));
@@ -146,7 +147,8 @@ public sealed class Decapsulator : IDisposable
         wanted[end] = wanted.GetValueOrDefault(end) | GaleNodeRole.TunnelEnd;
         foreach ((GaleAddress address, GaleNodeRole role) in wanted)
         {
-            if (_held.GetValueOrDefault(address) == role) continue;
+            if (_held.GetValueOrDefault(address) == role)
+                continue;
             _addresses.Update(address, role);
             _held[address] = role;
         }

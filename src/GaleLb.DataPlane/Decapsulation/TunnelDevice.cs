@@ -20,7 +20,8 @@ public sealed record TunnelDevice(string Name, string Kind, bool IsUp, byte Prot
     /// <summary>Parses an RTM_NEWLINK message. Returns null if it does not describe an IP tunnel.</summary>
     public static TunnelDevice? Parse(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length < HeadSize) return null;
+        if (payload.Length < HeadSize)
+            return null;
         bool isUp = (BinaryPrimitives.ReadUInt32LittleEndian(payload[8..]) & FlagUp) != 0;
         string name = "";
         string kind = "";
@@ -28,13 +29,17 @@ public sealed record TunnelDevice(string Name, string Kind, bool IsUp, byte Prot
         NetlinkAttributes attributes = new(payload[HeadSize..]);
         while (attributes.MoveNext())
         {
-            if (attributes.Type == 3) name = Text(attributes.Value); // IFLA_IFNAME
-            if (attributes.Type != 18) continue; // IFLA_LINKINFO
+            if (attributes.Type == 3)
+                name = Text(attributes.Value); // IFLA_IFNAME
+            if (attributes.Type != 18)
+                continue; // IFLA_LINKINFO
             NetlinkAttributes info = new(attributes.Value);
             while (info.MoveNext())
             {
-                if (info.Type == 1) kind = Text(info.Value); // IFLA_INFO_KIND
-                if (info.Type == 2) data = info.Value; // IFLA_INFO_DATA
+                if (info.Type == 1)
+                    kind = Text(info.Value); // IFLA_INFO_KIND
+                if (info.Type == 2)
+                    data = info.Value; // IFLA_INFO_DATA
             }
         }
 

@@ -17,7 +17,8 @@ internal sealed class DatagramNodes(BpfMap map, TimeSpan timeout, TimeProvider t
     /// <summary>Removes idle entries. Call it regularly; it checks all entries once per timeout.</summary>
     public void Attend()
     {
-        if (time.GetElapsedTime(_looked) < timeout) return;
+        if (time.GetElapsedTime(_looked) < timeout)
+            return;
         _looked = time.GetTimestamp();
         ForgetSilent();
     }
@@ -30,7 +31,8 @@ internal sealed class DatagramNodes(BpfMap map, TimeSpan timeout, TimeProvider t
         {
             ulong seen = Volatile.Read(ref known);
             // Entries that a program changes meanwhile are kept.
-            if (seen != 0) Interlocked.CompareExchange(ref known, (seen & Spoke) != 0 ? seen & ~Spoke : 0, seen);
+            if (seen != 0)
+                Interlocked.CompareExchange(ref known, (seen & Spoke) != 0 ? seen & ~Spoke : 0, seen);
         }
     }
 }

@@ -45,7 +45,8 @@ internal sealed class EndNotices(string publicInterface, TimeProvider time) : ID
         {
             for (int n = 0; n < StepSize && Take() is var (flow, tried); n++)
             {
-                if (Ask(table, flow, tried) && tried + 1 < Tries) Add(flow, tried + 1, Repeat);
+                if (Ask(table, flow, tried) && tried + 1 < Tries)
+                    Add(flow, tried + 1, Repeat);
             }
 
             Failure = null;
@@ -53,7 +54,8 @@ internal sealed class EndNotices(string publicInterface, TimeProvider time) : ID
         catch (SocketException e)
         {
             Failure = $"clients that only wait are not told when their connection is ended: open a raw socket (CAP_NET_RAW): {e.Message}";
-            lock (_due) _due.Clear();
+            lock (_due)
+                _due.Clear();
         }
     }
 
@@ -67,12 +69,14 @@ internal sealed class EndNotices(string publicInterface, TimeProvider time) : ID
 
     private void Add(GaleEndRequest flow, int tried, TimeSpan delay)
     {
-        lock (_due) _due.Enqueue((flow, tried), Now + delay);
+        lock (_due)
+            _due.Enqueue((flow, tried), Now + delay);
     }
 
     private (GaleEndRequest Flow, int Tried)? Take()
     {
-        lock (_due) return _due.TryPeek(out _, out TimeSpan at) && at <= Now ? _due.Dequeue() : null;
+        lock (_due)
+            return _due.TryPeek(out _, out TimeSpan at) && at <= Now ? _due.Dequeue() : null;
     }
 
     /// <summary>Returns false if no end is left to be told.</summary>

@@ -31,7 +31,8 @@ public sealed record FlowCensus(
         long copies = 0;
         for (int set = 0; set < table.Sets; set++)
         {
-            if (!((ReadOnlySpan<ushort>)table.At(set).Tag).ContainsAnyExcept((ushort)0)) continue;
+            if (!((ReadOnlySpan<ushort>)table.At(set).Tag).ContainsAnyExcept((ushort)0))
+                continue;
             for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
             {
                 if (!table.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow) || flow.Direction != GaleFlowDirection.Forward
@@ -53,7 +54,8 @@ public sealed record FlowCensus(
                     (Protocol)key.Protocol, flow.DestinationPort.Host);
                 ref FlowCount count = ref CollectionsMarshal.GetValueRefOrAddDefault(targets, target, out _);
                 count = new FlowCount(count.Open + open, count.All + 1);
-                if (open > 0 && clientsMax > 0) CollectionsMarshal.GetValueRefOrAddDefault(clients, ClientOf(key.Source), out _)++;
+                if (open > 0 && clientsMax > 0)
+                    CollectionsMarshal.GetValueRefOrAddDefault(clients, ClientOf(key.Source), out _)++;
             }
         }
 
@@ -67,7 +69,8 @@ public sealed record FlowCensus(
     /// <summary>One IPv6 host can use all addresses of its /64.</summary>
     private static GaleAddress ClientOf(GaleAddress address)
     {
-        if (!address.IsIPv4) address.Word[2] = address.Word[3] = default;
+        if (!address.IsIPv4)
+            address.Word[2] = address.Word[3] = default;
         return address;
     }
 }

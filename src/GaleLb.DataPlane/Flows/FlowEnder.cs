@@ -68,9 +68,11 @@ internal sealed class FlowEnder : IDisposable
 
     public void Dispose()
     {
-        lock (_ending) _stopped = true;
+        lock (_ending)
+            _stopped = true;
         _wake.Set();
-        if (_thread.IsAlive) _thread.Join();
+        if (_thread.IsAlive)
+            _thread.Join();
         _notices?.Dispose();
         _wake.Dispose();
     }
@@ -91,7 +93,8 @@ internal sealed class FlowEnder : IDisposable
 #pragma warning disable RS0030 // The pauses pace real packets. The given clock decides which of them are due.
             _wake.WaitOne(next ?? Timeout.InfiniteTimeSpan);
 #pragma warning restore RS0030
-            if (_stopped) break;
+            if (_stopped)
+                break;
             try
             {
                 flows ??= _open();
@@ -113,8 +116,10 @@ internal sealed class FlowEnder : IDisposable
         List<(UnservedFlows Flows, uint AppliedMs)> tables = [];
         for (int left = _tables.Count; left > 0 && _tables.TryDequeue(out var next); left--)
             tables.Add((new UnservedFlows(next.Table, next.Binding), next.AppliedMs));
-        if (tables.Count == 0) return;
-        lock (_ending) End(flows, IsUnserved, _heldSources());
+        if (tables.Count == 0)
+            return;
+        lock (_ending)
+            End(flows, IsUnserved, _heldSources());
 
         // A later table may have brought the node back, so each one applies only to the flows that had begun by then.
         bool IsUnserved(in GaleFlowKey key, in GaleFlow flow)
@@ -143,16 +148,20 @@ internal sealed class FlowEnder : IDisposable
             ref GaleFlowSet bucket = ref flows.At(set);
             for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
             {
-                if (bucket.Tag[slot] == 0) continue;
+                if (bucket.Tag[slot] == 0)
+                    continue;
                 // The version is read first, so that the program leaves a flow alone that has taken the slot since.
                 uint version = Volatile.Read(ref bucket.Slot[slot].Version);
-                if (!flows.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || IsSettled(flow) || !selects(key, flow)) continue;
+                if (!flows.TryCopy(set, slot, out GaleFlowKey key, out GaleFlow flow) || IsSettled(flow) || !selects(key, flow))
+                    continue;
                 bool isForeign = heldSources is not null && bucket.Slot[slot].Copied != 0 && !heldSources.Contains(flow.Source);
                 uint position = (uint)((set * SlotsInSet) + slot);
                 GaleEndRequest request = new() { Slot = position, Version = version, Deletes = isForeign ? 1u : 0 };
                 GaleEndResult result = RunProgram(request);
-                if (result == GaleEndResult.Closed) _notices?.Add(request);
-                if (result != GaleEndResult.Gone && flow.State != GaleFlowState.Closed) ended++;
+                if (result == GaleEndResult.Closed)
+                    _notices?.Add(request);
+                if (result != GaleEndResult.Gone && flow.State != GaleFlowState.Closed)
+                    ended++;
             }
         }
 

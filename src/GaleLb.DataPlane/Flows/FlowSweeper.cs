@@ -66,7 +66,8 @@ internal sealed class FlowSweeper : IDisposable
     {
         get
         {
-            lock (_stop) return _counters;
+            lock (_stop)
+                return _counters;
         }
     }
 
@@ -75,7 +76,8 @@ internal sealed class FlowSweeper : IDisposable
     {
         get
         {
-            lock (_stop) return (_counters.Sweeps, _removed);
+            lock (_stop)
+                return (_counters.Sweeps, _removed);
         }
     }
 
@@ -87,7 +89,8 @@ internal sealed class FlowSweeper : IDisposable
     public void Dispose()
     {
         _stop.Set();
-        if (_thread.IsAlive) _thread.Join();
+        if (_thread.IsAlive)
+            _thread.Join();
         _stop.Dispose();
     }
 
@@ -170,7 +173,8 @@ internal sealed class FlowSweeper : IDisposable
                     isEmpty = found.Flows + found.HalfOpen == 0;
                 }
 
-                foreach (Action work in _afterStep) work();
+                foreach (Action work in _afterStep)
+                    work();
             }
         }
         catch (BpfException e)

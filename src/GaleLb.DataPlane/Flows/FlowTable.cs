@@ -64,7 +64,8 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     /// <summary>Sets the sizes of the maps, before load.</summary>
     public static void SetSizes(BpfObject obj, uint sets)
     {
-        foreach (string name in Maps) obj.Map(name).SetMaxEntries(name == Ports ? 1u << PortBitsFor(sets) : sets);
+        foreach (string name in Maps)
+            obj.Map(name).SetMaxEntries(name == Ports ? 1u << PortBitsFor(sets) : sets);
     }
 
     /// <summary>Opens the table that is pinned in a directory.</summary>
@@ -80,8 +81,10 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     {
         _buckets.Dispose();
         _addresses.Dispose();
-        if (_ports.IsValueCreated) _ports.Value.Dispose();
-        if (_proxyStarts.IsValueCreated) _proxyStarts.Value.Dispose();
+        if (_ports.IsValueCreated)
+            _ports.Value.Dispose();
+        if (_proxyStarts.IsValueCreated)
+            _proxyStarts.Value.Dispose();
     }
 
     /// <summary>
@@ -91,7 +94,8 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
     public bool TryRead(int set, int slot, out GaleFlowKey key, out GaleFlow flow)
     {
         ref GaleFlowSet found = ref At(set);
-        if (found.Tag[slot] != 0) return TryCopy(set, slot, out key, out flow);
+        if (found.Tag[slot] != 0)
+            return TryCopy(set, slot, out key, out flow);
         key = default;
         flow = default;
         return false;
@@ -210,8 +214,10 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
         GaleAddress Address(End end, Be32 last)
         {
             GaleAddress address = default;
-            if (ipv6) High(set, index, end).CopyTo(MemoryMarshal.AsBytes(new Span<GaleAddress>(ref address)));
-            else address.Word[2] = new Be32(0xffff);
+            if (ipv6)
+                High(set, index, end).CopyTo(MemoryMarshal.AsBytes(new Span<GaleAddress>(ref address)));
+            else
+                address.Word[2] = new Be32(0xffff);
             address.Word[3] = last;
             return address;
         }

@@ -21,14 +21,17 @@ internal sealed class NodeLimits(BpfMappedArray memory, BpfMappedArray givenUp) 
     /// <summary>Writes the limits of a table. Returns how many have changed.</summary>
     public int Write(ImmutableArray<NodeRow> nodes)
     {
-        if (!AreCounted && !nodes.Any(node => node.MaxConnections > 0)) return 0;
+        if (!AreCounted && !nodes.Any(node => node.MaxConnections > 0))
+            return 0;
         uint[] wanted = new uint[memory.Count];
-        foreach (NodeRow node in nodes) wanted[node.Index.Value] = node.MaxConnections;
+        foreach (NodeRow node in nodes)
+            wanted[node.Index.Value] = node.MaxConnections;
         Span<GaleNodeLimit> present = All;
         int changed = 0;
         for (int i = 0; i < wanted.Length; i++)
         {
-            if (present[i].Limit == wanted[i]) continue;
+            if (present[i].Limit == wanted[i])
+                continue;
             present[i].Limit = wanted[i];
             changed++;
         }
@@ -57,18 +60,22 @@ internal sealed class NodeLimits(BpfMappedArray memory, BpfMappedArray givenUp) 
     public void BeginPass()
     {
         _isWholePass = AreCounted;
-        if (!_isWholePass) return;
-        foreach (ref GaleNodeLimit node in All) node.Swept = 0;
+        if (!_isWholePass)
+            return;
+        foreach (ref GaleNodeLimit node in All)
+            node.Swept = 0;
     }
 
     /// <summary>Called after a pass, before gale_sweep is set back. Until then, programs add each change to both counts.</summary>
     public void EndPass()
     {
-        if (!_isWholePass) return;
+        if (!_isWholePass)
+            return;
         foreach (ref GaleNodeLimit node in All)
         {
             ulong difference = unchecked(Volatile.Read(ref node.Swept) - Volatile.Read(ref node.Connections));
-            if (difference != 0) Interlocked.Add(ref node.Connections, difference);
+            if (difference != 0)
+                Interlocked.Add(ref node.Connections, difference);
         }
     }
 

@@ -40,7 +40,8 @@ internal sealed class SegmentSender(string? device) : IDisposable
 
     public void Dispose()
     {
-        foreach (Socket socket in _sockets.Values) socket.Dispose();
+        foreach (Socket socket in _sockets.Values)
+            socket.Dispose();
     }
 
     private Socket Open(AddressFamily family)
@@ -48,7 +49,8 @@ internal sealed class SegmentSender(string? device) : IDisposable
         Socket socket = new(family, SocketType.Raw, ProtocolType.Raw) { Blocking = false };
         try
         {
-            if (device is not null) socket.SetRawSocketOption(LevelSocket, BindToDevice, Encoding.UTF8.GetBytes(device));
+            if (device is not null)
+                socket.SetRawSocketOption(LevelSocket, BindToDevice, Encoding.UTF8.GetBytes(device));
             socket.SetRawSocketOption(LevelSocket, SendBufferForce, BitConverter.GetBytes(BufferBytes));
             return socket;
         }

@@ -33,7 +33,8 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
 
     public bool Contains(in GaleFlowKey key, in GaleFlow flow)
     {
-        if (ServiceOf(key) is not { } service || _blocks.Contains(key.Source) || !IsAllowed(service, key.Source)) return true;
+        if (ServiceOf(key) is not { } service || _blocks.Contains(key.Source) || !IsAllowed(service, key.Source))
+            return true;
         return key.Protocol == (byte)Protocol.Tcp
             && (!_nodes.TryGetValue(flow.NodeIndex, out NodeRow? node) || node.Generation.Value != flow.NodeGeneration
                 || node.Flows == NodeFlows.Refuse || node.DepartedServices.Contains(service.Id));
@@ -76,7 +77,8 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
         {
             foreach (UInt128 mask in client.IsIPv4 ? _masksV4 : _masksV6)
             {
-                if (_ranges.Contains((mask, Number(client) & mask))) return true;
+                if (_ranges.Contains((mask, Number(client) & mask)))
+                    return true;
             }
 
             return false;

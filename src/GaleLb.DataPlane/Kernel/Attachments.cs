@@ -36,17 +36,20 @@ internal sealed class Attachments(
         Link device = network.DeviceOf(privateLink);
         if (choice.Mode == XdpMode.Tc)
         {
-            if (choice.IsAutomatic) XdpHook.RefuseForeign(publicLink, pins.XdpPublicLink, pins.XdpPrivateLink);
+            if (choice.IsAutomatic)
+                XdpHook.RefuseForeign(publicLink, pins.XdpPublicLink, pins.XdpPrivateLink);
             TcFilter publicSide = AttachInTc(programs.Public);
             // A former program in XDP sees packets first. It would open connections in a table that the program for responses does not use.
-            if (programs.MovesFlows) XdpHook.TakeOffLeft(pins.XdpPublicLink, rollback);
+            if (programs.MovesFlows)
+                XdpHook.TakeOffLeft(pins.XdpPublicLink, rollback);
             return new Attachments(choice, publicSide, null, null, tc, publicLink, privateLink, device);
         }
 
         // Attach this before XDP is replaced in another mode: it forwards packets in the meantime.
         TcFilter? inTc = programs.TcBehind is { } program ? AttachInTc(program) : null;
         // If the two interfaces were swapped in the configuration before, the pass program is attached where the public one belongs.
-        if (XdpHook.InterfaceOfLeft(pins.XdpPrivateLink, network)?.Ifindex == publicLink.Ifindex) XdpHook.TakeOffLeft(pins.XdpPrivateLink);
+        if (XdpHook.InterfaceOfLeft(pins.XdpPrivateLink, network)?.Ifindex == publicLink.Ifindex)
+            XdpHook.TakeOffLeft(pins.XdpPrivateLink);
         XdpHook xdp = XdpHook.Attach(programs.Public, publicLink, pins.XdpPublicLink, choice.Mode, warnings, rollback);
         XdpHook? pass = xdp.Mode == XdpMode.Native && device.Ifindex != publicLink.Ifindex
             ? AttachPass(programs.XdpPass, device, choice, pins, warnings, rollback)
@@ -62,7 +65,8 @@ internal sealed class Attachments(
     /// <param name="errors">Measured errors, used if the kernel does not report what the drivers support.</param>
     public string? Obstacle(RedirectErrors? errors)
     {
-        if (publicHook.Mode != XdpMode.Native) return null;
+        if (publicHook.Mode != XdpMode.Native)
+            return null;
         if (XdpFeaturesReader.Read(publicLink.Ifindex) is not { } receiving
             || XdpFeaturesReader.Read(target.Ifindex) is not { } transmitting)
         {
@@ -82,9 +86,12 @@ internal sealed class Attachments(
     {
         filter.DetachElsewhere();
         (publicHook as TcFilter ?? behind)?.DetachElsewhere();
-        if (passHook is null) XdpHook.TakeOffLeft(pins.XdpPrivateLink);
-        if (publicHook.Mode == XdpMode.Tc) XdpHook.TakeOffLeft(pins.XdpPublicLink);
-        if (publicHook.Mode == XdpMode.Tc || behind is not null) return;
+        if (passHook is null)
+            XdpHook.TakeOffLeft(pins.XdpPrivateLink);
+        if (publicHook.Mode == XdpMode.Tc)
+            XdpHook.TakeOffLeft(pins.XdpPublicLink);
+        if (publicHook.Mode == XdpMode.Tc || behind is not null)
+            return;
 
         using NetlinkSocket netlink = NetlinkSocket.Open();
         TcFilter.FindLeft(pins, pins.TcPublicProgram, NetworkSnapshot.Read(netlink))?.Detach();
@@ -125,10 +132,14 @@ internal sealed class Attachments(
     {
         List<string> restored = [];
         // The program for responses is first, as at the start.
-        if (filter.Restore()) restored.Add(privateLink.Name);
-        if (passHook?.Restore() == true) restored.Add(target.Name);
-        if (behind?.Restore() == true) restored.Add(publicLink.Name);
-        if (publicHook.Restore()) restored.Add(publicLink.Name);
+        if (filter.Restore())
+            restored.Add(privateLink.Name);
+        if (passHook?.Restore() == true)
+            restored.Add(target.Name);
+        if (behind?.Restore() == true)
+            restored.Add(publicLink.Name);
+        if (publicHook.Restore())
+            restored.Add(publicLink.Name);
         return [.. restored.Distinct()];
     }
 
@@ -203,11 +214,13 @@ internal sealed class Attachments(
         catch (DataPlaneException e)
         {
             // A program of somebody else is sufficient too.
-            if (XdpFeaturesReader.Read(device.Ifindex) is { } features && features.HasFlag(XdpFeatures.Transmit)) return null;
+            if (XdpFeaturesReader.Read(device.Ifindex) is { } features && features.HasFlag(XdpFeatures.Transmit))
+                return null;
             string doubt =
                 $"interface {device.Name} has no native XDP program of GaleLB, so its driver may not transmit redirected frames: "
                 + $"{e.Message}";
-            if (choice.IsAutomatic) throw new NativeXdpException(doubt, e);
+            if (choice.IsAutomatic)
+                throw new NativeXdpException(doubt, e);
             warnings.Add(doubt);
             return null;
         }

@@ -16,7 +16,8 @@ internal static class ClsactQdisc
     public static void Make(PinDirectory pins, Link device, Rollback rollback)
     {
         TcHook hook = new(device.Ifindex, TcAttachPoint.Ingress);
-        if (!hook.Create()) return;
+        if (!hook.Create())
+            return;
         string mark = MarkPrefix + device.Ifindex;
         pins.SetMark(mark);
         rollback.OnFailure(() =>
@@ -32,7 +33,8 @@ internal static class ClsactQdisc
         foreach (Link device in network.Links)
         {
             string mark = MarkPrefix + device.Ifindex;
-            if (!pins.HasMark(mark) || HasFilters(device, netlink)) continue;
+            if (!pins.HasMark(mark) || HasFilters(device, netlink))
+                continue;
             new TcHook(device.Ifindex, TcAttachPoint.Ingress).DestroyQdisc();
             pins.ClearMark(mark);
         }

@@ -72,8 +72,10 @@ public static class ConfigValue
 
         foreach (GaleAddress address in (tunnelSources ?? sources).Select(GaleAddress.From))
         {
-            if (address.IsIPv4 && config.TunnelSourceV4.IsZero) config.TunnelSourceV4 = address;
-            if (!address.IsIPv4 && config.TunnelSourceV6.IsZero) config.TunnelSourceV6 = address;
+            if (address.IsIPv4 && config.TunnelSourceV4.IsZero)
+                config.TunnelSourceV4 = address;
+            if (!address.IsIPv4 && config.TunnelSourceV6.IsZero)
+                config.TunnelSourceV6 = address;
         }
 
         foreach (IPNetwork network in options.TunnelSources)
@@ -81,8 +83,10 @@ public static class ConfigValue
             GaleAddress address = GaleAddress.From(network.BaseAddress);
             // 32 bits are enough: nothing that distributes packets by address distinguishes more.
             byte bits = (byte)Math.Min(32, (address.IsIPv4 ? 32 : 128) - network.PrefixLength);
-            if (address.IsIPv4) (config.TunnelSourceV4, config.TunnelBitsV4) = (address, bits);
-            else (config.TunnelSourceV6, config.TunnelBitsV6) = (address, bits);
+            if (address.IsIPv4)
+                (config.TunnelSourceV4, config.TunnelBitsV4) = (address, bits);
+            else
+                (config.TunnelSourceV6, config.TunnelBitsV6) = (address, bits);
         }
 
         return config;
@@ -140,7 +144,8 @@ public static class ConfigValue
             ports.Udp.Add(port);
         }
 
-        foreach (ushort port in options.ControlPorts) ports.Tcp.Add(port);
+        foreach (ushort port in options.ControlPorts)
+            ports.Tcp.Add(port);
         return ports;
     }
 }

@@ -12,7 +12,8 @@ internal static class CounterReader
     public static Counters Read(KernelMaps maps, ForwardingTable? table, CounterSlots slots, SweeperCounters sweeper)
     {
         ImmutableArray<ReasonCounter> reasons = [.. Enum.GetValues<GaleReason>().Select(r => ReadReason(maps, r))];
-        if (table is null) return new Counters(reasons, [], [], sweeper);
+        if (table is null)
+            return new Counters(reasons, [], [], sweeper);
         return new Counters(
             reasons,
             [.. table.Nodes.Present().Select(
@@ -43,7 +44,8 @@ internal static class CounterReader
     public static BlockCounter ReadBlock(KernelMaps maps, ClientPrefix prefix)
     {
         // The trie finds the longest matching prefix. For a range that is an entry, that is the entry itself.
-        if (!maps.Blocks.TryLookUp(GaleBlockKey.From(prefix), out uint index)) return default;
+        if (!maps.Blocks.TryLookUp(GaleBlockKey.From(prefix), out uint index))
+            return default;
         (ulong packets, ulong bytes) = ReadSum(maps.BlockStats, index);
         return new BlockCounter(packets, bytes);
     }

@@ -26,8 +26,10 @@ internal sealed class CounterSlots(KernelMaps maps)
         Dictionary<ServiceId, string> holders = Holders(before);
         foreach ((ServiceId id, string name) in Holders(next))
         {
-            if (before is null ? held.Contains(id.Value) : holders.GetValueOrDefault(id) == name) continue;
-            if (holders.TryGetValue(id, out string? holder)) Keep(holder, id);
+            if (before is null ? held.Contains(id.Value) : holders.GetValueOrDefault(id) == name)
+                continue;
+            if (holders.TryGetValue(id, out string? holder))
+                Keep(holder, id);
             Clear(maps.ServiceStats, id.Value);
         }
 
@@ -45,7 +47,8 @@ internal sealed class CounterSlots(KernelMaps maps)
         Dictionary<ServiceId, string> holders = Holders(next);
         foreach ((ServiceId id, string name) in Holders(before))
         {
-            if (!holders.ContainsKey(id)) Keep(name, id);
+            if (!holders.ContainsKey(id))
+                Keep(name, id);
         }
 
         HashSet<string> names = [.. holders.Values];

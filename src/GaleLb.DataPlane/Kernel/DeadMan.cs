@@ -17,7 +17,8 @@ internal sealed class DeadMan(KernelMaps maps, TimeSpan? limit, TimeProvider tim
         {
             lock (_gate)
             {
-                if (_refuses || limit is null) return !_refuses;
+                if (_refuses || limit is null)
+                    return !_refuses;
                 return maps.DeadMan.TryLookUp(0u, out ulong until) && MonotonicClock.Nanoseconds(time) <= until;
             }
         }
@@ -26,10 +27,12 @@ internal sealed class DeadMan(KernelMaps maps, TimeSpan? limit, TimeProvider tim
     /// <summary>Renews the deadline.</summary>
     public void Confirm()
     {
-        if (limit is not { } length) return;
+        if (limit is not { } length)
+            return;
         lock (_gate)
         {
-            if (_refuses) return;
+            if (_refuses)
+                return;
             maps.DeadMan.Update(0u, MonotonicClock.Nanoseconds(time) + (ulong)(length.TotalMilliseconds * 1_000_000));
         }
     }
@@ -37,11 +40,13 @@ internal sealed class DeadMan(KernelMaps maps, TimeSpan? limit, TimeProvider tim
     /// <summary>Refuses new flows, or opens them again. The caller lets no other map be written meanwhile.</summary>
     public void Refuse(bool on)
     {
-        if (on == _refuses) return;
+        if (on == _refuses)
+            return;
         lock (_gate)
         {
             _refuses = on;
-            if (on) maps.DeadMan.Update(0u, 0ul);
+            if (on)
+                maps.DeadMan.Update(0u, 0ul);
         }
 
         maps.SetFlag(GaleConfigFlag.DeadMan, on || limit is not null);

@@ -72,9 +72,12 @@ internal sealed class FlowMigration
     /// <summary>Whether an earlier process left a flow table that has another size or layout.</summary>
     public static bool IsNeeded(PinDirectory pins, uint sets)
     {
-        if (!PinDirectory.Has(pins.Path(Config))) return false;
-        if (HasEntries(pins)) return true;
-        if (!PinDirectory.Has(pins.Path(FlowTable.Buckets))) return false;
+        if (!PinDirectory.Has(pins.Path(Config)))
+            return false;
+        if (HasEntries(pins))
+            return true;
+        if (!PinDirectory.Has(pins.Path(FlowTable.Buckets)))
+            return false;
         using BpfMap pinned = BpfMap.OpenPinned(pins.Path(FlowTable.Buckets));
         return pinned.Info.MaxEntries != sets;
     }
@@ -88,7 +91,8 @@ internal sealed class FlowMigration
     /// <summary>Removes the remains of a migration that was interrupted by a crash.</summary>
     public static void RemoveLeft(PinDirectory pins)
     {
-        foreach (string map in Moved) PinDirectory.Remove(pins.Path(map + New));
+        foreach (string map in Moved)
+            PinDirectory.Remove(pins.Path(map + New));
     }
 
     /// <summary>Before any new program is attached.</summary>
@@ -126,7 +130,8 @@ internal sealed class FlowMigration
     {
         string path = _pins.Path(name);
         BpfMap? former = PinDirectory.Has(path) ? BpfMap.OpenPinned(path) : null;
-        if (former is not null) rollback.DisposeAfter(former);
+        if (former is not null)
+            rollback.DisposeAfter(former);
         rollback.OnFailure(() =>
         {
             PinDirectory.Remove(path);

@@ -35,11 +35,14 @@ public static class HostRequirements
 
         ulong effective = EffectiveCapabilities(processStatus);
         List<string> missing = [];
-        if (!Has(NetAdmin)) missing.Add(NetAdmin.Name);
+        if (!Has(NetAdmin))
+            missing.Add(NetAdmin.Name);
         if (!Has(SysAdmin))
         {
-            if (!Has(Bpf)) missing.Add(Bpf.Name);
-            if (!Has(PerfMon)) missing.Add(PerfMon.Name);
+            if (!Has(Bpf))
+                missing.Add(Bpf.Name);
+            if (!Has(PerfMon))
+                missing.Add(PerfMon.Name);
         }
 
         if (missing.Count > 0)

@@ -23,7 +23,8 @@ internal sealed class KeptPrograms(PinDirectory pins, Rollback rollback)
         if (Paths(obj, options, names) is { } kept && kept.All(PinDirectory.Has))
         {
             _used.AddRange(kept);
-            foreach (string name in obj.Programs) obj.SkipProgram(name);
+            foreach (string name in obj.Programs)
+                obj.SkipProgram(name);
             ProgramSet.Load(obj);
             return [.. kept.Select(BpfProgram.OpenPinned)];
         }
@@ -44,7 +45,8 @@ internal sealed class KeptPrograms(PinDirectory pins, Rollback rollback)
     /// <summary>Removes the pins of all other programs.</summary>
     public void RemoveOthers()
     {
-        foreach (string path in Directory.GetFiles(pins.Root, Prefix + "*").Except(_used)) PinDirectory.Remove(path);
+        foreach (string path in Directory.GetFiles(pins.Root, Prefix + "*").Except(_used))
+            PinDirectory.Remove(path);
     }
 
     /// <summary>Returns null if a map is yet to be created.</summary>
@@ -55,7 +57,8 @@ internal sealed class KeptPrograms(PinDirectory pins, Rollback rollback)
         hash.AppendData(options);
         foreach (string? pin in obj.Maps.Select(m => m.PinPath).Where(p => p is not null))
         {
-            if (!PinDirectory.Has(pin!)) return null;
+            if (!PinDirectory.Has(pin!))
+                return null;
             using BpfMap map = BpfMap.OpenPinned(pin!);
             hash.AppendData(MemoryMarshal.AsBytes([map.Info.Id]));
         }

@@ -21,7 +21,8 @@ public sealed partial class KernelDataPlane
             })];
         }
 
-        if (rows.Length > 0) FindFlows(rows, activity);
+        if (rows.Length > 0)
+            FindFlows(rows, activity);
         return rows.Zip(activity).ToDictionary(node => node.First.Name, node => node.Second);
     }
 
@@ -35,13 +36,17 @@ public sealed partial class KernelDataPlane
         {
             for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
             {
-                if (!flows.TryRead(set, slot, out _, out GaleFlow flow)) continue;
-                if (!positions.TryGetValue((flow.NodeIndex, flow.NodeGeneration), out int position)) continue;
+                if (!flows.TryRead(set, slot, out _, out GaleFlow flow))
+                    continue;
+                if (!positions.TryGetValue((flow.NodeIndex, flow.NodeGeneration), out int position))
+                    continue;
                 // As for max_connections, a half-closed connection that has long been silent is over.
                 bool isOpen = flow.State is GaleFlowState.SynReceived or GaleFlowState.Established
                     || (flow.State == GaleFlowState.Fin && (int)(nowMs - flow.LastSeenMs) < _options.Timeouts.Fin.TotalMilliseconds);
-                if (isOpen) activity[position] = activity[position] with { HasConnections = true };
-                if (flow.State == GaleFlowState.Udp) activity[position] = activity[position] with { HasDatagramFlows = true };
+                if (isOpen)
+                    activity[position] = activity[position] with { HasConnections = true };
+                if (flow.State == GaleFlowState.Udp)
+                    activity[position] = activity[position] with { HasDatagramFlows = true };
             }
         }
     }

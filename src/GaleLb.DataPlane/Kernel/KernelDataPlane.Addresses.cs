@@ -21,7 +21,8 @@ public sealed partial class KernelDataPlane
 
     public void WhenNetworkChanged(Action changed)
     {
-        lock (_gate) _networkChanged += changed;
+        lock (_gate)
+            _networkChanged += changed;
     }
 
     public bool IsOwnAddress(IPAddress address) => _binding.IsOwn(address);
@@ -38,7 +39,8 @@ public sealed partial class KernelDataPlane
 
     public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases)
     {
-        if (_moving is null) return;
+        if (_moving is null)
+            return;
         _moving.Apply(leases);
         _copier?.Hold(_moving.Sources, BootClock.Now + SourcesTime);
     }
@@ -47,12 +49,14 @@ public sealed partial class KernelDataPlane
     private void ForgetLeases()
     {
         BpfMap leases = _programs.Maps.AddressLeases;
-        foreach (GaleAddress address in leases.Keys<GaleAddress>()) leases.Delete(address);
+        foreach (GaleAddress address in leases.Keys<GaleAddress>())
+            leases.Delete(address);
     }
 
     private void FollowNetwork(NetworkSnapshot network)
     {
-        if (_moving is not null) network = network.WithoutMoving();
+        if (_moving is not null)
+            network = network.WithoutMoving();
         _networkChanged?.Invoke();
         // A recreated interface (ifdown and ifup of a VLAN or bond, a reloaded driver) has no programs, and the maps refer to the old one.
         // A restart repairs both, but only once the interface exists again.
@@ -67,12 +71,14 @@ public sealed partial class KernelDataPlane
         // Addresses can change at any time, through router advertisements or DHCP. Services of self use all of them.
         lock (_gate)
         {
-            if (_stopping) return;
+            if (_stopping)
+                return;
             FollowSources(network);
             LocalBinding next = Bind(network);
             if (next.SelfAddresses.ToHashSet().SetEquals(_binding.SelfAddresses) && next.HostAddresses.SetEquals(_binding.HostAddresses))
                 return;
-            if (_table is not null) Apply(_table, next);
+            if (_table is not null)
+                Apply(_table, next);
             _binding = next;
         }
     }
@@ -80,18 +86,21 @@ public sealed partial class KernelDataPlane
     /// <summary>Makes NAT and tunnels use the present addresses of the private interface, unless the configuration names others.</summary>
     private void FollowSources(NetworkSnapshot network)
     {
-        if (!_options.SourceAddresses.IsEmpty && !_options.CopyFlows) return;
+        if (!_options.SourceAddresses.IsEmpty && !_options.CopyFlows)
+            return;
         ImmutableArray<IPAddress> present = ConfigValue.OwnSources(
             _privateLink, _moving is null ? network : network.Without(_moving.Known));
         // The first one of a family is the source of tunnels, so the order must last. Flows may still use an address that is missing.
         ImmutableArray<IPAddress> next = ConfigValue.LimitSources(
             [.. _privateSources.Intersect(present), .. present.Except(_privateSources),
                 .. _ownPrivate.Follow(present, NowMs()).Except(present)]);
-        if (next.IsEmpty || next.SequenceEqual(_privateSources)) return;
+        if (next.IsEmpty || next.SequenceEqual(_privateSources))
+            return;
         _programs.Maps.ChangeConfig(config => _options.CopyFlows
             ? ConfigValue.WithSources(config, _options, _options.SourceAddresses, next)
             : ConfigValue.WithSources(config, _options, next));
-        if (!_options.CopyFlows) _nextHops.SetSources(NatSources.Found(next));
+        if (!_options.CopyFlows)
+            _nextHops.SetSources(NatSources.Found(next));
         _privateSources = next;
     }
 

@@ -18,7 +18,8 @@ public sealed partial class KernelDataPlane
     {
         lock (_gate)
         {
-            if (_stopping) return;
+            if (_stopping)
+                return;
             _arpSettings ??= new ArpSettings(_publicLink, _privateLink, _options.MovesAddresses && !_options.RoutesAddresses);
             _hostWarnings = [.. new[] { RestorePrograms(BootClock.Now), _arpSettings.Check(BootClock.Now) }.OfType<string>()];
         }
@@ -30,7 +31,8 @@ public sealed partial class KernelDataPlane
         try
         {
             ImmutableArray<string> restored = _attachments.Restore();
-            if (!restored.IsEmpty) _removal = (string.Join(" and ", restored), (_removal?.Count ?? 0) + 1, now);
+            if (!restored.IsEmpty)
+                _removal = (string.Join(" and ", restored), (_removal?.Count ?? 0) + 1, now);
         }
         catch (Exception e) when (e is BpfException or DataPlaneException or IOException or UnauthorizedAccessException)
         {

@@ -54,13 +54,15 @@ public sealed partial class KernelDataPlane
             ImmutableArray<MapOperation> plan = Planner.Plan(
                 _image, next, bound with { HostPorts = hostPorts }, NowMs(), (long)RingGrace.TotalMilliseconds);
 
-            if (plan.Any(step => step is RemoveServiceEntry or RemoveRange)) LookForRemoved();
+            if (plan.Any(step => step is RemoveServiceEntry or RemoveRange))
+                LookForRemoved();
             _mayHaveUnserved |= UnservedFlows.MayFollow(plan, _image);
             _counterSlots.Prepare(_table, next, _image);
             int limits = WriteLimits(next);
             int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
             Execute(plan, next);
-            if (_mayHaveUnserved) _ender.Follow(next, bound);
+            if (_mayHaveUnserved)
+                _ender.Follow(next, bound);
             _mayHaveUnserved = false;
             _programs.Maps.Limits.NoteGivenUp(next.Nodes, MonotonicClock.Milliseconds(_time));
             _counterSlots.Settle(_table, next);
@@ -86,8 +88,10 @@ public sealed partial class KernelDataPlane
             : next.Services.Any(row => ServicePolicies.FlagsOf(row) != GaleServiceFlag.None) ? Counting
             : GaleConfigFlag.None;
         bool isNew = next.Services.Any(row => !_image.Policies.GetValueOrDefault(row.Id).Flags.HasFlag(ServicePolicies.FlagsOf(row)));
-        if (wanted != _counting) _programs.Maps.ChangeConfig(config => config with { Flags = (config.Flags & ~Counting) | wanted });
-        if (isNew || (wanted != _counting && limits.AreCounted)) _sweeper.Hurry();
+        if (wanted != _counting)
+            _programs.Maps.ChangeConfig(config => config with { Flags = (config.Flags & ~Counting) | wanted });
+        if (isNew || (wanted != _counting && limits.AreCounted))
+            _sweeper.Hurry();
         _counting = wanted;
         return changed;
     }
@@ -99,12 +103,14 @@ public sealed partial class KernelDataPlane
     private void Execute(ImmutableArray<MapOperation> plan, ForwardingTable next)
     {
         int switchAt = 0;
-        while (switchAt < plan.Length && plan[switchAt] is not Planning.WriteService) switchAt++;
+        while (switchAt < plan.Length && plan[switchAt] is not Planning.WriteService)
+            switchAt++;
         _programs.Maps.Execute(plan[..switchAt], _image, NowMs());
         HashSet<NodeIndex> late = [.. plan[switchAt..].OfType<ClearNextHop>().Select(o => o.Index)];
         _nextHops.SetNodes(late.Count == 0 ? next.Nodes : [.. next.Nodes.Where(n => !late.Contains(n.Index))]);
         _programs.Maps.Execute(plan[switchAt..], _image, NowMs());
-        if (late.Count > 0) _nextHops.SetNodes(next.Nodes);
+        if (late.Count > 0)
+            _nextHops.SetNodes(next.Nodes);
     }
 
     /// <summary>
@@ -114,7 +120,8 @@ public sealed partial class KernelDataPlane
     private void LookForRemoved()
     {
         _removedUntilPass = _sweeper.Removed.Passes + 2;
-        if (!_looksForRemoved) _programs.Maps.SetFlag(GaleConfigFlag.Removed, on: true);
+        if (!_looksForRemoved)
+            _programs.Maps.SetFlag(GaleConfigFlag.Removed, on: true);
         _looksForRemoved = true;
     }
 
@@ -123,7 +130,8 @@ public sealed partial class KernelDataPlane
     {
         lock (_gate)
         {
-            if (!_looksForRemoved || _sweeper.Removed is not { Flows: 0 } last || last.Passes < _removedUntilPass) return;
+            if (!_looksForRemoved || _sweeper.Removed is not { Flows: 0 } last || last.Passes < _removedUntilPass)
+                return;
             _programs.Maps.SetFlag(GaleConfigFlag.Removed, on: false);
             _looksForRemoved = false;
         }
@@ -173,10 +181,12 @@ public sealed partial class KernelDataPlane
         {
             long now = NowMs();
             slots = [.. _image.Retired.Where(r => now - r.Value >= (long)RingGrace.TotalMilliseconds).Select(r => r.Key)];
-            foreach (RingSlot slot in slots) _image.Retired[slot] = MapImage.Releasing;
+            foreach (RingSlot slot in slots)
+                _image.Retired[slot] = MapImage.Releasing;
         }
 
-        if (slots.Length == 0) return;
+        if (slots.Length == 0)
+            return;
         try
         {
             _programs.Maps.ReleaseRings(slots);
@@ -185,7 +195,8 @@ public sealed partial class KernelDataPlane
         {
             lock (_gate)
             {
-                foreach (RingSlot slot in slots) _image.Retired[slot] = NowMs();
+                foreach (RingSlot slot in slots)
+                    _image.Retired[slot] = NowMs();
             }
 
             throw;
@@ -193,7 +204,8 @@ public sealed partial class KernelDataPlane
 
         lock (_gate)
         {
-            foreach (RingSlot slot in slots) _image.Retired.Remove(slot);
+            foreach (RingSlot slot in slots)
+                _image.Retired.Remove(slot);
         }
     }
 }

@@ -27,7 +27,8 @@ public sealed partial class KernelDataPlane
 
     public IPacketTrace? TryTrace(PacketFilter wanted)
     {
-        if (Interlocked.Exchange(ref _traceClaimed, true)) return null;
+        if (Interlocked.Exchange(ref _traceClaimed, true))
+            return null;
         TracingPrograms? loaded = null;
         KernelTrace? started = null;
         try
@@ -66,7 +67,8 @@ public sealed partial class KernelDataPlane
     {
         get
         {
-            lock (_gate) return _tracing;
+            lock (_gate)
+                return _tracing;
         }
     }
 

@@ -68,8 +68,10 @@ public sealed partial class KernelDataPlane : IDataPlane
 
         HostRequirements.Check();
         NetworkSnapshot network;
-        using (NetlinkSocket netlink = NetlinkSocket.Open()) network = NetworkSnapshot.Read(netlink);
-        if (options.MovesAddresses) network = network.WithoutMoving();
+        using (NetlinkSocket netlink = NetlinkSocket.Open())
+            network = NetworkSnapshot.Read(netlink);
+        if (options.MovesAddresses)
+            network = network.WithoutMoving();
         _publicLink = FindLink(network, options.PublicInterface, "public");
         _privateLink = FindLink(network, options.PrivateInterface, "private");
         if (_publicLink.IsHeaderless)
@@ -134,10 +136,12 @@ public sealed partial class KernelDataPlane : IDataPlane
         GaleConfig former = _programs.Former.GetValueOrDefault();
         GaleConfigFlag kept =
             GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst | Counting;
-        if (_moving is not null) kept |= GaleConfigFlag.Leases;
+        if (_moving is not null)
+            kept |= GaleConfigFlag.Leases;
         config.Flags |= former.Flags & kept;
         // After a boot, neighbours still send the packets of open connections here, and the copies of these have yet to arrive.
-        if (options.CopyFlows) config.Flags |= GaleConfigFlag.Moving;
+        if (options.CopyFlows)
+            config.Flags |= GaleConfigFlag.Moving;
         _looksForRemoved = config.Flags.HasFlag(GaleConfigFlag.Removed);
         _removedUntilPass = 1;
         _counting = config.Flags & Counting;
@@ -149,7 +153,8 @@ public sealed partial class KernelDataPlane : IDataPlane
         maps.ControlPorts.Update(0u, ConfigValue.ControlPorts(options));
         maps.SourcePorts.Update(0u, _sourcePorts.ToMapValue());
         // Do not extend the existing deadline of dead_man: a process that restarts again and again must not count as working.
-        if (!former.Flags.HasFlag(GaleConfigFlag.DeadMan)) ConfirmControl();
+        if (!former.Flags.HasFlag(GaleConfigFlag.DeadMan))
+            ConfirmControl();
         maps.Config.Update(0u, config);
         maps.SetPublic(_publicLink);
         _image = maps.ReadImage(NowMs());
@@ -179,7 +184,8 @@ public sealed partial class KernelDataPlane : IDataPlane
             ReleaseRings, ForgetRemoved, datagrams.Attend);
         if (options.PublicHook == PublicHook.Xdp)
             _redirectErrors = RedirectErrors.Attach(maps, [_publicLink, .. network.PortsOf(_publicLink)], _privateLink, warnings);
-        if (_redirectErrors is not null) rollback.OnFailure(_redirectErrors.Dispose);
+        if (_redirectErrors is not null)
+            rollback.OnFailure(_redirectErrors.Dispose);
         if (options.CopyFlows)
         {
             _copier = FlowCopier.Open(_pins, _flowSeed, () => _moving?.AllSources ?? [], time);
@@ -264,7 +270,8 @@ public sealed partial class KernelDataPlane : IDataPlane
             started._ender.Start();
             started._attachments.DetachUnused(started._pins);
             started._pins.RemoveFormerMaps();
-            if (started._moving is null) started.ForgetLeases();
+            if (started._moving is null)
+                started.ForgetLeases();
             rollback.Keep();
             return started;
         }
@@ -277,7 +284,8 @@ public sealed partial class KernelDataPlane : IDataPlane
     public Counters ReadCounters()
     {
         ForwardingTable? current;
-        lock (_gate) current = _table;
+        lock (_gate)
+            current = _table;
         return CounterReader.Read(_programs.Maps, current, _counterSlots, _sweeper.Counters) with
         {
             RedirectErrors = _redirectErrors?.Count ?? 0,
@@ -287,14 +295,16 @@ public sealed partial class KernelDataPlane : IDataPlane
     public ImmutableArray<ServiceCounter> ReadServiceCounters()
     {
         ForwardingTable? current;
-        lock (_gate) current = _table;
+        lock (_gate)
+            current = _table;
         return current is null ? [] : CounterReader.ReadServices(_programs.Maps, current, _counterSlots);
     }
 
     public ImmutableArray<string> ReadUnansweredNodes(TimeSpan silence)
     {
         // The caller must not wait while a table is applied. It asks again soon.
-        if (!_gate.TryEnter()) return [];
+        if (!_gate.TryEnter())
+            return [];
         ForwardingTable? current = _disposed ? null : _table;
         _gate.Exit();
         return current is null ? [] : UnansweredNodes.Read(_silenceMemory, current, silence, MonotonicClock.Milliseconds(_time));
@@ -337,16 +347,19 @@ public sealed partial class KernelDataPlane : IDataPlane
 
     public void Stop()
     {
-        lock (_gate) _stopping = true;
+        lock (_gate)
+            _stopping = true;
         CurrentTrace?.Dispose();
         lock (_gate)
         {
-            if (_disposed) return;
+            if (_disposed)
+                return;
             bool hasForwarded = _table is not null || _programs.Former is not null;
             if (_options.ForwardAfterStop == TimeSpan.Zero || !hasForwarded)
             {
                 _attachments.Detach();
-                using (NetlinkSocket netlink = NetlinkSocket.Open()) ClsactQdisc.Remove(_pins, NetworkSnapshot.Read(netlink), netlink);
+                using (NetlinkSocket netlink = NetlinkSocket.Open())
+                    ClsactQdisc.Remove(_pins, NetworkSnapshot.Read(netlink), netlink);
                 _pins.RemoveAll();
             }
             else if (_options.ForwardAfterStop != Timeout.InfiniteTimeSpan)
@@ -362,17 +375,20 @@ public sealed partial class KernelDataPlane : IDataPlane
 
     public void Dispose()
     {
-        lock (_gate) _stopping = true;
+        lock (_gate)
+            _stopping = true;
         CurrentTrace?.Dispose();
         lock (_gate)
         {
-            if (_disposed) return;
+            if (_disposed)
+                return;
             _disposed = true;
         }
 
         _moving?.Dispose();
         _routed?.Dispose();
-        lock (_explaining) _explainer?.Dispose();
+        lock (_explaining)
+            _explainer?.Dispose();
         _ender.Dispose();
         _copier?.Dispose();
         _sweeper.Dispose();
@@ -402,7 +418,8 @@ public sealed partial class KernelDataPlane : IDataPlane
     /// <summary>If the start fails, the programs of the earlier process must keep their settings.</summary>
     private void RestoreSettingsOnFailure(KernelMaps maps, Rollback rollback)
     {
-        if (_programs.Former is not { } config) return;
+        if (_programs.Former is not { } config)
+            return;
         maps.ControlPorts.TryLookUp(0u, out GaleControlPorts ports);
         maps.SourcePorts.TryLookUp(0u, out GaleSourcePorts sourcePorts);
         maps.DeadMan.TryLookUp(0u, out ulong deadline);

@@ -83,7 +83,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     public static GaleConfig? ReadConfig(PinDirectory pins)
     {
         string path = pins.Path("config");
-        if (!PinDirectory.Has(path)) return null;
+        if (!PinDirectory.Has(path))
+            return null;
         using BpfMap pinned = BpfMap.OpenPinned(path);
         return pinned.TryLookUp(0u, out GaleConfig config) && config.FlowSets > 0 ? config : null;
     }
@@ -94,7 +95,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     public static ImmutableHashSet<int> ReadHopInterfaces(PinDirectory pins)
     {
         string path = pins.Path("next_hops");
-        if (!PinDirectory.Has(path)) return [];
+        if (!PinDirectory.Has(path))
+            return [];
         using BpfMap pinned = BpfMap.OpenPinned(path);
         return [.. ReadAll<uint, GaleNextHop>(pinned).Where(hop => hop.Value.State == GaleNextHopState.Resolved)
             .Select(hop => (int)hop.Value.Ifindex)];
@@ -106,10 +108,12 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         for (int at = 0; at < plan.Length;)
         {
             int end = at + 1;
-            while (end < plan.Length && plan[end].GetType() == plan[at].GetType() && !IsSameEntry(plan[end - 1], plan[end])) end++;
+            while (end < plan.Length && plan[end].GetType() == plan[at].GetType() && !IsSameEntry(plan[end - 1], plan[end]))
+                end++;
             ReadOnlySpan<MapOperation> run = plan.AsSpan()[at..end];
             ExecuteRun(run);
-            foreach (MapOperation operation in run) image.Record(operation, nowMs);
+            foreach (MapOperation operation in run)
+                image.Record(operation, nowMs);
             at = end;
         }
     }
@@ -120,14 +124,19 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     public MapImage ReadImage(long nowMs)
     {
         MapImage image = new();
-        foreach ((GaleServiceKey key, GaleService value) in ReadAll<GaleServiceKey, GaleService>(Services)) image.Services[key] = value;
-        foreach ((uint index, GaleNode node) in ReadAll<uint, GaleNode>(Nodes)) image.Nodes[index] = node;
+        foreach ((GaleServiceKey key, GaleService value) in ReadAll<GaleServiceKey, GaleService>(Services))
+            image.Services[key] = value;
+        foreach ((uint index, GaleNode node) in ReadAll<uint, GaleNode>(Nodes))
+            image.Nodes[index] = node;
         HashSet<uint> named = [.. image.Services.Values.Select(s => s.Ring)];
         for (uint slot = 0; slot < Rings.Info.MaxEntries; slot++)
         {
-            if (!Rings.TryLookUp(slot, out uint mapId)) continue;
-            if (named.Contains(slot)) image.Rings[new RingSlot((int)slot)] = ReadRing(mapId);
-            else image.Retired[new RingSlot((int)slot)] = nowMs;
+            if (!Rings.TryLookUp(slot, out uint mapId))
+                continue;
+            if (named.Contains(slot))
+                image.Rings[new RingSlot((int)slot)] = ReadRing(mapId);
+            else
+                image.Retired[new RingSlot((int)slot)] = nowMs;
         }
 
         foreach (uint generation in NodeDepartures.Keys<uint>())
@@ -138,11 +147,13 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
         foreach ((uint id, GaleServicePolicy policy) in ReadAll<uint, GaleServicePolicy>(ServicePolicies).Where(p => p.Value != default))
             image.Policies[new ServiceId((ushort)id)] = policy;
-        foreach ((MemberKey key, GaleMember member) in ReadAll<MemberKey, GaleMember>(ServiceMembers)) image.Members[key] = member;
+        foreach ((MemberKey key, GaleMember member) in ReadAll<MemberKey, GaleMember>(ServiceMembers))
+            image.Members[key] = member;
         ReadBlocks(image);
         foreach (GaleRangeKey key in ServiceRanges.Keys<GaleRangeKey>())
         {
-            if (ServiceRanges.TryLookUp(key, out Be16 first)) image.Ranges[key] = first.Host;
+            if (ServiceRanges.TryLookUp(key, out Be16 first))
+                image.Ranges[key] = first.Host;
         }
 
         image.Allowed.UnionWith(AllowedClients.Keys<GaleAllowedKey>());
@@ -162,14 +173,16 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     public void ReleaseRings(IReadOnlyCollection<RingSlot> slots)
     {
         uint[] keys = [.. slots.Select(s => (uint)s.Value)];
-        if (keys.Length == 0) return;
+        if (keys.Length == 0)
+            return;
         try
         {
             Rings.DeleteBatch<uint>(keys);
         }
         catch (BpfException e) when (e.Errno is NotSupported or Errno.EOPNOTSUPP)
         {
-            foreach (uint key in keys) Rings.Delete(key);
+            foreach (uint key in keys)
+                Rings.Delete(key);
         }
     }
 
@@ -209,7 +222,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         while (!cursor.AtEnd)
         {
             int count = map.LookUpBatch<TKey, TValue>(cursor, keys, values);
-            for (int i = 0; i < count; i++) yield return (keys[i], values[i]);
+            for (int i = 0; i < count; i++)
+                yield return (keys[i], values[i]);
         }
     }
 
@@ -245,7 +259,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                 WriteElements<uint, GaleServicePolicy>(ServicePolicies, run, o => (((WritePolicy)o).Service.Value, ((WritePolicy)o).Value));
                 break;
             case WriteMember:
-                foreach (MapOperation operation in run) Write((WriteMember)operation);
+                foreach (MapOperation operation in run)
+                    Write((WriteMember)operation);
                 break;
             case ClearNextHop:
                 WriteElements<uint, GaleNextHop>(NextHops, run, o => (((ClearNextHop)o).Index.Value, default));
@@ -261,7 +276,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                     ServiceRanges.Update(((WriteRange)operation).Key, new Be16(((WriteRange)operation).First));
                 break;
             case RemoveRange:
-                foreach (MapOperation operation in run) ServiceRanges.Delete(((RemoveRange)operation).Key);
+                foreach (MapOperation operation in run)
+                    ServiceRanges.Delete(((RemoveRange)operation).Key);
                 break;
             case LookIntoRanges look:
                 SetFlag(GaleConfigFlag.Ranges, look.On);
@@ -270,17 +286,21 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                 SetFlag(GaleConfigFlag.FlowsFirst, look.On);
                 break;
             case WriteAllowed:
-                foreach (MapOperation operation in run) AllowedClients.Update(((WriteAllowed)operation).Key, 0u);
+                foreach (MapOperation operation in run)
+                    AllowedClients.Update(((WriteAllowed)operation).Key, 0u);
                 break;
             case RemoveAllowed:
-                foreach (MapOperation operation in run) AllowedClients.Delete(((RemoveAllowed)operation).Key);
+                foreach (MapOperation operation in run)
+                    AllowedClients.Delete(((RemoveAllowed)operation).Key);
                 break;
             case WriteBlock:
                 // Without batches, which kernel 5.10 does not support for this map type.
-                foreach (MapOperation operation in run) Write((WriteBlock)operation);
+                foreach (MapOperation operation in run)
+                    Write((WriteBlock)operation);
                 break;
             case RemoveBlock:
-                foreach (MapOperation operation in run) Blocks.Delete(((RemoveBlock)operation).Key);
+                foreach (MapOperation operation in run)
+                    Blocks.Delete(((RemoveBlock)operation).Key);
                 break;
             case EnforceBlocks enforce:
                 SetFlag(GaleConfigFlag.Blocks, enforce.On);
@@ -304,13 +324,15 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         {
             if (Blocks.TryLookUp(key, out uint index) && index < GaleLimit.BlocksMax && indexes.Add(index))
                 image.Blocks[key] = new BlockIndex((int)index);
-            else shared.Add(key);
+            else
+                shared.Add(key);
         }
 
         uint next = 0;
         foreach (GaleBlockKey key in shared)
         {
-            while (!indexes.Add(next)) next++;
+            while (!indexes.Add(next))
+                next++;
             image.Blocks[key] = new BlockIndex((int)next);
             Write(new WriteBlock(key, image.Blocks[key]));
         }
@@ -326,8 +348,10 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
     private void Write(WriteMember member)
     {
-        if (member.Value == default) ServiceMembers.Delete(member.Key);
-        else ServiceMembers.Update(member.Key, member.Value);
+        if (member.Value == default)
+            ServiceMembers.Delete(member.Key);
+        else
+            ServiceMembers.Update(member.Key, member.Value);
     }
 
     private void Write(WriteBlock block)
@@ -375,7 +399,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     {
         TKey[] keys = new TKey[run.Length];
         TValue[] values = new TValue[run.Length];
-        for (int i = 0; i < run.Length; i++) (keys[i], values[i]) = element(run[i]);
+        for (int i = 0; i < run.Length; i++)
+            (keys[i], values[i]) = element(run[i]);
         map.UpdateBatch<TKey, TValue>(keys, values);
     }
 
@@ -395,7 +420,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                 BpfMap map = BpfMap.Create(
                     BpfMapType.Array, "ring", sizeof(uint), GaleLimit.RingSlots * sizeof(ushort), 1, BpfMap.Mmapable);
                 inner.Add(map);
-                using (BpfMappedArray memory = map.MapMemory()) MemoryMarshal.AsBytes(ring.Nodes.AsSpan()).CopyTo(memory.Bytes);
+                using (BpfMappedArray memory = map.MapMemory())
+                    MemoryMarshal.AsBytes(ring.Nodes.AsSpan()).CopyTo(memory.Bytes);
                 slots[i] = (uint)ring.Slot.Value;
                 // Write this before the ring. It is read only after a service refers to the ring.
                 RingAbsent.Update(slots[i], GaleRingAbsent.Of(ring.Nodes.AsSpan()));
@@ -409,7 +435,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
             catch (BpfException e) when (e.Errno is NotSupported or Errno.EOPNOTSUPP)
             {
                 // Before 5.19, the kernel does not support batches for maps of maps.
-                for (int i = 0; i < slots.Length; i++) Rings.UpdateInner(slots[i], inner[i]);
+                for (int i = 0; i < slots.Length; i++)
+                    Rings.UpdateInner(slots[i], inner[i]);
             }
         }
         finally

@@ -16,7 +16,8 @@ internal sealed class KernelTrace(TracingPrograms programs, TimeProvider time, A
     {
         get
         {
-            lock (_gate) return _ended ? _lost : programs.Lost;
+            lock (_gate)
+                return _ended ? _lost : programs.Lost;
         }
     }
 
@@ -24,7 +25,8 @@ internal sealed class KernelTrace(TracingPrograms programs, TimeProvider time, A
     {
         lock (_gate)
         {
-            if (_ended) return [];
+            if (_ended)
+                return [];
             ulong now = MonotonicClock.Nanoseconds(time);
             return [.. programs.TakeTold().Select(record => TraceRecords.Describe(record, now))];
         }
@@ -34,7 +36,8 @@ internal sealed class KernelTrace(TracingPrograms programs, TimeProvider time, A
     {
         lock (_gate)
         {
-            if (_ended) return;
+            if (_ended)
+                return;
             _ended = true;
             end();
             _lost = programs.Lost;

@@ -78,7 +78,8 @@ internal sealed class ModeSelection(NetworkSnapshot network, Func<Link, XdpAbili
     /// <summary>The NICs whose drivers run the XDP programs of an interface; null if there are none or other devices as well.</summary>
     private Link[]? Cards(Link link)
     {
-        if (link.Kind.Length == 0) return [link];
+        if (link.Kind.Length == 0)
+            return [link];
         if (link.Kind != "bond" || link.BondMode is BondMode.Broadcast or BondMode.TransmitLoadBalancing or BondMode.AdaptiveLoadBalancing)
             return null;
         Link[] ports = [.. network.PortsOf(link)];

@@ -33,7 +33,8 @@ public static class OrphanedPrograms
             ImmutableArray<string>.Builder removed = ImmutableArray.CreateBuilder<string>();
             foreach (PinDirectory pins in PinDirectory.Below(pinPath))
             {
-                if (!IsOn(interfaces, pins, network)) continue;
+                if (!IsOn(interfaces, pins, network))
+                    continue;
                 Detach(pins, network, netlink);
                 removed.Add(pins.Root);
             }
@@ -55,7 +56,8 @@ public static class OrphanedPrograms
     {
         foreach (PinDirectory pins in PinDirectory.Below(Path.GetDirectoryName(own.Root)!))
         {
-            if (pins.Root == own.Root || !KernelMaps.IsStopped(pins) || !IsOn(interfaces, pins, network)) continue;
+            if (pins.Root == own.Root || !KernelMaps.IsStopped(pins) || !IsOn(interfaces, pins, network))
+                continue;
             using NetlinkSocket netlink = NetlinkSocket.Open();
             Detach(pins, network, netlink);
         }
@@ -74,7 +76,8 @@ public static class OrphanedPrograms
 
     private static bool IsOn(string[] interfaces, PinDirectory pins, NetworkSnapshot network)
     {
-        if (!pins.IsOfThisNamespace) return false;
+        if (!pins.IsOfThisNamespace)
+            return false;
         // Ignore the pass program: it is attached to the device below a VLAN, which other instances may use too.
         Link?[] links =
         [

@@ -20,8 +20,10 @@ internal sealed class OwnAddresses
     /// <param name="present">The current addresses of the interface.</param>
     public ImmutableArray<IPAddress> Follow(IEnumerable<IPAddress> present, long nowMs)
     {
-        foreach (IPAddress address in present) _seenMs[address] = nowMs;
-        foreach (IPAddress gone in _seenMs.Where(s => nowMs - s.Value >= HoldMs).Select(s => s.Key).ToArray()) _seenMs.Remove(gone);
+        foreach (IPAddress address in present)
+            _seenMs[address] = nowMs;
+        foreach (IPAddress gone in _seenMs.Where(s => nowMs - s.Value >= HoldMs).Select(s => s.Key).ToArray())
+            _seenMs.Remove(gone);
         return [.. _seenMs.Keys];
     }
 }

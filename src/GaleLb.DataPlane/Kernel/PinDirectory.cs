@@ -79,8 +79,10 @@ internal sealed class PinDirectory(string path)
     public void MarkNamespace(Rollback rollback)
     {
         string mark = NamespacePrefix + ThisNamespace.ReadNumber();
-        if (HasMark(mark)) return;
-        foreach (string former in Directory.GetDirectories(Root, NamespacePrefix + "*")) Directory.Delete(former);
+        if (HasMark(mark))
+            return;
+        foreach (string former in Directory.GetDirectories(Root, NamespacePrefix + "*"))
+            Directory.Delete(former);
         SetMark(mark);
         rollback.OnFailure(() => ClearMark(mark));
     }
@@ -103,18 +105,23 @@ internal sealed class PinDirectory(string path)
 
     public void RemoveFormerMaps()
     {
-        foreach (string map in FormerMaps) Remove(Path(map));
+        foreach (string map in FormerMaps)
+            Remove(Path(map));
     }
 
     /// <summary>Removes all pins and the directory, and also the parent directory if it is empty.</summary>
     public void RemoveAll()
     {
-        if (!Directory.Exists(Root)) return;
-        foreach (string pin in Directory.GetFiles(Root)) File.Delete(pin);
-        foreach (string mark in Directory.GetDirectories(Root)) Directory.Delete(mark);
+        if (!Directory.Exists(Root))
+            return;
+        foreach (string pin in Directory.GetFiles(Root))
+            File.Delete(pin);
+        foreach (string mark in Directory.GetDirectories(Root))
+            Directory.Delete(mark);
         List<string> directories = [Root];
         string? parent = System.IO.Path.GetDirectoryName(Root);
-        if (parent is not null && parent != BpfFs && IsBpfFs(System.IO.Path.GetDirectoryName(parent)!)) directories.Add(parent);
+        if (parent is not null && parent != BpfFs && IsBpfFs(System.IO.Path.GetDirectoryName(parent)!))
+            directories.Add(parent);
         RemoveEmpty(directories);
     }
 
@@ -138,7 +145,8 @@ internal sealed class PinDirectory(string path)
     {
         foreach (string directory in directories)
         {
-            if (Directory.Exists(directory) && !Directory.EnumerateFileSystemEntries(directory).Any()) Directory.Delete(directory);
+            if (Directory.Exists(directory) && !Directory.EnumerateFileSystemEntries(directory).Any())
+                Directory.Delete(directory);
         }
     }
 

@@ -55,9 +55,12 @@ internal sealed class ProgramSet(
         {
             string path = pins.Path(map.Name), wanted = PinOf(map);
             // An earlier release that resizes the flow table leaves proxy_checks as it is.
-            if (map.Name == FlowCopier.Changes || (map.Name == FlowTable.ProxyChecks && !movesFlows)) RemoveOther(map, path);
-            if (PinDirectory.Has(path)) CheckPinned(map, path, anySize: wanted != path);
-            if (!PinDirectory.Has(wanted)) created.Add(wanted);
+            if (map.Name == FlowCopier.Changes || (map.Name == FlowTable.ProxyChecks && !movesFlows))
+                RemoveOther(map, path);
+            if (PinDirectory.Has(path))
+                CheckPinned(map, path, anySize: wanted != path);
+            if (!PinDirectory.Has(wanted))
+                created.Add(wanted);
             map.SetPinPath(wanted);
         }
 
@@ -80,7 +83,8 @@ internal sealed class ProgramSet(
             using BpfObject behind = Prepare(GaleObject.Open(PublicHook.Tc), options, explain: false);
             foreach (string program in (string[])[GaleObject.XdpPass, GaleObject.TcPrivate, GaleObject.Sweep, GaleObject.End])
                 behind.SkipProgram(program);
-            foreach (BpfMapDefinition map in Pinned(behind)) map.SetPinPath(PinOf(map));
+            foreach (BpfMapDefinition map in Pinned(behind))
+                map.SetPinPath(PinOf(map));
             return kept.Load(behind, GaleObject.TcPublic)[0];
         }
     }
@@ -95,8 +99,10 @@ internal sealed class ProgramSet(
             obj.SkipProgram(GaleObject.XdpPass);
             obj.SkipProgram(GaleObject.Sweep);
             obj.SkipProgram(GaleObject.End);
-            if (explain) obj.Map("traces").SetMaxEntries((uint)Environment.SystemPageSize); // nothing is told
-            foreach (BpfMapDefinition map in Pinned(obj)) map.SetPinPath(pins.Path(map.Name));
+            if (explain)
+                obj.Map("traces").SetMaxEntries((uint)Environment.SystemPageSize); // nothing is told
+            foreach (BpfMapDefinition map in Pinned(obj))
+                map.SetPinPath(pins.Path(map.Name));
             Load(obj);
             return obj;
         }
@@ -122,7 +128,8 @@ internal sealed class ProgramSet(
     {
         uint sets = FlowTable.SetsFor(options.EstablishedFlows, options.HalfOpenFlows);
         FlowTable.SetSizes(obj, sets);
-        if (options.CopyFlows) obj.Map(FlowCopier.Changes).SetMaxEntries(sets);
+        if (options.CopyFlows)
+            obj.Map(FlowCopier.Changes).SetMaxEntries(sets);
         obj.SetSection(
             GaleObject.Options,
             new GaleOptions
@@ -165,10 +172,13 @@ internal sealed class ProgramSet(
     /// </summary>
     private static void RemoveOther(BpfMapDefinition wanted, string path)
     {
-        if (!PinDirectory.Has(path)) return;
+        if (!PinDirectory.Has(path))
+            return;
         BpfMapInfo have;
-        using (BpfMap pinned = BpfMap.OpenPinned(path)) have = pinned.Info;
-        if (!IsAlike(have, wanted) || have.MaxEntries != wanted.MaxEntries) PinDirectory.Remove(path);
+        using (BpfMap pinned = BpfMap.OpenPinned(path))
+            have = pinned.Info;
+        if (!IsAlike(have, wanted) || have.MaxEntries != wanted.MaxEntries)
+            PinDirectory.Remove(path);
     }
 
     private static bool IsAlike(BpfMapInfo have, BpfMapDefinition wanted) =>
@@ -178,7 +188,8 @@ internal sealed class ProgramSet(
     {
         using BpfMap pinned = BpfMap.OpenPinned(path);
         BpfMapInfo have = pinned.Info;
-        if (IsAlike(have, wanted) && (anySize || have.MaxEntries == wanted.MaxEntries)) return;
+        if (IsAlike(have, wanted) && (anySize || have.MaxEntries == wanted.MaxEntries))
+            return;
 
         throw new DataPlaneException(
             $"the pinned map {path} belongs to another version of gale-lb "

@@ -59,7 +59,8 @@ internal sealed class RedirectErrors : IDisposable
             using BpfObject obj = GaleObject.OpenErrors();
             Ports ports = default;
             int count = 0;
-            foreach (Link port in from.Take(Ports.Max)) ports[count++] = (uint)port.Ifindex;
+            foreach (Link port in from.Take(Ports.Max))
+                ports[count++] = (uint)port.Ifindex;
             obj.SetSection(".rodata.ifindexes", ports);
             obj.SetSection(".rodata.namespace", ThisNamespace.ReadNumber());
             obj.Load();

@@ -15,7 +15,9 @@ internal sealed class Rollback : IDisposable
 
     public void Dispose()
     {
-        while (_steps.TryPop(out Action? undo)) undo();
-        while (_needed.TryPop(out IDisposable? item)) item.Dispose();
+        while (_steps.TryPop(out Action? undo))
+            undo();
+        while (_needed.TryPop(out IDisposable? item))
+            item.Dispose();
     }
 }

@@ -29,17 +29,20 @@ internal sealed class ServiceArrays : IDisposable
         foreach ((ushort first, ushort last) in services.Where(
             s => s.Protocol == Protocol.Tcp).Select(s => (s.Port, s.LastPort)).Distinct())
         {
-            for (int port = first; port <= last; port++) ports.Tcp.Add((ushort)port);
+            for (int port = first; port <= last; port++)
+                ports.Tcp.Add((ushort)port);
         }
 
         _ports.Update(0u, ports);
         uint[] wanted = new uint[_timeouts.Count];
-        foreach (ServiceRow service in services) wanted[service.Id.Value] = (uint)service.IdleTimeoutMs;
+        foreach (ServiceRow service in services)
+            wanted[service.Id.Value] = (uint)service.IdleTimeoutMs;
         int changed = 0;
         for (int id = 0; id < wanted.Length; id++)
         {
             ref uint present = ref MemoryMarshal.AsRef<uint>(_timeouts.Element(id));
-            if (present == wanted[id]) continue;
+            if (present == wanted[id])
+                continue;
             present = wanted[id];
             changed++;
         }

@@ -24,7 +24,8 @@ public static class SourcePortRange
         foreach ((string file, string state) in new[] { ("tcp", "0A"), ("tcp6", "0A"), ("udp", "07"), ("udp6", "07") })
         {
             string path = $"/proc/thread-self/net/{file}";
-            if (File.Exists(path)) listening.UnionWith(ParseSockets(File.ReadAllText(path), state));
+            if (File.Exists(path))
+                listening.UnionWith(ParseSockets(File.ReadAllText(path), state));
         }
 
         return new LocalPorts(ParseEphemeral(File.ReadAllText("/proc/sys/net/ipv4/ip_local_port_range")), [.. listening]);
@@ -69,9 +70,11 @@ public static class SourcePortRange
         foreach (string line in text.Split('\n').Skip(1))
         {
             string[] fields = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-            if (fields.Length < 4 || fields[3] != state) continue;
+            if (fields.Length < 4 || fields[3] != state)
+                continue;
             string[] local = fields[1].Split(':');
-            if (!IPAddress.IsLoopback(ParseAddress(local[0]))) yield return ushort.Parse(local[1], NumberStyles.HexNumber);
+            if (!IPAddress.IsLoopback(ParseAddress(local[0])))
+                yield return ushort.Parse(local[1], NumberStyles.HexNumber);
         }
     }
 

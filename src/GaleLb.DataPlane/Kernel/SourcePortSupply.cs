@@ -48,7 +48,8 @@ public sealed class SourcePortSupply
     public static bool IsUnused(IPAddress address, NetworkSnapshot network, Func<IPAddress, Route> routeTo)
     {
         InterfaceAddress? own = network.Addresses.FirstOrDefault(a => a.Address.Equals(address));
-        if (own is null || (address.AddressFamily == AddressFamily.InterNetworkV6 && !own.IsDeprecated)) return false;
+        if (own is null || (address.AddressFamily == AddressFamily.InterNetworkV6 && !own.IsDeprecated))
+            return false;
         Route? route = Enumerable.Range(1, NeighboursTried).Select(Neighbour).Select(routeTo)
             .FirstOrDefault(r => r.Type == RouteType.Unicast);
         return route is { PreferredSource: { } chosen } && route.Ifindex == own.Ifindex && !chosen.Equals(address);
@@ -69,14 +70,16 @@ public sealed class SourcePortSupply
             ExclusiveV4 = (uint)_exclusive.Count(a => a.AddressFamily == AddressFamily.InterNetwork),
             ExclusiveV6 = (uint)_exclusive.Count(a => a.AddressFamily == AddressFamily.InterNetworkV6),
         };
-        foreach (ushort port in _skipped) value.Skipped.Add(port);
+        foreach (ushort port in _skipped)
+            value.Skipped.Add(port);
         return value;
     }
 
     /// <summary>Lists the source addresses of a configuration with their ports. Empty without source NAT.</summary>
     public ImmutableArray<SourceAddressPorts> Of(GaleConfig config)
     {
-        if (config.Flags.HasFlag(GaleConfigFlag.NoSourceNat)) return [];
+        if (config.Flags.HasFlag(GaleConfigFlag.NoSourceNat))
+            return [];
         GaleAddress[] sources = [.. config.SourceV4[..config.SourceV4Count], .. config.SourceV6[..config.SourceV6Count]];
         return
         [

@@ -28,7 +28,8 @@ internal sealed class TcFilter(PinDirectory pins, string pin, Link device, uint 
     {
         get
         {
-            lock (_exchange) return Hook.Query(Handle, Priority) == _programId;
+            lock (_exchange)
+                return Hook.Query(Handle, Priority) == _programId;
         }
     }
 
@@ -45,14 +46,19 @@ internal sealed class TcFilter(PinDirectory pins, string pin, Link device, uint 
     {
         TcFilter filter = new(pins, pin, device, program.Info.Id);
         uint? present = filter.Hook.Query(Handle, filter.Priority);
-        if (present is not null) Settle(pin, present.Value);
+        if (present is not null)
+            Settle(pin, present.Value);
         BpfProgram? former = PinDirectory.Has(pin) ? BpfProgram.OpenPinned(pin) : null;
-        if (present is not null && present != former?.Info.Id) throw filter.Foreign(present.Value);
-        if (present is null) filter._elsewhere = FindLeft(pins, pin, network);
+        if (present is not null && present != former?.Info.Id)
+            throw filter.Foreign(present.Value);
+        if (present is null)
+            filter._elsewhere = FindLeft(pins, pin, network);
         filter.AttachPinned(program, former, rollback, undo: () =>
         {
-            if (present is not null) filter.Hook.Attach(former!, Handle, filter.Priority);
-            else filter.Hook.Detach(Handle, filter.Priority);
+            if (present is not null)
+                filter.Hook.Attach(former!, Handle, filter.Priority);
+            else
+                filter.Hook.Detach(Handle, filter.Priority);
             former?.Dispose();
         });
         return filter;
@@ -63,8 +69,10 @@ internal sealed class TcFilter(PinDirectory pins, string pin, Link device, uint 
         lock (_exchange)
         {
             uint? present = Hook.Query(Handle, Priority);
-            if (present == _programId) return false;
-            if (present is not null) throw Foreign(present.Value);
+            if (present == _programId)
+                return false;
+            if (present is not null)
+                throw Foreign(present.Value);
             // First, because it fails if another process has removed the pins (--detach).
             using BpfProgram program = BpfProgram.OpenPinned(pin);
             using Rollback rollback = new();
@@ -92,10 +100,12 @@ internal sealed class TcFilter(PinDirectory pins, string pin, Link device, uint 
     {
         foreach (string path in (string[])[pin, Fresh(pin)])
         {
-            if (!PinDirectory.Has(path)) continue;
+            if (!PinDirectory.Has(path))
+                continue;
             using BpfProgram program = BpfProgram.OpenPinned(path);
             uint id = program.Info.Id;
-            if (network.Links.Select(l => new TcFilter(pins, pin, l, id)).FirstOrDefault(f => f.IsAttached) is { } left) return left;
+            if (network.Links.Select(l => new TcFilter(pins, pin, l, id)).FirstOrDefault(f => f.IsAttached) is { } left)
+                return left;
         }
 
         return null;
@@ -123,9 +133,11 @@ internal sealed class TcFilter(PinDirectory pins, string pin, Link device, uint 
     /// <summary>Renames the temporary pin of an attached program if the earlier process crashed before doing so.</summary>
     private static void Settle(string pin, uint attached)
     {
-        if (!PinDirectory.Has(Fresh(pin))) return;
+        if (!PinDirectory.Has(Fresh(pin)))
+            return;
         using BpfProgram program = BpfProgram.OpenPinned(Fresh(pin));
-        if (program.Info.Id == attached) File.Move(Fresh(pin), pin, overwrite: true);
+        if (program.Info.Id == attached)
+            File.Move(Fresh(pin), pin, overwrite: true);
     }
 
     private DataPlaneException Foreign(uint present) => new(

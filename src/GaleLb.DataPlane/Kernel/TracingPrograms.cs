@@ -27,7 +27,8 @@ internal sealed class TracingPrograms(BpfObject obj, PublicHook hook) : IDisposa
         get
         {
             ulong lost = 0;
-            foreach (GaleTraceScratch cpu in ReadScratch()) lost += cpu.Lost;
+            foreach (GaleTraceScratch cpu in ReadScratch())
+                lost += cpu.Lost;
             return lost;
         }
     }
@@ -76,7 +77,8 @@ internal sealed class TracingPrograms(BpfObject obj, PublicHook hook) : IDisposa
         Public.TestRun(frame, new byte[frame.Length + Growth]);
         foreach (GaleTraceScratch cpu in ReadScratch())
         {
-            if (cpu.Packet.AtNs != 0) return TraceRecords.Decision(cpu.Packet);
+            if (cpu.Packet.AtNs != 0)
+                return TraceRecords.Decision(cpu.Packet);
         }
 
         throw new InvalidOperationException("the program returned no explanation");

@@ -32,7 +32,8 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
     {
         lock (_exchange)
         {
-            if (IsAttached) return false;
+            if (IsAttached)
+                return false;
             RefuseForeign(device);
             using Rollback rollback = new();
             BpfLink created = Attach(_program, device, Mode);
@@ -68,19 +69,22 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
     public static XdpHook Attach(BpfProgram program, Link device, string? pin, XdpMode wanted, List<string> warnings, Rollback rollback)
     {
         XdpHook? taken = pin is null ? null : TakeOver(program, device, pin, wanted, rollback);
-        if (taken is not null) return taken;
+        if (taken is not null)
+            return taken;
 
         RefuseForeign(device);
         BpfLink created = Create(program, device, wanted, warnings);
         rollback.OnFailure(() => TakeOff(created, pin));
-        if (pin is not null) created.Pin(pin);
+        if (pin is not null)
+            created.Pin(pin);
         return new XdpHook(created, pin, device, program);
     }
 
     /// <summary>Whether an earlier process left a program in another mode. It must be detached before this one can be attached.</summary>
     public static bool IsLeftInAnotherMode(string pin, Link device, XdpMode wanted)
     {
-        if (!PinDirectory.Has(pin)) return false;
+        if (!PinDirectory.Has(pin))
+            return false;
         using BpfLink left = BpfLink.OpenPinned(pin);
         BpfLinkInfo info = left.ReadInfo();
         return info.Ifindex == device.Ifindex && ModeOf(device.Ifindex, info.ProgramId) is not XdpMode.Off and { } mode && mode != wanted;
@@ -89,7 +93,8 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
     /// <summary>Returns the interface to which the pinned program of an earlier process is attached; null if there is none.</summary>
     public static Link? InterfaceOfLeft(string pin, NetworkSnapshot network)
     {
-        if (!PinDirectory.Has(pin)) return null;
+        if (!PinDirectory.Has(pin))
+            return null;
         using BpfLink left = BpfLink.OpenPinned(pin);
         return network.Find(left.ReadInfo().Ifindex);
     }
@@ -97,13 +102,15 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
     /// <summary>Detaches the program that an earlier process has pinned, if there is one.</summary>
     public static void TakeOffLeft(string pin)
     {
-        if (PinDirectory.Has(pin)) TakeOff(BpfLink.OpenPinned(pin), pin);
+        if (PinDirectory.Has(pin))
+            TakeOff(BpfLink.OpenPinned(pin), pin);
     }
 
     /// <summary>As <see cref="TakeOffLeft(string)"/>, and attaches the program again if the start fails.</summary>
     public static void TakeOffLeft(string pin, Rollback rollback)
     {
-        if (!PinDirectory.Has(pin)) return;
+        if (!PinDirectory.Has(pin))
+            return;
         BpfLink left = BpfLink.OpenPinned(pin);
         BpfLinkInfo info = left.ReadInfo();
         XdpMode mode = info.Ifindex == 0 ? XdpMode.Off : ModeOf(info.Ifindex, info.ProgramId);
@@ -115,7 +122,8 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
     /// <summary>Releases the link. A pinned program stays attached.</summary>
     public void Dispose()
     {
-        if (pin is null) _link.Detach();
+        if (pin is null)
+            _link.Detach();
         _link.Dispose();
     }
 
@@ -126,14 +134,16 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
     private static void TakeOff(BpfLink link, string? pin)
     {
         link.Detach();
-        if (pin is not null) PinDirectory.Remove(pin);
+        if (pin is not null)
+            PinDirectory.Remove(pin);
         link.Dispose();
     }
 
     private static void TakeOff(BpfLink link, string pin, int ifindex, XdpMode mode, BpfProgram? former, Rollback rollback)
     {
         TakeOff(link, pin);
-        if (mode == XdpMode.Off || former is null) return;
+        if (mode == XdpMode.Off || former is null)
+            return;
         rollback.OnFailure(() =>
         {
             using BpfLink again = BpfLink.AttachXdp(former, ifindex, FlagsOf(mode));
@@ -143,7 +153,8 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
 
     private static XdpHook? TakeOver(BpfProgram program, Link device, string pin, XdpMode wanted, Rollback rollback)
     {
-        if (!PinDirectory.Has(pin)) return null;
+        if (!PinDirectory.Has(pin))
+            return null;
         BpfLink taken = BpfLink.OpenPinned(pin);
         BpfLinkInfo info = taken.ReadInfo();
         XdpMode mode = info.Ifindex == device.Ifindex ? ModeOf(device.Ifindex, info.ProgramId) : XdpMode.Off;
@@ -159,7 +170,8 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
         taken.Update(program);
         rollback.OnFailure(() =>
         {
-            if (former is not null) taken.Update(former);
+            if (former is not null)
+                taken.Update(former);
             taken.Dispose();
         });
         return new XdpHook(taken, pin, device, program);
@@ -184,7 +196,8 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
     public static void RefuseForeign(Link device, params string[] ownPins)
     {
         XdpAttachment present = XdpAttachment.Query(device.Ifindex);
-        if (!present.Any || ownPins.Any(pin => IsOn(pin, device))) return;
+        if (!present.Any || ownPins.Any(pin => IsOn(pin, device)))
+            return;
         uint id = Math.Max(Math.Max(present.NativeProgramId, present.GenericProgramId), present.HardwareProgramId);
         using BpfProgram? foreign = TryOpenProgram(id);
         throw new DataPlaneException(
@@ -197,7 +210,8 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
 
     private static bool IsOn(string pin, Link device)
     {
-        if (!PinDirectory.Has(pin)) return false;
+        if (!PinDirectory.Has(pin))
+            return false;
         using BpfLink left = BpfLink.OpenPinned(pin);
         return left.ReadInfo().Ifindex == device.Ifindex;
     }
@@ -233,7 +247,8 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
     private static XdpMode ModeOf(int ifindex, uint programId)
     {
         XdpAttachment present = XdpAttachment.Query(ifindex);
-        if (present.NativeProgramId == programId || present.HardwareProgramId == programId) return XdpMode.Native;
+        if (present.NativeProgramId == programId || present.HardwareProgramId == programId)
+            return XdpMode.Native;
         return present.GenericProgramId == programId ? XdpMode.Generic : XdpMode.Off;
     }
 }

@@ -13,7 +13,8 @@ public partial record struct GaleRangeKey
         for (int port = first; port <= last;)
         {
             int bits = 0;
-            while (bits < 16 && port % (2 << bits) == 0 && port + (2 << bits) - 1 <= last) bits++;
+            while (bits < 16 && port % (2 << bits) == 0 && port + (2 << bits) - 1 <= last)
+                bits++;
             yield return new GaleRangeKey
             {
                 PrefixLength = AddressAndProtocolBits + 16 - (uint)bits,

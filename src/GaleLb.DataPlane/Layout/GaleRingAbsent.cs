@@ -9,7 +9,8 @@ public partial struct GaleRingAbsent
         GaleRingAbsent absent = default;
         Span<ulong> words = absent.Nodes;
         words.Fill(ulong.MaxValue);
-        foreach (NodeIndex node in ring) words[node.Value >> 6] &= ~(1ul << (node.Value & 63));
+        foreach (NodeIndex node in ring)
+            words[node.Value >> 6] &= ~(1ul << (node.Value & 63));
         return absent;
     }
 }

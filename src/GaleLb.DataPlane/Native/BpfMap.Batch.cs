@@ -9,8 +9,10 @@ public sealed partial class BpfMap
         where TValue : unmanaged
     {
         CheckSizes(sizeof(TKey), sizeof(TValue), UserValueSize);
-        if (values.Length != keys.Length) throw new ArgumentException($"{keys.Length} keys, {values.Length} values", nameof(values));
-        if (keys.IsEmpty) return;
+        if (values.Length != keys.Length)
+            throw new ArgumentException($"{keys.Length} keys, {values.Length} values", nameof(values));
+        if (keys.IsEmpty)
+            return;
         MapBatchOpts opts = new() { Size = (nuint)sizeof(MapBatchOpts) };
         uint count = (uint)keys.Length;
         fixed (TKey* k = keys)
@@ -39,7 +41,8 @@ public sealed partial class BpfMap
                 }
 
                 // The kernel stops at a missing key and returns how many elements it deleted before.
-                if (result != -Errno.ENOENT) BpfException.ThrowIfNegative(result, $"delete {keys.Length} from {Info.Name}");
+                if (result != -Errno.ENOENT)
+                    BpfException.ThrowIfNegative(result, $"delete {keys.Length} from {Info.Name}");
                 deleted += (int)count;
                 at += (int)count + 1;
             }
@@ -59,8 +62,10 @@ public sealed partial class BpfMap
         where TValue : unmanaged
     {
         CheckSizes(sizeof(TKey), sizeof(TValue), UserValueSize);
-        if (values.Length != keys.Length) throw new ArgumentException($"{keys.Length} keys, {values.Length} values", nameof(values));
-        if (cursor.AtEnd || keys.IsEmpty) return 0;
+        if (values.Length != keys.Length)
+            throw new ArgumentException($"{keys.Length} keys, {values.Length} values", nameof(values));
+        if (cursor.AtEnd || keys.IsEmpty)
+            return 0;
 
         MapBatchOpts opts = new() { Size = (nuint)sizeof(MapBatchOpts) };
         cursor.EnsureSize(Math.Max(Info.KeySize, sizeof(uint)));
@@ -95,6 +100,7 @@ public sealed class BpfBatchCursor
 
     internal void EnsureSize(int size)
     {
-        if (Position.Length < size) Position = new byte[size];
+        if (Position.Length < size)
+            Position = new byte[size];
     }
 }

@@ -78,7 +78,8 @@ public sealed partial class BpfMap : IDisposable
         fixed (TKey* k = &key)
         fixed (byte* v = buffer)
         {
-            if (!IsFound(LibBpf.bpf_map_lookup_elem(Fd, k, v), "look up in")) return false;
+            if (!IsFound(LibBpf.bpf_map_lookup_elem(Fd, k, v), "look up in"))
+                return false;
         }
 
         for (int cpu = 0; cpu < values.Length; cpu++)
@@ -119,7 +120,8 @@ public sealed partial class BpfMap : IDisposable
         }
         finally
         {
-            if (held) inner.Fd.DangerousRelease();
+            if (held)
+                inner.Fd.DangerousRelease();
         }
     }
 
@@ -166,7 +168,8 @@ public sealed partial class BpfMap : IDisposable
 
     private void CheckSizes(int keySize, int valueSize, int valueSizeExpected)
     {
-        if (keySize == Info.KeySize && valueSize == valueSizeExpected) return;
+        if (keySize == Info.KeySize && valueSize == valueSizeExpected)
+            return;
         throw new InvalidOperationException(
             $"map {Info.Name} has keys of {Info.KeySize} and values of {valueSizeExpected} bytes, not {keySize} and {valueSize}");
     }

@@ -39,7 +39,8 @@ public sealed class BpfObject : IDisposable
         {
             ObjectOpenOpts opts = new() { Size = (nuint)sizeof(ObjectOpenOpts), ObjectName = objectName };
             nint obj = LibBpf.bpf_object__open_mem(bytes, (nuint)elf.Length, &opts);
-            if (obj == 0) throw BpfException.Create($"open BPF object {name}", Marshal.GetLastPInvokeError(), log.Text);
+            if (obj == 0)
+                throw BpfException.Create($"open BPF object {name}", Marshal.GetLastPInvokeError(), log.Text);
             BpfObject opened = new(new BpfObjectHandle(obj), SHA256.HashData(elf));
             opened.AllowAnyAlignment();
             return opened;
@@ -100,7 +101,8 @@ public sealed class BpfObject : IDisposable
     {
         using LibBpfLog.Scope log = LibBpfLog.Begin();
         int result = LibBpf.bpf_object__load(_handle);
-        if (result < 0) throw BpfException.Create("load BPF object", -result, log.Text);
+        if (result < 0)
+            throw BpfException.Create("load BPF object", -result, log.Text);
     }
 
     /// <summary>Opens a separate handle to a loaded map. It stays valid after this object is disposed of.</summary>

@@ -15,7 +15,8 @@ public sealed unsafe class BpfRingBuffer : IDisposable
         _self = GCHandle.Alloc(this);
         using LibBpfLog.Scope log = LibBpfLog.Begin();
         _buffer = LibBpf.ring_buffer__new(map.Fd.Number, &Take, GCHandle.ToIntPtr(_self), null);
-        if (_buffer != 0) return;
+        if (_buffer != 0)
+            return;
         int errno = Marshal.GetLastPInvokeError();
         _self.Free();
         throw BpfException.Create($"read ring buffer {map.Info.Name}", errno, log.Text);
@@ -32,7 +33,8 @@ public sealed unsafe class BpfRingBuffer : IDisposable
 
     public void Dispose()
     {
-        if (_buffer == 0) return;
+        if (_buffer == 0)
+            return;
         LibBpf.ring_buffer__free(_buffer);
         _buffer = 0;
         _self.Free();

@@ -34,14 +34,16 @@ internal static unsafe class LibBpfLog
     private static int Print(int level, byte* format, nint arguments)
     {
         StringBuilder? target = _capture;
-        if (level > _levelMax || target is null) return 0;
+        if (level > _levelMax || target is null)
+            return 0;
 
         // A verifier log arrives as one line. The va_list can be read only once, so the buffer must be large enough from the start.
         byte* buffer = (byte*)NativeMemory.Alloc(LineBytesMax);
         try
         {
             int length = LibC.vsnprintf(buffer, LineBytesMax, format, arguments);
-            if (length > 0) target.Append(Encoding.UTF8.GetString(buffer, Math.Min(length, LineBytesMax - 1)));
+            if (length > 0)
+                target.Append(Encoding.UTF8.GetString(buffer, Math.Min(length, LineBytesMax - 1)));
         }
         finally
         {
@@ -57,7 +59,8 @@ internal static unsafe class LibBpfLog
 
         public void Dispose()
         {
-            if (ReferenceEquals(_capture, text)) _capture = null;
+            if (ReferenceEquals(_capture, text))
+                _capture = null;
         }
     }
 }

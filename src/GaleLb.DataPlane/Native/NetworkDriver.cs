@@ -23,7 +23,8 @@ internal static unsafe class NetworkDriver
     {
         const uint Merges = 1 << 15; // ETH_FLAG_LRO
         Flags flags = new() { Command = 0x25 }; // ETHTOOL_GFLAGS
-        if (Call(interfaceName, &flags) != 0 || (flags.Value & Merges) == 0) return;
+        if (Call(interfaceName, &flags) != 0 || (flags.Value & Merges) == 0)
+            return;
         flags = new Flags { Command = 0x26, Value = flags.Value & ~Merges }; // ETHTOOL_SFLAGS
         if (Call(interfaceName, &flags) is not 0 and int errno)
             throw BpfException.Create($"turn off large-receive-offload of {interfaceName}", errno);
@@ -36,10 +37,12 @@ internal static unsafe class NetworkDriver
         const int DatagramCloseOnExec = 0x80002;
         const nuint EthtoolRequest = 0x8946; // SIOCETHTOOL
         byte[] name = Encoding.UTF8.GetBytes(interfaceName);
-        if (name.Length >= NameSize) return Errno.ENODEV;
+        if (name.Length >= NameSize)
+            return Errno.ENODEV;
 
         int socket = LibC.socket(FamilyIPv4, DatagramCloseOnExec, 0);
-        if (socket < 0) throw BpfException.LastError("open a socket");
+        if (socket < 0)
+            throw BpfException.LastError("open a socket");
         InterfaceRequest request = new() { Data = command };
         name.CopyTo(new Span<byte>(request.Name, NameSize));
         int errno = LibC.ioctl(socket, EthtoolRequest, &request) == 0 ? 0 : Marshal.GetLastPInvokeError();

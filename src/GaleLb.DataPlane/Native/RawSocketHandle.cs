@@ -15,11 +15,14 @@ internal sealed class RawSocketHandle : SafeHandleMinusOneIsInvalid
         const int TypeRaw = 3;
         const int CloseOnExec = 0x80000;
         int fd = LibC.socket(family, TypeRaw | CloseOnExec, protocol);
-        if (fd < 0) throw BpfException.LastError(what);
+        if (fd < 0)
+            throw BpfException.LastError(what);
         RawSocketHandle opened = new(fd);
         int result;
-        fixed (byte* bytes = address) result = LibC.bind(opened, bytes, (uint)address.Length);
-        if (result == 0) return opened;
+        fixed (byte* bytes = address)
+            result = LibC.bind(opened, bytes, (uint)address.Length);
+        if (result == 0)
+            return opened;
         BpfException failure = BpfException.LastError(what);
         opened.Dispose();
         throw failure;

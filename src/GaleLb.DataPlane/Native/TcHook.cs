@@ -33,9 +33,11 @@ public readonly record struct TcHook(int Ifindex, TcAttachPoint Point)
         int result;
 #pragma warning disable RS0030 // It waits for the kernel.
         long started = Stopwatch.GetTimestamp();
-        while ((result = LibBpf.bpf_tc_hook_destroy(&hook)) == -Errno.EBUSY && Stopwatch.GetElapsedTime(started) < BusyMax) Thread.Sleep(1);
+        while ((result = LibBpf.bpf_tc_hook_destroy(&hook)) == -Errno.EBUSY && Stopwatch.GetElapsedTime(started) < BusyMax)
+            Thread.Sleep(1);
 #pragma warning restore RS0030
-        if (result < 0) throw BpfException.Create($"remove clsact from interface {Ifindex}", -result, log.Text);
+        if (result < 0)
+            throw BpfException.Create($"remove clsact from interface {Ifindex}", -result, log.Text);
     }
 
     /// <summary>Attaches a program as a direct-action filter. Replaces an existing filter with the same handle and priority.</summary>
@@ -53,7 +55,8 @@ public readonly record struct TcHook(int Ifindex, TcAttachPoint Point)
         };
         int result = LibBpf.bpf_tc_attach(&hook, &opts);
         GC.KeepAlive(program);
-        if (result < 0) throw BpfException.Create($"attach {program.Info.Name} to clsact of interface {Ifindex}", -result, log.Text);
+        if (result < 0)
+            throw BpfException.Create($"attach {program.Info.Name} to clsact of interface {Ifindex}", -result, log.Text);
     }
 
     /// <summary>Removes the filter with this handle and priority. Returns false if there is none.</summary>

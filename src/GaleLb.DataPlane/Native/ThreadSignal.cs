@@ -16,7 +16,8 @@ public sealed unsafe class ThreadSignal : SafeHandleMinusOneIsInvalid
     {
         const int CloseOnExec = 0x80000;
         SetHandle(LibC.eventfd(0, CloseOnExec));
-        if (IsInvalid) throw BpfException.LastError("create an eventfd");
+        if (IsInvalid)
+            throw BpfException.LastError("create an eventfd");
     }
 
     /// <summary>Ends the present wait, or the next one.</summary>
@@ -30,7 +31,8 @@ public sealed unsafe class ThreadSignal : SafeHandleMinusOneIsInvalid
     {
         PollFd* polled = stackalloc PollFd[] { new() { Fd = (int)handle, Events = Readable }, new() { Fd = socket, Events = Readable } };
         _ = LibC.poll(polled, 2, (int)Math.Clamp(milliseconds, 0, int.MaxValue));
-        if (polled[0].ReturnedEvents != 0) _ = LibC.eventfd_read(this, out _);
+        if (polled[0].ReturnedEvents != 0)
+            _ = LibC.eventfd_read(this, out _);
         return polled[1].ReturnedEvents != 0;
     }
 

@@ -24,7 +24,8 @@ public static class ConnectionCounter
             ushort port = BinaryPrimitives.ReadUInt16BigEndian(message.Payload[4..]);
             foreach (PortRange range in ports)
             {
-                if (!range.Contains(port)) continue;
+                if (!range.Contains(port))
+                    continue;
                 count++;
                 return;
             }

@@ -34,7 +34,8 @@ public sealed record InterfaceAddress(int Ifindex, IPAddress Address, int Prefix
     /// <summary>Parses RTM_NEWADDR and RTM_DELADDR. Returns null if the message is truncated or has no address.</summary>
     public static InterfaceAddress? Parse(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length < HeadSize) return null;
+        if (payload.Length < HeadSize)
+            return null;
         int ifindex = BinaryPrimitives.ReadInt32LittleEndian(payload[4..]);
         IPAddress? address = null;
         IPAddress? local = null;
@@ -42,10 +43,14 @@ public sealed record InterfaceAddress(int Ifindex, IPAddress Address, int Prefix
         NetlinkAttributes attributes = new(payload[HeadSize..]);
         while (attributes.MoveNext())
         {
-            if (attributes.Value.Length is not (4 or 16)) continue;
-            if (attributes.Type == 6) valid = BinaryPrimitives.ReadUInt32LittleEndian(attributes.Value[4..]); // IFA_CACHEINFO: ifa_valid
-            if (attributes.Type == 1) address = new IPAddress(attributes.Value); // IFA_ADDRESS: the peer's on point-to-point links
-            if (attributes.Type == 2) local = new IPAddress(attributes.Value); // IFA_LOCAL
+            if (attributes.Value.Length is not (4 or 16))
+                continue;
+            if (attributes.Type == 6)
+                valid = BinaryPrimitives.ReadUInt32LittleEndian(attributes.Value[4..]); // IFA_CACHEINFO: ifa_valid
+            if (attributes.Type == 1)
+                address = new IPAddress(attributes.Value); // IFA_ADDRESS: the peer's on point-to-point links
+            if (attributes.Type == 2)
+                local = new IPAddress(attributes.Value); // IFA_LOCAL
         }
 
         address = local ?? address;

@@ -60,7 +60,8 @@ public sealed record Link(int Ifindex, string Name, MacAddress Mac, uint Mtu, bo
     /// </summary>
     public static Link? Parse(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length < HeadSize || payload[0] != FamilyOfInterfaces) return null;
+        if (payload.Length < HeadSize || payload[0] != FamilyOfInterfaces)
+            return null;
         int ifindex = BinaryPrimitives.ReadInt32LittleEndian(payload[4..]);
         uint flags = BinaryPrimitives.ReadUInt32LittleEndian(payload[8..]);
         string name = "";
@@ -121,8 +122,10 @@ public sealed record Link(int Ifindex, string Name, MacAddress Mac, uint Mtu, bo
         NetlinkAttributes attributes = new(info);
         while (attributes.MoveNext())
         {
-            if (attributes.Type == 1) kind = Encoding.UTF8.GetString(attributes.Value).TrimEnd('\0'); // IFLA_INFO_KIND
-            if (attributes.Type == 2) properties = attributes.Value; // IFLA_INFO_DATA
+            if (attributes.Type == 1)
+                kind = Encoding.UTF8.GetString(attributes.Value).TrimEnd('\0'); // IFLA_INFO_KIND
+            if (attributes.Type == 2)
+                properties = attributes.Value; // IFLA_INFO_DATA
         }
 
         Link link = this with { Kind = kind, Parent = kind is "vlan" or "macvlan" ? parent : 0 };

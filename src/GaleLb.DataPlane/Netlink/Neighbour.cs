@@ -40,7 +40,8 @@ public sealed record Neighbour(NeighbourKey Key, MacAddress? Mac, NeighbourState
     public static Neighbour? Parse(ReadOnlySpan<byte> payload)
     {
         const byte FamilyBridge = 7;
-        if (payload.Length < HeadSize || payload[0] == FamilyBridge) return null;
+        if (payload.Length < HeadSize || payload[0] == FamilyBridge)
+            return null;
         int ifindex = BinaryPrimitives.ReadInt32LittleEndian(payload[4..]);
         NeighbourState state = (NeighbourState)BinaryPrimitives.ReadUInt16LittleEndian(payload[8..]);
         IPAddress? address = null;
@@ -48,8 +49,10 @@ public sealed record Neighbour(NeighbourKey Key, MacAddress? Mac, NeighbourState
         NetlinkAttributes attributes = new(payload[HeadSize..]);
         while (attributes.MoveNext())
         {
-            if (attributes.Type == 1 && attributes.Value.Length is 4 or 16) address = new IPAddress(attributes.Value); // NDA_DST
-            if (attributes.Type == 2 && attributes.Value.Length == 6) mac = MacAddress.From(attributes.Value); // NDA_LLADDR
+            if (attributes.Type == 1 && attributes.Value.Length is 4 or 16)
+                address = new IPAddress(attributes.Value); // NDA_DST
+            if (attributes.Type == 2 && attributes.Value.Length == 6)
+                mac = MacAddress.From(attributes.Value); // NDA_LLADDR
         }
 
         return address is null ? null : new Neighbour(new NeighbourKey(ifindex, address), mac, state);

@@ -33,8 +33,10 @@ internal sealed class NetlinkAnswer(uint sequence)
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
             NetlinkAnswer answer = ask();
-            if (answer.Error != 0) throw BpfException.Create(what, answer.Error);
-            if (answer.IsInterrupted) continue;
+            if (answer.Error != 0)
+                throw BpfException.Create(what, answer.Error);
+            if (answer.IsInterrupted)
+                continue;
             answer.Deliver(receive);
             return;
         }
@@ -49,7 +51,8 @@ internal sealed class NetlinkAnswer(uint sequence)
         bool hasData = false;
         while (!IsComplete && NetlinkMessage.TryRead(ref rest, out NetlinkMessage message))
         {
-            if (message.Sequence != sequence) continue;
+            if (message.Sequence != sequence)
+                continue;
             IsInterrupted |= (message.Flags & Interrupted) != 0;
             if (message.Type is NetlinkType.Done or NetlinkType.Error)
             {
@@ -63,7 +66,8 @@ internal sealed class NetlinkAnswer(uint sequence)
             }
         }
 
-        if (hasData) _parts.Add(received.ToArray());
+        if (hasData)
+            _parts.Add(received.ToArray());
     }
 
     /// <summary>Returns the errno of the last message of a response; 0 if there is none.</summary>
@@ -78,7 +82,8 @@ internal sealed class NetlinkAnswer(uint sequence)
             ReadOnlySpan<byte> rest = part;
             while (NetlinkMessage.TryRead(ref rest, out NetlinkMessage message))
             {
-                if (message.Sequence == sequence && message.Type is not (NetlinkType.Done or NetlinkType.Error)) receive(in message);
+                if (message.Sequence == sequence && message.Type is not (NetlinkType.Done or NetlinkType.Error))
+                    receive(in message);
             }
         }
     }

@@ -27,9 +27,11 @@ public readonly ref struct NetlinkMessage
     public static bool TryRead(ref ReadOnlySpan<byte> buffer, out NetlinkMessage message)
     {
         message = default;
-        if (buffer.Length < HeaderSize) return false;
+        if (buffer.Length < HeaderSize)
+            return false;
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(buffer);
-        if (length < HeaderSize || length > (uint)buffer.Length) return false;
+        if (length < HeaderSize || length > (uint)buffer.Length)
+            return false;
         message = new NetlinkMessage(
             BinaryPrimitives.ReadUInt16LittleEndian(buffer[4..]),
             BinaryPrimitives.ReadUInt16LittleEndian(buffer[6..]),
@@ -77,9 +79,11 @@ public ref struct NetlinkAttributes(ReadOnlySpan<byte> bytes)
 
     public bool MoveNext()
     {
-        if (_rest.Length < HeaderSize) return false;
+        if (_rest.Length < HeaderSize)
+            return false;
         int length = BinaryPrimitives.ReadUInt16LittleEndian(_rest);
-        if (length < HeaderSize || length > _rest.Length) return false;
+        if (length < HeaderSize || length > _rest.Length)
+            return false;
         Type = (ushort)(BinaryPrimitives.ReadUInt16LittleEndian(_rest[2..]) & TypeMask);
         Value = _rest[HeaderSize..length];
         _rest = _rest[Math.Min((length + 3) & ~3, _rest.Length)..];

@@ -103,7 +103,8 @@ public static class NetlinkRequests
         byte[] flags = new byte[4];
         BinaryPrimitives.WriteUInt32LittleEndian(flags, isV4 ? 0 : WithoutDuplicateDetection | WithoutPrefixRoute);
         byte[] payload = AddressPayload(ifindex, address);
-        if (isHostOnly && isV4) payload[3] = ScopeHost;
+        if (isHostOnly && isV4)
+            payload[3] = ScopeHost;
         return Message(
             NetlinkType.NewAddress, Request | Acknowledge | Create | Replace,
             [.. payload, .. Lifetimes(preferred: isV4 ? seconds : 0, seconds), .. Attribute(8, flags)]); // IFA_FLAGS

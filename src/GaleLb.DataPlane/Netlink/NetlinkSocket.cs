@@ -84,11 +84,13 @@ public sealed class NetlinkSocket : IDisposable
             ReadOnlySpan<byte> received = Receive(what);
             while (NetlinkMessage.TryRead(ref received, out NetlinkMessage message))
             {
-                if (message.Sequence != _sequence) continue;
+                if (message.Sequence != _sequence)
+                    continue;
                 if (message.Type is NetlinkType.Done or NetlinkType.Error)
                 {
                     int errno = NetlinkAnswer.ErrorOf(message);
-                    if (errno != 0) throw BpfException.Create(what, errno);
+                    if (errno != 0)
+                        throw BpfException.Create(what, errno);
                     return;
                 }
 
@@ -106,18 +108,21 @@ public sealed class NetlinkSocket : IDisposable
     {
         const int InterruptedOrOverrun = -1;
         overrun = false;
-        if (!Poll(timeout, interruption)) return false;
+        if (!Poll(timeout, interruption))
+            return false;
         int length = TryReceive();
         if (length == InterruptedOrOverrun)
         {
             int errno = Marshal.GetLastPInvokeError();
-            if (errno is Errno.EINTR or Errno.EAGAIN) return false;
+            if (errno is Errno.EINTR or Errno.EAGAIN)
+                return false;
             overrun = errno == Errno.ENOBUFS ? true : throw BpfException.Create("receive netlink notifications", errno);
             return true;
         }
 
         ReadOnlySpan<byte> received = _buffer.AsSpan(0, length);
-        while (NetlinkMessage.TryRead(ref received, out NetlinkMessage message)) receive(in message);
+        while (NetlinkMessage.TryRead(ref received, out NetlinkMessage message))
+            receive(in message);
         return true;
     }
 
@@ -127,7 +132,8 @@ public sealed class NetlinkSocket : IDisposable
     {
         Send(request, what);
         NetlinkAnswer answer = new(_sequence);
-        while (!answer.IsComplete) answer.Add(Receive(what));
+        while (!answer.IsComplete)
+            answer.Add(Receive(what));
         return answer;
     }
 
@@ -136,7 +142,8 @@ public sealed class NetlinkSocket : IDisposable
         BinaryPrimitives.WriteUInt32LittleEndian(request.AsSpan(8), ++_sequence);
         fixed (byte* bytes = request)
         {
-            if (LibC.send(_handle, bytes, (nuint)request.Length, 0) < 0) throw BpfException.LastError(what);
+            if (LibC.send(_handle, bytes, (nuint)request.Length, 0) < 0)
+                throw BpfException.LastError(what);
         }
     }
 
@@ -145,14 +152,17 @@ public sealed class NetlinkSocket : IDisposable
         while (true)
         {
             int length = TryReceive();
-            if (length >= 0) return _buffer.AsSpan(0, length);
-            if (Marshal.GetLastPInvokeError() != Errno.EINTR) throw BpfException.LastError(what);
+            if (length >= 0)
+                return _buffer.AsSpan(0, length);
+            if (Marshal.GetLastPInvokeError() != Errno.EINTR)
+                throw BpfException.LastError(what);
         }
     }
 
     private unsafe int TryReceive()
     {
-        fixed (byte* bytes = _buffer) return (int)LibC.recv(_handle, bytes, (nuint)_buffer.Length, 0);
+        fixed (byte* bytes = _buffer)
+            return (int)LibC.recv(_handle, bytes, (nuint)_buffer.Length, 0);
     }
 
     private bool Poll(TimeSpan timeout, ThreadSignal interruption)
@@ -165,7 +175,8 @@ public sealed class NetlinkSocket : IDisposable
         }
         finally
         {
-            if (held) _handle.DangerousRelease();
+            if (held)
+                _handle.DangerousRelease();
         }
     }
 }

@@ -11,14 +11,16 @@ public sealed record NetworkSnapshot(IReadOnlyList<Link> Links, IReadOnlyList<In
             NetlinkRequests.DumpLinks(),
             (in NetlinkMessage m) =>
             {
-                if (m.Type == NetlinkType.NewLink && Link.Parse(m.Payload) is { } link) links.Add(link);
+                if (m.Type == NetlinkType.NewLink && Link.Parse(m.Payload) is { } link)
+                    links.Add(link);
             },
             "list the network interfaces");
         socket.Request(
             NetlinkRequests.DumpAddresses(),
             (in NetlinkMessage m) =>
             {
-                if (m.Type == NetlinkType.NewAddress && InterfaceAddress.Parse(m.Payload) is { } address) addresses.Add(address);
+                if (m.Type == NetlinkType.NewAddress && InterfaceAddress.Parse(m.Payload) is { } address)
+                    addresses.Add(address);
             },
             "list the addresses of the network interfaces");
         return new NetworkSnapshot(links, addresses);

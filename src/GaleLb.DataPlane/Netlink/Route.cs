@@ -54,7 +54,8 @@ public sealed record Route(RouteType Type, int Ifindex, IPAddress? Gateway, IPAd
     /// <summary>Parses RTM_NEWROUTE. Returns null if the message is truncated.</summary>
     public static Route? Parse(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length < HeadSize) return null;
+        if (payload.Length < HeadSize)
+            return null;
         int ifindex = 0;
         IPAddress? gateway = null;
         IPAddress? source = null;
@@ -94,7 +95,8 @@ public sealed record Route(RouteType Type, int Ifindex, IPAddress? Gateway, IPAd
         while (attributes.MoveNext())
         {
             // RTAX_MTU
-            if (attributes.Type == 2 && attributes.Value.Length >= 4) return BinaryPrimitives.ReadUInt32LittleEndian(attributes.Value);
+            if (attributes.Type == 2 && attributes.Value.Length >= 4)
+                return BinaryPrimitives.ReadUInt32LittleEndian(attributes.Value);
         }
 
         return null;

@@ -13,9 +13,11 @@ internal readonly record struct TransmitPath(Link Device, byte TagCount, VlanTag
     public static TransmitPath Of(Link link, Func<int, Link?> find)
     {
         TransmitPath itself = new(link, 0, default);
-        if (link.VlanId == 0 || link.IsServiceVlan || find(link.Parent) is not { } parent) return itself;
+        if (link.VlanId == 0 || link.IsServiceVlan || find(link.Parent) is not { } parent)
+            return itself;
         Be16 tag = new(link.VlanId);
-        if (parent.VlanId == 0) return new TransmitPath(parent, 1, new VlanTags2(tag, default));
+        if (parent.VlanId == 0)
+            return new TransmitPath(parent, 1, new VlanTags2(tag, default));
         return parent.IsServiceVlan && find(parent.Parent) is { VlanId: 0 } trunk
             ? new TransmitPath(trunk, 2, new VlanTags2(new Be16(parent.VlanId), tag))
             : itself;

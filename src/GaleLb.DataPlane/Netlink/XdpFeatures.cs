@@ -59,7 +59,8 @@ internal static class XdpFeaturesReader
         NetlinkAttributes attributes = new(payload.Length < HeadSize ? default : payload[HeadSize..]);
         while (attributes.MoveNext())
         {
-            if (attributes.Type == type) return attributes.Value;
+            if (attributes.Type == type)
+                return attributes.Value;
         }
 
         return new byte[sizeof(ulong)];

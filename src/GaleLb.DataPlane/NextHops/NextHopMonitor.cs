@@ -90,7 +90,8 @@ public sealed class NextHopMonitor : IDisposable
 
     public void Start()
     {
-        lock (_gate) ReadAll();
+        lock (_gate)
+            ReadAll();
         _thread.Start();
     }
 
@@ -102,13 +103,16 @@ public sealed class NextHopMonitor : IDisposable
     {
         // Most tables change only rings. Recomputing thousands of next hops, or waiting for the lock, would take longer than
         // everything else.
-        if (AreSame(nodes, _taken)) return;
+        if (AreSame(nodes, _taken))
+            return;
         _taken = []; // Until they are: what fails here is to be done again.
         lock (_gate)
         {
             ImmutableArray<NodeRow> fresh = _table.SetNodes(nodes);
-            foreach (NodeRow node in fresh) _table.Inherit(node.Index, _inherit(node));
-            foreach (NodeRow node in fresh) _table.SetRoute(node.Index, Route.Ask(_requests.Request, node.Address));
+            foreach (NodeRow node in fresh)
+                _table.Inherit(node.Index, _inherit(node));
+            foreach (NodeRow node in fresh)
+                _table.SetRoute(node.Index, Route.Ask(_requests.Request, node.Address));
 
             DecideAndWrite(probe: !fresh.IsEmpty);
         }
@@ -119,16 +123,19 @@ public sealed class NextHopMonitor : IDisposable
     /// <summary>Sets changed source addresses. The next hops follow within moments.</summary>
     public void SetSources(NatSources sources)
     {
-        lock (_gate) _table.SetSources(sources);
+        lock (_gate)
+            _table.SetSources(sources);
         _signal.Set();
     }
 
     public void Dispose()
     {
-        if (_isStopping) return;
+        if (_isStopping)
+            return;
         _isStopping = true;
         _signal.Set();
-        if (_thread.IsAlive) _thread.Join();
+        if (_thread.IsAlive)
+            _thread.Join();
         _signal.Dispose();
         _requests.Dispose();
         _notifications.Dispose();
@@ -137,10 +144,12 @@ public sealed class NextHopMonitor : IDisposable
     /// <summary>Compares by reference: an unchanged row is the same object in the next table.</summary>
     private static bool AreSame(ImmutableArray<NodeRow> one, ImmutableArray<NodeRow> other)
     {
-        if (one.Length != other.Length) return false;
+        if (one.Length != other.Length)
+            return false;
         for (int i = 0; i < one.Length; i++)
         {
-            if (!ReferenceEquals(one[i], other[i])) return false;
+            if (!ReferenceEquals(one[i], other[i]))
+                return false;
         }
 
         return true;
@@ -167,18 +176,21 @@ public sealed class NextHopMonitor : IDisposable
                     // A dead node is probed every second, which must not delay the others.
                     bool probe = _time.GetElapsedTime(probed) >= (_table.HasUnresolved ? UnresolvedInterval : ProbeInterval);
                     bool changed = heard || _table.RoutesChanged;
-                    if (_table.RoutesChanged) ReadRoutes();
+                    if (_table.RoutesChanged)
+                        ReadRoutes();
                     if (changed || probe)
                     {
                         FollowPublic();
                         DecideAndWrite(probe);
                     }
 
-                    if (probe) probed = _time.GetTimestamp();
+                    if (probe)
+                        probed = _time.GetTimestamp();
                     network = _table.TakeNetwork();
                 }
 
-                if (network is not null) _followNetwork(network);
+                if (network is not null)
+                    _followNetwork(network);
                 if (_filtersChanged || _time.GetElapsedTime(hostChecked) >= HostInterval)
                 {
                     _filtersChanged = false;
@@ -191,8 +203,10 @@ public sealed class NextHopMonitor : IDisposable
             catch (Exception e) when (e is BpfException or DataPlaneException)
             {
                 _failure = $"changes of this machine's network cannot be read, retrying every second: {e.Message}";
-                lock (_gate) _whole = false;
-                if (!_isStopping) _signal.Wait((long)UnresolvedInterval.TotalMilliseconds);
+                lock (_gate)
+                    _whole = false;
+                if (!_isStopping)
+                    _signal.Wait((long)UnresolvedInterval.TotalMilliseconds);
             }
         }
     }
@@ -212,12 +226,14 @@ public sealed class NextHopMonitor : IDisposable
     private void Follow(in NetlinkMessage message)
     {
         _filtersChanged |= message.Type is NetlinkType.DeleteFilter or NetlinkType.DeleteQdisc;
-        lock (_gate) _table.Follow(in message);
+        lock (_gate)
+            _table.Follow(in message);
     }
 
     private void FollowPublic()
     {
-        if (_table.LinkOf(_publicLink.Ifindex) is not { } link || (link.Mtu, link.Mac) == (_publicLink.Mtu, _publicLink.Mac)) return;
+        if (_table.LinkOf(_publicLink.Ifindex) is not { } link || (link.Mtu, link.Mac) == (_publicLink.Mtu, _publicLink.Mac))
+            return;
         _writePublic(link);
         _publicLink = link;
     }
@@ -234,24 +250,29 @@ public sealed class NextHopMonitor : IDisposable
 
     private void ReadRoutes()
     {
-        foreach (NodeRow node in _table.Nodes.ToArray()) _table.SetRoute(node.Index, Route.Ask(_requests.Request, node.Address));
+        foreach (NodeRow node in _table.Nodes.ToArray())
+            _table.SetRoute(node.Index, Route.Ask(_requests.Request, node.Address));
         _table.RoutesRead();
     }
 
     private void DecideAndWrite(bool probe)
     {
-        if (!_whole) ReadAll();
+        if (!_whole)
+            ReadAll();
         (ImmutableArray<(NodeIndex Node, GaleNextHop Value)> changed, ImmutableArray<NeighbourKey> probes) = _table.Decide(
             (long)_time.GetElapsedTime(0).TotalMilliseconds);
         if (!changed.IsEmpty)
         {
             _write(changed);
-            foreach ((NodeIndex node, GaleNextHop value) in changed) _table.Written(node, value);
+            foreach ((NodeIndex node, GaleNextHop value) in changed)
+                _table.Written(node, value);
         }
 
         _status = _table.Snapshot();
-        if (!probe) return;
-        foreach (NeighbourKey key in probes) Probe(key);
+        if (!probe)
+            return;
+        foreach (NeighbourKey key in probes)
+            Probe(key);
     }
 
     private void Probe(NeighbourKey key)

@@ -18,14 +18,20 @@ public sealed record NextHopResolution(GaleNextHop Value, string? Problem, Neigh
         IPAddress node, Route route, IReadOnlyDictionary<int, Link> links, IReadOnlyDictionary<NeighbourKey, Neighbour> neighbours,
         NatSources sources, PublicHook hook)
     {
-        if (route.Refusal is { } refusal) return Unreachable($"no route to {node}: {refusal}");
-        if (route.Type == RouteType.Local) return Unreachable($"{node} is an address of this machine");
-        if (route.Type != RouteType.Unicast) return Unreachable($"the route to {node} is {route.Type.ToString().ToLowerInvariant()}");
+        if (route.Refusal is { } refusal)
+            return Unreachable($"no route to {node}: {refusal}");
+        if (route.Type == RouteType.Local)
+            return Unreachable($"{node} is an address of this machine");
+        if (route.Type != RouteType.Unicast)
+            return Unreachable($"the route to {node} is {route.Type.ToString().ToLowerInvariant()}");
         if (!links.TryGetValue(route.Ifindex, out Link? link))
             return Unreachable($"the route to {node} names interface {route.Ifindex}, which is gone");
-        if (!link.IsUp) return Unreachable($"interface {link.Name} towards {node} is down");
-        if (link.IsHeaderless) return OverHeaderless(node, route, link, sources, hook);
-        if (link.Mac.IsZero) return Unreachable($"interface {link.Name} towards {node} is neither Ethernet nor WireGuard or TUN");
+        if (!link.IsUp)
+            return Unreachable($"interface {link.Name} towards {node} is down");
+        if (link.IsHeaderless)
+            return OverHeaderless(node, route, link, sources, hook);
+        if (link.Mac.IsZero)
+            return Unreachable($"interface {link.Name} towards {node} is neither Ethernet nor WireGuard or TUN");
 
         NeighbourKey key = new(link.Ifindex, route.Gateway ?? node);
         neighbours.TryGetValue(key, out Neighbour? neighbour);

@@ -59,7 +59,8 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
             _entries[node.Index.Value] = new Entry(node);
         }
 
-        foreach (ushort index in _entries.Keys.Where(i => !present.Contains(i)).ToArray()) _entries.Remove(index);
+        foreach (ushort index in _entries.Keys.Where(i => !present.Contains(i)).ToArray())
+            _entries.Remove(index);
         return [.. _entries.Values.Where(e => e.Route is null).Select(e => e.Node)];
     }
 
@@ -72,7 +73,8 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     /// <summary>Returns the interfaces and their addresses; null if nothing changed since the last call.</summary>
     public NetworkSnapshot? TakeNetwork()
     {
-        if (!_networkChanged) return null;
+        if (!_networkChanged)
+            return null;
         _networkChanged = false;
         return new NetworkSnapshot([.. _links.Values], [.. _addresses]);
     }
@@ -92,12 +94,14 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
         switch (message.Type)
         {
             case NetlinkType.NewLink when Link.Parse(message.Payload) is { } link:
-                if (_links.TryGetValue(link.Ifindex, out Link? known) && known == link) break;
+                if (_links.TryGetValue(link.Ifindex, out Link? known) && known == link)
+                    break;
                 _links[link.Ifindex] = link;
                 RoutesChanged = _networkChanged = true;
                 break;
             case NetlinkType.DeleteLink when Link.Parse(message.Payload) is { } link:
-                if (_links.Remove(link.Ifindex)) RoutesChanged = _networkChanged = true;
+                if (_links.Remove(link.Ifindex))
+                    RoutesChanged = _networkChanged = true;
                 break;
             case NetlinkType.NewAddress when InterfaceAddress.Parse(message.Payload) is { } address:
                 // An IPv6 address is reported again when it can be used. Service addresses that move, which gale-lb puts there, are renewed
@@ -127,12 +131,14 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     /// <summary>Takes over the next hop that an earlier process wrote for the same node. It is kept until it is confirmed.</summary>
     public void Inherit(NodeIndex node, GaleNextHop value)
     {
-        if (value.State == GaleNextHopState.Resolved && _entries.TryGetValue(node.Value, out Entry? entry)) entry.Written = value;
+        if (value.State == GaleNextHopState.Resolved && _entries.TryGetValue(node.Value, out Entry? entry))
+            entry.Written = value;
     }
 
     public void SetRoute(NodeIndex node, Route route)
     {
-        if (_entries.TryGetValue(node.Value, out Entry? entry)) entry.Route = route;
+        if (_entries.TryGetValue(node.Value, out Entry? entry))
+            entry.Route = route;
     }
 
     public void RoutesRead() => RoutesChanged = false;
@@ -147,12 +153,16 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
         HashSet<NeighbourKey> probes = [];
         foreach (Entry entry in _entries.Values)
         {
-            if (entry.Route is not { } route) continue;
+            if (entry.Route is not { } route)
+                continue;
             NextHopResolution resolution = NextHopResolution.Decide(entry.Node.Address, route, _links, _neighbours, _sources, hook);
-            if (resolution.NeedsProbe && resolution.Neighbour is { } key) probes.Add(key);
+            if (resolution.NeedsProbe && resolution.Neighbour is { } key)
+                probes.Add(key);
             resolution = entry.Hold(resolution, nowMs);
-            if (entry.Written != resolution.Value) changed.Add((entry.Node.Index, resolution.Value));
-            if (entry.Resolution.Problem != resolution.Problem) _status = null;
+            if (entry.Written != resolution.Value)
+                changed.Add((entry.Node.Index, resolution.Value));
+            if (entry.Resolution.Problem != resolution.Problem)
+                _status = null;
             entry.Resolution = resolution;
         }
 
@@ -162,13 +172,15 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     /// <summary>Records the value in the map, so that it is not written again.</summary>
     public void Written(NodeIndex node, GaleNextHop value)
     {
-        if (_entries.TryGetValue(node.Value, out Entry? entry)) entry.Written = value;
+        if (_entries.TryGetValue(node.Value, out Entry? entry))
+            entry.Written = value;
     }
 
     /// <summary>Returns the present status, which any thread may read later. Its first reader does most of the work.</summary>
     public Lazy<ImmutableArray<NextHopStatus>> Snapshot()
     {
-        if (_status is not null) return _status;
+        if (_status is not null)
+            return _status;
         (NodeRow Node, string? Problem)[] entries = [.. _entries.Values.Select(e => (e.Node, e.Resolution.Problem))];
         return _status = new(() =>
         {

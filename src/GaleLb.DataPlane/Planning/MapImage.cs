@@ -70,12 +70,16 @@ public sealed class MapImage
                 Departures[departures.Node] = departures.Services;
                 break;
             case WritePolicy policy:
-                if (policy.Value == default) Policies.Remove(policy.Service);
-                else Policies[policy.Service] = policy.Value;
+                if (policy.Value == default)
+                    Policies.Remove(policy.Service);
+                else
+                    Policies[policy.Service] = policy.Value;
                 break;
             case WriteMember member:
-                if (member.Value == default) Members.Remove(member.Key);
-                else Members[member.Key] = member.Value;
+                if (member.Value == default)
+                    Members.Remove(member.Key);
+                else
+                    Members[member.Key] = member.Value;
                 break;
             case WriteService service:
                 Services[service.Key] = service.Value;

@@ -55,12 +55,14 @@ public static class Planner
 
         List<int> changed = Differences(nodes, image.Nodes);
         bool someHolderChanges = false;
-        foreach (int i in changed) someHolderChanges |= image.Nodes[i] != default && nodes[i].IsOtherThan(image.Nodes[i]);
+        foreach (int i in changed)
+            someHolderChanges |= image.Nodes[i] != default && nodes[i].IsOtherThan(image.Nodes[i]);
         bool[] namedBefore = someHolderChanges ? NamedNodes(image) : NoNode;
         bool[] namedAfter = someHolderChanges ? NamedNodes(table.Rings.Where(r => slots.ContainsKey(r.Id)).Select(r => r.Slots)) : NoNode;
 
         (List<MapOperation> before, List<MapOperation> unblock) = PlanBlocks(image, table);
-        if (table.HashSeed != image.HashSeed) before.Add(new WriteHashSeed(table.HashSeed));
+        if (table.HashSeed != image.HashSeed)
+            before.Add(new WriteHashSeed(table.HashSeed));
         before.AddRange(newRings);
         List<MapOperation> after = [];
         foreach (int i in changed)
@@ -74,10 +76,12 @@ public static class Planner
         before.AddRange(allowed.Where(key => !image.Allowed.Contains(key)).Select(key => new WriteAllowed(key)));
         before.AddRange(policies.Plan(image));
         bool flowsFirst = !table.Services.IsEmpty && table.Services.All(row => row.Forwarding == ForwardingMode.L4 && row.Allow.IsEmpty);
-        if (!flowsFirst && image.FlowsLookedForFirst) before.Add(new LookForFlowsFirst(false));
+        if (!flowsFirst && image.FlowsLookedForFirst)
+            before.Add(new LookForFlowsFirst(false));
         foreach ((GaleServiceKey key, GaleService value) in wanted.Services)
         {
-            if (!image.Services.TryGetValue(key, out GaleService present) || present != value) before.Add(new WriteService(key, value));
+            if (!image.Services.TryGetValue(key, out GaleService present) || present != value)
+                before.Add(new WriteService(key, value));
         }
 
         List<MapOperation> gone = [];
@@ -85,17 +89,21 @@ public static class Planner
         List<RemoveServiceEntry> services = [.. image.Services.Keys.Where(key => !wanted.Services.ContainsKey(key))
             .Select(key => new RemoveServiceEntry(key))];
         // If old and new ones do not fit together, remove the old ones first.
-        if (services.Count + wanted.Services.Count > GaleLimit.ServicesMax) before.InsertRange(0, services);
-        else gone.AddRange(services);
+        if (services.Count + wanted.Services.Count > GaleLimit.ServicesMax)
+            before.InsertRange(0, services);
+        else
+            gone.AddRange(services);
         gone.AddRange(image.Allowed.Where(key => !allowed.Contains(key)).Select(key => new RemoveAllowed(key)));
 
         HashSet<RingSlot> used = [.. slots.Values];
         foreach (RingSlot slot in image.Rings.Keys)
         {
-            if (!used.Contains(slot)) after.Add(new RetireRing(slot));
+            if (!used.Contains(slot))
+                after.Add(new RetireRing(slot));
         }
 
-        if (flowsFirst && !image.FlowsLookedForFirst) after.Add(new LookForFlowsFirst(true));
+        if (flowsFirst && !image.FlowsLookedForFirst)
+            after.Add(new LookForFlowsFirst(true));
         return [.. before, .. gone, .. after, .. unblock];
     }
 
@@ -111,18 +119,22 @@ public static class Planner
         int excess = Math.Max(0, image.Blocks.Count + added.Count - GaleLimit.BlocksMax);
         List<MapOperation> block = [.. gone.Take(excess)];
         HashSet<BlockIndex> taken = [.. image.Blocks.Values];
-        foreach (RemoveBlock early in gone.Take(excess)) taken.Remove(image.Blocks[early.Key]);
+        foreach (RemoveBlock early in gone.Take(excess))
+            taken.Remove(image.Blocks[early.Key]);
         int next = 0;
         foreach (GaleBlockKey key in added)
         {
-            while (taken.Contains(new BlockIndex(next))) next++;
+            while (taken.Contains(new BlockIndex(next)))
+                next++;
             block.Add(new WriteBlock(key, new BlockIndex(next++)));
         }
 
         List<MapOperation> unblock = [.. gone.Skip(excess)];
         bool enforce = wanted.Count > 0;
-        if (enforce && !image.BlocksEnforced) block.Add(new EnforceBlocks(true));
-        if (!enforce && image.BlocksEnforced) unblock.Insert(0, new EnforceBlocks(false));
+        if (enforce && !image.BlocksEnforced)
+            block.Add(new EnforceBlocks(true));
+        if (!enforce && image.BlocksEnforced)
+            unblock.Insert(0, new EnforceBlocks(false));
         return (block, unblock);
     }
 
@@ -140,7 +152,8 @@ public static class Planner
 
         bool gone = wanted == default;
         List<MapOperation> phase = gone || namedBefore ? after : before;
-        if (namedBefore && namedAfter && !gone) before.Add(new WriteNode(index, default));
+        if (namedBefore && namedAfter && !gone)
+            before.Add(new WriteNode(index, default));
         phase.Add(new ClearNextHop(index));
         phase.Add(new WriteNode(index, wanted));
     }
@@ -170,13 +183,15 @@ public static class Planner
     {
         HashSet<RingId> named = [.. table.Services.Where(s => s.Ring is not null).Select(s => s.Ring!.Value)];
         Dictionary<RingContent, RingSlot> present = [];
-        foreach ((RingSlot slot, ImmutableArray<NodeIndex> content) in image.Rings) present[RingContent.Of(content)] = slot;
+        foreach ((RingSlot slot, ImmutableArray<NodeIndex> content) in image.Rings)
+            present[RingContent.Of(content)] = slot;
         Dictionary<RingId, RingSlot> slots = [];
         newRings = [];
         int next = 0;
         foreach (RingRow ring in table.Rings)
         {
-            if (!named.Contains(ring.Id)) continue;
+            if (!named.Contains(ring.Id))
+                continue;
             if (ring.Slots.Length != GaleLimit.RingSlots)
                 throw new PlanException($"ring {ring.Id.Value} has {ring.Slots.Length} slots, not {GaleLimit.RingSlots}");
 
@@ -197,8 +212,10 @@ public static class Planner
         for (; next < GaleLimit.RingsMax; next++)
         {
             RingSlot slot = new(next);
-            if (image.Rings.ContainsKey(slot)) continue;
-            if (image.Retired.TryGetValue(slot, out long since) && nowMs - since < graceMs) continue;
+            if (image.Rings.ContainsKey(slot))
+                continue;
+            if (image.Retired.TryGetValue(slot, out long since) && nowMs - since < graceMs)
+                continue;
             next++;
             return slot;
         }
@@ -232,12 +249,15 @@ public static class Planner
     {
         foreach ((GaleRangeKey key, ushort first) in wanted.Ranges)
         {
-            if (!image.Ranges.TryGetValue(key, out ushort present) || present != first) before.Add(new WriteRange(key, first));
+            if (!image.Ranges.TryGetValue(key, out ushort present) || present != first)
+                before.Add(new WriteRange(key, first));
         }
 
         bool look = wanted.Ranges.Count > 0;
-        if (look && !image.RangesLookedInto) before.Add(new LookIntoRanges(true));
-        if (!look && image.RangesLookedInto) gone.Add(new LookIntoRanges(false));
+        if (look && !image.RangesLookedInto)
+            before.Add(new LookIntoRanges(true));
+        if (!look && image.RangesLookedInto)
+            gone.Add(new LookIntoRanges(false));
         gone.AddRange(image.Ranges.Keys.Where(key => !wanted.Ranges.ContainsKey(key)).Select(key => new RemoveRange(key)));
     }
 
@@ -272,7 +292,8 @@ public static class Planner
         for (int i = 0; i < one.Length; i++)
         {
             i += MemoryMarshal.AsBytes(one[i..]).CommonPrefixLength(MemoryMarshal.AsBytes(other[i..])) / Unsafe.SizeOf<GaleNode>();
-            if (i < one.Length) indexes.Add(i);
+            if (i < one.Length)
+                indexes.Add(i);
         }
 
         return indexes;
@@ -281,9 +302,11 @@ public static class Planner
     private static bool[] NamedNodes(MapImage image)
     {
         bool[] named = NamedNodes(image.Rings.Values);
-        if (!image.Rings.Values.Any(ring => ring.IsEmpty)) return named;
+        if (!image.Rings.Values.Any(ring => ring.IsEmpty))
+            return named;
         // A ring that this process may not read may contain any node.
-        for (int i = 0; i < image.Nodes.Length; i++) named[i] |= image.Nodes[i] != default;
+        for (int i = 0; i < image.Nodes.Length; i++)
+            named[i] |= image.Nodes[i] != default;
         return named;
     }
 
@@ -292,7 +315,8 @@ public static class Planner
         bool[] named = new bool[ushort.MaxValue + 1];
         foreach (ImmutableArray<NodeIndex> ring in rings)
         {
-            foreach (NodeIndex node in RingContent.Of(ring).Nodes) named[node.Value] = true;
+            foreach (NodeIndex node in RingContent.Of(ring).Nodes)
+                named[node.Value] = true;
         }
 
         return named;

@@ -22,7 +22,8 @@ internal sealed class RingContent : IEquatable<RingContent>
         _slots = slots;
         // FNV-1a over 64-bit words.
         ulong hash = 14695981039346656037;
-        foreach (ulong word in MemoryMarshal.Cast<NodeIndex, ulong>(slots)) hash = (hash ^ word) * 1099511628211;
+        foreach (ulong word in MemoryMarshal.Cast<NodeIndex, ulong>(slots))
+            hash = (hash ^ word) * 1099511628211;
         _hash = hash.GetHashCode();
     }
 
@@ -34,9 +35,12 @@ internal sealed class RingContent : IEquatable<RingContent>
 
     public bool Equals(RingContent? other)
     {
-        if (other is null) return false;
-        if (ReferenceEquals(_slots, other._slots)) return true;
-        if (!MemoryMarshal.AsBytes<NodeIndex>(_slots).SequenceEqual(MemoryMarshal.AsBytes<NodeIndex>(other._slots))) return false;
+        if (other is null)
+            return false;
+        if (ReferenceEquals(_slots, other._slots))
+            return true;
+        if (!MemoryMarshal.AsBytes<NodeIndex>(_slots).SequenceEqual(MemoryMarshal.AsBytes<NodeIndex>(other._slots)))
+            return false;
         // A ring that was read from the kernel meets its equal in every table. From now on, the references decide.
         _slots = other._slots;
         return true;
@@ -52,7 +56,8 @@ internal sealed class RingContent : IEquatable<RingContent>
         List<NodeIndex> nodes = [];
         foreach (NodeIndex node in slots)
         {
-            if (!seen[node.Value]) nodes.Add(node);
+            if (!seen[node.Value])
+                nodes.Add(node);
             seen[node.Value] = true;
         }
 

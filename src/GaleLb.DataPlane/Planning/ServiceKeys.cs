@@ -77,7 +77,8 @@ internal sealed class ServiceKeys
             free = [.. free.SelectMany(span => span.Without(other))];
         }
 
-        if (free.Count == 0) return;
+        if (free.Count == 0)
+            return;
         // Use the first free port as the key, because another range may begin with the same port as this one.
         ushort first = free[0].First;
         GaleServiceKey key = new()
@@ -96,9 +97,11 @@ internal sealed class ServiceKeys
             return;
         }
 
-        foreach (PortSpan span in free) taken.Add(span);
+        foreach (PortSpan span in free)
+            taken.Add(span);
         Services.Add(key, value);
-        foreach (GaleRangeKey block in blocks) Ranges.Add(block, first);
+        foreach (GaleRangeKey block in blocks)
+            Ranges.Add(block, first);
 
         // Only services have this address, so nobody else answers its pings. The kernel answers pings to self addresses.
         if (row.Address is not null && Services.Count < GaleLimit.ServicesMax)
@@ -117,14 +120,17 @@ internal sealed class ServiceKeys
 
         public void Add(PortSpan span)
         {
-            if (span.First == span.Last) _single.Add(span.First, span);
-            else _ranges.Add(span);
+            if (span.First == span.Last)
+                _single.Add(span.First, span);
+            else
+                _ranges.Add(span);
         }
 
         public IEnumerable<PortSpan> Within(ushort first, ushort last)
         {
             IEnumerable<PortSpan> single = _single.Values.Where(span => span.First >= first && span.First <= last);
-            if (first == last) single = _single.TryGetValue(first, out PortSpan one) ? new[] { one } : Array.Empty<PortSpan>();
+            if (first == last)
+                single = _single.TryGetValue(first, out PortSpan one) ? new[] { one } : Array.Empty<PortSpan>();
             return single.Concat(_ranges.Where(span => span.First <= last && span.Last >= first)).OrderBy(span => span.First);
         }
     }
@@ -139,8 +145,10 @@ internal sealed class ServiceKeys
                 yield break;
             }
 
-            if (other.First > First) yield return this with { Last = (ushort)(other.First - 1) };
-            if (other.Last < Last) yield return this with { First = (ushort)(other.Last + 1) };
+            if (other.First > First)
+                yield return this with { Last = (ushort)(other.First - 1) };
+            if (other.Last < Last)
+                yield return this with { First = (ushort)(other.Last + 1) };
         }
     }
 }

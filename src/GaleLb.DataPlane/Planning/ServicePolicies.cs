@@ -28,7 +28,8 @@ internal sealed class ServicePolicies
                 ClientConnections = first.ClientLimits?.Connections ?? 0,
                 ClientIntervalNs = first.ClientLimits is { PerSecond: > 0 and var rate } ? SecondNs / rate : 0,
             };
-            foreach (ServiceRow row in rows) _policies.Add(row.Id, policy);
+            foreach (ServiceRow row in rows)
+                _policies.Add(row.Id, policy);
             ServiceId excepted = new((ushort)(first.Id.Value | GaleLimit.AllowedExcept));
             Excepted.AddRange((first.ClientLimits?.Except ?? []).Select(network => GaleAllowedKey.From(excepted, network)));
         }

@@ -29,8 +29,10 @@ internal static class ProbeFrame
         BinaryPrimitives.WriteUInt16BigEndian(frame.AsSpan(12), (ushort)(v6 ? 0x86DD : 0x0800));
         Span<byte> ip = frame.AsSpan(EthernetLength);
         Span<byte> l4 = ip[(v6 ? 40 : 20)..];
-        if (v6) WriteIPv6(ip, protocol, source.Address, destination.Address, l4Length);
-        else WriteIPv4(ip, protocol, source.Address, destination.Address, l4Length);
+        if (v6)
+            WriteIPv6(ip, protocol, source.Address, destination.Address, l4Length);
+        else
+            WriteIPv4(ip, protocol, source.Address, destination.Address, l4Length);
 
         BinaryPrimitives.WriteUInt16BigEndian(l4, (ushort)source.Port);
         BinaryPrimitives.WriteUInt16BigEndian(l4[2..], (ushort)destination.Port);
@@ -76,13 +78,15 @@ internal static class ProbeFrame
     private static uint Sum(ReadOnlySpan<byte> bytes)
     {
         uint sum = 0;
-        for (int i = 0; i < bytes.Length; i += 2) sum += BinaryPrimitives.ReadUInt16BigEndian(bytes[i..]);
+        for (int i = 0; i < bytes.Length; i += 2)
+            sum += BinaryPrimitives.ReadUInt16BigEndian(bytes[i..]);
         return sum;
     }
 
     private static ushort Fold(uint sum)
     {
-        while (sum >> 16 != 0) sum = (sum & 0xFFFF) + (sum >> 16);
+        while (sum >> 16 != 0)
+            sum = (sum & 0xFFFF) + (sum >> 16);
         return (ushort)~sum;
     }
 }

@@ -66,7 +66,8 @@ internal static class TraceRecords
         ulong bits = 0;
         foreach (GaleReason reason in Enum.GetValues<GaleReason>())
         {
-            if (reasons.IsEmpty ? reason > LastForNoService : reasons.Contains(SnakeCase.Of(reason))) bits |= 1ul << (int)reason;
+            if (reasons.IsEmpty ? reason > LastForNoService : reasons.Contains(SnakeCase.Of(reason)))
+                bits |= 1ul << (int)reason;
         }
 
         return bits;
@@ -74,10 +75,12 @@ internal static class TraceRecords
 
     private static (GaleAddress Address, GaleAddress Mask) Encode(IPNetwork? range)
     {
-        if (range is not { } network) return (default, default);
+        if (range is not { } network)
+            return (default, default);
         int length = network.PrefixLength + (network.BaseAddress.AddressFamily == AddressFamily.InterNetwork ? 96 : 0);
         byte[] mask = new byte[16];
-        for (int bit = 0; bit < length; bit++) mask[bit / 8] |= (byte)(0x80 >> (bit % 8));
+        for (int bit = 0; bit < length; bit++)
+            mask[bit / 8] |= (byte)(0x80 >> (bit % 8));
         return (GaleAddress.From(network.BaseAddress), MemoryMarshal.Read<GaleAddress>(mask));
     }
 

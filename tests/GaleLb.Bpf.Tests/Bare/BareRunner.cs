@@ -54,7 +54,8 @@ internal sealed class BareRunner(Action<CheckResult> report)
             }
         }
 
-        foreach (IDisposable fixture in fixtures.OfType<IDisposable>()) fixture.Dispose();
+        foreach (IDisposable fixture in fixtures.OfType<IDisposable>())
+            fixture.Dispose();
         report(new CheckResult(type.Name, passed, 0, 0));
         others.ForEach(report);
     }

@@ -42,7 +42,8 @@ internal static class KernelChecks
         Load("flow_copies", GaleObject.OpenCopies, null);
         Load("redirect_errors", GaleObject.OpenErrors, null);
         Load("galenode", GaleNodeObject.Open, null);
-        foreach (Type type in Classes) runner.Run(type);
+        foreach (Type type in Classes)
+            runner.Run(type);
         return failed ? 1 : 0;
 
         void Report(CheckResult result)
@@ -87,12 +88,14 @@ internal static class KernelChecks
             BpfException.ThrowIfNegative(LibBpf.bpf_program__set_log_level(p, Statistics), "ask for the verifier's statistics");
         using LibBpfLog.Scope log = LibBpfLog.Begin(debug: true);
         int result = LibBpf.bpf_object__load(obj.Handle);
-        if (result < 0) throw BpfException.Create("load BPF object", -result, log.Text);
+        if (result < 0)
+            throw BpfException.Create("load BPF object", -result, log.Text);
         Dictionary<string, int> counts = [];
         string program = "";
         foreach (string line in log.Text.Split('\n'))
         {
-            if (line.EndsWith("-- BEGIN PROG LOAD LOG --", StringComparison.Ordinal)) program = line.Split('\'')[1];
+            if (line.EndsWith("-- BEGIN PROG LOAD LOG --", StringComparison.Ordinal))
+                program = line.Split('\'')[1];
             else if (line.StartsWith("processed ", StringComparison.Ordinal))
                 counts[program] = int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
         }

@@ -13,8 +13,10 @@ internal static class ExpectedFrame
     public static byte[] Via(in GaleNextHop hop, ReadOnlySpan<byte> packet, bool ipv4)
     {
         List<byte> link = [.. Mac(hop.DestinationMac), .. Mac(hop.SourceMac)];
-        if (hop.VlanCount == 2) link.AddRange([0x88, 0xa8, 0, (byte)hop.VlanTci.Outer.Host]);
-        if (hop.VlanCount > 0) link.AddRange([0x81, 0, 0, (byte)(hop.VlanCount == 2 ? hop.VlanTci.Inner : hop.VlanTci.Outer).Host]);
+        if (hop.VlanCount == 2)
+            link.AddRange([0x88, 0xa8, 0, (byte)hop.VlanTci.Outer.Host]);
+        if (hop.VlanCount > 0)
+            link.AddRange([0x81, 0, 0, (byte)(hop.VlanCount == 2 ? hop.VlanTci.Inner : hop.VlanTci.Outer).Host]);
         link.AddRange(ipv4 ? [0x08, 0x00] : [0x86, 0xdd]);
         return [.. link, .. packet];
     }
@@ -91,7 +93,8 @@ internal static class ExpectedFrame
         FiveTuple.Write(ip[(view.IsIpv4 ? 12 : 8)..], view.Tuple.Destination, view.IsIpv4);
         FiveTuple.Write(ip[(view.IsIpv4 ? 16 : 24)..], view.Tuple.Source, view.IsIpv4);
         frame[view.L4] = view.IsIpv4 ? (byte)0 : (byte)129;
-        if (view.IsIpv4) Copy(actual, frame, view.L3 + 10);
+        if (view.IsIpv4)
+            Copy(actual, frame, view.L3 + 10);
         Copy(actual, frame, view.L4 + 2);
         return frame;
     }
@@ -99,7 +102,8 @@ internal static class ExpectedFrame
     /// <summary>Copies two bytes if both frames contain them.</summary>
     public static void Copy(ReadOnlySpan<byte> from, Span<byte> to, int at)
     {
-        if (at + 2 <= from.Length && at + 2 <= to.Length) from.Slice(at, 2).CopyTo(to[at..]);
+        if (at + 2 <= from.Length && at + 2 <= to.Length)
+            from.Slice(at, 2).CopyTo(to[at..]);
     }
 
     private static byte[] Reply(ReadOnlySpan<byte> about, in FrameView view, int length, byte protocol)

@@ -30,7 +30,9 @@ internal readonly record struct FiveTuple(UInt128 Source, ushort SourcePort, UIn
 
     public static void Write(Span<byte> bytes, UInt128 number, bool ipv4)
     {
-        if (ipv4) BinaryPrimitives.WriteUInt32BigEndian(bytes, (uint)number);
-        else BinaryPrimitives.WriteUInt128BigEndian(bytes, number);
+        if (ipv4)
+            BinaryPrimitives.WriteUInt32BigEndian(bytes, (uint)number);
+        else
+            BinaryPrimitives.WriteUInt128BigEndian(bytes, number);
     }
 }

@@ -26,7 +26,8 @@ internal sealed class FrameFactory(Random random)
     public byte[] Opening(in FiveTuple tuple, byte flags)
     {
         byte[] frame = Transport(tuple, flags, 0);
-        if (tuple.Protocol != PacketBuilder.Tcp) return frame;
+        if (tuple.Protocol != PacketBuilder.Tcp)
+            return frame;
         byte[] options = random.Next(3) switch
         {
             0 => [2, 4, (byte)random.Next(1, 40), (byte)random.Next(256)],
@@ -73,7 +74,8 @@ internal sealed class FrameFactory(Random random)
     /// </summary>
     public byte[] Error(ReadOnlySpan<byte> about, UInt128 from)
     {
-        if (!FrameView.TryParse(about, out FrameView view)) return [.. about];
+        if (!FrameView.TryParse(about, out FrameView view))
+            return [.. about];
         bool ipv4 = view.IsIpv4;
         int quoteMin = view.L4 + 8 - view.L3;
         ReadOnlySpan<byte> whole = about[view.L3..view.End(about.Length)];
@@ -110,10 +112,12 @@ internal sealed class FrameFactory(Random random)
     {
         bool ipv4 = random.Next(2) == 0;
         UInt128 vip = FuzzWorld.Vips[ipv4 ? 0 : 1];
-        if (random.Next(8) == 0) return Echo(ipv4, random.Next(4) == 0 ? FuzzWorld.Sources[ipv4 ? 0 : 1] : vip);
+        if (random.Next(8) == 0)
+            return Echo(ipv4, random.Next(4) == 0 ? FuzzWorld.Sources[ipv4 ? 0 : 1] : vip);
         ushort port = random.Next(12) == 0 ? (ushort)random.Next(65_536) : random.GetItems(FuzzWorld.Ports, 1)[0];
         FiveTuple tuple = NewTuple(ipv4, random.Next(2) == 0 ? PacketBuilder.Tcp : PacketBuilder.Udp, port);
-        if (random.Next(10) == 0) tuple = tuple with { Destination = Client(ipv4) };
+        if (random.Next(10) == 0)
+            tuple = tuple with { Destination = Client(ipv4) };
         byte flags = random.Next(3) == 0 ? (byte)random.Next(256) : PacketBuilder.Syn;
         byte[] frame = random.Next(6) == 0
             ? Transport(tuple, flags, random.Next(FrameMax))

@@ -22,10 +22,12 @@ internal sealed class FrameMutator(Random random)
         for (int n = random.Next(1, 5); n > 0; n--)
         {
             mutated = FrameView.TryParse(mutated, out FrameView view) && random.Next(4) != 0 ? ByField(mutated, view) : Blindly(mutated);
-            if (mutated.Length > FrameMax) mutated = mutated[..FrameMax];
+            if (mutated.Length > FrameMax)
+                mutated = mutated[..FrameMax];
         }
 
-        if (random.Next(2) == 0) FrameSums.MakeRight(mutated);
+        if (random.Next(2) == 0)
+            FrameSums.MakeRight(mutated);
         return mutated;
     }
 
@@ -85,7 +87,8 @@ internal sealed class FrameMutator(Random random)
             case 7:
                 return Inserted(frame, 12, Tag());
             default:
-                if (view.L4 + 8 <= frame.Length) InTransport(frame.AsSpan(view.L4), view);
+                if (view.L4 + 8 <= frame.Length)
+                    InTransport(frame.AsSpan(view.L4), view);
                 return frame;
         }
     }
@@ -96,8 +99,10 @@ internal sealed class FrameMutator(Random random)
         if (!view.IsTransport)
         {
             int quoted = 8 + (place == 2 ? random.Next(Math.Max(1, transport.Length - 8)) : 0);
-            if (place == 0) transport[0] = (byte)random.Next(view.IsIpv4 ? 20 : 140);
-            else if (quoted < transport.Length) transport[quoted] = (byte)random.Next(256);
+            if (place == 0)
+                transport[0] = (byte)random.Next(view.IsIpv4 ? 20 : 140);
+            else if (quoted < transport.Length)
+                transport[quoted] = (byte)random.Next(256);
             return;
         }
 
@@ -117,7 +122,8 @@ internal sealed class FrameMutator(Random random)
                 break;
             default:
                 int field = view.Protocol == PacketBuilder.Tcp ? 16 : 6;
-                if (field + 2 <= transport.Length) WriteUInt16BigEndian(transport[field..], Number());
+                if (field + 2 <= transport.Length)
+                    WriteUInt16BigEndian(transport[field..], Number());
                 break;
         }
     }
@@ -125,7 +131,8 @@ internal sealed class FrameMutator(Random random)
     private byte[] WithOptions(byte[] frame, in FrameView view)
     {
         int room = 60 - (view.L4 - view.L3);
-        if (room < 4 || view.L3 + 20 > frame.Length) return frame;
+        if (room < 4 || view.L3 + 20 > frame.Length)
+            return frame;
         byte[] options = new byte[4 * random.Next(1, (room / 4) + 1)];
         switch (random.Next(4))
         {
@@ -153,7 +160,8 @@ internal sealed class FrameMutator(Random random)
     {
         byte kind = random.GetItems<byte>([44, 44, 44, 0, 60, 43], 1)[0];
         byte[] header = [frame[view.L3 + 6], 0, 0, 0, 0, 0, 0, (byte)random.Next(4)];
-        if (kind == 44) WriteUInt16BigEndian(header.AsSpan(2), random.GetItems<ushort>([0, 1, 8, 9, 0xfff8], 1)[0]);
+        if (kind == 44)
+            WriteUInt16BigEndian(header.AsSpan(2), random.GetItems<ushort>([0, 1, 8, 9, 0xfff8], 1)[0]);
         frame[view.L3 + 6] = kind;
         WriteUInt16BigEndian(frame.AsSpan(view.L3 + 4), (ushort)(view.IpLength - 40 + 8));
         return Inserted(frame, view.L3 + 40, header);

@@ -14,9 +14,12 @@ internal static class FrameSums
     {
         ulong sum = more;
         int at = 0;
-        for (; at + 1 < bytes.Length; at += 2) sum += ReadUInt16BigEndian(bytes[at..]);
-        if (at < bytes.Length) sum += (ulong)bytes[at] << 8;
-        while (sum >> 16 != 0) sum = (sum & 0xffff) + (sum >> 16);
+        for (; at + 1 < bytes.Length; at += 2)
+            sum += ReadUInt16BigEndian(bytes[at..]);
+        if (at < bytes.Length)
+            sum += (ulong)bytes[at] << 8;
+        while (sum >> 16 != 0)
+            sum = (sum & 0xffff) + (sum >> 16);
         return sum == 0 ? (ushort)0xffff : (ushort)sum;
     }
 
@@ -30,9 +33,11 @@ internal static class FrameSums
     public static ushort Transport(ReadOnlySpan<byte> frame, in FrameView view)
     {
         int end = view.End(frame.Length);
-        if (end <= view.L4) return 0xffff;
+        if (end <= view.L4)
+            return 0xffff;
         ReadOnlySpan<byte> content = frame[view.L4..end];
-        if (view.Protocol == FrameView.Icmp) return Of(content);
+        if (view.Protocol == FrameView.Icmp)
+            return Of(content);
         ReadOnlySpan<byte> addresses = view.IsIpv4 ? frame.Slice(view.L3 + 12, 8) : frame.Slice(view.L3 + 8, 32);
         return Of(content, (ulong)Of(addresses) + view.Protocol + (uint)content.Length);
     }
@@ -48,7 +53,8 @@ internal static class FrameSums
     /// <summary>Corrects all checksums of a frame.</summary>
     public static void MakeRight(Span<byte> frame)
     {
-        if (!FrameView.TryParse(frame, out FrameView view)) return;
+        if (!FrameView.TryParse(frame, out FrameView view))
+            return;
         if (view.IsIpv4 && view.L4 <= frame.Length)
         {
             WriteUInt16BigEndian(frame[(view.L3 + 10)..], 0);
@@ -56,7 +62,8 @@ internal static class FrameSums
         }
 
         int field = Field(view);
-        if (view.Fragment != FragmentKind.None || !(view.IsTransport || view.IsIcmp) || field + 2 > view.End(frame.Length)) return;
+        if (view.Fragment != FragmentKind.None || !(view.IsTransport || view.IsIcmp) || field + 2 > view.End(frame.Length))
+            return;
         WriteUInt16BigEndian(frame[field..], 0);
         ushort sum = (ushort)~Transport(frame, view);
         WriteUInt16BigEndian(frame[field..], view.Protocol == PacketBuilder.Udp && sum == 0 ? (ushort)0xffff : sum);

@@ -70,11 +70,13 @@ internal readonly record struct FrameView
     {
         view = default;
         int at = 14;
-        if (frame.Length < at) return false;
+        if (frame.Length < at)
+            return false;
         ushort ethertype = ReadUInt16BigEndian(frame[12..]);
         for (int tag = 0; tag < TagsMax && ethertype is 0x8100 or 0x88a8; tag++, at += 4)
         {
-            if (frame.Length < at + 4) return false;
+            if (frame.Length < at + 4)
+                return false;
             ethertype = ReadUInt16BigEndian(frame[(at + 2)..]);
         }
 
@@ -91,7 +93,8 @@ internal readonly record struct FrameView
     {
         view = this;
         bool tcp = Protocol == Support.PacketBuilder.Tcp;
-        if (frame.Length < L4 + (tcp ? 20 : 8)) return false;
+        if (frame.Length < L4 + (tcp ? 20 : 8))
+            return false;
         view = WithPorts(ReadUInt16BigEndian(frame[L4..]), ReadUInt16BigEndian(frame[(L4 + 2)..])) with
         {
             TcpFlags = tcp ? frame[L4 + 13] : (byte)0,
@@ -113,20 +116,25 @@ internal readonly record struct FrameView
         turned = default;
         quoteL4 = 0;
         int at = L4 + 8, end = End(frame.Length);
-        if (end < at + IpHeader) return false;
+        if (end < at + IpHeader)
+            return false;
         ReadOnlySpan<byte> ip = frame[at..end];
-        if (ip[0] >> 4 != (IsIpv4 ? 4 : 6)) return false;
+        if (ip[0] >> 4 != (IsIpv4 ? 4 : 6))
+            return false;
         int header = IsIpv4 ? (ip[0] & 15) * 4 : 40;
         byte protocol = IsIpv4 ? ip[9] : ip[6];
-        if (IsIpv4 && (header < 20 || (ReadUInt16BigEndian(ip[6..]) & 0x1fff) != 0)) return false;
+        if (IsIpv4 && (header < 20 || (ReadUInt16BigEndian(ip[6..]) & 0x1fff) != 0))
+            return false;
         if (protocol == 44 && !IsIpv4)
         {
-            if (ip.Length < header + 8 || (ReadUInt16BigEndian(ip[(header + 2)..]) & 0xfff8) != 0) return false;
+            if (ip.Length < header + 8 || (ReadUInt16BigEndian(ip[(header + 2)..]) & 0xfff8) != 0)
+                return false;
             protocol = ip[header];
             header += 8;
         }
 
-        if (protocol is not (Support.PacketBuilder.Tcp or Support.PacketBuilder.Udp) || ip.Length < header + 8) return false;
+        if (protocol is not (Support.PacketBuilder.Tcp or Support.PacketBuilder.Udp) || ip.Length < header + 8)
+            return false;
         quoteL4 = at + header;
         int addresses = IsIpv4 ? 12 : 8, size = IsIpv4 ? 4 : 16;
         turned = new FiveTuple(
@@ -138,10 +146,12 @@ internal readonly record struct FrameView
     private static bool TryParseIpv4(ReadOnlySpan<byte> frame, int at, out FrameView view)
     {
         view = default;
-        if (frame.Length < at + 20) return false;
+        if (frame.Length < at + 20)
+            return false;
         ReadOnlySpan<byte> ip = frame[at..];
         int header = (ip[0] & 15) * 4, length = ReadUInt16BigEndian(ip[2..]);
-        if (ip[0] >> 4 != 4 || header < 20 || length < header) return false;
+        if (ip[0] >> 4 != 4 || header < 20 || length < header)
+            return false;
         ushort fragment = ReadUInt16BigEndian(ip[6..]);
         view = new FrameView
         {
@@ -163,7 +173,8 @@ internal readonly record struct FrameView
     private static bool TryParseIpv6(ReadOnlySpan<byte> frame, int at, out FrameView view)
     {
         view = default;
-        if (frame.Length < at + 40 || frame[at] >> 4 != 6) return false;
+        if (frame.Length < at + 40 || frame[at] >> 4 != 6)
+            return false;
         ReadOnlySpan<byte> ip = frame[at..];
         view = new FrameView
         {
@@ -174,8 +185,10 @@ internal readonly record struct FrameView
             TrafficClass = (byte)(ReadUInt16BigEndian(ip) >> 4),
             Tuple = new FiveTuple(FiveTuple.Read(ip[8..], false), 0, FiveTuple.Read(ip[24..], false), 0, ip[6]),
         };
-        if (ip[6] != FragmentHeader) return true;
-        if (ip.Length < 48) return false;
+        if (ip[6] != FragmentHeader)
+            return true;
+        if (ip.Length < 48)
+            return false;
         ushort offset = ReadUInt16BigEndian(ip[42..]);
         view = view with
         {

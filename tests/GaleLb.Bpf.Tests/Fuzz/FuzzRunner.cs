@@ -28,10 +28,13 @@ internal sealed class FuzzRunner(PacketRig rig, FuzzOptions options)
             FuzzSession session = new(rig, seed);
             FuzzFailure? failure = session.Run((int)Math.Min(left, FuzzSession.PacketsMax));
             Sessions++;
-            for (int n = 0; n < _outcomes.Length; n++) _outcomes[n] += session.Outcomes[n];
-            if (failure is not null) return Tell(failure, session.ToString());
+            for (int n = 0; n < _outcomes.Length; n++)
+                _outcomes[n] += session.Outcomes[n];
+            if (failure is not null)
+                return Tell(failure, session.ToString());
             // A kernel oops or warning sets a bit in this file, even if the run continued.
-            if (File.ReadAllText(TaintFile) != taint) return [$"FAILED: the kernel is tainted since seed {seed}; dmesg tells by what"];
+            if (File.ReadAllText(TaintFile) != taint)
+                return [$"FAILED: the kernel is tainted since seed {seed}; dmesg tells by what"];
         }
 
         return null;

@@ -48,7 +48,8 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         _remaining = packets;
         try
         {
-            while (_remaining > 0) Step(_factory, _mutator);
+            while (_remaining > 0)
+                Step(_factory, _mutator);
             _run.CheckCounters();
             return null;
         }
@@ -60,8 +61,10 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
 
     private void Step(FrameFactory make, FrameMutator damage)
     {
-        if (_random.Next(GiveUpOneIn) == 0) Happen(new FuzzInput("", [], GivesUp: _random.GetItems([.. _run.World.Hops.Keys], 1)[0]));
-        if (_random.Next(LaterOneIn) == 0) Happen(new FuzzInput("", [], LaterMs: LaterMs));
+        if (_random.Next(GiveUpOneIn) == 0)
+            Happen(new FuzzInput("", [], GivesUp: _random.GetItems([.. _run.World.Hops.Keys], 1)[0]));
+        if (_random.Next(LaterOneIn) == 0)
+            Happen(new FuzzInput("", [], LaterMs: LaterMs));
 
         switch (_random.Next(10))
         {
@@ -84,9 +87,12 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
                 FeedFragments(make);
                 break;
             default:
-                if (_random.Next(4) == 0) Knock(make);
-                else if (_random.Next(6) == 0) Forge(make);
-                else FeedOfFlow(make);
+                if (_random.Next(4) == 0)
+                    Knock(make);
+                else if (_random.Next(6) == 0)
+                    Forge(make);
+                else
+                    FeedOfFlow(make);
                 break;
         }
     }
@@ -100,7 +106,8 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         for (int n = 0; n < 3; n++)
         {
             Feed(GaleObject.XdpPublic, make.Opening(client, PacketBuilder.Syn));
-            if (_random.Next(2) == 0) Happen(new FuzzInput("", [], LaterMs: LaterMs));
+            if (_random.Next(2) == 0)
+                Happen(new FuzzInput("", [], LaterMs: LaterMs));
             else if (_run.Checker.Find(client) is not null)
                 Feed(GaleObject.TcPrivate, make.Transport(Answer(client), PacketBuilder.Ack | 0x04));
         }
@@ -115,27 +122,41 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         const byte Ack = PacketBuilder.Ack, Syn = PacketBuilder.Syn, Fin = PacketBuilder.Fin, Rst = PacketBuilder.Rst;
         bool ipv4 = _random.Next(2) == 0;
         FiveTuple client = make.NewTuple(ipv4, PacketBuilder.Tcp, _run.World.PortOf(ForwardingMode.L4, FuzzWorld.Vips[ipv4 ? 0 : 1]));
-        if (_run.World.Service(client.Destination, client.DestinationPort, client.Protocol) is not { Proxy: true }) return;
+        if (_run.World.Service(client.Destination, client.DestinationPort, client.Protocol) is not { Proxy: true })
+            return;
         int length = ipv4 ? 28 : 52;
         uint start = _random.Next(2) == 0 ? Near(0) : (uint)_random.NextInt64(), nodeStart = (uint)_random.NextInt64();
         Feed(GaleObject.XdpPublic, make.Segment(client, Syn, start - 1, 0, hasData: _random.Next(4) == 0));
-        if (_run.Checker.Find(client) is null) return;
+        if (_run.Checker.Find(client) is null)
+            return;
         FromNode(Syn | Ack, nodeStart - 1, start);
         for (int n = _random.Next(4, 24); n > 0; n--)
         {
             switch (_random.Next(16))
             {
-                case 0: Feed(GaleObject.XdpPublic, FromClient(OneOf(Syn, Rst, Rst | Ack, Fin | Ack), false)); break;
-                case 1: FromNode(Syn | Ack, Near(nodeStart) - 1, Near(start)); break;
-                case 2: FromNode(OneOf(Rst, Rst | Ack, Fin | Ack, Fin | Ack), nodeStart, Near(start)); break;
-                case 3 or 4 or 5: FromNode(Ack, nodeStart, Near(start + (uint)length)); break;
-                case 6 when _random.Next(4) == 0: Happen(new FuzzInput("", [], LaterMs: LaterMs)); break;
+                case 0:
+                    Feed(GaleObject.XdpPublic, FromClient(OneOf(Syn, Rst, Rst | Ack, Fin | Ack), false));
+                    break;
+                case 1:
+                    FromNode(Syn | Ack, Near(nodeStart) - 1, Near(start));
+                    break;
+                case 2:
+                    FromNode(OneOf(Rst, Rst | Ack, Fin | Ack, Fin | Ack), nodeStart, Near(start));
+                    break;
+                case 3 or 4 or 5:
+                    FromNode(Ack, nodeStart, Near(start + (uint)length));
+                    break;
+                case 6 when _random.Next(4) == 0:
+                    Happen(new FuzzInput("", [], LaterMs: LaterMs));
+                    break;
                 case 7:
                     (byte[] first, byte[] later) = make.Fragments(FromClient(_random.Next(4) == 0 ? Syn : Ack, true), 32);
                     Feed(GaleObject.XdpPublic, first);
                     Feed(GaleObject.XdpPublic, later);
                     break;
-                default: Feed(GaleObject.XdpPublic, FromClient(Ack, _random.Next(4) > 0)); break;
+                default:
+                    Feed(GaleObject.XdpPublic, FromClient(Ack, _random.Next(4) > 0));
+                    break;
             }
         }
 
@@ -168,7 +189,8 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         if (node < 0 || _run.World.IsRefused(service, client.Source) || _run.World.IsGivenUp(node) || _run.Checker.Find(client) is not null)
             return;
         Must(GaleObject.XdpPublic, make.Opening(client, PacketBuilder.Syn));
-        if (_run.Checker.WasOverLimit) return;
+        if (_run.Checker.WasOverLimit)
+            return;
         if (service.Forwarding != ForwardingMode.L4)
         {
             Must(GaleObject.XdpPublic, make.Transport(client));
@@ -180,21 +202,26 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         for (int n = _random.Next(1, 4); n > 0; n--)
         {
             Must(GaleObject.XdpPublic, make.Transport(client));
-            if (_run.Checker.WasOverLimit) return;
+            if (_run.Checker.WasOverLimit)
+                return;
         }
 
-        for (int n = _random.Next(1, 4); n > 0; n--) Must(GaleObject.TcPrivate, make.Transport(answer));
+        for (int n = _random.Next(1, 4); n > 0; n--)
+            Must(GaleObject.TcPrivate, make.Transport(answer));
         _flows.Add(client);
     }
 
     /// <summary>Sends more packets of an existing flow. They are damaged or have flags that end the flow.</summary>
     private void FeedOfFlow(FrameFactory make)
     {
-        if (_flows.Count == 0) return;
+        if (_flows.Count == 0)
+            return;
         FiveTuple client = _random.GetItems(_flows.ToArray(), 1)[0];
         byte flags = _random.Next(2) == 0 ? PacketBuilder.Ack : (byte)_random.Next(256);
-        if (_random.Next(2) == 0) Damaged(GaleObject.XdpPublic, make.Transport(client, flags));
-        else Damaged(GaleObject.TcPrivate, make.Transport(Answer(client), flags));
+        if (_random.Next(2) == 0)
+            Damaged(GaleObject.XdpPublic, make.Transport(client, flags));
+        else
+            Damaged(GaleObject.TcPrivate, make.Transport(Answer(client), flags));
     }
 
     /// <summary>
@@ -215,7 +242,8 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         (byte[] first, byte[] later) = make.Fragments(client);
         Damaged(GaleObject.XdpPublic, first);
         Damaged(GaleObject.XdpPublic, later);
-        if (_run.Checker.Find(client) is null) return;
+        if (_run.Checker.Find(client) is null)
+            return;
         (first, later) = make.Fragments(Answer(client));
         Damaged(GaleObject.TcPrivate, first);
         Damaged(GaleObject.TcPrivate, later);
@@ -233,13 +261,16 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
 
     private void Feed(string program, byte[] frame, bool must = false)
     {
-        if (_remaining-- <= 0) return;
+        if (_remaining-- <= 0)
+            return;
         FuzzInput input = new(
             program, Acceptable(program, frame), must, SegmentSize: rig.IsInTc(program) ? SegmentSize(program, frame, must) : (ushort)0);
         _fed.Add(input);
         FuzzOutcome outcome = _run.Feed(input);
-        if (outcome is not (FuzzOutcome.ForwardedL4 or FuzzOutcome.ReturnedL4)) return;
-        if (_recent.Count == RecentMax) _recent.RemoveAt(_random.Next(RecentMax));
+        if (outcome is not (FuzzOutcome.ForwardedL4 or FuzzOutcome.ReturnedL4))
+            return;
+        if (_recent.Count == RecentMax)
+            _recent.RemoveAt(_random.Next(RecentMax));
         _recent.Add((program, _run.After));
     }
 
@@ -269,7 +300,8 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
     private byte[] Acceptable(string program, byte[] frame)
     {
         bool header = rig.IsInTc(program);
-        if (frame.Length < 15) frame = [.. frame, .. new byte[15 - frame.Length]];
+        if (frame.Length < 15)
+            frame = [.. frame, .. new byte[15 - frame.Length]];
         int least = (frame[12], frame[13]) switch
         {
             (0x08, 0x00) when header => 34,

@@ -14,7 +14,8 @@ internal sealed class FuzzShrinker(PacketRig rig)
 
     public FuzzFailure Shrink(FuzzFailure failure)
     {
-        if (failure.Broken.Invariant == PacketChecker.Arrives) return failure;
+        if (failure.Broken.Invariant == PacketChecker.Arrives)
+            return failure;
         List<FuzzInput> inputs = Prefix([.. failure.Inputs], failure);
         for (int chunk = inputs.Count / 2; chunk >= 1; chunk /= 2)
         {
@@ -22,7 +23,8 @@ internal sealed class FuzzShrinker(PacketRig rig)
             {
                 List<FuzzInput> fewer = [.. inputs];
                 fewer.RemoveRange(from, chunk);
-                if (Again(fewer, failure) is not null) inputs = fewer;
+                if (Again(fewer, failure) is not null)
+                    inputs = fewer;
             }
         }
 
@@ -40,8 +42,10 @@ internal sealed class FuzzShrinker(PacketRig rig)
         while (bad - good > 1)
         {
             int middle = (good + bad) / 2;
-            if (Again(inputs[..middle], failure) is null) good = middle;
-            else bad = middle;
+            if (Again(inputs[..middle], failure) is null)
+                good = middle;
+            else
+                bad = middle;
         }
 
         return Again(inputs[..bad], failure) is null ? inputs : inputs[..bad];
@@ -52,12 +56,14 @@ internal sealed class FuzzShrinker(PacketRig rig)
         FuzzInput last = inputs[^1];
         foreach (int cut in (int[])[256, 64, 16, 4, 1])
         {
-            while (last.Frame.Length > 14 + cut && Try(last.Frame[..^cut])) { }
+            while (last.Frame.Length > 14 + cut && Try(last.Frame[..^cut]))
+            { }
         }
 
         for (int at = 0; at < last.Frame.Length; at++)
         {
-            if (last.Frame[at] == 0) continue;
+            if (last.Frame[at] == 0)
+                continue;
             byte[] zeroed = [.. last.Frame];
             zeroed[at] = 0;
             Try(zeroed);
@@ -68,7 +74,8 @@ internal sealed class FuzzShrinker(PacketRig rig)
         bool Try(byte[] frame)
         {
             FuzzInput candidate = last with { Frame = frame };
-            if (Again([.. inputs.SkipLast(1), candidate], failure) is null) return false;
+            if (Again([.. inputs.SkipLast(1), candidate], failure) is null)
+                return false;
             last = candidate;
             return true;
         }
@@ -77,7 +84,8 @@ internal sealed class FuzzShrinker(PacketRig rig)
     /// <summary>Returns the failure if the last of these inputs violates the same rule again.</summary>
     private FuzzFailure? Again(List<FuzzInput> inputs, FuzzFailure failure)
     {
-        if (_runs++ >= RunsMax) return null;
+        if (_runs++ >= RunsMax)
+            return null;
         FuzzRun run = new(rig, failure.Seed);
         int done = 0;
         try

@@ -61,16 +61,19 @@ internal sealed class FuzzWorld
         bool isRestricted = seed % 4 == 1;
         Config = DrawConfig(random, flowsFirst: !isRestricted && random.Next(2) == 0);
         GaleServiceFlag policy = seed % 3 == 2 ? GaleServiceFlag.Least | GaleServiceFlag.ClientLimits : GaleServiceFlag.None;
-        if (policy != GaleServiceFlag.None) Config = Config with { Flags = Config.Flags | GaleConfigFlag.Limits };
+        if (policy != GaleServiceFlag.None)
+            Config = Config with { Flags = Config.Flags | GaleConfigFlag.Limits };
         rig.PutConfig(Config);
         AddPolicies(rig, policy);
         GaleControlPorts control = default;
-        foreach (ushort port in (ushort[])[ControlPort, PortCollides]) control.Tcp.Add(port);
+        foreach (ushort port in (ushort[])[ControlPort, PortCollides])
+            control.Tcp.Add(port);
         control.Udp.Add(PortCollides);
         rig.Map("control_ports").Update(0u, control);
         (_areSourcesExclusive, _areVipsTheHosts) = (seed % 3 == 0, seed % 5 > 1);
         GaleSourcePorts sourcePorts = _areSourcesExclusive ? new() { ExclusiveV4 = 1, ExclusiveV6 = 1 } : default;
-        for (int port = 0; port <= ushort.MaxValue; port += ListenerEvery) sourcePorts.Skipped.Add((ushort)port);
+        for (int port = 0; port <= ushort.MaxValue; port += ListenerEvery)
+            sourcePorts.Skipped.Add((ushort)port);
         rig.PutSourcePorts(sourcePorts);
         for (int index = 0; index < Nodes; index++)
         {
@@ -82,7 +85,8 @@ internal sealed class FuzzWorld
             rig.Map("blocks").Update(GaleBlockKey.From(new ClientPrefix(address, length)), 0u);
         rig.PutRing(0, slot => (ushort)(slot % Nodes));
         rig.PutRing(1, slot => (ushort)(FirstV6 + (slot % Nodes)));
-        foreach (UInt128 vip in Vips) AddServices(rig, vip, random.Next(3), proxy: seed % 2 == 0, isRestricted, policy);
+        foreach (UInt128 vip in Vips)
+            AddServices(rig, vip, random.Next(3), proxy: seed % 2 == 0, isRestricted, policy);
     }
 
     public GaleConfig Config { get; }
@@ -118,7 +122,8 @@ internal sealed class FuzzWorld
     /// <summary>Returns the index of the node that the ring selects, or -1.</summary>
     public static int Choose(FuzzService service, in FiveTuple tuple)
     {
-        if (service.Ring == GaleLimit.RingNone) return -1;
+        if (service.Ring == GaleLimit.RingNone)
+            return -1;
         int slot = (int)((ulong)Hash(service, tuple) * GaleLimit.RingSlots >> 32);
         return (service.Ring == 0 ? 0 : FirstV6) + (slot % Nodes);
     }
@@ -182,7 +187,8 @@ internal sealed class FuzzWorld
             PublicMtu = random.Next(3) == 0 ? 600u : 1500u,
         };
         // Much longer than a session, so that no flow expires.
-        for (int state = 1; state < 9; state++) config.TimeoutMs[state] = 3_600_000;
+        for (int state = 1; state < 9; state++)
+            config.TimeoutMs[state] = 3_600_000;
         config.SourceV4[0] = GaleAddress.From(World.SourceFour);
         config.SourceV6[0] = GaleAddress.From(World.SourceSix);
         config.TunnelSourceV4 = GaleAddress.From(World.SourceFour);
@@ -216,7 +222,8 @@ internal sealed class FuzzWorld
     private static void AddPolicies(PacketRig rig, GaleServiceFlag flags)
     {
         GaleServicePolicy policy = new() { Flags = flags, Members = 2 * Nodes, ClientConnections = ClientConnections };
-        for (uint id = 1; id < RangeFirst - 79; id++) rig.Map("service_policies").Update(id, policy);
+        for (uint id = 1; id < RangeFirst - 79; id++)
+            rig.Map("service_policies").Update(id, policy);
         for (uint n = 0; n < 2 * Nodes; n++)
             rig.Map("service_members").Update(n, new GaleMember { NodeIndex = (n / Nodes * FirstV6) + (n % Nodes), Weight = 100 + n });
     }

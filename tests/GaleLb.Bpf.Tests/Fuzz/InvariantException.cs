@@ -10,19 +10,22 @@ internal sealed class InvariantException(string invariant, string detail) : Exce
 
     public static void Check(bool holds, string invariant, string detail)
     {
-        if (!holds) throw new InvariantException(invariant, detail);
+        if (!holds)
+            throw new InvariantException(invariant, detail);
     }
 
     /// <summary>Checks a rule. The detail is formatted only if the rule is violated.</summary>
     public static void Check(bool holds, string invariant, [InterpolatedStringHandlerArgument(nameof(holds))] ref Detail detail)
     {
-        if (!holds) throw new InvariantException(invariant, detail.ToString());
+        if (!holds)
+            throw new InvariantException(invariant, detail.ToString());
     }
 
     /// <summary>Compares frames byte by byte.</summary>
     public static void CheckSame(ReadOnlySpan<byte> actual, ReadOnlySpan<byte> expected, string invariant)
     {
-        if (actual.SequenceEqual(expected)) return;
+        if (actual.SequenceEqual(expected))
+            return;
         int at = actual.CommonPrefixLength(expected);
         throw new InvariantException(
             invariant,

@@ -21,7 +21,8 @@ internal sealed partial class PacketChecker
     /// <param name="arrives">The packet has reached a node.</param>
     private void CheckClientLimit(in FrameView view, FuzzService service, bool arrives)
     {
-        if (!service.Policy.HasFlag(GaleServiceFlag.ClientLimits) || view.Protocol != PacketBuilder.Tcp) return;
+        if (!service.Policy.HasFlag(GaleServiceFlag.ClientLimits) || view.Protocol != PacketBuilder.Tcp)
+            return;
         bool isNew = _tried.Add(view.Tuple);
         UInt128 client = ClientOf(view.Tuple);
         FiveTuple[] own = [.. _tried.Where(tuple => ClientOf(tuple) == client)];

@@ -17,9 +17,11 @@ internal sealed partial class PacketChecker
             return outcome;
         }
 
-        if (view.IsIcmp) return CheckPrivateIcmp(outcome, before, view, after);
+        if (view.IsIcmp)
+            return CheckPrivateIcmp(outcome, before, view, after);
         bool known = view.IsTransport && (view.Fragment == FragmentKind.Later ? TryRecall(ref view) : view.TryReadPorts(before, out view));
-        if (known && view.Fragment == FragmentKind.First) _fragments.Remove(DatagramOf(view)); // of an older datagram
+        if (known && view.Fragment == FragmentKind.First)
+            _fragments.Remove(DatagramOf(view)); // of an older datagram
         if (!known || (world.SourceNat && FuzzWorld.IsControlPort(view.Protocol, view.Tuple.DestinationPort)))
         {
             CheckNotOurs(outcome, "it is no node's answer");
@@ -29,7 +31,8 @@ internal sealed partial class PacketChecker
         bool ours = world.IsNatSource(view.Tuple.Destination, view.Tuple.DestinationPort);
         // Without source NAT, only the flow table shows that a packet is an answer. The first fragment of every datagram is therefore
         // remembered.
-        if (view.Fragment == FragmentKind.First && (ours || !world.SourceNat) && !IsMalformed(view, before.Length)) Remember(view, null);
+        if (view.Fragment == FragmentKind.First && (ours || !world.SourceNat) && !IsMalformed(view, before.Length))
+            Remember(view, null);
         FiveTuple answer = view.Tuple;
         bool answers = TryFindClient(answer, out FiveTuple client);
         if (!ours && (world.SourceNat || !answers))
@@ -51,14 +54,18 @@ internal sealed partial class PacketChecker
             outcome != FuzzOutcome.Passed || !world.SourceNat || !answers || isOver || view.Fragment == FragmentKind.Later,
             "a flow's answers are never the host's",
             $"{client}");
-        if (outcome == FuzzOutcome.Dropped && (view.TcpFlags & RstFlag) != 0) NoteRefusal(answers ? client : null);
+        if (outcome == FuzzOutcome.Dropped && (view.TcpFlags & RstFlag) != 0)
+            NoteRefusal(answers ? client : null);
         FollowConnection(client, view.TcpFlags, isAnswer: true, arrives: outcome == FuzzOutcome.ForwardedL4 && !IsTurned(before, after));
-        if (outcome is FuzzOutcome.Passed or FuzzOutcome.Dropped) return outcome;
+        if (outcome is FuzzOutcome.Passed or FuzzOutcome.Dropped)
+            return outcome;
         Check(!IsMalformed(view, before.Length), "malformed is dropped", "lengths contradict each other or the frame");
-        if (!answers) answers = TryLearn(view.Tuple, after, out client);
+        if (!answers)
+            answers = TryLearn(view.Tuple, after, out client);
         Check(answers, "only a flow's packets return", $"{view.Tuple}");
         int leaving = Leaving(view);
-        if (IsTurned(before, after)) return CheckPrivateRefusal(before, view, after, leaving);
+        if (IsTurned(before, after))
+            return CheckPrivateRefusal(before, view, after, leaving);
 
         Check(view.Ttl > 1, "TTL", "returned on its last hop");
         Check(leaving <= world.Config.PublicMtu, "MTU", "larger than the clients' network takes");
@@ -69,7 +76,8 @@ internal sealed partial class PacketChecker
         CheckTranslated(
             before, view, expected, after, LinkHeader, back,
             world.ClampMss ? SegmentMax(view, world.Hops[world.NodeOf(view.Tuple.Source)].Mtu) : 0);
-        if (view.Fragment != FragmentKind.None) CheckFragmentId(view, FragmentIdOf(after[LinkHeader..], view));
+        if (view.Fragment != FragmentKind.None)
+            CheckFragmentId(view, FragmentIdOf(after[LinkHeader..], view));
         return FuzzOutcome.ReturnedL4;
     }
 
@@ -80,7 +88,8 @@ internal sealed partial class PacketChecker
     private bool TryLearn(in FiveTuple answer, ReadOnlySpan<byte> after, out FiveTuple client)
     {
         client = FrameView.TryParse(after, out FrameView now) && now.TryReadPorts(after, out now) ? now.Tuple.Turned : default;
-        if (!_unseen.Contains(client) || _forward.ContainsKey(client)) return false;
+        if (!_unseen.Contains(client) || _forward.ContainsKey(client))
+            return false;
         FuzzService service = world.Service(client.Destination, client.DestinationPort, client.Protocol)!;
         CheckFlow(
             client, opens: true, service, FuzzWorld.Choose(service, client),
@@ -124,7 +133,8 @@ internal sealed partial class PacketChecker
         {
             // The translated ICMP error is the first packet that shows the translation of a flow whose first packet was answered by the
             // load balancer itself.
-            if (error && IsAboutUnseen(after)) return FuzzOutcome.ReturnedIcmp;
+            if (error && IsAboutUnseen(after))
+                return FuzzOutcome.ReturnedIcmp;
             if (error && outcome == FuzzOutcome.Dropped && quoted.Protocol == PacketBuilder.Tcp
                 && _unseen.Any(t => t.Protocol == PacketBuilder.Tcp))
             {
@@ -136,15 +146,18 @@ internal sealed partial class PacketChecker
             return outcome;
         }
 
-        if (outcome == FuzzOutcome.Dropped) NoteRefusal(client);
-        if (outcome is FuzzOutcome.Passed or FuzzOutcome.Dropped) return outcome;
+        if (outcome == FuzzOutcome.Dropped)
+            NoteRefusal(client);
+        if (outcome is FuzzOutcome.Passed or FuzzOutcome.Dropped)
+            return outcome;
         Check(view.Ttl > 1, "TTL", "returned on its last hop");
         FiveTuple back = client.Turned;
         CheckTranslatedError(before, view, ExpectedFrame.Untagged(before, view), after, LinkHeader, back, client, quoteL4,
             world.Service(client.Destination, client.DestinationPort, client.Protocol)!.Proxy ? 4 : null);
         // A port unreachable error from the node ends the flow of datagrams.
         bool isPort = view.IsIpv4 ? (type, before[view.L4 + 1]) == (3, 3) : (type, before[view.L4 + 1]) == (1, 4);
-        if (isPort && client.Protocol == PacketBuilder.Udp && view.Tuple.Source == quoted.Source) _ended.Add(client);
+        if (isPort && client.Protocol == PacketBuilder.Udp && view.Tuple.Source == quoted.Source)
+            _ended.Add(client);
         return FuzzOutcome.ReturnedIcmp;
     }
 }

@@ -47,7 +47,8 @@ internal sealed partial class PacketChecker
         uint sequence = ReadUInt32BigEndian(before[(view.L4 + 4)..]), left = ReadUInt32BigEndian(after[(tcp + 4)..]);
         uint shifted = sequence + (uint)header.Length;
         byte[] prepared = [.. before];
-        if ((view.TcpFlags & (SynFlag | RstFlag)) != 0) connection.Interrupt(view.TcpFlags, _ranMs);
+        if ((view.TcpFlags & (SynFlag | RstFlag)) != 0)
+            connection.Interrupt(view.TcpFlags, _ranMs);
         if ((view.TcpFlags & SynFlag) != 0)
         {
             Check(isWhole, ProxiedConnection.Rule, "further fragments may add data to a SYN");
@@ -59,7 +60,8 @@ internal sealed partial class PacketChecker
         if ((view.TcpFlags & RstFlag) != 0)
         {
             // The node may have no header yet, and does not need one any more.
-            if (connection.IsAcknowledged || left != sequence) WriteUInt32BigEndian(prepared.AsSpan(view.L4 + 4), shifted);
+            if (connection.IsAcknowledged || left != sequence)
+                WriteUInt32BigEndian(prepared.AsSpan(view.L4 + 4), shifted);
             return prepared;
         }
 
@@ -74,7 +76,8 @@ internal sealed partial class PacketChecker
             return prepared;
         }
 
-        if (isProbe) return Replaced(before, view, after, []);
+        if (isProbe)
+            return Replaced(before, view, after, []);
         Check(!connection.IsAcknowledged, "a node gets one header", "it has acknowledged one");
         Check(left == (connection.Start ?? left), "the header comes first", "its sequence number is another");
         connection.SendHeader();
@@ -106,10 +109,12 @@ internal sealed partial class PacketChecker
         bool found = false;
         for (Span<byte> options = frame[(view.L4 + 20)..(view.L4 + view.TcpHeader)]; options is [not 0, _, ..];)
         {
-            if (options is [not 1, < 2, ..]) break;
+            if (options is [not 1, < 2, ..])
+                break;
             int length = options[0] == 1 ? 1 : Math.Min(options[1], options.Length);
             found |= options[0] == 30;
-            if (options[0] == 30) options[..length].Fill(1);
+            if (options[0] == 30)
+                options[..length].Fill(1);
             options = options[length..];
         }
 
@@ -123,11 +128,13 @@ internal sealed partial class PacketChecker
         uint came = ReadUInt32BigEndian(expected[(l4 + 8)..]), left = ReadUInt32BigEndian(after[(l4 + 8)..]);
         ProxiedConnection connection = Proxied(client);
         connection.Answer(view.TcpFlags, ReadUInt32BigEndian(expected[(l4 + 4)..]), came, NowMs);
-        if ((view.TcpFlags & (SynFlag | PacketBuilder.Ack)) != PacketBuilder.Ack) return;
+        if ((view.TcpFlags & (SynFlag | PacketBuilder.Ack)) != PacketBuilder.Ack)
+            return;
         bool counts = came - left == length;
         Check(counts || !connection.IsAcknowledged, "acknowledgements do not count the header", $"{came} became {left}");
         // before the node has answered the SYN
-        if (!counts && left == came && expected[l4..(l4 + view.TcpHeader)].SequenceEqual(after[l4..(l4 + view.TcpHeader)])) return;
+        if (!counts && left == came && expected[l4..(l4 + view.TcpHeader)].SequenceEqual(after[l4..(l4 + view.TcpHeader)]))
+            return;
         Check(
             counts || left == came || left == (connection.Start ?? left), "acknowledgements do not count the header",
             $"{came} became {left}");
@@ -150,7 +157,8 @@ internal sealed partial class PacketChecker
             }
 
             int step = expected[at] == 1 ? 1 : expected[at + 1];
-            if (step == 0) return;
+            if (step == 0)
+                return;
             at += step;
         }
     }
@@ -191,8 +199,10 @@ internal sealed partial class PacketChecker
     /// <param name="at">The offset of the number in the quoted TCP header.</param>
     private static void AllowQuotedNumber(Span<byte> expected, ReadOnlySpan<byte> after, int at, int end, bool ipv4)
     {
-        if (at + 4 > Math.Min(end, after.Length)) return;
+        if (at + 4 > Math.Min(end, after.Length))
+            return;
         uint difference = unchecked(ReadUInt32BigEndian(expected[at..]) - ReadUInt32BigEndian(after[at..])), length = ipv4 ? 28u : 52u;
-        if (difference == length || difference == unchecked(0 - length)) after.Slice(at, 4).CopyTo(expected[at..]);
+        if (difference == length || difference == unchecked(0 - length))
+            after.Slice(at, 4).CopyTo(expected[at..]);
     }
 }

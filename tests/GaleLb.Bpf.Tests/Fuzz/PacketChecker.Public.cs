@@ -17,9 +17,11 @@ internal sealed partial class PacketChecker
             return outcome;
         }
 
-        if (view.IsIcmp) return CheckPublicIcmp(outcome, before, view, after);
+        if (view.IsIcmp)
+            return CheckPublicIcmp(outcome, before, view, after);
         bool known = view.IsTransport && (view.Fragment == FragmentKind.Later ? TryRecall(ref view) : view.TryReadPorts(before, out view));
-        if (known && view.Fragment == FragmentKind.First) _fragments.Remove(DatagramOf(view)); // of an older datagram
+        if (known && view.Fragment == FragmentKind.First)
+            _fragments.Remove(DatagramOf(view)); // of an older datagram
         FuzzService? service = known ? world.Service(view.Tuple.Destination, view.Tuple.DestinationPort, view.Protocol) : null;
         if (service is null || world.IsProtected(view.Protocol, view.Tuple.DestinationPort))
         {
@@ -34,7 +36,8 @@ internal sealed partial class PacketChecker
 
         // Whether the load balancer remembers the first fragment depends on the result of that fragment. It may also pass this one
         // unchanged.
-        if (view.Fragment == FragmentKind.Later && outcome == FuzzOutcome.Passed) return outcome;
+        if (view.Fragment == FragmentKind.Later && outcome == FuzzOutcome.Passed)
+            return outcome;
         Check(outcome != FuzzOutcome.Passed, "ours is never passed", $"{service}");
         if (world.IsRefused(service, view.Tuple.Source))
         {
@@ -43,11 +46,13 @@ internal sealed partial class PacketChecker
         }
 
         bool malformed = IsMalformed(view, before.Length), routed = HasSourceRoute(before, view);
-        if (view.Fragment == FragmentKind.First && !malformed && !routed) Remember(view, null);
+        if (view.Fragment == FragmentKind.First && !malformed && !routed)
+            Remember(view, null);
         if (outcome == FuzzOutcome.Dropped)
         {
             // The packet was, for example, too big for its next hop. The flow was already created at that point.
-            if (!malformed && !routed) WentNowhere(view, service);
+            if (!malformed && !routed)
+                WentNowhere(view, service);
             return outcome;
         }
 
@@ -56,8 +61,10 @@ internal sealed partial class PacketChecker
 
         int node = FuzzWorld.Choose(service, view.Tuple);
         int hop = HopOf(after);
-        if (hop < 0) return CheckRefusal(before, view, after, service, node);
-        if (service.Forwarding == ForwardingMode.L4) return CheckForwarded(before, view, after, service, node, hop);
+        if (hop < 0)
+            return CheckRefusal(before, view, after, service, node);
+        if (service.Forwarding == ForwardingMode.L4)
+            return CheckForwarded(before, view, after, service, node, hop);
         CheckStateless(before, view, after, service, view.Tuple, hop);
         return service.Forwarding == ForwardingMode.L3 ? FuzzOutcome.ForwardedL3 : FuzzOutcome.ForwardedL2;
     }
@@ -70,9 +77,11 @@ internal sealed partial class PacketChecker
         int at = view.L3 + 20, end = Math.Min(view.L4, frame.Length);
         for (int n = 0; view.IsIpv4 && n < 12 && at + 1 < end && frame[at] != 0; n++)
         {
-            if (frame[at] is 0x83 or 0x89) return true;
+            if (frame[at] is 0x83 or 0x89)
+                return true;
             int step = frame[at] == 1 ? 1 : frame[at + 1];
-            if (step == 0) return false;
+            if (step == 0)
+                return false;
             at += step;
         }
 
@@ -92,7 +101,8 @@ internal sealed partial class PacketChecker
         Check(view.Ttl > 1, "TTL", "forwarded on its last hop");
         Check(Leaving(view) <= way.Mtu, "MTU", "larger than its hop takes");
         Check(FrameView.TryParse(after, out FrameView now), "an IP packet comes out", "it cannot be read");
-        if (view.Fragment != FragmentKind.Later) now.TryReadPorts(after, out now);
+        if (view.Fragment != FragmentKind.Later)
+            now.TryReadPorts(after, out now);
         Check(
             world.NodeOf(now.Tuple.Destination) == hop, "node and hop agree",
             $"hop of node {hop}, address {FiveTuple.Address(now.Tuple.Destination)}");
@@ -100,12 +110,16 @@ internal sealed partial class PacketChecker
         bool opens = Opens(view);
         // A later fragment has no ports, so its translation is compared with that of its flow.
         Translation translation = new(now.Tuple.Source, now.Tuple.SourcePort, now.Tuple.Destination, now.Tuple.DestinationPort);
-        if (view.Fragment != FragmentKind.Later) CheckFlow(view.Tuple, opens, service, node, translation);
-        else if (_forward.TryGetValue(view.Tuple, out Translation known)) translation = known;
-        else Check(_unseen.Contains(view.Tuple), "a later fragment opens nothing", "there was no flow");
+        if (view.Fragment != FragmentKind.Later)
+            CheckFlow(view.Tuple, opens, service, node, translation);
+        else if (_forward.TryGetValue(view.Tuple, out Translation known))
+            translation = known;
+        else
+            Check(_unseen.Contains(view.Tuple), "a later fragment opens nothing", "there was no flow");
         FiveTuple tuple = new(translation.Source, translation.SourcePort, translation.Node, translation.NodePort, view.Protocol);
         uint segmentMax = world.ClampMss ? SegmentMax(view, world.Config.PublicMtu) : 0;
-        if (service.Proxy && view.Fragment != FragmentKind.None) Proxied(view.Tuple).CheckFragment();
+        if (service.Proxy && view.Fragment != FragmentKind.None)
+            Proxied(view.Tuple).CheckFragment();
         if (HasHeader(service, view))
         {
             byte[] prepared = ForNode(before, view, after[now.L3..], out bool hasOtherPayload);
@@ -119,7 +133,8 @@ internal sealed partial class PacketChecker
             CheckTranslated(before, view, ExpectedFrame.Via(way, before[view.L3..], view.IsIpv4), after, now.L3, tuple, segmentMax);
         }
 
-        if (view.Fragment != FragmentKind.None) CheckFragmentId(view, FragmentIdOf(after[now.L3..], view));
+        if (view.Fragment != FragmentKind.None)
+            CheckFragmentId(view, FragmentIdOf(after[now.L3..], view));
         return FuzzOutcome.ForwardedL4;
     }
 
@@ -133,13 +148,16 @@ internal sealed partial class PacketChecker
         if (service.Forwarding != ForwardingMode.L4)
         {
             // A dropped SYN of L3 with TTL 1 changes nothing.
-            if (Opens(view) && NowMs >= RepeatMs && (service.Forwarding == ForwardingMode.L2 || view.Ttl > 1)) _movedUnseen.Add(view.Tuple);
+            if (Opens(view) && NowMs >= RepeatMs && (service.Forwarding == ForwardingMode.L2 || view.Ttl > 1))
+                _movedUnseen.Add(view.Tuple);
             return;
         }
 
         _unseen.Add(view.Tuple);
-        if (!Opens(view)) return;
-        if (service.Proxy) Proxied(view.Tuple).MayReopen();
+        if (!Opens(view))
+            return;
+        if (service.Proxy)
+            Proxied(view.Tuple).MayReopen();
         _openedUnseen.Add(view.Tuple);
         _asked.TryAdd(view.Tuple, _ranMs);
     }
@@ -149,7 +167,8 @@ internal sealed partial class PacketChecker
     /// </summary>
     private void CheckFlow(in FiveTuple client, bool opens, FuzzService service, int node, in Translation translation)
     {
-        if (_forward.TryGetValue(client, out Translation known) && known == translation) return;
+        if (_forward.TryGetValue(client, out Translation known) && known == translation)
+            return;
         // A SYN may open a new flow with the ports of a closed one. Datagrams keep their node as long as it is alive.
         bool openedBefore = _openedUnseen.Remove(client);
         opens |= openedBefore;
@@ -182,8 +201,10 @@ internal sealed partial class PacketChecker
         _proxied.Remove(client);
         _clientOf[turned] = client;
         // The client's next SYN is a repetition of the one that opened the flow, not of the packet that shows it.
-        if (openedBefore) _asked.TryAdd(client, _ranMs);
-        else _asked[client] = _ranMs;
+        if (openedBefore)
+            _asked.TryAdd(client, _ranMs);
+        else
+            _asked[client] = _ranMs;
     }
 
     private void CheckStateless(
@@ -260,7 +281,8 @@ internal sealed partial class PacketChecker
 
         Check(outcome != FuzzOutcome.Passed, "ours is never passed", "an error about a service");
         Check(outcome == FuzzOutcome.Dropped || !world.IsBlocked(view.Tuple.Source), "a blocked client gets no service", "an error");
-        if (outcome == FuzzOutcome.Dropped) return outcome;
+        if (outcome == FuzzOutcome.Dropped)
+            return outcome;
         Check(view.L3 + view.IpLength <= before.Length, "malformed is dropped", "the frame is cut short");
         int hop = HopOf(after);
         Check(hop >= 0, "an error is never answered", "RFC 1122, 3.2.2");
@@ -272,7 +294,8 @@ internal sealed partial class PacketChecker
 
         Check(view.Ttl > 1, "TTL", "forwarded on its last hop");
         Check(view.IpLength <= world.Hops[hop].Mtu, "MTU", "larger than its hop takes");
-        if (_openedUnseen.Contains(quoted) || (_unseen.Contains(quoted) && !_forward.ContainsKey(quoted))) Learn(quoted, service, after);
+        if (_openedUnseen.Contains(quoted) || (_unseen.Contains(quoted) && !_forward.ContainsKey(quoted)))
+            Learn(quoted, service, after);
         Check(
             _forward.TryGetValue(quoted, out Translation known) && world.NodeOf(known.Node) == hop, "an error goes to its flow's node",
             $"{known}");
@@ -289,7 +312,8 @@ internal sealed partial class PacketChecker
     /// </summary>
     private void Learn(in FiveTuple client, FuzzService service, ReadOnlySpan<byte> after)
     {
-        if (!FrameView.TryParse(after, out FrameView view) || !view.TryReadQuote(after, out FiveTuple towards, out _)) return;
+        if (!FrameView.TryParse(after, out FrameView view) || !view.TryReadQuote(after, out FiveTuple towards, out _))
+            return;
         CheckFlow(
             client, opens: true, service, FuzzWorld.Choose(service, client),
             new Translation(towards.Source, towards.SourcePort, towards.Destination, towards.DestinationPort));
@@ -299,7 +323,8 @@ internal sealed partial class PacketChecker
     {
         Check(outcome != FuzzOutcome.Passed, "ours is never passed", "a ping of a service address");
         Check(outcome == FuzzOutcome.Dropped || !world.IsBlocked(view.Tuple.Source), "a blocked client gets no service", "a ping");
-        if (outcome == FuzzOutcome.Dropped) return outcome;
+        if (outcome == FuzzOutcome.Dropped)
+            return outcome;
         CheckSame(after, ExpectedFrame.Echo(before, view, after), "an echo reply is its request turned around");
         if (view.IsIpv4)
             Check(FrameSums.IpHeader(after, view.L3) == FrameSums.IpHeader(before, view.L3), "IP checksum", "the header's sum changed");
@@ -335,7 +360,8 @@ internal sealed partial class PacketChecker
     /// </summary>
     private bool TryTooBig(ReadOnlySpan<byte> before, in FrameView view, ReadOnlySpan<byte> after, FuzzService service, int node)
     {
-        if (node < 0) return false;
+        if (node < 0)
+            return false;
         foreach ((int index, GaleNextHop hop) in world.Hops)
         {
             // A repeated SYN may have gone to another node.

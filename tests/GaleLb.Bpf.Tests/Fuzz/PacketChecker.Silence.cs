@@ -32,8 +32,10 @@ internal sealed partial class PacketChecker
     /// </summary>
     private void NoteRefusal(FiveTuple? client)
     {
-        if (client is { } known) _refused.Add(known);
-        else _refused.UnionWith(_unseen.Where(t => t.Protocol == PacketBuilder.Tcp));
+        if (client is { } known)
+            _refused.Add(known);
+        else
+            _refused.UnionWith(_unseen.Where(t => t.Protocol == PacketBuilder.Tcp));
     }
 
     /// <summary>Whether a new flow may get another node than the one that the ring selects.</summary>
@@ -46,9 +48,11 @@ internal sealed partial class PacketChecker
     private int StatelessNode(in FrameView view, FuzzService service, in FiveTuple choosing, int hop)
     {
         int node = FuzzWorld.Choose(service, choosing);
-        if (hop == node || choosing.Protocol != PacketBuilder.Tcp || !FuzzWorld.AreInOneRing(service, node, hop)) return node;
+        if (hop == node || choosing.Protocol != PacketBuilder.Tcp || !FuzzWorld.AreInOneRing(service, node, hop))
+            return node;
         bool repeats = _movedUnseen.Remove(choosing) || (choosing == view.Tuple && Opens(view) && NowMs >= RepeatMs);
-        if (repeats) _movedTo[choosing] = hop;
+        if (repeats)
+            _movedTo[choosing] = hop;
         return repeats || _movedTo.GetValueOrDefault(choosing, -1) == hop ? hop : node;
     }
 }

@@ -60,7 +60,8 @@ internal sealed partial class PacketChecker(FuzzWorld world)
             Verdict.Redirect => FuzzOutcome.ForwardedL4,
             _ => throw new InvariantException("verdict", name),
         };
-        if (outcome == FuzzOutcome.Passed) CheckSame(after, before, "passed means untouched");
+        if (outcome == FuzzOutcome.Passed)
+            CheckSame(after, before, "passed means untouched");
         _segmentSize = segmentSize;
         _mayBeAtLimit = false;
         bool isPublic = program.Contains("_xdp_", StringComparison.Ordinal);
@@ -79,8 +80,10 @@ internal sealed partial class PacketChecker(FuzzWorld world)
     /// </summary>
     private bool TryFindClient(FiveTuple answer, out FiveTuple client)
     {
-        if (_clientOf.TryGetValue(answer, out client)) return true;
-        if (world.SourceNat) return false;
+        if (_clientOf.TryGetValue(answer, out client))
+            return true;
+        if (world.SourceNat)
+            return false;
         client = _unseen.FirstOrDefault(
             t => (t.Source, t.SourcePort, t.Protocol) == (answer.Destination, answer.DestinationPort, answer.Protocol));
         return client != default;
@@ -132,8 +135,10 @@ internal sealed partial class PacketChecker(FuzzWorld world)
         int moved = l3 - view.L3;
         Span<byte> ip = expected.AsSpan(l3);
         WriteHeader(ip, view, tuple);
-        if (view.Fragment != FragmentKind.None) WriteFragmentId(ip, view, FragmentIdOf(after[l3..], view));
-        if (view.IsIpv4) ExpectedFrame.Copy(after, expected, l3 + 10);
+        if (view.Fragment != FragmentKind.None)
+            WriteFragmentId(ip, view, FragmentIdOf(after[l3..], view));
+        if (view.IsIpv4)
+            ExpectedFrame.Copy(after, expected, l3 + 10);
         int l4 = view.L4 + moved;
         if (view.Fragment != FragmentKind.Later)
         {
@@ -147,7 +152,8 @@ internal sealed partial class PacketChecker(FuzzWorld world)
         CheckSame(after, expected, "a translated packet keeps all but addresses, ports and TTL");
         if (view.IsIpv4)
             Check(FrameSums.IpHeader(after, l3) == FrameSums.IpHeader(before, view.L3), "IP checksum", "the header's sum changed");
-        if (view.Fragment == FragmentKind.Later) return;
+        if (view.Fragment == FragmentKind.Later)
+            return;
         FrameView now = FrameView.Parse(after);
         int field = FrameSums.Field(view);
         bool without = view.Protocol == PacketBuilder.Udp && ReadUInt16BigEndian(before[field..]) == 0;
@@ -169,17 +175,20 @@ internal sealed partial class PacketChecker(FuzzWorld world)
     {
         int moved = l3 - view.L3, at = view.L4 + 8;
         WriteHeader(expected.AsSpan(l3), view, outer);
-        if (view.IsIpv4) ExpectedFrame.Copy(after, expected, l3 + 10);
+        if (view.IsIpv4)
+            ExpectedFrame.Copy(after, expected, l3 + 10);
         ExpectedFrame.Copy(after, expected, view.L4 + 2 + moved);
         Span<byte> quoted = expected.AsSpan(at + moved);
         FiveTuple.Write(quoted[(view.IsIpv4 ? 12 : 8)..], quote.Source, view.IsIpv4);
         FiveTuple.Write(quoted[(view.IsIpv4 ? 16 : 24)..], quote.Destination, view.IsIpv4);
         WriteUInt16BigEndian(expected.AsSpan(quoteL4 + moved), quote.SourcePort);
         WriteUInt16BigEndian(expected.AsSpan(quoteL4 + moved + 2), quote.DestinationPort);
-        if (view.IsIpv4) ExpectedFrame.Copy(after, expected, at + 10 + moved);
+        if (view.IsIpv4)
+            ExpectedFrame.Copy(after, expected, at + 10 + moved);
         int field = quoteL4 + (quote.Protocol == PacketBuilder.Tcp ? 16 : 6);
         bool reaches = field + 2 <= view.End(before.Length);
-        if (reaches) ExpectedFrame.Copy(after, expected, field + moved);
+        if (reaches)
+            ExpectedFrame.Copy(after, expected, field + moved);
         if (number is { } offset && quote.Protocol == PacketBuilder.Tcp)
             AllowQuotedNumber(expected, after, quoteL4 + offset + moved, view.End(before.Length) + moved, view.IsIpv4);
         CheckSame(after, expected, "a translated error keeps all but addresses, ports and TTL");
@@ -192,7 +201,8 @@ internal sealed partial class PacketChecker(FuzzWorld world)
 
         FrameView now = FrameView.Parse(after);
         Check(FrameSums.Transport(after, now) == FrameSums.Transport(before, view), "ICMP checksum", "the error's sum changed");
-        if (!reaches || (quote.Protocol == PacketBuilder.Udp && ReadUInt16BigEndian(before[field..]) == 0)) return;
+        if (!reaches || (quote.Protocol == PacketBuilder.Udp && ReadUInt16BigEndian(before[field..]) == 0))
+            return;
         Check(
             QuotedTransport(after, at + moved, view.IsIpv4, quoteL4 + moved, field + moved) == QuotedTransport(
                 before, at, view.IsIpv4, quoteL4, field),
@@ -223,8 +233,10 @@ internal sealed partial class PacketChecker(FuzzWorld world)
 
     private static void WriteFragmentId(Span<byte> ip, in FrameView view, uint id)
     {
-        if (view.IsIpv4) WriteUInt16BigEndian(ip[4..], (ushort)id);
-        else WriteUInt32BigEndian(ip[44..], id);
+        if (view.IsIpv4)
+            WriteUInt16BigEndian(ip[4..], (ushort)id);
+        else
+            WriteUInt32BigEndian(ip[44..], id);
     }
 
     /// <summary>Accepts a lower MSS in a SYN if the original value was above the limit.</summary>
@@ -242,7 +254,8 @@ internal sealed partial class PacketChecker(FuzzWorld world)
             }
 
             int step = expected[at] == 1 ? 1 : expected[at + 1];
-            if (step == 0) return;
+            if (step == 0)
+                return;
             at += step;
         }
     }

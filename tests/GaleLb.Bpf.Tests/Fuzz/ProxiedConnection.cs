@@ -34,12 +34,15 @@ internal sealed class ProxiedConnection(uint length)
     /// <summary>Follows a SYN or a reset of the client.</summary>
     public void Interrupt(byte flags, long sentMs)
     {
-        if ((flags & PacketBuilder.Syn) != 0) MayReopen();
+        if ((flags & PacketBuilder.Syn) != 0)
+            MayReopen();
         WasDoubted = true;
         // Without the node's answer, or with another flow at the same ports, there is no header to doubt.
-        if (!_isSent && !_isTaken) return;
+        if (!_isSent && !_isTaken)
+            return;
         _isDoubted = true;
-        if ((flags & PacketBuilder.Rst) != 0 && IsAcknowledged) _resetMs = sentMs;
+        if ((flags & PacketBuilder.Rst) != 0 && IsAcknowledged)
+            _resetMs = sentMs;
     }
 
     /// <summary>A SYN may have opened another flow at the same ports, even if it was not forwarded.</summary>
@@ -51,8 +54,10 @@ internal sealed class ProxiedConnection(uint length)
     public void Answer(byte flags, uint sequence, uint acknowledged, long nowMs)
     {
         bool isReset = (flags & PacketBuilder.Rst) != 0;
-        if (isReset) (WasDoubted, _isDoubted) = (true, _isDoubted || IsAcknowledged);
-        if ((flags & PacketBuilder.Ack) == 0) return;
+        if (isReset)
+            (WasDoubted, _isDoubted) = (true, _isDoubted || IsAcknowledged);
+        if ((flags & PacketBuilder.Ack) == 0)
+            return;
         if ((flags & PacketBuilder.Syn) != 0)
         {
             // The first SYN/ACK may have been too big to pass. The programs then have 0 as the start.
@@ -64,13 +69,15 @@ internal sealed class ProxiedConnection(uint length)
 
         _hasNodeClosed |= (flags & PacketBuilder.Fin) != 0 && IsAcknowledged;
         _isTaken |= Start is not { } start || (int)(acknowledged - start) >= length;
-        if (!isReset && nowMs - _resetMs >= ResetMs) _isDoubted = false;
+        if (!isReset && nowMs - _resetMs >= ResetMs)
+            _isDoubted = false;
     }
 
     /// <summary>Checks a segment with the client's own content, and with the numbers that the node gets.</summary>
     public void CheckSegment(uint sequence, uint acknowledged, bool hasData)
     {
-        if (Start is not { } start) return;
+        if (Start is not { } start)
+            return;
         Check(!_isDoubted, Rule, "the node may have lost the connection");
         if (!_isTaken)
         {

@@ -45,8 +45,10 @@ internal static class CaseRun
         if (step.Counts.TryGetValue("RESET_SENT", out ulong resets))
             counted.GetValueOrDefault(nameof(GaleReason.ResetSent)).Should().Be(resets, outcome);
         counted.GetValueOrDefault(nameof(GaleReason.DropBlocked)).Should().Be(rig.Blocked() - blocked, $"by range as by reason: {outcome}");
-        if (step.Flows is not null) States(rig, halfOpen: false).Should().Equal(step.Flows, outcome);
-        if (step.HalfOpen is not null) States(rig, halfOpen: true).Should().Equal(step.HalfOpen, outcome);
+        if (step.Flows is not null)
+            States(rig, halfOpen: false).Should().Equal(step.Flows, outcome);
+        if (step.HalfOpen is not null)
+            States(rig, halfOpen: true).Should().Equal(step.HalfOpen, outcome);
     }
 
     private static string[] States(PacketRig rig, bool halfOpen) =>

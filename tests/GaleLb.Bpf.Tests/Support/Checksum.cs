@@ -22,13 +22,15 @@ public static class Checksum
     private static ulong Sum(ReadOnlySpan<byte> bytes)
     {
         ulong sum = 0;
-        for (int i = 0; i + 1 < bytes.Length; i += 2) sum += BinaryPrimitives.ReadUInt16BigEndian(bytes[i..]);
+        for (int i = 0; i + 1 < bytes.Length; i += 2)
+            sum += BinaryPrimitives.ReadUInt16BigEndian(bytes[i..]);
         return bytes.Length % 2 == 1 ? sum + ((ulong)bytes[^1] << 8) : sum;
     }
 
     private static ushort Fold(ulong sum)
     {
-        while (sum >> 16 != 0) sum = (sum & 0xffff) + (sum >> 16);
+        while (sum >> 16 != 0)
+            sum = (sum & 0xffff) + (sum >> 16);
         return (ushort)~sum;
     }
 }

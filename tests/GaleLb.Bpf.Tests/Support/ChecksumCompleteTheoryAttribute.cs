@@ -13,8 +13,10 @@ public sealed class ChecksumCompleteTheoryAttribute : TheoryAttribute
 
     public ChecksumCompleteTheoryAttribute()
     {
-        if (!Environment.IsPrivilegedProcess) Skip = "needs root";
-        else if (!IsKnown) Skip = $"test-run compares a card's sum since Linux {Since}";
+        if (!Environment.IsPrivilegedProcess)
+            Skip = "needs root";
+        else if (!IsKnown)
+            Skip = $"test-run compares a card's sum since Linux {Since}";
     }
 
     /// <summary>Whether this kernel supports <see cref="Flag"/>.</summary>

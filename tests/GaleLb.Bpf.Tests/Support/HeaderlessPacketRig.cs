@@ -22,12 +22,15 @@ public sealed class HeaderlessPacketRig() : PacketRig(PublicHook.Tc, new GaleOpt
     public override (uint Verdict, byte[] Frame) Run(
         string program, ReadOnlySpan<byte> frame, uint flags = 0, ReadOnlySpan<byte> context = default)
     {
-        if (program != GaleObject.TcPrivate) return base.Run(program, frame, flags, context);
+        if (program != GaleObject.TcPrivate)
+            return base.Run(program, frame, flags, context);
         (uint verdict, byte[] left) = base.Run(program, frame[EthernetLength..], flags, context);
         ReadOnlySpan<byte> destination = frame[..MacLength], source = frame[MacLength..TypeAt], type = frame[TypeAt..EthernetLength];
-        if (Verdict.Name(program, verdict) != Verdict.Redirect) return (verdict, [.. destination, .. source, .. type, .. left]);
+        if (Verdict.Name(program, verdict) != Verdict.Redirect)
+            return (verdict, [.. destination, .. source, .. type, .. left]);
         // An answer to the node keeps its headers. A packet to a client has an empty Ethernet header, which the kernel fills in.
-        if (left[0] >> 4 is 4 or 6) return (verdict, [.. source, .. destination, .. type, .. left]);
+        if (left[0] >> 4 is 4 or 6)
+            return (verdict, [.. source, .. destination, .. type, .. left]);
         left[..TypeAt].Should().OnlyContain(b => b == 0, "the kernel fills the addresses in");
         return (verdict, [.. destination, .. source, .. left[TypeAt..]]);
     }

@@ -17,7 +17,8 @@ public sealed record PacketCase(string Name, MapContent[] Given, PacketStep[] St
     public static TheoryData<string> Names()
     {
         TheoryData<string> names = [];
-        foreach (PacketCase one in All) names.Add(one.Name);
+        foreach (PacketCase one in All)
+            names.Add(one.Name);
         return names;
     }
 

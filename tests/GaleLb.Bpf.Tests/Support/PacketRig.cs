@@ -56,14 +56,18 @@ public class PacketRig : IDisposable
     private PacketRig(Func<BpfObject> open, GaleOptions options, uint flowSets, PublicHook hook)
     {
         _hook = hook;
-        if (!Environment.IsPrivilegedProcess) return;
+        if (!Environment.IsPrivilegedProcess)
+            return;
         using BpfObject loading = open();
         FlowTable.SetSizes(loading, flowSets);
-        if (options.CopyFlows != 0) loading.Map(FlowCopier.Changes).SetMaxEntries(flowSets);
+        if (options.CopyFlows != 0)
+            loading.Map(FlowCopier.Changes).SetMaxEntries(flowSets);
         loading.SetSection(".rodata.options", options with { CoarseClock = BpfObject.HasHelper(BpfFunction.KtimeGetCoarseNs) ? 1u : 0u });
         loading.Load();
-        foreach (BpfMapDefinition map in loading.Maps.Where(m => !m.IsSection)) _maps[map.Name] = loading.OpenMap(map.Name);
-        foreach (string name in loading.Programs) _programs[name] = loading.OpenProgram(name);
+        foreach (BpfMapDefinition map in loading.Maps.Where(m => !m.IsSection))
+            _maps[map.Name] = loading.OpenMap(map.Name);
+        foreach (string name in loading.Programs)
+            _programs[name] = loading.OpenProgram(name);
         _flowMemory = [.. FlowTable.Maps.Select(name => _maps[name].MapMemory())];
         _proxyChecks = _maps[FlowTable.ProxyChecks].MapMemory();
         _flowNodeMemory = _maps["flow_nodes"].MapMemory();
@@ -109,10 +113,12 @@ public class PacketRig : IDisposable
         foreach (string name in Hashes)
         {
             BpfMap map = _maps[name];
-            foreach (byte[] key in Keys(map)) Delete(map, key);
+            foreach (byte[] key in Keys(map))
+                Delete(map, key);
         }
 
-        foreach (BpfMappedArray memory in _flowMemory) memory.Bytes.Clear();
+        foreach (BpfMappedArray memory in _flowMemory)
+            memory.Bytes.Clear();
         _flowNodeMemory!.Bytes.Clear();
         _datagramMemory!.Bytes.Clear();
         _silenceMemory!.Bytes.Clear();
@@ -130,9 +136,11 @@ public class PacketRig : IDisposable
     {
         Put(step.Given ?? []);
         // In TC, the same code runs with the look-up of services.
-        if (_hook == PublicHook.Xdp) LookForFlowsFirst();
+        if (_hook == PublicHook.Xdp)
+            LookForFlowsFirst();
         UndoWait();
-        if (step.LaterMs > 0) Age(step.LaterMs);
+        if (step.LaterMs > 0)
+            Age(step.LaterMs);
     }
 
     /// <summary>
@@ -145,7 +153,8 @@ public class PacketRig : IDisposable
     private void UndoWait()
     {
         long now = Environment.TickCount64, waited = now - _ranAt - ClockGrainMs;
-        if (waited <= 0) return;
+        if (waited <= 0)
+            return;
         Age(unchecked((uint)-waited));
         _ranAt = now;
     }
@@ -160,17 +169,21 @@ public class PacketRig : IDisposable
             for (int index = 0; index < GaleLimit.FlowSlots; index++)
             {
                 ref GaleFlowSlot slot = ref FlowSet(set).Slot[index];
-                if (slot.Protocol == 0 || (state is not null && slot.State != state)) continue;
+                if (slot.Protocol == 0 || (state is not null && slot.State != state))
+                    continue;
                 slot.CreatedMs -= milliseconds;
                 slot.LastSeenMs -= milliseconds;
-                if (checks[index].SinceMs != 0) checks[index].SinceMs -= milliseconds;
+                if (checks[index].SinceMs != 0)
+                    checks[index].SinceMs -= milliseconds;
             }
         }
 
-        if (state is not null) return;
+        if (state is not null)
+            return;
         foreach (ref GaleNodePorts ports in MemoryMarshal.Cast<byte, GaleNodePorts>(_nodePorts!.Bytes))
         {
-            if (ports.IgnoredResetMs != 0) ports.IgnoredResetMs -= milliseconds; // 0: never
+            if (ports.IgnoredResetMs != 0)
+                ports.IgnoredResetMs -= milliseconds; // 0: never
             ports.CrowdedMs -= milliseconds;
             ports.OverrunMs -= milliseconds;
         }
@@ -178,8 +191,10 @@ public class PacketRig : IDisposable
         for (int node = 0; node < _silenceMemory!.Count; node++)
         {
             ref GaleSilence silence = ref Silence(node);
-            if (silence == default) continue;
-            if (silence.AnsweredMs != 0) silence.AnsweredMs -= milliseconds; // 0: never
+            if (silence == default)
+                continue;
+            if (silence.AnsweredMs != 0)
+                silence.AnsweredMs -= milliseconds; // 0: never
             silence.SinceMs -= milliseconds;
             silence.AskedMs -= milliseconds;
             silence.RefusedMs -= milliseconds;
@@ -191,7 +206,8 @@ public class PacketRig : IDisposable
 
     public void Put(IEnumerable<MapContent> contents)
     {
-        foreach (MapContent content in contents) Put(content);
+        foreach (MapContent content in contents)
+            Put(content);
     }
 
     /// <summary>Writes the configuration, with the size of this rig's flow table.</summary>
@@ -225,8 +241,10 @@ public class PacketRig : IDisposable
     public void PutRing(uint number, Func<int, ushort> nodeOfSlot)
     {
         ushort[] slots = new ushort[GaleLimit.RingSlots];
-        for (int slot = 0; slot < slots.Length; slot++) slots[slot] = nodeOfSlot(slot);
-        if (_rings.TryGetValue(number, out ushort[]? present) && slots.AsSpan().SequenceEqual(present)) return;
+        for (int slot = 0; slot < slots.Length; slot++)
+            slots[slot] = nodeOfSlot(slot);
+        if (_rings.TryGetValue(number, out ushort[]? present) && slots.AsSpan().SequenceEqual(present))
+            return;
         _rings[number] = slots;
         using BpfMap inner = BpfMap.Create(
             BpfMapType.Array, "ring", sizeof(uint), GaleLimit.RingSlots * sizeof(ushort), 1, BpfMap.Mmapable);
@@ -244,11 +262,13 @@ public class PacketRig : IDisposable
     {
         bool inTc = program == GaleObject.XdpPublic && _hook == PublicHook.Tc;
         byte[] after = new byte[frame.Length + 512];
-        if (_ignoresWaits) UndoWait();
+        if (_ignoresWaits)
+            UndoWait();
         TestRunResult result = _programs[inTc ? GaleObject.TcPublic : program].TestRun(frame, after, context, flags: flags);
         _ranAt = Environment.TickCount64;
         after = after[..result.DataLength];
-        if (!inTc) return (result.ReturnValue, after);
+        if (!inTc)
+            return (result.ReturnValue, after);
         uint verdict = Verdict.AsXdp(result.ReturnValue);
         return (verdict, Verdict.Name(program, verdict) == Verdict.Redirect ? AsXdp(frame, after) : after);
     }
@@ -286,7 +306,8 @@ public class PacketRig : IDisposable
         for (uint place = 0; place < ArrayElements; place++)
         {
             _maps["block_stats"].TryLookUpPerCpu(place, perCpu.AsSpan()).Should().BeTrue();
-            foreach (GaleCounter one in perCpu) packets += one.Packets;
+            foreach (GaleCounter one in perCpu)
+                packets += one.Packets;
         }
 
         return packets;
@@ -322,9 +343,11 @@ public class PacketRig : IDisposable
             {
                 if (!Table.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow) || FlowTable.IsHalfOpen(flow.State) != halfOpen)
                     continue;
-                if (flow.Direction == GaleFlowDirection.Forward) flows.Add((key, flow));
+                if (flow.Direction == GaleFlowDirection.Forward)
+                    flows.Add((key, flow));
                 GaleFlowKey other = flow.OtherDirection(key.Protocol);
-                if (!Table.TryLookUpReverse(other, out GaleFlowKey client, out GaleFlow found) || client != key || found != flow) continue;
+                if (!Table.TryLookUpReverse(other, out GaleFlowKey client, out GaleFlow found) || client != key || found != flow)
+                    continue;
                 flows.Add((other, flow with
                 {
                     Source = key.Destination,
@@ -364,7 +387,8 @@ public class PacketRig : IDisposable
             byte[] value = new byte[map.UserValueSize];
             foreach (byte[] key in Keys(map))
             {
-                if (!map.TryLookUpBytes(key, value)) continue;
+                if (!map.TryLookUpBytes(key, value))
+                    continue;
                 all.Write(key);
                 all.Write(value);
             }
@@ -376,15 +400,18 @@ public class PacketRig : IDisposable
     public void Dispose()
     {
         _table?.Dispose();
-        foreach (BpfMappedArray memory in _flowMemory) memory.Dispose();
+        foreach (BpfMappedArray memory in _flowMemory)
+            memory.Dispose();
         _proxyChecks?.Dispose();
         _flowNodeMemory?.Dispose();
         _datagramMemory?.Dispose();
         _silenceMemory?.Dispose();
         _nodePorts?.Dispose();
         _droppedSyns?.Dispose();
-        foreach (BpfProgram program in _programs.Values) program.Dispose();
-        foreach (BpfMap map in _maps.Values) map.Dispose();
+        foreach (BpfProgram program in _programs.Values)
+            program.Dispose();
+        foreach (BpfMap map in _maps.Values)
+            map.Dispose();
         GC.SuppressFinalize(this);
     }
 
@@ -399,8 +426,10 @@ public class PacketRig : IDisposable
         if (content.ControlPorts is { } ports)
         {
             GaleControlPorts bits = default;
-            foreach (ushort port in ports.Tcp) bits.Tcp.Add(port);
-            foreach (ushort port in ports.Udp) bits.Udp.Add(port);
+            foreach (ushort port in ports.Tcp)
+                bits.Tcp.Add(port);
+            foreach (ushort port in ports.Udp)
+                bits.Udp.Add(port);
             _maps["control_ports"].Update(0u, bits);
             _touched.Add(("control_ports", "00000000"));
             return;
@@ -423,7 +452,8 @@ public class PacketRig : IDisposable
         }
 
         map.UpdateBytes(key, value);
-        if (!Hashes.Contains(content.Map)) _touched.Add((content.Map!, content.Key!));
+        if (!Hashes.Contains(content.Map))
+            _touched.Add((content.Map!, content.Key!));
     }
 
     /// <summary>
@@ -459,7 +489,8 @@ public class PacketRig : IDisposable
         for (int at = 0; at < memory.Length; at += PartSize)
         {
             ReadOnlySpan<byte> part = memory[at..Math.Min(at + PartSize, memory.Length)];
-            if (!part.ContainsAnyExcept((byte)0)) continue;
+            if (!part.ContainsAnyExcept((byte)0))
+                continue;
             to.Write(BitConverter.GetBytes(at));
             to.Write(part);
         }

@@ -15,11 +15,13 @@ public sealed record ParsedFrame(
     {
         ushort ethertype = BinaryPrimitives.ReadUInt16BigEndian(frame[12..]);
         bool ipv4 = ethertype == 0x0800;
-        if (!ipv4 && ethertype != 0x86dd) throw new InvalidDataException($"ethertype {ethertype:x4}");
+        if (!ipv4 && ethertype != 0x86dd)
+            throw new InvalidDataException($"ethertype {ethertype:x4}");
         ReadOnlySpan<byte> ip = frame[14..];
         int header = ipv4 ? (ip[0] & 15) * 4 : 40;
         int total = ipv4 ? BinaryPrimitives.ReadUInt16BigEndian(ip[2..]) : 40 + BinaryPrimitives.ReadUInt16BigEndian(ip[4..]);
-        if (total > ip.Length) throw new InvalidDataException($"IP length {total} in {ip.Length} bytes");
+        if (total > ip.Length)
+            throw new InvalidDataException($"IP length {total} in {ip.Length} bytes");
         ip = ip[..total];
         byte protocol = ipv4 ? ip[9] : ip[6];
         ReadOnlySpan<byte> l4 = ip[header..];

@@ -61,9 +61,11 @@ internal sealed class PolicyRig(PacketRig rig)
     {
         IPEndPoint service = World.Vip(client.AddressFamily == World.VipFour.AddressFamily);
         (uint verdict, byte[] frame) = rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(client, service, protocol, flags));
-        if (Verdict.Name(GaleObject.XdpPublic, verdict) != Verdict.Redirect) return Dropped;
+        if (Verdict.Name(GaleObject.XdpPublic, verdict) != Verdict.Redirect)
+            return Dropped;
         ParsedFrame sent = ParsedFrame.From(frame);
-        if (sent.Destination.Equals(client)) return Reset;
+        if (sent.Destination.Equals(client))
+            return Reset;
         _atNode[client] = sent;
         return sent.Destination.Address.GetAddressBytes()[^1];
     }
@@ -81,7 +83,8 @@ internal sealed class PolicyRig(PacketRig rig)
         for (GaleSweep walked = default; walked.Next < (ulong)rig.Table.Sets << 5; sweep.TryLookUp(0u, out walked))
         {
             rig.Program(GaleObject.Sweep).TestRun(frame, frame, repeat: 50);
-            if (goesOn?.Invoke() == false) break;
+            if (goesOn?.Invoke() == false)
+                break;
         }
 
         sweep.Update(0u, default(GaleSweep));
@@ -90,6 +93,7 @@ internal sealed class PolicyRig(PacketRig rig)
     /// <summary>Removes all entries of node_tallies or client_tallies, as the kernel does with some when the map is full.</summary>
     public void Evict(string map)
     {
-        foreach (GaleAddress key in rig.Map(map).Keys<GaleAddress>()) rig.Map(map).Delete(key);
+        foreach (GaleAddress key in rig.Map(map).Keys<GaleAddress>())
+            rig.Map(map).Delete(key);
     }
 }

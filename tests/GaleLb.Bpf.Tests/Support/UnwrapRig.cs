@@ -15,7 +15,8 @@ public sealed class UnwrapRig : IDisposable
     /// <summary>Creates the rig as a class fixture. Without root, it remains empty, because the tests are skipped.</summary>
     public UnwrapRig()
     {
-        if (!Environment.IsPrivilegedProcess) return;
+        if (!Environment.IsPrivilegedProcess)
+            return;
         using BpfObject loading = GaleNodeObject.Open();
         loading.Load();
         _programs[PublicHook.Xdp] = loading.OpenProgram(GaleNodeObject.XdpUnwrap);
@@ -48,7 +49,8 @@ public sealed class UnwrapRig : IDisposable
 
     public void Dispose()
     {
-        foreach (BpfProgram program in _programs.Values) program.Dispose();
+        foreach (BpfProgram program in _programs.Values)
+            program.Dispose();
         _outcomes?.Dispose();
     }
 

@@ -61,7 +61,8 @@ public static class World
             SourceV6Count = 1,
             PublicMtu = 1500,
         };
-        for (int state = 1; state < 9; state++) config.TimeoutMs[state] = 3_600_000;
+        for (int state = 1; state < 9; state++)
+            config.TimeoutMs[state] = 3_600_000;
         config.SourceV4[0] = GaleAddress.From(SourceFour);
         config.SourceV6[0] = GaleAddress.From(SourceSix);
         config.TunnelSourceV4 = GaleAddress.From(SourceFour);

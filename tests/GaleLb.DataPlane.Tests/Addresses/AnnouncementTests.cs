@@ -25,8 +25,10 @@ public sealed class AnnouncementTests
             + "8800????" + "20000000" + "20010db8000000000000000000000010" + "0201020000000007");
         // The ones' complement sum over pseudo header and message, checksum included, is all ones (RFC 1071).
         uint sum = 32 + 58;
-        for (int i = 22; i < frame.Length; i += 2) sum += (uint)((frame[i] << 8) | frame[i + 1]);
-        while (sum > 0xFFFF) sum = (sum & 0xFFFF) + (sum >> 16);
+        for (int i = 22; i < frame.Length; i += 2)
+            sum += (uint)((frame[i] << 8) | frame[i + 1]);
+        while (sum > 0xFFFF)
+            sum = (sum & 0xFFFF) + (sum >> 16);
         sum.Should().Be(0xFFFF);
     }
 
@@ -37,7 +39,8 @@ public sealed class AnnouncementTests
         List<int> sent = [];
         for (int ms = 0; ms <= 21_100; ms += 10)
         {
-            if (schedule.IsDue(TimeSpan.FromMilliseconds(ms), isClaimed: false)) sent.Add(ms);
+            if (schedule.IsDue(TimeSpan.FromMilliseconds(ms), isClaimed: false))
+                sent.Add(ms);
         }
 
         sent.Should().Equal(0, 50, 550, 1050, 5_000, 15_000);
@@ -47,7 +50,8 @@ public sealed class AnnouncementTests
     public void IsDue_AnotherMachineClaimsTheAddress_AnswersOnceASecondAtMost()
     {
         AnnouncementSchedule schedule = new(TimeSpan.Zero);
-        for (int ms = 0; ms <= 2_000; ms += 50) schedule.IsDue(TimeSpan.FromMilliseconds(ms), isClaimed: false);
+        for (int ms = 0; ms <= 2_000; ms += 50)
+            schedule.IsDue(TimeSpan.FromMilliseconds(ms), isClaimed: false);
 
         schedule.IsDue(TimeSpan.FromMilliseconds(2_100), isClaimed: true).Should().BeTrue();
         schedule.IsDue(TimeSpan.FromMilliseconds(2_150), isClaimed: true).Should().BeFalse();

@@ -19,12 +19,14 @@ public sealed class ArpSettingsTests : IDisposable
     [InlineData(false, true, "after losing a service address, *: sysctl -w net.ipv4.conf.all.arp_announce=2")]
     public void Check_KernelsDefaults_AreReportedWhereTheyDoHarmUntilTheCommandHasRun(bool isOneSegment, bool moves, string? expected)
     {
-        if (isOneSegment) _lab.JoinSegments();
+        if (isOneSegment)
+            _lab.JoinSegments();
         using ArpSettings settings = Open(moves);
 
         if (expected is null)
         {
-            for (int i = 0; i < 10; i++) Check(settings).Should().BeNull();
+            for (int i = 0; i < 10; i++)
+                Check(settings).Should().BeNull();
             return;
         }
 

@@ -43,7 +43,8 @@ public sealed class ClaimHistoryTests
     public void Holder_ClaimsTheAddressWhileThisReplicaHasNoLease_IsNoConflict()
     {
         Run(seconds: 6);
-        for (int second = 0; second < 10; second++) _history.NoteClaim(Vip, Other, _now += TimeSpan.FromSeconds(1));
+        for (int second = 0; second < 10; second++)
+            _history.NoteClaim(Vip, Other, _now += TimeSpan.FromSeconds(1));
 
         Run(seconds: 4, announces: true).Should().BeEmpty("the frames may have waited while this process was paused");
     }
@@ -61,7 +62,8 @@ public sealed class ClaimHistoryTests
         for (TimeSpan end = _now + TimeSpan.FromSeconds(seconds); _now < end; _now += Step)
         {
             _history.Hold(Vip, _now + (2 * Step), _now);
-            if ((_history.TakeQuestions(_now).Contains(Vip) && answers) || announces) _history.NoteClaim(Vip, Other, _now);
+            if ((_history.TakeQuestions(_now).Contains(Vip) && answers) || announces)
+                _history.NoteClaim(Vip, Other, _now);
         }
 
         return _history.FindConflicts(_now);

@@ -27,7 +27,8 @@ public sealed class ConflictWatchTests : IDisposable
             return new ConflictWatch(network.Find("pub0")!, network);
         });
         TimeSpan now = TimeSpan.Zero;
-        foreach (string address in (string[])[shared, alone, proxied]) watch.History.Hold(IPAddress.Parse(address), TimeSpan.MaxValue, now);
+        foreach (string address in (string[])[shared, alone, proxied])
+            watch.History.Hold(IPAddress.Parse(address), TimeSpan.MaxValue, now);
         bool Finds(int conflicts)
         {
             watch.Run(now += TimeSpan.FromSeconds(2));

@@ -80,6 +80,7 @@ public sealed class MovingAddressesTests : IDisposable
         leases.TryLookUp(GaleAddress.From(Lab.VipOne), out GaleLease lease).Should().BeTrue();
         lease.Flags.Should().Be(copies ? GaleLeaseFlag.Leaving : GaleLeaseFlag.None);
         lease.UntilNs.Should().Be(copies ? lease.UntilNs : 0);
-        if (copies) _lab.Open().Dispose();
+        if (copies)
+            _lab.Open().Dispose();
     }
 }

@@ -59,7 +59,8 @@ public sealed class TemporaryAddressesTests : IDisposable
     public void Remove_LeftByAnEarlierProcess_IsGone()
     {
         string before = Show();
-        using (TemporaryAddresses former = Open()) former.Keep(Loopback, Four, _now);
+        using (TemporaryAddresses former = Open())
+            former.Keep(Loopback, Four, _now);
         using TemporaryAddresses next = Open();
 
         next.Remove(Loopback, Four).Should().BeTrue();

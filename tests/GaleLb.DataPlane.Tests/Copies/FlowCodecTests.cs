@@ -85,8 +85,10 @@ public sealed class FlowCodecTests
         for (int time = 0; time < 5_000; time++)
         {
             byte[] damagedRoutes = routes.ToArray(), damaged = bytes.ToArray()[..random.Next(1, bytes.Length + 1)];
-            if (time % 2 == 0) damaged[random.Next(damaged.Length)] ^= (byte)(1 << random.Next(8));
-            else damagedRoutes[random.Next(damagedRoutes.Length)] ^= (byte)(1 << random.Next(8));
+            if (time % 2 == 0)
+                damaged[random.Next(damaged.Length)] ^= (byte)(1 << random.Next(8));
+            else
+                damagedRoutes[random.Next(damagedRoutes.Length)] ^= (byte)(1 << random.Next(8));
             try
             {
                 new FlowDecoder().Decode(damagedRoutes, damaged, There)

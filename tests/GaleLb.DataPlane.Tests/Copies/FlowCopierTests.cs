@@ -103,7 +103,8 @@ public sealed class FlowCopierTests : IDisposable
         Hold(plane, [GaleAddress.From(Lab.PrivateOne)]);
         _lab.Silence(true);
         FlowRecord flow = Changed(plane).Should().ContainSingle().Which;
-        using (FlowTable flows = Table()) flows.Remove(flow.Key).Should().BeTrue();
+        using (FlowTable flows = Table())
+            flows.Remove(flow.Key).Should().BeTrue();
         ForwardingTable table = Tables.TwoNodes(2);
         _lab.Balancer.Do(() => plane.Apply(table with { Nodes = [.. table.Nodes.Select(node => node with { MaxConnections = 5 })] }));
 
@@ -128,7 +129,8 @@ public sealed class FlowCopierTests : IDisposable
         bool six = family == AddressFamily.InterNetworkV6;
         using TcpClient connection = _lab.Client.Do(() => new TcpClient($"{(six ? Lab.VipSix : Lab.VipOne)}", Lab.ServicePort));
         connection.ReceiveTimeout = 60_000;
-        while (connection.GetStream().ReadByte() != '\n') continue;
+        while (connection.GetStream().ReadByte() != '\n')
+            continue;
         Lab.Exchange(connection);
         Hold(plane, [GaleAddress.From(six ? Lab.PrivateOneSix : Lab.PrivateOne)]);
         _lab.Silence(true);
@@ -143,7 +145,8 @@ public sealed class FlowCopierTests : IDisposable
         plane.Copier.Insert([new FlowDecoder().Decode(routes.Span, bytes.Span, plane.Copier.NowMs).Single()], Number).Should().Be(0);
         _lab.Silence(false);
 
-        for (int n = 0; n < 10; n++) Lab.Exchange(connection);
+        for (int n = 0; n < 10; n++)
+            Lab.Exchange(connection);
         All(plane).Should().ContainSingle().Which.Proxy.Should().Be(flow.Proxy);
     }
 
@@ -199,8 +202,10 @@ public sealed class FlowCopierTests : IDisposable
         IFlowCopier copier = plane.Copier!;
         FlowRecord flow = Flow(copier, 1), older = Flow(copier, 1, ageMs: 5_000);
         using FlowTable table = Table();
-        if (isOwn) table.Put(older.Key, older.Flow);
-        else copier.Insert([older], Number);
+        if (isOwn)
+            table.Put(older.Key, older.Flow);
+        else
+            copier.Insert([older], Number);
 
         copier.Insert([With(flow, GaleFlowState.Fin, finClient: 1)], Number);
         State(table, flow).Should().Be((GaleFlowState.Fin, 1, 0));
@@ -252,7 +257,8 @@ public sealed class FlowCopierTests : IDisposable
         FlowRecord used = Flow(plane.Copier!, 1, ageMs: 10_000), idle = Flow(plane.Copier!, 2, ageMs: 60_000), copied = Flow(
             plane.Copier!, 3);
         using FlowTable table = Table();
-        foreach (FlowRecord flow in (FlowRecord[])[used, idle]) table.Put(Udp(flow).Key, Udp(flow).Flow);
+        foreach (FlowRecord flow in (FlowRecord[])[used, idle])
+            table.Put(Udp(flow).Key, Udp(flow).Flow);
         plane.Copier!.Insert([Udp(copied)], Number);
         All(plane).Should().ContainSingle().Which.Should().Be(Udp(used));
 
@@ -360,7 +366,8 @@ public sealed class FlowCopierTests : IDisposable
         FlowRecord[] own = [.. Enumerable.Range(0, Flows).Select(n => Flow(copier, n, ageMs: 30_000))];
         FlowRecord[] copies = [.. Enumerable.Range(Flows, Flows).Select(n => Flow(copier, n, ageMs: n % 2 == 0 ? 0u : 5_000))];
         using FlowTable table = Table();
-        foreach (FlowRecord flow in own) table.Put(flow.Key, flow.Flow);
+        foreach (FlowRecord flow in own)
+            table.Put(flow.Key, flow.Flow);
         copier.Insert(copies, Number);
 
         Wait.Until(() => !own.Any(flow => table.TryLookUp(flow.Key, out _)), "expired flows are removed");
@@ -395,7 +402,8 @@ public sealed class FlowCopierTests : IDisposable
         ForwardingTable table = Tables.TwoNodes();
         if (family == AddressFamily.InterNetworkV6)
             table = table with { Nodes = [Tables.Node(0, Lab.NodeOneSix), Tables.Node(1, Lab.NodeTwoSix)] };
-        if (proxyProtocol) table = table with { Services = [.. table.Services.Select(service => service with { ProxyProtocol = true })] };
+        if (proxyProtocol)
+            table = table with { Services = [.. table.Services.Select(service => service with { ProxyProtocol = true })] };
         _lab.Balancer.Do(() => plane.Apply(table));
         Wait.Until(() => _lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "both nodes resolved");
         return plane;

@@ -53,7 +53,8 @@ public sealed class DecapsulatorTests
         IPAddress vip = IPAddress.Parse(isSix ? "fd71:9::1" : "10.71.9.1");
         const int Bytes = 2_000_000;
         using Lab lab = new();
-        if (isInTc) lab.LeaveChecksumsToTheCard();
+        if (isInTc)
+            lab.LeaveChecksumsToTheCard();
         lab.StartServers(Lab.ServicePort);
         lab.Client.Ip($"route add {vip} via {(isSix ? Lab.VipSix : Lab.VipOne)}");
         lab.Balancer.Run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1");
@@ -74,8 +75,10 @@ public sealed class DecapsulatorTests
 
             program.Mode.Should().Be(isInTc ? XdpMode.Tc : XdpMode.Native);
             ulong unwrapped = program.ReadPackets()[GaleNodeOutcome.Unwrapped];
-            if (isInTc) unwrapped.Should().BeInRange(Bytes / 65536, (Bytes / 1448) - 1);
-            else unwrapped.Should().BeGreaterThan(Bytes / 1500);
+            if (isInTc)
+                unwrapped.Should().BeInRange(Bytes / 65536, (Bytes / 1448) - 1);
+            else
+                unwrapped.Should().BeGreaterThan(Bytes / 1500);
         }
         finally
         {

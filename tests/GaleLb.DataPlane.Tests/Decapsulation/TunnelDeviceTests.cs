@@ -29,7 +29,8 @@ public sealed class TunnelDeviceTests
     public void Parse_CutShortAtAnyLength_DoesNotThrow()
     {
         byte[] whole = LinkMessage("tun4", "ipip", 1, Attribute(2, OwnFour.GetAddressBytes()));
-        for (int length = 0; length < whole.Length; length++) TunnelDevice.Parse(whole.AsSpan(0, length));
+        for (int length = 0; length < whole.Length; length++)
+            TunnelDevice.Parse(whole.AsSpan(0, length));
     }
 
     [Theory]

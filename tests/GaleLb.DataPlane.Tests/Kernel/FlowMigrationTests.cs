@@ -33,7 +33,8 @@ public sealed class FlowMigrationTests
         using CancellationTokenSource end = new();
         Task exchange = Task.Run(() =>
         {
-            while (!end.IsCancellationRequested) Lab.Exchange(connection);
+            while (!end.IsCancellationRequested)
+                Lab.Exchange(connection);
         });
 
         foreach (uint size in (uint[])[1024, 100_000, 2048])
@@ -71,9 +72,12 @@ public sealed class FlowMigrationTests
         string[] answers = [];
         HeardTime time = new(() =>
         {
-            if (Environment.CurrentManagedThreadId != starting || answers.Length > 0) return;
-            if (File.Exists($"{lab.PinDirectory}/config_new")) moves = true;
-            else if (moves) answers = lab.Connect(Lab.VipOne, 3);
+            if (Environment.CurrentManagedThreadId != starting || answers.Length > 0)
+                return;
+            if (File.Exists($"{lab.PinDirectory}/config_new"))
+                moves = true;
+            else if (moves)
+                answers = lab.Connect(Lab.VipOne, 3);
         });
 
         using KernelDataPlane plane = lab.Balancer.Do(() =>
@@ -227,7 +231,8 @@ public sealed class FlowMigrationTests
 
         lab.Balancer.Do(() => plane.Status).Warnings.Should().BeEmpty();
         using FlowTable table = Open(lab);
-        for (int number = 0; number < Flows; number++) ShouldBeOpen(table, ClientKey(Later + number), NodeKey(ClientKey(number)));
+        for (int number = 0; number < Flows; number++)
+            ShouldBeOpen(table, ClientKey(Later + number), NodeKey(ClientKey(number)));
     }
 
     [RootTheory]
@@ -245,11 +250,13 @@ public sealed class FlowMigrationTests
             using ProgramSet loaded = programs;
             migration.Begin();
             migration.End(rollback).Should().Be(0);
-            if (!fails) rollback.Keep(); // as if it was killed now
+            if (!fails)
+                rollback.Keep(); // as if it was killed now
         }
 
         File.Exists($"{lab.PinDirectory}/flows").Should().Be(fails);
-        if (!fails) Put(lab, Buckets, 1);
+        if (!fails)
+            Put(lab, Buckets, 1);
         using KernelDataPlane plane = lab.StartDataPlane();
         lab.Balancer.Do(() => plane.ListFlows(FlowFilter.Everything, 100)).Should().HaveCount(fails ? Buckets : Buckets + 1);
     }
@@ -275,7 +282,8 @@ public sealed class FlowMigrationTests
     /// <param name="entriesOf">Returns the entries of a bucket. Its arguments are the bucket's number and the time.</param>
     private static void PutFormer(Lab lab, int buckets, Func<int, uint, (GaleFlowKey Key, GaleFlow Flow)[]> entriesOf)
     {
-        foreach (string name in FlowTable.Maps) File.Delete($"{lab.PinDirectory}/{name}");
+        foreach (string name in FlowTable.Maps)
+            File.Delete($"{lab.PinDirectory}/{name}");
         using BpfMap former = BpfMap.Create(
             BpfMapType.Array, "flows", sizeof(uint), Unsafe.SizeOf<FormerFlowSet>(), (uint)buckets, BpfMap.Mmapable);
         former.Pin($"{lab.PinDirectory}/flows");
@@ -367,7 +375,8 @@ public sealed class FlowMigrationTests
         int count = 0;
         for (int set = 0; set < table.Sets; set++)
         {
-            for (int slot = 0; slot < GaleLimit.FlowSlots; slot++) count += table.TryRead(set, slot, out _, out _) ? 1 : 0;
+            for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
+                count += table.TryRead(set, slot, out _, out _) ? 1 : 0;
         }
 
         return count;

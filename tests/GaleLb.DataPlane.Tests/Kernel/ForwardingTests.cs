@@ -136,7 +136,8 @@ public sealed class ForwardingTests
             1, [Tables.Service(0, null, Lab.ServicePort, 0)], [Tables.Ring(0, 0, 1)],
             [Tables.Node(0, six ? Lab.NodeOneSix : Lab.NodeOne), Tables.Node(1, six ? Lab.NodeTwoSix : Lab.NodeTwo)]));
 
-        for (int i = 0; i < 4; i++) lab.Echo(six ? Lab.VipSix : Lab.VipOne, Bytes).Should().Be($"same {Bytes}");
+        for (int i = 0; i < 4; i++)
+            lab.Echo(six ? Lab.VipSix : Lab.VipOne, Bytes).Should().Be($"same {Bytes}");
 
         Counters counters = plane.ReadCounters();
         ReasonCounter forwarded = counters.Reasons.Single(r => r.Reason == "forwarded_l4");
@@ -242,7 +243,8 @@ public sealed class ForwardingTests
 
         plane.ListFlows(FlowFilter.Everything, 10).GroupBy(f => f.Source.Address).Select(g => (g.Key, g.Count()))
             .Should().BeEquivalentTo(sources.Select(s => (s, ports.Count)));
-        foreach (TcpClient client in clients) client.Dispose();
+        foreach (TcpClient client in clients)
+            client.Dispose();
     }
 
     [RootFact]

@@ -25,7 +25,8 @@ public sealed class InterfaceTests
             { XdpMode.Native, Plain, Plain, XdpMode.Native },
             { XdpMode.Generic, "bridge", "bridge", XdpMode.Generic },
         };
-        if (!HasMacvlan()) return rows;
+        if (!HasMacvlan())
+            return rows;
         rows.Add(XdpMode.Auto, "macvlan", Plain, XdpMode.Tc);
         rows.Add(XdpMode.Auto, Plain, "macvlan", XdpMode.Tc);
         return rows;
@@ -39,8 +40,10 @@ public sealed class InterfaceTests
         lab.LeaveChecksumsToTheCard();
         lab.StartServers();
         lab.StartDatagramServers();
-        if (onPublic != Plain) lab.Stack(onPublic, "public", "pub0");
-        if (onPrivate != Plain) lab.Stack(onPrivate, "private", "priv0");
+        if (onPublic != Plain)
+            lab.Stack(onPublic, "public", "pub0");
+        if (onPrivate != Plain)
+            lab.Stack(onPrivate, "private", "priv0");
         using KernelDataPlane plane = lab.StartDataPlane(lab.Options(wanted) with
         {
             PublicInterface = onPublic == Plain ? "pub0" : "public",
@@ -71,7 +74,8 @@ public sealed class InterfaceTests
 
     private static bool HasMacvlan()
     {
-        if (new RootFactAttribute().Skip is not null) return false;
+        if (new RootFactAttribute().Skip is not null)
+            return false;
         using NetworkNamespace space = new($"galedp-{Environment.ProcessId}-macvlan");
         space.Ip("link add below type veth peer name far");
         return Shell.TryRun("ip", "-n", space.Name, "link", "add", "link", "below", "name", "above", "type", "macvlan").Code == 0;

@@ -28,7 +28,8 @@ public sealed class NodeLimitTests
         using KernelDataPlane next = lab.StartDataPlane(lab.Options() with { EstablishedFlows = flowsOfNextStart });
         lab.Balancer.Do(() => next.Apply(Limited())).Operations.Should().Be(0);
         OpenAt(next).Should().Be(held);
-        foreach (TcpClient connection in connections) connection.Dispose();
+        foreach (TcpClient connection in connections)
+            connection.Dispose();
         Wait.Until(() => OpenAt(next) == 0, "all connections have ended");
 
         lab.Connect(Lab.VipOne, 30).Should().Contain("node1").And.OnlyContain(name => name.StartsWith("node"));

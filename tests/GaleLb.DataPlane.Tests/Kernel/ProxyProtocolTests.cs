@@ -46,7 +46,8 @@ public sealed class ProxyProtocolTests
         const int Small = 2_000_000;
         using Lab lab = new();
         lab.Client.Ip("link set eth0 mtu 1280");
-        foreach (NetworkNamespace node in lab.Nodes) node.Ip("link set eth0 mtu 1280");
+        foreach (NetworkNamespace node in lab.Nodes)
+            node.Ip("link set eth0 mtu 1280");
         using KernelDataPlane plane = Start(lab, mode, offloads, six);
         lab.Lose(every: 19);
 
@@ -72,7 +73,8 @@ public sealed class ProxyProtocolTests
         string[] with = HeaderForger.Run(lab, client, service, firstPort: 42000);
 
         without.Concat(with).Should().OnlyContain(line => line.EndsWith($" {client}"), "servers see the real address, or nothing");
-        foreach (string[] seen in (string[][])[without, with]) seen.Should().Contain($"ordinary {client}");
+        foreach (string[] seen in (string[][])[without, with])
+            seen.Should().Contain($"ordinary {client}");
     }
 
     /// <summary>So it is in a burst of connections, when the queues of a server are full.</summary>
@@ -105,12 +107,14 @@ public sealed class ProxyProtocolTests
 
     private static void UseSynCookies(Lab lab)
     {
-        foreach (NetworkNamespace node in lab.Nodes) node.Run("sysctl", "-qw", "net.ipv4.tcp_syncookies=2");
+        foreach (NetworkNamespace node in lab.Nodes)
+            node.Run("sysctl", "-qw", "net.ipv4.tcp_syncookies=2");
     }
 
     private static KernelDataPlane Start(Lab lab, XdpMode mode, bool offloads, bool six)
     {
-        if (offloads) lab.LeaveChecksumsToTheCard();
+        if (offloads)
+            lab.LeaveChecksumsToTheCard();
         lab.StartServers(proxyProtocol: true);
         KernelDataPlane plane = lab.StartDataPlane(lab.Options(mode));
         lab.Balancer.Do(() => plane.Apply(Tables.Of(

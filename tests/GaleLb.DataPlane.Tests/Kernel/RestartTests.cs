@@ -191,7 +191,8 @@ public sealed class RestartTests
         DataPlaneStatus status = lab.Balancer.Do(() => plane.Status);
         status.Obstacle.Should().StartWith("priv0 does not transmit what XDP redirects to it").And.Contain("xdp_mode = \"auto\"");
         status.Warnings.Should().Contain(status.Obstacle);
-        foreach (TcpClient client in clients) client.Dispose();
+        foreach (TcpClient client in clients)
+            client.Dispose();
 
         lab.Switch.Run("ethtool", "-K", "lb", "gro", "on");
         lab.Balancer.Do(() => plane.Status).Obstacle.Should().BeNull();

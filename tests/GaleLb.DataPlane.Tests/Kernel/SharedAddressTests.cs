@@ -31,8 +31,10 @@ public sealed class SharedAddressTests
         foreach (TcpClient client in clients)
         {
             Action exchange = () => Lab.Exchange(client);
-            if (ports[((IPEndPoint)client.Client.LocalEndPoint!).Port] == Lab.TargetPort) exchange.Should().NotThrow();
-            else exchange.Should().Throw<IOException>("the connection is reset");
+            if (ports[((IPEndPoint)client.Client.LocalEndPoint!).Port] == Lab.TargetPort)
+                exchange.Should().NotThrow();
+            else
+                exchange.Should().Throw<IOException>("the connection is reset");
             client.Dispose();
         }
     }

@@ -55,7 +55,8 @@ public sealed class StartTests
         lab.StartAndApply(lab.Options()).Dispose();
         string pin = $"{lab.PinDirectory}/dead_man";
         File.Delete(pin);
-        using (BpfMap other = BpfMap.Create(BpfMapType.Array, "dead_man", sizeof(uint), sizeof(uint), 1, 0)) other.Pin(pin);
+        using (BpfMap other = BpfMap.Create(BpfMapType.Array, "dead_man", sizeof(uint), sizeof(uint), 1, 0))
+            other.Pin(pin);
         string before = Footprint.Of(lab);
 
         Action start = () => lab.StartDataPlane();
@@ -71,7 +72,8 @@ public sealed class StartTests
         using Lab lab = new();
         lab.StartAndApply(lab.Options()).Dispose();
         string pin = $"{lab.PinDirectory}/recent";
-        using (BpfMap recent = BpfMap.Create(BpfMapType.Array, "recent", sizeof(uint), sizeof(uint), 1, 0)) recent.Pin(pin);
+        using (BpfMap recent = BpfMap.Create(BpfMapType.Array, "recent", sizeof(uint), sizeof(uint), 1, 0))
+            recent.Pin(pin);
 
         lab.StartDataPlane().Dispose();
 
@@ -161,7 +163,8 @@ public sealed class StartTests
 
         void Kill()
         {
-            foreach (string pin in Directory.GetFiles(member, "tc_*")) File.Move(pin, pin + "_new");
+            foreach (string pin in Directory.GetFiles(member, "tc_*"))
+                File.Move(pin, pin + "_new");
         }
     }
 

@@ -50,7 +50,8 @@ public sealed class StopTests
         lab.Balancer.Do(plane.Stop);
         lab.Connect(Lab.VipOne, 10).Should().OnlyContain(a => a.StartsWith("node"));
 
-        using (BpfMap until = BpfMap.OpenPinned(lab.PinDirectory + "/forward_until")) until.Update(0u, 1ul);
+        using (BpfMap until = BpfMap.OpenPinned(lab.PinDirectory + "/forward_until"))
+            until.Update(0u, 1ul);
         lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefusedError");
 
         using KernelDataPlane next = lab.StartDataPlane(options);

@@ -79,8 +79,10 @@ internal sealed partial class LayoutSource
             namespace GaleLb.DataPlane.Layout;
 
             """);
-        foreach ((Btf btf, BtfType type) in types.Where(t => t.Type.Kind == BtfKind.Struct)) WriteStruct(btf, type);
-        foreach ((_, BtfType type) in types.Where(t => t.Type.Kind == BtfKind.Enum)) WriteEnum(type);
+        foreach ((Btf btf, BtfType type) in types.Where(t => t.Type.Kind == BtfKind.Struct))
+            WriteStruct(btf, type);
+        foreach ((_, BtfType type) in types.Where(t => t.Type.Kind == BtfKind.Enum))
+            WriteEnum(type);
         foreach (int count in _arrays)
             _text.Append($"\n[InlineArray({count})]\npublic struct InlineArray{count}<T>\n{{\n    private T _first;\n}}\n");
         return _text.ToString();
@@ -113,17 +115,22 @@ internal sealed partial class LayoutSource
 
         BtfType type = btf[member.TypeId];
         int count = 1;
-        for (; type.Array is { } array; type = btf[array.ElementTypeId]) count *= array.Count;
+        for (; type.Array is { } array; type = btf[array.ElementTypeId])
+            count *= array.Count;
         string element = NameOf(type);
         switch (element, count)
         {
-            case (_, 1): return element;
-            case ("byte", 6): return nameof(MacAddress);
-            case (nameof(Be16), 2): return nameof(VlanTags2);
+            case (_, 1):
+                return element;
+            case ("byte", 6):
+                return nameof(MacAddress);
+            case (nameof(Be16), 2):
+                return nameof(VlanTags2);
         }
 
         // .NET has the smaller ones.
-        if (count > 16) _arrays.Add(count);
+        if (count > 16)
+            _arrays.Add(count);
         return $"InlineArray{count}<{element}>";
     }
 
@@ -154,7 +161,8 @@ internal sealed partial class LayoutSource
         foreach (BtfEnumerator value in type.Enumerators)
         {
             // The number of values is no value.
-            if (value.Name.Equals($"{type.Name}s", StringComparison.OrdinalIgnoreCase)) continue;
+            if (value.Name.Equals($"{type.Name}s", StringComparison.OrdinalIgnoreCase))
+                continue;
             string assignment = $"{Pascal(value.Name[prefix..])} = {value.Value}";
             _text.Append(
                 $"{Summary($"{type.Name}.{value.Name}", "    ")}    {(isLimits ? $"public const int {assignment};" : $"{assignment},")}\n");

@@ -24,7 +24,8 @@ public sealed class LayoutTests : IDisposable
             .Single(a => a.Key == "RepositoryRoot").Value!;
         string path = Path.Combine(root, "src/GaleLb.DataPlane/Layout/BpfLayout.cs");
         string layout = LayoutSource.Write(Path.Combine(root, "bpf"));
-        if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable(WriteVariable))) File.WriteAllText(path, layout);
+        if (!string.IsNullOrEmpty(Environment.GetEnvironmentVariable(WriteVariable)))
+            File.WriteAllText(path, layout);
 
         (File.ReadAllText(path) == layout)
             .Should().BeTrue(

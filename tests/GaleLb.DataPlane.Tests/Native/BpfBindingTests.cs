@@ -111,7 +111,8 @@ public sealed class BpfBindingTests
         while (!cursor.AtEnd)
         {
             int count = pairs.LookUpBatch<uint, Pair>(cursor, someKeys, someValues);
-            for (int i = 0; i < count; i++) seen[someKeys[i]] = someValues[i];
+            for (int i = 0; i < count; i++)
+                seen[someKeys[i]] = someValues[i];
         }
 
         seen.Should().HaveCount(501);

@@ -15,7 +15,8 @@ public sealed class TcHookTests
         using CancellationTokenSource ended = new();
         Task queries = Task.Run(() => place.Do(() =>
         {
-            while (!ended.IsCancellationRequested) hook.Query(handle: 1, priority: 1);
+            while (!ended.IsCancellationRequested)
+                hook.Query(handle: 1, priority: 1);
         }));
 
         place.Do(() =>

@@ -140,14 +140,17 @@ public sealed class NextHopMonitorTests
     private void Write(ImmutableArray<(NodeIndex Node, GaleNextHop Value)> changed)
     {
         Refuse();
-        foreach ((NodeIndex node, GaleNextHop value) in changed) _written[node.Value] = value;
-        if (_meanwhile.TryDequeue(out Action? act)) act();
+        foreach ((NodeIndex node, GaleNextHop value) in changed)
+            _written[node.Value] = value;
+        if (_meanwhile.TryDequeue(out Action? act))
+            act();
     }
 
     /// <summary>Returns an error for the configured number of calls.</summary>
     private GaleNextHop Refuse()
     {
-        if (_refusals == 0) return default;
+        if (_refusals == 0)
+            return default;
         _refusals--;
         throw new BpfException("refused", Errno.EPERM);
     }

@@ -223,7 +223,8 @@ public sealed class NextHopTableTests
     private (NodeIndex, GaleNextHopState)[] Write()
     {
         ImmutableArray<(NodeIndex Node, GaleNextHop Value)> changed = _table.Decide(_nowMs).Changed;
-        foreach ((NodeIndex node, GaleNextHop value) in changed) _table.Written(node, value);
+        foreach ((NodeIndex node, GaleNextHop value) in changed)
+            _table.Written(node, value);
         return [.. changed.Select(c => (c.Node, c.Value.State))];
     }
 

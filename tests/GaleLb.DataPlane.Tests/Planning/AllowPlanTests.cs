@@ -35,7 +35,8 @@ public sealed class AllowPlanTests
         ForwardingTable table = Of(index, [Service(1, null, 80, null) with { Allow = allow }], [], []);
         ImmutableArray<MapOperation> plan = Planner.Plan(
             _image, table, new LocalBinding([IPAddress.Parse("192.0.2.1")]), nowMs: 0, graceMs: 0);
-        foreach (MapOperation operation in plan) _image.Record(operation, nowMs: 0);
+        foreach (MapOperation operation in plan)
+            _image.Record(operation, nowMs: 0);
         return plan.Select(operation => operation.GetType().Name);
     }
 }

@@ -114,7 +114,8 @@ public sealed class BlockPlanTests
     private ImmutableArray<MapOperation> Plan(ForwardingTable table)
     {
         ImmutableArray<MapOperation> plan = Planner.Plan(_image, table, Binding, nowMs: 0, graceMs: 1000);
-        foreach (MapOperation operation in plan) _image.Record(operation, nowMs: 0);
+        foreach (MapOperation operation in plan)
+            _image.Record(operation, nowMs: 0);
         return plan;
     }
 }

@@ -46,7 +46,8 @@ internal sealed class FakeMaps
                 _hopOwners[clear.Index.Value] = null;
                 break;
             case WriteService service:
-                if (service.Value.Ring != GaleLimit.RingNone) _rings.Should().ContainKey(service.Value.Ring);
+                if (service.Value.Ring != GaleLimit.RingNone)
+                    _rings.Should().ContainKey(service.Value.Ring);
                 _services[service.Key] = service.Value;
                 break;
             case RemoveServiceEntry service:
@@ -64,15 +65,18 @@ internal sealed class FakeMaps
     /// <summary>Returns the node of each slot, null if the service does not exist, or an empty array if it has no nodes.</summary>
     public GaleNode[]? View(GaleServiceKey key)
     {
-        if (!_services.TryGetValue(key, out GaleService service)) return null;
+        if (!_services.TryGetValue(key, out GaleService service))
+            return null;
         return service.Ring == GaleLimit.RingNone ? [] : [.. _rings[service.Ring].Take(SlotsSeen).Select(n => _nodes[n.Value])];
     }
 
     public FakeMaps Copy()
     {
         FakeMaps copy = new();
-        foreach ((uint slot, ImmutableArray<NodeIndex> ring) in _rings) copy._rings[slot] = ring;
-        foreach ((GaleServiceKey key, GaleService service) in _services) copy._services[key] = service;
+        foreach ((uint slot, ImmutableArray<NodeIndex> ring) in _rings)
+            copy._rings[slot] = ring;
+        foreach ((GaleServiceKey key, GaleService service) in _services)
+            copy._services[key] = service;
         _nodes.CopyTo(copy._nodes, 0);
         _hopOwners.CopyTo(copy._hopOwners, 0);
         return copy;

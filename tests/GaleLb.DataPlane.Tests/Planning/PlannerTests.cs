@@ -202,7 +202,8 @@ public sealed class PlannerTests
     [Fact]
     public void Plan_MoreRingsThanSlots_IsRefused()
     {
-        for (int i = 0; i < GaleLimit.RingsMax; i++) _image.Retired[new RingSlot(i)] = _nowMs;
+        for (int i = 0; i < GaleLimit.RingsMax; i++)
+            _image.Retired[new RingSlot(i)] = _nowMs;
         Action apply = () => Apply(Of(1, [Service(0, null, 80, 0)], [Ring(0, 0)], [Node(0, Addresses[0])]));
         apply.Should().Throw<PlanException>().WithMessage("no free ring*");
     }
@@ -214,7 +215,8 @@ public sealed class PlannerTests
         Random random = new(seed);
         FakeMaps maps = new();
         ForwardingTable table = RandomTable(random, 0);
-        foreach (MapOperation operation in Apply(table)) maps.Do(operation);
+        foreach (MapOperation operation in Apply(table))
+            maps.Do(operation);
         for (ulong index = 1; index <= 6; index++)
         {
             _nowMs += random.Next(2) * GraceMs;
@@ -230,11 +232,13 @@ public sealed class PlannerTests
     {
         Random random = new(seed);
         FakeMaps maps = new();
-        foreach (MapOperation operation in Apply(RandomTable(random, 0))) maps.Do(operation);
+        foreach (MapOperation operation in Apply(RandomTable(random, 0)))
+            maps.Do(operation);
         for (ulong index = 1; index <= 6; index++)
         {
             _nowMs += GraceMs;
-            foreach (RingSlot slot in _image.Rings.Keys.ToArray()) _image.Rings[slot] = [];
+            foreach (RingSlot slot in _image.Rings.Keys.ToArray())
+                _image.Rings[slot] = [];
             Step(maps, Apply(RandomTable(random, index)));
         }
     }
@@ -248,7 +252,8 @@ public sealed class PlannerTests
     private static void Step(FakeMaps maps, ImmutableArray<MapOperation> plan)
     {
         FakeMaps done = maps.Copy();
-        foreach (MapOperation operation in plan) done.Do(operation);
+        foreach (MapOperation operation in plan)
+            done.Do(operation);
         GaleServiceKey[] keys = [.. maps.Services.Union(done.Services)];
         Dictionary<GaleServiceKey, (GaleNode[]? Before, GaleNode[]? After)> allowed = keys.ToDictionary(
             k => k, k => (maps.View(k), done.View(k)));
@@ -266,12 +271,15 @@ public sealed class PlannerTests
 
     private static bool Agrees(GaleNode[]? view, GaleNode[]? table)
     {
-        if (view is null || table is null) return view is null && table is null;
-        if (view.Length != table.Length) return false;
+        if (view is null || table is null)
+            return view is null && table is null;
+        if (view.Length != table.Length)
+            return false;
         for (int i = 0; i < view.Length; i++)
         {
             // The node may be marked as given up or not. Only a different node would be a mixture.
-            if (view[i].IsOtherThan(table[i]) && view[i] != default) return false;
+            if (view[i].IsOtherThan(table[i]) && view[i] != default)
+                return false;
         }
 
         return true;
@@ -282,7 +290,8 @@ public sealed class PlannerTests
         List<NodeRow> nodes = [];
         for (int i = 0; i < 5; i++)
         {
-            if (random.Next(4) > 0) nodes.Add(Node(i, Addresses[random.Next(6)], (uint)random.Next(1, 3)));
+            if (random.Next(4) > 0)
+                nodes.Add(Node(i, Addresses[random.Next(6)], (uint)random.Next(1, 3)));
         }
 
         List<RingRow> rings = [];
@@ -305,7 +314,8 @@ public sealed class PlannerTests
     private ImmutableArray<MapOperation> Apply(ForwardingTable table)
     {
         ImmutableArray<MapOperation> plan = Planner.Plan(_image, table, Binding, _nowMs, GraceMs);
-        foreach (MapOperation operation in plan) _image.Record(operation, _nowMs);
+        foreach (MapOperation operation in plan)
+            _image.Record(operation, _nowMs);
         return plan;
     }
 }

@@ -127,7 +127,8 @@ public sealed class RangePlanTests
     private ImmutableArray<MapOperation> Apply(ForwardingTable table)
     {
         ImmutableArray<MapOperation> plan = Planner.Plan(_image, table, Binding, 0, 0);
-        foreach (MapOperation operation in plan) _image.Record(operation, 0);
+        foreach (MapOperation operation in plan)
+            _image.Record(operation, 0);
         return plan;
     }
 
@@ -135,7 +136,8 @@ public sealed class RangePlanTests
     private int? Holder(ushort port)
     {
         GaleServiceKey exact = new() { Address = GaleAddress.From(Self), Port = new Be16(port), Protocol = 6 };
-        if (_image.Services.TryGetValue(exact, out GaleService service)) return service.ServiceId;
+        if (_image.Services.TryGetValue(exact, out GaleService service))
+            return service.ServiceId;
         for (int bits = 16; bits >= 0; bits--)
         {
             GaleRangeKey block = new()

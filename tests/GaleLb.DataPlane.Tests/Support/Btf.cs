@@ -92,7 +92,8 @@ public sealed partial class Btf
     {
         foreach (BtfType type in Types)
         {
-            if (type.Name == name && kinds.Contains(type.Kind)) return type;
+            if (type.Name == name && kinds.Contains(type.Kind))
+                return type;
         }
 
         return null;

@@ -31,6 +31,7 @@ internal sealed class BusyConnection : IDisposable
 
     private void Exchange()
     {
-        for (; !_isEnding; Thread.Sleep(3)) Lab.Exchange(_connection);
+        for (; !_isEnding; Thread.Sleep(3))
+            Lab.Exchange(_connection);
     }
 }

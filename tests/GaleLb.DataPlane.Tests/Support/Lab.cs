@@ -168,7 +168,8 @@ internal sealed class Lab : IDisposable
     {
         TcpClient[] connections = Client.Do(
             () => Enumerable.Range(0, count).Select(_ => new TcpClient(AddressFamily.InterNetwork)).ToArray());
-        foreach (TcpClient connection in connections) _ = connection.ConnectAsync(VipOne, ServicePort);
+        foreach (TcpClient connection in connections)
+            _ = connection.ConnectAsync(VipOne, ServicePort);
         return connections;
     }
 
@@ -223,7 +224,8 @@ internal sealed class Lab : IDisposable
             print("listening", flush=True)
             while True: s.sendto(*s.recvfrom(65536))
             """;
-        foreach (NetworkNamespace node in Nodes) node.Start("/usr/bin/python3", "-c", Server, $"{TargetPort}");
+        foreach (NetworkNamespace node in Nodes)
+            node.Start("/usr/bin/python3", "-c", Server, $"{TargetPort}");
     }
 
     /// <summary>
@@ -263,12 +265,14 @@ internal sealed class Lab : IDisposable
     /// <param name="leavesChecksums">Enables the offloads of <see cref="LeaveChecksumsToTheCard"/> on both sides.</param>
     public void ReplaceSwitchByTun(bool leavesChecksums = false)
     {
-        if (leavesChecksums) LeaveChecksumsToTheCard();
+        if (leavesChecksums)
+            LeaveChecksumsToTheCard();
         _tun = new TunNetwork(leavesChecksums);
         Join(Balancer, "priv0", "10.72.0.1", "fd72::1");
         _tun.Route(ClientOne, Balancer);
         _tun.Route(ClientOneSix, Balancer);
-        for (int i = 0; i < Nodes.Length; i++) Join(Nodes[i], "eth0", $"10.72.0.{11 + i}", $"fd72::{11 + i}");
+        for (int i = 0; i < Nodes.Length; i++)
+            Join(Nodes[i], "eth0", $"10.72.0.{11 + i}", $"fd72::{11 + i}");
         _tun.Start();
 
         void Join(NetworkNamespace space, string device, string four, string six)
@@ -288,9 +292,11 @@ internal sealed class Lab : IDisposable
             kind == "bridge"
                 ? $"link add {name} type bridge stp_state 0 mcast_snooping 0"
                 : $"link add link {below} name {name} type {kind} mode bridge");
-        if (kind == "bridge") Balancer.Ip($"link set {below} master {name}");
+        if (kind == "bridge")
+            Balancer.Ip($"link set {below} master {name}");
         // else the interface below answers for the address, and gets the packets
-        else Balancer.Run("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1");
+        else
+            Balancer.Run("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1");
         Balancer.Ip($"addr flush dev {below}");
         (string four, string six) = below == "pub0" ? PublicSubnets : PrivateSubnets;
         Address(Balancer, name, four, six);
@@ -323,10 +329,14 @@ internal sealed class Lab : IDisposable
     public void Dispose()
     {
         _tun?.Dispose();
-        foreach (NetworkNamespace space in Enumerable.Reverse(_namespaces)) space.Dispose();
-        if (!Directory.Exists(PinDirectory)) return;
-        foreach (string pin in Directory.GetFiles(PinDirectory)) File.Delete(pin);
-        foreach (string mark in Directory.GetDirectories(PinDirectory)) Directory.Delete(mark);
+        foreach (NetworkNamespace space in Enumerable.Reverse(_namespaces))
+            space.Dispose();
+        if (!Directory.Exists(PinDirectory))
+            return;
+        foreach (string pin in Directory.GetFiles(PinDirectory))
+            File.Delete(pin);
+        foreach (string mark in Directory.GetDirectories(PinDirectory))
+            Directory.Delete(mark);
         Directory.Delete(PinDirectory);
     }
 

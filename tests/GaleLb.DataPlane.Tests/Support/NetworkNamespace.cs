@@ -75,7 +75,8 @@ internal sealed partial class NetworkNamespace : IDisposable
     {
         foreach (Process process in _processes)
         {
-            if (!process.HasExited) process.Kill();
+            if (!process.HasExited)
+                process.Kill();
             process.WaitForExit();
             process.Dispose();
         }

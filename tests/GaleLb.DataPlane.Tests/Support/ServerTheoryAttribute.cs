@@ -7,7 +7,9 @@ public sealed class ServerTheoryAttribute : TheoryAttribute
     /// <param name="program">The name of the program, which is also that of the package.</param>
     public ServerTheoryAttribute(string program)
     {
-        if (new RootFactAttribute().Skip is { } reason) Skip = reason;
-        else if (!File.Exists($"/usr/sbin/{program}")) Skip = $"{program} is missing: apt-get install {program}";
+        if (new RootFactAttribute().Skip is { } reason)
+            Skip = reason;
+        else if (!File.Exists($"/usr/sbin/{program}"))
+            Skip = $"{program} is missing: apt-get install {program}";
     }
 }

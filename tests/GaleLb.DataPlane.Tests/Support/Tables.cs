@@ -23,7 +23,8 @@ internal static class Tables
     public static RingRow Ring(uint id, params int[] nodes)
     {
         NodeIndex[] slots = new NodeIndex[ForwardingTable.RingSlots];
-        for (int i = 0; i < slots.Length; i++) slots[i] = new NodeIndex((ushort)nodes[i % nodes.Length]);
+        for (int i = 0; i < slots.Length; i++)
+            slots[i] = new NodeIndex((ushort)nodes[i % nodes.Length]);
         return new RingRow(new RingId(id), ImmutableArray.Create(slots));
     }
 

@@ -15,8 +15,10 @@ public sealed class TcLinkFactAttribute : FactAttribute
 {
     public TcLinkFactAttribute()
     {
-        if (new RootFactAttribute().Skip is { } reason) Skip = reason;
-        else if (!IsKnown) Skip = $"links in TC are known since Linux {HostRequirements.TcLinkFloor}";
+        if (new RootFactAttribute().Skip is { } reason)
+            Skip = reason;
+        else if (!IsKnown)
+            Skip = $"links in TC are known since Linux {HostRequirements.TcLinkFloor}";
     }
 
     /// <summary>Whether this kernel supports TC links.</summary>

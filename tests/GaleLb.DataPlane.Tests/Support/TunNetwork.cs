@@ -31,7 +31,8 @@ internal sealed partial class TunNetwork(bool leavesChecksums) : IDisposable
     {
         SafeFileHandle tun = space.Do(() => Open(device));
         _ends.Add((space, device, tun));
-        foreach (IPAddress address in addresses) _byAddress.Add(address, tun);
+        foreach (IPAddress address in addresses)
+            _byAddress.Add(address, tun);
     }
 
     /// <summary>Forwards packets for an address to the device of a namespace.</summary>
@@ -51,9 +52,12 @@ internal sealed partial class TunNetwork(bool leavesChecksums) : IDisposable
     public void Dispose()
     {
         // Deleting a device ends the read that waits for its packets.
-        foreach ((NetworkNamespace space, string device, _) in _ends) Shell.TryRun("ip", "-n", space.Name, "link", "del", device);
-        foreach (Thread thread in _threads) thread.Join();
-        foreach ((_, _, SafeFileHandle tun) in _ends) tun.Dispose();
+        foreach ((NetworkNamespace space, string device, _) in _ends)
+            Shell.TryRun("ip", "-n", space.Name, "link", "del", device);
+        foreach (Thread thread in _threads)
+            thread.Join();
+        foreach ((_, _, SafeFileHandle tun) in _ends)
+            tun.Dispose();
     }
 
     private SafeFileHandle Open(string device)
@@ -75,7 +79,8 @@ internal sealed partial class TunNetwork(bool leavesChecksums) : IDisposable
         {
             ReadOnlySpan<byte> ip = packet.AsSpan(start, (int)length - start);
             IPAddress destination = new(ip[0] >> 4 == 4 ? ip[16..20] : ip[24..40]);
-            if (_byAddress.TryGetValue(destination, out SafeFileHandle? to)) write(to, packet, length);
+            if (_byAddress.TryGetValue(destination, out SafeFileHandle? to))
+                write(to, packet, length);
         }
     }
 

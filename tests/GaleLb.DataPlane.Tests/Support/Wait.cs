@@ -15,7 +15,8 @@ internal static class Wait
         Stopwatch watch = Stopwatch.StartNew();
         while (!condition())
         {
-            if (watch.Elapsed.TotalSeconds > SecondsMax) throw new TimeoutException($"not within {SecondsMax} s: {what}");
+            if (watch.Elapsed.TotalSeconds > SecondsMax)
+                throw new TimeoutException($"not within {SecondsMax} s: {what}");
             Thread.Sleep(20);
         }
     }
