@@ -64,7 +64,6 @@ set -euo pipefail
 
 prefix='' replicas=3 nodes=4 wide=false offload=false steer=false devices=plain:plain
 read -ra cards <<<"${GALE_CARDS:-}"
-readonly tag=100 # of the VLANs that -d makes
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p}' "$0"; }
 while getopts p:l:n:d:wosh option; do
 	case $option in
@@ -95,6 +94,11 @@ client=${prefix}client switch_pub=${prefix}switch-pub switch_priv=${prefix}switc
 remote=${prefix}remote router=${prefix}router
 pins=/sys/fs/bpf/${prefix%-}
 
+# shellcheck source=e2e/topology/cables.sh
+source "$(dirname "$0")/topology/cables.sh"
+# shellcheck source=e2e/topology/configs.sh
+source "$(dirname "$0")/topology/configs.sh"
+
 namespaces() { ip netns list | awk -v p="$prefix" 'index($1, p) == 1 { print $1 }'; }
 in_ns() { nsenter --net="/run/netns/$1" "${@:2}"; }
 
@@ -107,141 +111,9 @@ make_namespace() {
 		net.ipv4.tcp_congestion_control=reno net.core.somaxconn=4096 net.ipv4.tcp_max_syn_backlog=8192
 }
 
-make_bridge() { # NAMESPACE NAME
-	ip -n "$1" link add "$2" type bridge stp_state 0 mcast_snooping 0
-	ip -n "$1" link set "$2" up
-	# A bridge must not run its frames through this machine's packet filter. Absent where the filter is not loaded.
-	in_ns "$1" sysctl -qw net.bridge.bridge-nf-call-iptables=0 net.bridge.bridge-nf-call-ip6tables=0 \
-		net.bridge.bridge-nf-call-arptables=0 2>/dev/null || true
-}
-
 # address NETWORK HOST FAMILY : an address of the plan
 address() {
 	if [[ $3 == 6 ]]; then echo "fd98:$1::$2"; else echo "10.98.$1.$2"; fi
-}
-
-start_interface() { # NAMESPACE INTERFACE NETWORK HOST : with its addresses
-	ip -n "$1" -batch - <<-BATCH
-		addr add $(address "$3" "$4" 4)/24 dev $2
-		addr add $(address "$3" "$4" 6)/64 dev $2 nodad
-		link set $2 up
-	BATCH
-}
-
-# cable NAMESPACE INTERFACE NETWORK HOST SWITCH PORT [DEVICE] : an interface with its addresses, plugged into a switch; DEVICE as -d has it
-cable() {
-	local below=${2}0
-	case ${7:-plain} in
-	plain) below=$2 && plug "$1" "$2" "$5" "$6" ;;
-	bridge)
-		plug "$1" "$below" "$5" "$6"
-		make_bridge "$1" "$2"
-		ip -n "$1" link set "$below" master "$2"
-		;;
-	macvlan)
-		plug "$1" "$below" "$5" "$6"
-		ip -n "$1" link add link "$below" name "$2" type macvlan mode bridge
-		# Else the interface below answers for the address as well, and gets the frames.
-		in_ns "$1" sysctl -qw net.ipv4.conf.all.arp_ignore=1
-		;;
-	vlan)
-		plug "$1" "$below" "$5" "$6-0"
-		make_vlan "$1" "$2" "$below"
-		make_vlan "$5" "$6" "$6-0"
-		;;
-	active-backup | balance-alb)
-		plug "$1" "$below" "$5" "$6"
-		plug "$1" "${2}1" "$5" "$6-1"
-		join "$5" "$6-1"
-		make_bond "$1" "$2" "$7" "$below" "${2}1"
-		;;
-	802.3ad)
-		plug "$1" "$below" "$5" "$6-0"
-		plug "$1" "${2}1" "$5" "$6-1"
-		make_bond "$1" "$2" "$7" "$below" "${2}1"
-		make_bond "$5" "$6" "$7" "$6-0" "$6-1"
-		;;
-	bond-vlan)
-		plug "$1" "$below" "$5" "$6-0"
-		plug "$1" "${2}1" "$5" "$6-1"
-		make_bond "$1" "${2}-bond" 802.3ad "$below" "${2}1"
-		make_bond "$5" "$6-bond" 802.3ad "$6-0" "$6-1"
-		make_vlan "$1" "$2" "${2}-bond"
-		make_vlan "$5" "$6" "$6-bond"
-		;;
-	*)
-		echo "topology: -d knows no device ${7@Q}" >&2
-		exit 2
-		;;
-	esac
-	join "$5" "$6"
-	start_interface "$1" "$2" "$3" "$4"
-}
-
-join() { ip -n "$1" link set "$2" master br0 up; } # SWITCH PORT
-
-make_vlan() { # NAMESPACE NAME BELOW
-	ip -n "$1" link add link "$3" name "$2" type vlan id "$tag"
-}
-
-make_bond() { # NAMESPACE NAME MODE PORT...
-	local namespace=$1 name=$2 mode=$3 port
-	ip -n "$namespace" link add "$name" type bond mode "$mode" miimon 100
-	[[ $mode != 802.3ad ]] || ip -n "$namespace" link set "$name" type bond lacp_rate fast xmit_hash_policy layer3+4
-	for port in "${@:4}"; do
-		ip -n "$namespace" link set "$port" down
-		ip -n "$namespace" link set "$port" master "$name"
-	done
-	ip -n "$namespace" link set "$name" up
-}
-
-# plug NAMESPACE INTERFACE SWITCH PORT : a cable, with nothing above its ends yet
-plug() {
-	local namespace=$1 interface=$2 switch=$3 port=$4 interface_sends='' port_sends=''
-	if ((${#cards[@]} >= 2)) && [[ $namespace == "$prefix"lb-* ]]; then
-		lend "${cards[0]}" "$namespace" "$interface"
-		lend "${cards[1]}" "$switch" "$port"
-		cards=("${cards[@]:2}")
-	else
-		ip link add "$interface" netns "$namespace" numrxqueues 1 numtxqueues 1 type veth \
-			peer name "$port" netns "$switch" numrxqueues 1 numtxqueues 1
-		# gale-node unwraps in XDP what comes by this one.
-		[[ $offload == true && $port/$switch != node-*/"$switch_priv" ]] || port_sends='tx off'
-		# Clients and nodes are the first senders; a switch port alone cannot finish what its bridge merged.
-		[[ $offload == true || $namespace == "$prefix"lb-* ]] || interface_sends='tx off'
-		# shellcheck disable=SC2086 # two words or none
-		in_ns "$namespace" ethtool -K "$interface" gro on $interface_sends >/dev/null
-		# shellcheck disable=SC2086
-		in_ns "$switch" ethtool -K "$port" gro on $port_sends >/dev/null
-		in_ns "$namespace" tc qdisc add dev "$interface" root pfifo limit 1000
-		in_ns "$switch" tc qdisc add dev "$port" root pfifo limit 1000
-		steer "$namespace" "$interface"
-		steer "$switch" "$port"
-	fi
-	ip -n "$namespace" link set "$interface" up
-	ip -n "$switch" link set "$port" up
-}
-
-# lend CARD NAMESPACE INTERFACE : the card keeps its name as alias, by which give_back knows it
-lend() {
-	ip link set "$1" down alias "$1"
-	ip link set "$1" netns "$2"
-	ip -n "$2" link set "$1" name "$3"
-}
-
-give_back() { # NAMESPACE
-	local interface card
-	[[ -n ${GALE_CARDS:-} ]] || return 0
-	while read -r interface card; do
-		ip -n "$1" link set "$interface" down nomaster name "$card"
-		ip -n "$1" link set "$card" netns 1
-	done < <(ip -n "$1" -j link show | jq -r '.[] | select(.ifalias) | "\(.ifname) \(.ifalias)"')
-}
-
-# steer NAMESPACE INTERFACE : ip-netns mounts that namespace's /sys
-steer() {
-	"$steer" || return 0
-	ip netns exec "$1" sh -c "printf %x $(((1 << ($(nproc) < 31 ? $(nproc) : 31)) - 1)) >/sys/class/net/$2/queues/rx-0/rps_cpus"
 }
 
 # The kernel reports a new link's state up to a second late; whoever compares before and after needs it settled.
@@ -385,118 +257,6 @@ down() {
 	done
 	echo "topology: still there: $(namespaces | paste -sd' ')" >&2
 	return 1
-}
-
-lb_config() { # N DIRECTORY
-	local n peers=() port=$'clients_port = 8080\n' network=1 public='net_interface_public = "pub"' role=''
-	[[ ${GALE_WITNESS:-} != "$1" ]] || public='' role='role = "witness"'
-	[[ ${GALE_FAILOVER:-} != bgp ]] || network=9
-	network=${GALE_SERVICE_NETWORK:-$network}
-	[[ ${GALE_SERVICES:-default} == default ]] || port=''
-	for ((n = 1; n <= replicas; n++)); do peers+=("    { ip = \"10.98.2.$n\", port = 9090 },"); done
-	cat <<CONFIG
-[private_interface]
-node_port = 7070
-api_port = 5555
-load_balancer_port = 9090
-net_interface_private = "priv"
-
-[public_interface]
-${port}$public
-${GALE_PROTOCOLS:+protocols = [$GALE_PROTOCOLS]}
-${GALE_FAILOVER:+failover = \"$GALE_FAILOVER\"
-addresses = [\"10.98.$network.50\", \"10.98.$network.51\", \"10.98.$network.52\", \"fd98:$network::50\", \"fd98:$network::51\", \"fd98:$network::52\"]}
-
-[node_health]
-checks_before_routing = ${GALE_CHECKS_BEFORE_ROUTING:-3}
-checks_timeout = "${GALE_CHECKS_TIMEOUT:-1s}"
-black_list_after_fails = ${GALE_BLACK_LIST_AFTER_FAILS:-5}
-black_list_expiry = "${GALE_BLACK_LIST_EXPIRY:-5m}"
-${GALE_MAX_EJECT_SHARE:+max_eject_share = $GALE_MAX_EJECT_SHARE}
-
-[load_balancer_quorum]
-$role
-enforce_single_configuration = ${GALE_ENFORCE_SINGLE_CONFIGURATION:-false}
-data_directory = "$2/lb-$1/data"
-${GALE_CONSENSUS:+consensus = \"$GALE_CONSENSUS\"}
-${GALE_ELECTION_TIMEOUT:+election_timeout = \"$GALE_ELECTION_TIMEOUT\"}
-${GALE_LEASE_READS:+lease_reads = $GALE_LEASE_READS}
-addresses = [
-$(printf '%s\n' "${peers[@]}")
-]
-
-[data_plane]
-xdp_mode = "${GALE_XDP_MODE:-auto}"
-pin_path = "$pins"
-${GALE_ON_EXIT:+on_exit = \"$GALE_ON_EXIT\"}
-${GALE_MOVING_SOURCES:+source_addresses = [\"10.98.2.5$1\", \"fd98:2::5$1\"]}
-CONFIG
-	if [[ ${GALE_SERVICES:-default} == default ]]; then
-		[[ -z ${GALE_NAME_SERVER:-} ]] ||
-			printf '\n[[nodes]]\nname = "found"\ndns = "nodes.example"\nname_servers = ["%s"]\n' "$GALE_NAME_SERVER"
-		return
-	fi
-	echo 'tunnel_sources = ["10.99.0.0/16", "fd99::/64"]'
-	wide_services 4
-	wide_services 6
-}
-
-# The names of the services that -w has in one family, each with that of the family at its end.
-wide_names() { echo "own-$1" "translated-$1" "datagrams-$1" "direct-$1" "direct-datagrams-$1" "tunnelled-$1" "ranged-$1"; }
-
-wide_services() { # FAMILY
-	local translated direct
-	translated=$(address 9 1 "$1") direct=$(address 9 2 "$1")
-	# A replica has addresses of both families of its own: the port tells these two apart.
-	service "own-$1" '' tcp l4 "808$1"
-	service "translated-$1" "\"$translated\"" tcp l4 8080
-	service "datagrams-$1" "\"$translated\"" udp l4 8080
-	service "direct-$1" "\"$direct\"" tcp l2 8080
-	service "direct-datagrams-$1" "\"$direct\"" udp l2 '"8080-8089"'
-	service "tunnelled-$1" "\"$(address 9 3 "$1")\"" tcp l3 '"8080-8089"'
-	service "ranged-$1" "\"$translated\"" tcp l4 '"18079-18081"' 8079
-}
-
-service() { # NAME ADDRESSES PROTOCOL FORWARDING PORT|RANGE [TARGET]
-	cat <<CONFIG
-
-[[services]]
-name = "$1"
-addresses = [$2]
-protocol = "$3"
-forwarding = "$4"
-port = $5
-target_port = ${6:-8080}
-CONFIG
-}
-
-node_config() { # N
-	local n family=${GALE_FAMILY:-4} own health names
-	own=$(address 2 $((10 + $1)) "$family")
-	health=$own:8080
-	[[ $family == 4 ]] || health="[$own]:8080"
-	echo "[load_balancer]"
-	echo "addresses = ["
-	for ((n = 1; n <= replicas; n++)); do echo "    { ip = \"$(address 2 "$n" "$family")\", port = 7070 },"; done
-	cat <<CONFIG
-]
-
-[node]
-name = "node-$1"
-service_port = 8080
-CONFIG
-	if [[ ${GALE_SERVICES:-default} == wide ]]; then
-		names=$(wide_names "$family")
-		printf 'services = ["%s"]\n\n[forwarding]\nmode = "l3"\ndecapsulation = "%s"\n' "${names// /\", \"}" "${GALE_DECAPSULATION:-auto}"
-	fi
-	cat <<CONFIG
-
-[health_check]
-tcp = "$health"
-interval = "${GALE_NODE_CHECK_INTERVAL:-250ms}"
-timeout = "${GALE_NODE_CHECK_TIMEOUT:-200ms}"
-${GALE_NODE_CHECK_FALL:+fall = $GALE_NODE_CHECK_FALL}
-CONFIG
 }
 
 ping_all() {
