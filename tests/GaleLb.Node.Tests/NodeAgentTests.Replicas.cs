@@ -1,0 +1,85 @@
+using GaleLb.Node.Heartbeats;
+using GaleLb.Node.Tests.Support;
+using GaleLb.Rpc.V1;
+using Grpc.Core;
+
+namespace GaleLb.Node.Tests;
+
+/// <content>Tests how the node goes from one replica to the next.</content>
+public sealed partial class NodeAgentTests
+{
+    [Fact]
+    public async Task RunAsync_StreamEndedUnavailable_TheNextReplicaIsOpenedAtOnce()
+    {
+        await using Running node = Start(_first, _second);
+        await _first.NextAsync();
+
+        _first.End(new Status(StatusCode.Unavailable, "no leader"));
+
+        (await _second.NextAsync()).Sequence.Should().Be(1, "a new stream counts anew");
+        Lines().Should().ContainMatch($"switching from 127.0.0.1:{_first.Port}: Unavailable: no leader");
+    }
+
+    [Fact]
+    public async Task RunAsync_ReplicaDies_TheNextReplicaIsOpenedAtOnce()
+    {
+        await using Running node = Start(_first, _second);
+        await _first.NextAsync();
+
+        await _first.DisposeAsync();
+
+        await _second.NextAsync();
+    }
+
+    [Fact]
+    public async Task RunAsync_TwoAnswersMissing_TheNextReplicaIsOpened()
+    {
+        _first.Answer = _ => null;
+        await using Running node = Start(_first, _second);
+        await _first.NextAsync();
+        _time.Advance(Second);
+        await _first.NextAsync();
+        _second.Heard.Reader.Count.Should().Be(0);
+
+        _time.Advance(Second);
+
+        await _second.NextAsync();
+        Lines().Should().ContainMatch($"127.0.0.1:{_first.Port}: 2 heartbeats without an answer");
+    }
+
+    [Fact]
+    public async Task RunAsync_NobodyListensAtTheFirst_UsesTheSecondAndSaysTheDefaultPort()
+    {
+        _service.Close();
+        await using Running node = Start([_service.Number, _second.Port]);
+
+        await _second.NextAsync();
+
+        Lines().Should().Contain(
+            $"127.0.0.1:{_service.Number} refused the connection: check that gale-lb runs there. Its default node_port is 7070.");
+    }
+
+    [Fact]
+    public async Task RunAsync_WholeListFails_WaitsBeforeTheNextRoundAndSaysSoOnce()
+    {
+        _first.Refusal = _second.Refusal = new Status(StatusCode.Unavailable, "no leader");
+        await using Running node = Start(_first, _second);
+        for (int round = 1; round <= 3; round++)
+        {
+            // The random source of this test always results in half of the full delay.
+            TimeSpan delay = ReplicaSelector.BackoffMin / 2 * (1 << (round - 1));
+            await UntilAsync(() => _time.NextDue == delay);
+            (_first.Calls, _second.Calls).Should().Be((round, round));
+            if (round == 3)
+                _first.Refusal = _second.Refusal = null;
+            _time.Advance(delay);
+        }
+
+        HeartbeatRequest heartbeat = await await Task.WhenAny(_first.NextAsync(), _second.NextAsync());
+
+        heartbeat.Sequence.Should().Be(1);
+        Lines().Count(line => line.StartsWith("no replica is usable", StringComparison.Ordinal)).Should().Be(1);
+        Lines().Count(line => line.EndsWith("Unavailable: no leader", StringComparison.Ordinal))
+            .Should().Be(2, "once for each replica, not for each attempt");
+    }
+}
