@@ -51,8 +51,8 @@ public sealed partial class DotNextReplica
             SendRegularHeartbeats();
         FollowPace();
         NoticeSilence(TickInterval);
-        if (_tending.IsCompleted)
-            _tending = TendAsync(isFirst: false);
+        if (_periodicWork.IsCompleted)
+            _periodicWork = RunPeriodicWorkAsync(isFirst: false);
     });
 
     private void SendRegularHeartbeats()
@@ -138,7 +138,7 @@ public sealed partial class DotNextReplica
         {
             await _cluster.ForceReplicationAsync(_stop.Token);
         }
-        catch (Exception e) when (IsPassing(e))
+        catch (Exception e) when (IsTransient(e))
         {
             // The leadership has ended.
         }

@@ -67,7 +67,7 @@ public sealed partial class DotNextReplica
                 Interlocked.CompareExchange(ref _repeated, new RepeatedHeartbeat(heartbeat, accepted, begunAt), null);
             Calls.Answer(call, answer);
         }
-        catch (Exception e) when (IsPassing(e))
+        catch (Exception e) when (IsTransient(e))
         {
             // Without an answer, the caller treats this replica as unavailable.
         }
@@ -234,7 +234,7 @@ public sealed partial class DotNextReplica
             using Storing storing = new(this);
             await _cluster.InstalledAsync(last.From, last.Term, snapshot, _stop.Token);
         }
-        catch (Exception e) when (IsPassing(e))
+        catch (Exception e) when (IsTransient(e))
         {
             // The replica is stopping, or has received a later snapshot.
         }

@@ -37,7 +37,7 @@ public sealed partial class DotNextReplica
             await _applier.AppliedAsync(index, timeout.Token);
             return new ReadResult(index);
         }
-        catch (Exception e) when (IsPassing(e))
+        catch (Exception e) when (IsTransient(e))
         {
             cancellation.ThrowIfCancellationRequested();
             return new ReadResult(null);

@@ -74,7 +74,7 @@ public sealed partial class DotNextReplica
         {
             await CampaignAsync();
         }
-        catch (Exception e) when (IsPassing(e))
+        catch (Exception e) when (IsTransient(e))
         {
             // The replica is stopping.
         }

@@ -48,7 +48,7 @@ public sealed partial class DotNextReplica : IReplica
     private long _yieldsUntil;
     private long _proposedBytes;
     private string _bootstrapReason = "";
-    private Task _tending = Task.CompletedTask;
+    private Task _periodicWork = Task.CompletedTask;
     private bool _disposed;
 
     private DotNextReplica(
@@ -161,7 +161,7 @@ public sealed partial class DotNextReplica : IReplica
         foreach (string note in Recovery.Notes(Loss))
             observer.Noted(note);
         _applier.Start();
-        _tending = Task.Run(() => TendAsync(isFirst: true));
+        _periodicWork = Task.Run(() => RunPeriodicWorkAsync(isFirst: true));
         StartTicks();
     }
 
@@ -217,7 +217,7 @@ public sealed partial class DotNextReplica : IReplica
             await _timer.DisposeAsync();
         Task tending;
         lock (_ticking)
-            tending = _tending;
+            tending = _periodicWork;
         _timeout.Dispose();
         await tending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _changingMembers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -304,7 +304,7 @@ public sealed partial class DotNextReplica : IReplica
         {
             await _cluster.ReplicateAsync(entry, _stop.Token);
         }
-        catch (Exception e) when (IsPassing(e))
+        catch (Exception e) when (IsTransient(e))
         {
             // An entry in the log may still be committed. Its proposal ends when an entry with the same index is applied, or some time
             // after an election.
@@ -321,7 +321,7 @@ public sealed partial class DotNextReplica : IReplica
         }
     }
 
-    /// <summary>Changes one member. A new one becomes a learner. <see cref="TendMembershipAsync"/> makes it a voter later.</summary>
+    /// <summary>Changes one member. A new one becomes a learner. <see cref="UpdateMembershipAsync"/> makes it a voter later.</summary>
     private async Task<ProposalResult> ChangeMemberAsync(Func<Membership, Membership?> change, CancellationToken cancellation)
     {
         while (!IsMembershipInForce)
@@ -355,7 +355,7 @@ public sealed partial class DotNextReplica : IReplica
         new(outcome, LogIndex.Zero, _cluster.IsLeading ? Self : _cluster.Followed?.Member.Id ?? MemberId.None, default);
 
     /// <summary>Whether an error is the normal result of a change of leader, a lost connection or a stop.</summary>
-    private static bool IsPassing(Exception e) =>
+    private static bool IsTransient(Exception e) =>
         e is OperationCanceledException or ObjectDisposedException or IOException or RaftProtocolException or LeaderOperationException;
 
     private void FailUnlessStopping(string reason)

@@ -64,7 +64,7 @@ public sealed partial class DotNextReplica
     internal bool IsFresh(long at) => Now - at <= _options.ElectionTimeoutMax.TotalMilliseconds;
 
     /// <param name="isFirst">Whether the replica is starting.</param>
-    private async Task TendAsync(bool isFirst)
+    private async Task RunPeriodicWorkAsync(bool isFirst)
     {
         try
         {
@@ -100,7 +100,7 @@ public sealed partial class DotNextReplica
             if (!leadership.IsCancellationRequested && IsMembershipInForce && _changingMembers.IsCompleted
                 && NextMembership(_log.Members.Membership) is not null)
             {
-                _changingMembers = TendMembershipAsync();
+                _changingMembers = UpdateMembershipAsync();
             }
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -154,7 +154,7 @@ public sealed partial class DotNextReplica
     /// Makes one change that needs no operator. A learner may take any time to receive the log, but the change of an operator interrupts
     /// that. A later tick continues.
     /// </summary>
-    private async Task TendMembershipAsync()
+    private async Task UpdateMembershipAsync()
     {
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(
             _stop.Token, Volatile.Read(ref _interruption).Token);
@@ -166,7 +166,7 @@ public sealed partial class DotNextReplica
         {
             await ChangeMemberAsync(NextMembership, ended.Token);
         }
-        catch (Exception e) when (IsPassing(e))
+        catch (Exception e) when (IsTransient(e))
         {
             // The replica is stopping, has lost the leadership, or was interrupted.
         }
@@ -240,7 +240,7 @@ public sealed partial class DotNextReplica
             if (Term == term)
                 CompleteLog();
         }
-        catch (Exception e) when (IsPassing(e))
+        catch (Exception e) when (IsTransient(e))
         {
             // A later tick tries again.
         }
