@@ -215,11 +215,11 @@ public sealed partial class DotNextReplica : IReplica
         await _stop.CancelAsync();
         if (_timer is not null)
             await _timer.DisposeAsync();
-        Task tending;
+        Task periodicWork;
         lock (_ticking)
-            tending = _periodicWork;
+            periodicWork = _periodicWork;
         _timeout.Dispose();
-        await tending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await periodicWork.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _changingMembers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _cluster.DisposeAsync();
         await Task.Run(() =>

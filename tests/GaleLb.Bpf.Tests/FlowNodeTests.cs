@@ -74,11 +74,11 @@ public sealed class FlowNodeTests(PacketRig rig) : IClassFixture<PacketRig>
         Turn();
 
         clock.Now = timeout;
-        datagrams.Attend();
-        datagrams.Attend(); // its time has not come
+        datagrams.Expire();
+        datagrams.Expire(); // its time has not come
         Ask(speaking).Should().Be(0);
         clock.Now = 2 * timeout;
-        datagrams.Attend();
+        datagrams.Expire();
 
         Ask(speaking).Should().Be(0);
         Ask(silent).Should().Be(1);

@@ -15,7 +15,7 @@ internal sealed class DatagramNodes(BpfMap map, TimeSpan timeout, TimeProvider t
     private long _looked = time.GetTimestamp();
 
     /// <summary>Removes idle entries. Call it regularly; it checks all entries once per timeout.</summary>
-    public void Attend()
+    public void Expire()
     {
         if (time.GetElapsedTime(_looked) < timeout)
             return;

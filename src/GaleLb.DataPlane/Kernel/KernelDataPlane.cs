@@ -181,7 +181,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         DatagramNodes datagrams = new(maps.DatagramNodes, options.Timeouts.Udp, time);
         _sweeper = new FlowSweeper(
             _programs.Sweep, maps.Sweep, maps.Limits, () => CounterReader.ReadPackets(maps, GaleReason.ForwardedL4), config.FlowSets, time,
-            ReleaseRings, ForgetRemoved, datagrams.Attend);
+            ReleaseRings, ForgetRemoved, datagrams.Expire);
         if (options.PublicHook == PublicHook.Xdp)
             _redirectErrors = RedirectErrors.Attach(maps, [_publicLink, .. network.PortsOf(_publicLink)], _privateLink, warnings);
         if (_redirectErrors is not null)
@@ -206,7 +206,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             string? obstacle = Obstacle;
             string?[] failures =
                 [_moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure, obstacle
-                    ?? _redirectErrors?.Doubt];
+                    ?? _redirectErrors?.Warning];
             DataPlaneStatus status;
             lock (_gate)
             {

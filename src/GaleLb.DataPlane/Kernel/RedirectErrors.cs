@@ -41,7 +41,7 @@ internal sealed class RedirectErrors : IDisposable
             : null;
 
     /// <summary>A warning if more frames are lost than a queue that is full for a moment explains; otherwise null.</summary>
-    public string? Doubt => Count >= Enough && Count > Forwarded / Tolerable
+    public string? Warning => Count >= Enough && Count > Forwarded / Tolerable
         ? $"more than one in {Tolerable} packets that XDP forwards is not transmitted by {_target.Name} (galelb_redirect_errors_total): "
         + "its queues are full, or its driver does not support it; xdp_mode = \"tc\" avoids this"
         : null;

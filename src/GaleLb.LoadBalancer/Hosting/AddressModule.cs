@@ -85,7 +85,7 @@ internal sealed class AddressModule : IAsyncDisposable
             IsWitness = plane.Options.IsWitness,
             Heartbeats = Heartbeats,
         };
-        Heartbeats.Renewed = _holder.Hasten;
+        Heartbeats.Renewed = _holder.RunNow;
         _holder.FollowState();
     }
 

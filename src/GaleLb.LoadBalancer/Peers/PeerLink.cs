@@ -98,7 +98,7 @@ internal sealed class PeerLink : IAsyncDisposable
                 else
                 {
                     Introduction answer = await _network.IntroduceAsync(this, IntroductionTimeout, stop);
-                    bool admitted = _network.Met(answer, Address);
+                    bool admitted = _network.ProcessHandshake(answer, Address);
                     delay = _isExchanging ? RepetitionInterval : IntroductionInterval;
                     _isLost = false;
                     if (admitted && !_isExchanging)

@@ -67,13 +67,13 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
     /// Like <see cref="Wake"/>, but on the thread of the rounds, whose other rounds move along. For events that recur with
     /// <see cref="RoundThread.Interval"/>.
     /// </summary>
-    public void Hasten()
+    public void RunNow()
     {
         _isWoken = true;
         if (_thread is null)
             Wake();
         else
-            _thread.Hasten();
+            _thread.RunNow();
     }
 
     /// <summary>Runs one round now, also if it has not been started.</summary>

@@ -14,7 +14,7 @@ internal sealed class RoundThread(string name)
 {
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>How much later than usual the next <see cref="Hasten"/> may come, without a round of its own. In milliseconds.</summary>
+    /// <summary>How much later than usual the next <see cref="RunNow"/> may come, without a round of its own. In milliseconds.</summary>
     private const long Slack = 5;
 
     private static readonly RoundThread Frequent = new("rounds");
@@ -62,7 +62,7 @@ internal sealed class RoundThread(string name)
     /// Begins all rounds now, and counts the next ones from here. So work for an event that recurs with <see cref="Interval"/> needs no
     /// wake-up of its own.
     /// </summary>
-    public void Hasten()
+    public void RunNow()
     {
         Volatile.Write(ref _isHastened, true);
         _signal.Set();

@@ -50,11 +50,11 @@ public sealed class CertificateWatch : IAsyncDisposable
         $"certificate {identity.Certificate.Subject}, valid until {CertificateHealth.Time(identity.Certificate.NotAfter)}";
 
     /// <summary>Checks the files periodically until disposed.</summary>
-    public void Start() => _timer = _time.CreateTimer(_ => Look(), null, Interval, Interval);
+    public void Start() => _timer = _time.CreateTimer(_ => Poll(), null, Interval, Interval);
 
     public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private void Look()
+    private void Poll()
     {
         try
         {

@@ -61,7 +61,7 @@ public sealed class PeerLinkTests : IAsyncLifetime
         // The failure may not have reached the link yet, so the peer calls until it has.
         using CancellationTokenSource late = new(Patience);
         while (!await _introductions.WaitAsync(TimeSpan.FromMilliseconds(5), late.Token))
-            _network.Met(_peer.Introduction, dialled: null);
+            _network.ProcessHandshake(_peer.Introduction, dialled: null);
     }
 
     /// <summary>Also if the last introduction is so recent that an open exchange would need no other.</summary>

@@ -44,8 +44,8 @@ public sealed class PeerNetworkTests : IAsyncDisposable
     {
         Introduction theirs = With(SampleOptions.Of(checksTimeout: "7s", clientsPort: 9000, enforce: true));
 
-        _network.Met(theirs, dialled: null).Should().BeFalse();
-        _network.Met(theirs, Other).Should().BeFalse();
+        _network.ProcessHandshake(theirs, dialled: null).Should().BeFalse();
+        _network.ProcessHandshake(theirs, Other).Should().BeFalse();
 
         _told.Lines.Should().HaveCount(4, "it introduces itself again and again, and is told of once");
         _told.Lines.First().Should().StartWith($"Replica {Other} is refused: the configurations of {Own} and {Other} differ");
@@ -63,7 +63,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         theirs.Settings.Remove(theirs.Settings.Single(s => s.Key == "node_health.min_routable"));
         theirs.ConfigDigest = "another";
 
-        _network.Met(theirs, dialled: null).Should().BeFalse();
+        _network.ProcessHandshake(theirs, dialled: null).Should().BeFalse();
 
         _told.Lines.Should().Contain($"  node_health.min_routable: here 0, at {Other} (not set)");
     }
@@ -71,9 +71,9 @@ public sealed class PeerNetworkTests : IAsyncDisposable
     [Fact]
     public void Met_ConfigurationAgreesAgain_IsAdmittedAndSaysSo()
     {
-        _network.Met(With(SampleOptions.Of(checksTimeout: "7s", enforce: true)), dialled: null).Should().BeFalse();
+        _network.ProcessHandshake(With(SampleOptions.Of(checksTimeout: "7s", enforce: true)), dialled: null).Should().BeFalse();
 
-        _network.Met(With(SampleOptions.Of(enforce: true)), dialled: null).Should().BeTrue();
+        _network.ProcessHandshake(With(SampleOptions.Of(enforce: true)), dialled: null).Should().BeTrue();
 
         _told.Lines.Last().Should().Be($"Replica {Other} is accepted again");
         _introduced.Should().ContainSingle();
@@ -85,7 +85,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         Introduction theirs = With(SampleOptions.Of(enforce: true));
         theirs.Refusal = "your file is not ours";
 
-        _network.Met(theirs, Other).Should().BeFalse();
+        _network.ProcessHandshake(theirs, Other).Should().BeFalse();
 
         _told.Lines.Should().Equal($"Replica {Other} is refused: your file is not ours");
     }
@@ -98,13 +98,13 @@ public sealed class PeerNetworkTests : IAsyncDisposable
 
         for (int i = 0; i < 3; i++)
         {
-            _network.Met(refusal, Other);
+            _network.ProcessHandshake(refusal, Other);
             _network.Answer(call).Refusal.Should().BeEmpty("this replica has nothing against the other");
         }
 
         _told.Lines.Should().ContainSingle();
         _introduced.Should().NotBeEmpty("an empty replica must know that a cluster exists");
-        _network.Met(call, Other).Should().BeTrue();
+        _network.ProcessHandshake(call, Other).Should().BeTrue();
     }
 
     [Fact]
@@ -113,7 +113,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         _time.Advance(TimeSpan.FromSeconds(1));
         _network.SinceMet(Other).Should().BeNull();
 
-        _network.Met(With(SampleOptions.Of(enforce: true)), dialled: null);
+        _network.ProcessHandshake(With(SampleOptions.Of(enforce: true)), dialled: null);
 
         _time.Advance(TimeSpan.FromMilliseconds(800));
         _network.SinceMet(Other).Should().Be(TimeSpan.FromMilliseconds(800));
@@ -123,7 +123,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
     public void SinceMet_PeerWasLost_IsNull()
     {
         _time.Advance(TimeSpan.FromSeconds(1));
-        _network.Met(With(SampleOptions.Of(enforce: true)), dialled: null);
+        _network.ProcessHandshake(With(SampleOptions.Of(enforce: true)), dialled: null);
 
         _network.Lost(Other, Status.DefaultCancelled);
 

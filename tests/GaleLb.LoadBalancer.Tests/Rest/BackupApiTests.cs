@@ -77,7 +77,7 @@ public sealed class BackupApiTests
         (await api.SendAsync("POST", "cluster/recover?force=true")).Being(409)["detail"].Should().Contain("has a leader");
         LoseQuorum(api);
         api.Time.Advance(TimeSpan.FromSeconds(5));
-        api.Network.Met(new Introduction { MemberId = 0x22, Address = Other, Consensus = "dotnext" }, dialled: null);
+        api.Network.ProcessHandshake(new Introduction { MemberId = 0x22, Address = Other, Consensus = "dotnext" }, dialled: null);
 
         (await api.SendAsync("POST", "cluster/recover?force=true")).Being(409)["detail"].Should().Contain($"still run, at {Other}");
         (await api.GetAsync("cluster"))["no_quorum"].Should().Be("null");
@@ -95,7 +95,8 @@ public sealed class BackupApiTests
         api.Replica.Role = role;
         api.Replica.Membership = api.Replica.Membership.With(new Member(new MemberId(0x99), Other, placeholder, Vacant: true));
 
-        api.Network.Met(new Introduction { MemberId = 0x22, Address = Other, Consensus = "dotnext", Empty = isEmpty }, dialled: null)
+        api.Network.ProcessHandshake(
+            new Introduction { MemberId = 0x22, Address = Other, Consensus = "dotnext", Empty = isEmpty }, dialled: null)
             .Should().Be(!isRefused);
     }
 

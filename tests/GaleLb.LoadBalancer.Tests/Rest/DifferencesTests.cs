@@ -21,7 +21,7 @@ public sealed class DifferencesTests : IAsyncLifetime
     [Fact]
     public async Task Refused_ItsFileIsNotTheClusters_IsComparedWithTheCluster()
     {
-        _api.Network.Met(With("7s"), dialled: null).Should().BeFalse();
+        _api.Network.ProcessHandshake(With("7s"), dialled: null).Should().BeFalse();
 
         await ShouldBeAsync("cluster", cluster: "5000", here: null, replica: "7000");
     }
@@ -32,7 +32,7 @@ public sealed class DifferencesTests : IAsyncLifetime
         _api.Replica.Apply(new StageSettings(new FileSettings(SampleOptions.Of(checksTimeout: "7s")).Cluster)).IsOk.Should().BeTrue();
         _api.Replica.Apply(new SwitchSettings(_api.State.AppliedIndex)).IsOk.Should().BeTrue();
 
-        _api.Network.Met(With("7s"), dialled: null).Should().BeFalse();
+        _api.Network.ProcessHandshake(With("7s"), dialled: null).Should().BeFalse();
 
         await ShouldBeAsync("here", cluster: null, here: "5000", replica: "7000");
     }
@@ -43,7 +43,7 @@ public sealed class DifferencesTests : IAsyncLifetime
         Introduction theirs = With("7s");
         (theirs.BaselineDigest, theirs.SettingsIndex) = ("another", _api.State.SettingsLastChange.Value + 10);
 
-        _api.Network.Met(theirs, dialled: null).Should().BeFalse();
+        _api.Network.ProcessHandshake(theirs, dialled: null).Should().BeFalse();
 
         await ShouldBeAsync("here", cluster: null, here: "5000", replica: "7000");
     }

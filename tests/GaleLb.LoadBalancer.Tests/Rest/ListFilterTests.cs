@@ -85,7 +85,7 @@ public sealed class ListFilterTests : IAsyncLifetime
         (await drains.NextAsync())!.Json.GetProperty("events")[0].GetProperty("subject").GetString().Should().Be("node-2");
 
         await _api.SendAsync("POST", "nodes/node-2/undrain");
-        await _api.Time.UntilDueAsync(Quick.Look);
+        await _api.Time.UntilDueAsync(Quick.PollInterval);
         _api.Time.Advance(Quick.Heartbeat);
 
         (await drains.NextAsync(comments: true))!.Id.Should().Be($"{_api.State.AppliedIndex}");

@@ -59,14 +59,14 @@ public sealed class PeriodicWorkTests
     }
 
     [Fact]
-    public async Task Hasten_RoundIsNotDue_RunsNow()
+    public async Task RunNow_RoundIsNotDue_RunsNow()
     {
         await using Rounds work = new(TimeSpan.FromHours(1), new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
         RoundThread rounds = new("hastened");
         rounds.Add(work);
         await work.ReachedAsync(1).WaitAsync(Patience);
 
-        rounds.Hasten();
+        rounds.RunNow();
 
         await work.ReachedAsync(1).WaitAsync(Patience);
         rounds.Remove(work);

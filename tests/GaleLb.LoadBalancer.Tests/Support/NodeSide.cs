@@ -98,7 +98,7 @@ internal sealed class NodeSide : IAsyncDisposable
     public SynchronizedHealthEvaluator Health => _nodes.Health;
     public HeartbeatRegistry Observations => _nodes.Observations;
     public NodeChecker Checker => _nodes.Checker;
-    public LeaderLoop Duties => _nodes.Duties;
+    public LeaderLoop LeaderLoop => _nodes.LeaderLoop;
     public SourceFollower Sources => _nodes.Sources;
     public NodeUseSurveyor NodeUse => _nodes.NodeUse;
     public TableReconciler Tables => _plane.Tables;
@@ -125,7 +125,7 @@ internal sealed class NodeSide : IAsyncDisposable
 
     public void Hear(string node, string address, string detail = "") => Observations.Hear(Heartbeat(node, address, detail));
 
-    public Task RoundAsync() => Duties.RunOnceAsync(CancellationToken.None).AsTask();
+    public Task RoundAsync() => LeaderLoop.RunOnceAsync(CancellationToken.None).AsTask();
 
     /// <summary>Runs a round every 100 ms. The given nodes send a heartbeat once per second.</summary>
     public async Task RunAsync(double seconds, params (string Name, string Address)[] beating)

@@ -10,7 +10,7 @@ internal sealed record WatchOptions
     public TimeSpan Heartbeat { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How often a stream checks for changes without a log entry, such as a new leader.</summary>
-    public TimeSpan Look { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan PollInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The minimum time between two messages. Entries within this time are combined.</summary>
     public TimeSpan Gap { get; init; } = TimeSpan.FromMilliseconds(100);

@@ -129,9 +129,9 @@ public sealed class WatchTests : IAsyncLifetime
         using EventReader status = await _api.WatchAsync("status?watch=true");
 
         SentEvent first = (await status.NextAsync())!;
-        await _api.Time.UntilDueAsync(Quick.Look);
+        await _api.Time.UntilDueAsync(Quick.PollInterval);
         _api.Replica.Role = RaftRole.Follower;
-        _api.Time.Advance(Quick.Look);
+        _api.Time.Advance(Quick.PollInterval);
         SentEvent second = (await status.NextAsync())!;
 
         (first.Name, first.Id).Should().Be(("status", $"{_api.State.AppliedIndex}"));
@@ -144,7 +144,7 @@ public sealed class WatchTests : IAsyncLifetime
     {
         using EventReader status = await _api.WatchAsync("status?watch=true");
         (await status.NextAsync())!.Name.Should().Be("status");
-        await _api.Time.UntilDueAsync(Quick.Look);
+        await _api.Time.UntilDueAsync(Quick.PollInterval);
 
         _api.Time.Advance(Quick.Heartbeat);
 
@@ -172,7 +172,7 @@ public sealed class WatchTests : IAsyncLifetime
     {
         using EventReader linearizable = await _api.WatchAsync("events?watch=true");
         using EventReader local = await _api.WatchAsync("events?watch=true&consistency=local");
-        await _api.Time.UntilDueAsync(Quick.Look, timers: 2);
+        await _api.Time.UntilDueAsync(Quick.PollInterval, timers: 2);
 
         _api.Time.Advance(Quick.LeaderlessMax);
 
