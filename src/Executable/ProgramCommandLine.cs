@@ -4,7 +4,7 @@ using System.Reflection;
 
 namespace GaleLb.Executable;
 
-/// <summary>What the command lines of gale-lb, gale-node and galectl have in common.</summary>
+/// <summary>What the command lines of all programs have in common.</summary>
 /// <remarks>Compiled into each program, like all files here.</remarks>
 internal static class ProgramCommandLine
 {

@@ -4,8 +4,8 @@ using GaleLb.Configuration;
 namespace GaleLb.Executable;
 
 /// <summary>
-/// The command line of a service, gale-lb or gale-node: <c>--config FILE [--check-config]</c>. Exit codes: 0 success, 1 failure, 2 wrong
-/// usage or configuration.
+/// The command line of a service, such as gale-lb: <c>--config FILE [--check-config]</c>. Exit codes: 0 success, 1 failure, 2 wrong usage
+/// or configuration.
 /// </summary>
 /// <param name="load">Reads and checks the configuration file.</param>
 /// <param name="options">Additional options.</param>

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Text.Json.Serialization.Metadata;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
+using GaleLb.Executable;
 
 namespace GaleLb.Cli.Commands;
 
@@ -171,25 +172,13 @@ internal sealed class GlobalOptions
             return null;
         }
 
-        string source = option is null ? TokenFileVariable : "--token-file";
         try
         {
-            string token = File.ReadLines(file).Select(l => l.Trim()).FirstOrDefault(l => l.Length > 0 && l[0] != '#')
-                ?? throw new UsageException($"{source}: {file} contains no token; expected one line with a token");
-            // In the token file of a replica, a role may precede the token.
-            if (token.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is [var role, var bare]
-                && (role is "read" or "order" || role.StartsWith("group:", StringComparison.Ordinal)))
-            {
-                token = bare;
-            }
-
-            return token.All(c => c is > ' ' and < '\x7F')
-                ? token
-                : throw new UsageException($"{source}: the token in {file} contains characters other than printable ASCII");
+            return ClientToken.Read(file);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (InvalidDataException e)
         {
-            throw new UsageException($"{source}: {file} cannot be read: {e.Message}");
+            throw new UsageException($"{(option is null ? TokenFileVariable : "--token-file")}: {e.Message}");
         }
     }
 }

@@ -1,0 +1,35 @@
+namespace GaleLb.Executable;
+
+/// <summary>The bearer token that galectl or gale-kube sends.</summary>
+internal static class ClientToken
+{
+    /// <summary>Reads the first token of a file.</summary>
+    /// <exception cref="InvalidDataException">The file cannot be used. The message contains its name, but not its content.</exception>
+    public static string Read(string path)
+    {
+        string? line;
+        try
+        {
+            line = File.ReadLines(path).Select(l => l.Trim()).FirstOrDefault(l => l.Length > 0 && l[0] != '#');
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new InvalidDataException($"{path} cannot be read: {e.Message}", e);
+        }
+
+        if (line is null)
+            throw new InvalidDataException($"{path} contains no token; expected one line with a token");
+        // In the token file of a replica, a role may precede the token.
+        string[] words = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        string token = words[..^1].All(IsRole) ? words[^1] : line;
+        return IsValid(token)
+            ? token
+            : throw new InvalidDataException($"the token in {path} contains characters other than printable ASCII");
+    }
+
+    public static bool IsValid(string token) => token.All(c => c is > ' ' and < '\x7F');
+
+    private static bool IsRole(string word) =>
+        word is "read" or "order"
+        || word.StartsWith("group:", StringComparison.Ordinal) || word.StartsWith("pools:", StringComparison.Ordinal);
+}
