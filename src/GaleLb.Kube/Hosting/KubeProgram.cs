@@ -1,19 +1,95 @@
+using System.CommandLine;
+using System.Runtime.InteropServices;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Executable;
+using GaleLb.Kube.Connecting;
+using GaleLb.Kube.Mirroring;
+using GaleLb.Kube.Model;
 
 namespace GaleLb.Kube.Hosting;
 
 /// <summary>Runs gale-kube, from its command line to its exit code.</summary>
 internal static class KubeProgram
 {
-    private const string Description = "Serves the Services of type LoadBalancer of one Kubernetes cluster with GaleLB.";
+    private const string Description =
+        """
+        Serves the Services of type LoadBalancer of one Kubernetes cluster with GaleLB. Run it beside each replica.
+        SIGTERM and SIGINT end it; the Services keep their addresses and their traffic.
+        Exit codes: 0 success, 1 failure, 2 wrong usage or configuration.
+        """;
 
-    public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time) =>
-        new ServiceCommand<KubeOptions>("gale-kube", Description, ConfigurationFile.LoadKube).RunAsync(
-            arguments, output, errors, (_, _, _) =>
+    public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time)
+    {
+        Option<bool> check = new("--check") { Description = "Like --check-config, and also check the files that the file names" };
+        return new ServiceCommand<KubeOptions>("gale-kube", Description, ConfigurationFile.LoadKube, check).RunAsync(
+            arguments, output, errors, async (parsed, file, options) =>
             {
-                new LineLog(errors, time).Write("this build only checks its configuration");
-                return Task.FromResult(1);
+                ServerAccess cluster, replica;
+                try
+                {
+                    cluster = Kubeconfig.Load(options.Kubeconfig, options.Context);
+                    replica = ServerAccess.OfReplica(options);
+                }
+                catch (InvalidDataException e)
+                {
+                    await errors.WriteLineAsync(PrintableText.Of($"gale-kube: {e.Message}"));
+                    return ProgramCommandLine.BadUsage;
+                }
+
+                if (cluster.IsUnverified)
+                    await errors.WriteLineAsync("warning: with insecure-skip-tls-verify, anybody on the path can pose as the API server");
+                if (parsed.GetValue(check))
+                    await output.WriteLineAsync($"{file}: ok");
+                else
+                    await ServeAsync(options, cluster, replica, new LineLog(output, time), time);
+                return 0;
             });
+    }
+
+    private static async Task ServeAsync(KubeOptions options, ServerAccess cluster, ServerAccess replica, LineLog log, TimeProvider time)
+    {
+        using SystemdNotifier? systemd = SystemdNotifier.FromEnvironment(Environment.GetEnvironmentVariable, Environment.ProcessId);
+        using CancellationTokenSource stop = new();
+        using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+        using PosixSignalRegistration hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
+        {
+            context.Cancel = true;
+            log.Write("SIGHUP has no effect: gale-kube reads its file when it starts, and a restart does not affect traffic");
+        });
+        using HttpClient clusterClient = cluster.CreateClient(), replicaClient = replica.CreateClient();
+        KubeApi api = new(clusterClient, time);
+        using ClusterMirror mirror = new(api, log, time);
+        ServiceWriter writer = new(api, Environment.MachineName, time);
+
+        string purpose = $"group {options.Group}, API server {cluster.Address.Authority}";
+        log.Write($"gale-kube {ProgramCommandLine.Version} starting; {purpose}, replica {replica.Address.Authority}");
+        // Ready at once: the API server may itself be a service of GaleLB, or be away for long.
+        if (systemd?.Ready(purpose) is { } unheard)
+            log.Write(unheard);
+        await Loops.RunAsync(stop.Token, mirror.RunAsync, ShowStatusAsync);
+        log.Write("stopped");
+
+        async Task ShowStatusAsync(CancellationToken cancellation)
+        {
+            for (bool? shown = null; ;)
+            {
+                ClusterSnapshot? seen = mirror.Current;
+                if (shown != seen is not null)
+                    systemd?.Status($"{purpose}: {(seen is null ? "not watching; see the journal" : "watching")}");
+                shown = seen is not null;
+                await mirror.WaitForChangeAsync(seen, cancellation);
+            }
+        }
+
+        void Stop(PosixSignalContext context)
+        {
+            context.Cancel = true;
+            if (stop.IsCancellationRequested)
+                return;
+            systemd?.Stopping();
+            stop.Cancel();
+        }
+    }
 }

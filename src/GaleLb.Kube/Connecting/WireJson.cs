@@ -1,0 +1,29 @@
+using System.Text.Json.Serialization;
+using GaleLb.Kube.Model;
+
+namespace GaleLb.Kube.Connecting;
+
+/// <summary>The API server's description of an error.</summary>
+internal sealed record ApiStatus(string? Kind = null, int Code = 0, string? Message = null, StatusDetails? Details = null);
+
+internal sealed record StatusDetails(IReadOnlyList<StatusCause>? Causes = null);
+
+internal sealed record StatusCause(string? Reason = null);
+
+internal sealed class ListPage<T>
+{
+    public string? Kind { get; set; }
+    public ListMeta? Metadata { get; set; }
+    public List<T>? Items { get; set; }
+}
+
+/// <param name="Continue">Requests the next page; null or empty on the last one.</param>
+internal sealed record ListMeta(string? ResourceVersion = null, string? Continue = null);
+
+/// <summary>The documents around the objects of <see cref="KubeJson"/>.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(ApiStatus))]
+[JsonSerializable(typeof(ListPage<Service>))]
+[JsonSerializable(typeof(ListPage<EndpointSlice>))]
+[JsonSerializable(typeof(ListPage<KubeNode>))]
+internal sealed partial class WireJson : JsonSerializerContext;

@@ -1,0 +1,218 @@
+using System.Buffers;
+using System.Collections.Immutable;
+using System.Net;
+using System.Text.Json;
+using GaleLb.Executable;
+using GaleLb.Kube.Connecting;
+using GaleLb.Kube.Model;
+
+namespace GaleLb.Kube.Mirroring;
+
+/// <summary>Lists and watches the objects of one kind.</summary>
+/// <remarks>
+/// A watch that ends in order is resumed. After a failure the objects are listed again: a resumed watch would pass through outdated
+/// states, and would stay silent if etcd was restored to an earlier version.
+/// </remarks>
+/// <param name="changed">Called after <see cref="Current"/> may have changed.</param>
+internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action changed, LineLog log, TimeProvider time) : IDisposable
+    where T : class, IKubeObject
+{
+    private const int PageSize = 500;
+    private const int WatchSeconds = 300;
+    private readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(250), _pauseMax = TimeSpan.FromSeconds(4);
+
+    private readonly Lock _lock = new();
+    private CancellationTokenSource _round = new();
+    private volatile ImmutableDictionary<ObjectKey, T>? _current;
+
+    // Only RunAsync uses these.
+    private ImmutableDictionary<ObjectKey, T> _objects = ImmutableDictionary<ObjectKey, T>.Empty;
+    private string _version = "";
+    private string? _logged;
+    private TimeSpan _pause;
+
+    /// <summary>Null unless the objects are listed and watched.</summary>
+    public ImmutableDictionary<ObjectKey, T>? Current => _current;
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            CancellationToken round;
+            lock (_lock)
+            {
+                _round.Dispose();
+                _round = CancellationTokenSource.CreateLinkedTokenSource(stop);
+                round = _round.Token;
+            }
+
+            try
+            {
+                await FollowAsync(round);
+                _pause = TimeSpan.FromTicks(Math.Clamp(_pause.Ticks * 2, _pauseMin.Ticks, _pauseMax.Ticks));
+                await Task.Delay(_pause, time, round);
+            }
+            catch (OperationCanceledException) when (round.IsCancellationRequested)
+            {
+                // This is a stop or a refresh.
+            }
+        }
+    }
+
+    /// <summary>Makes <see cref="Current"/> null until a list that starts after this call is complete.</summary>
+    public void Refresh()
+    {
+        lock (_lock)
+        {
+            _current = null;
+            // The token is cancelled at once, and its callbacks run outside of the lock.
+            _ = _round.CancelAsync();
+        }
+
+        changed();
+    }
+
+    public void Dispose() => _round.Dispose();
+
+    /// <summary>Returns after a failure.</summary>
+    private async Task FollowAsync(CancellationToken round)
+    {
+        string step = "list";
+        try
+        {
+            await ListAsync(round);
+            step = "watch";
+            while (true)
+                await WatchAsync(round);
+        }
+        catch (HttpRequestException e)
+        {
+            round.ThrowIfCancellationRequested();
+            // It is normal that a version expires, because the server keeps only some minutes of history.
+            if (e.StatusCode != HttpStatusCode.Gone || _pause >= _pauseMax)
+                LogOnce($"cannot {step} {kind.Name}s, so nothing changes: {e.Message}");
+        }
+        finally
+        {
+            _current = null;
+            changed();
+        }
+    }
+
+    private async Task ListAsync(CancellationToken round)
+    {
+        // Unchanged objects keep their instance, so that an unchanged list is the same dictionary.
+        ImmutableDictionary<ObjectKey, T>.Builder objects = _objects.ToBuilder();
+        HashSet<ObjectKey> missing = [.. _objects.Keys];
+        ListPage<T> page;
+        string next = "";
+        do
+        {
+            // Without a resourceVersion, every API server answers with the newest state.
+            page = await api.GetAsync($"{kind.Path}limit={PageSize}{next}", kind.Page, round);
+            if (page.Kind != $"{kind.Name}List" || page.Metadata?.ResourceVersion is not { Length: > 0 })
+                throw new HttpRequestException($"the answer is no {kind.Name}List");
+            foreach (T item in page.Items ?? [])
+            {
+                ObjectKey key = item.Metadata.Key;
+                T? old = objects.GetValueOrDefault(key);
+                if (!ReferenceEquals(kind.Merge(old, item), old))
+                    objects[key] = item;
+                missing.Remove(key);
+            }
+
+            next = page.Metadata.Continue is { Length: > 0 } token ? $"&continue={Uri.EscapeDataString(token)}" : "";
+        }
+        while (next.Length > 0);
+
+        objects.RemoveRange(missing);
+        (_objects, _version) = (objects.ToImmutable(), page.Metadata.ResourceVersion);
+    }
+
+    private async Task WatchAsync(CancellationToken round)
+    {
+        long start = time.GetTimestamp();
+        string from = _version;
+        try
+        {
+            bool hasEnded = await api.WatchAsync(
+                $"{kind.Path}watch=true&allowWatchBookmarks=true&timeoutSeconds={WatchSeconds}"
+                + $"&resourceVersion={Uri.EscapeDataString(from)}",
+                TimeSpan.FromSeconds(WatchSeconds + 30),
+                () =>
+                {
+                    LogOnce($"watching {kind.Name}s");
+                    Publish(round);
+                },
+                line => Receive(line, round), round);
+            if (!hasEnded)
+                throw new HttpRequestException($"the API server did not end the watch after {WatchSeconds} s, as it was asked to");
+            if (_version == from && time.GetElapsedTime(start) < TimeSpan.FromSeconds(1))
+                throw new HttpRequestException("the API server ended the watch at once");
+        }
+        finally
+        {
+            if (_version != from || (_current is not null && time.GetElapsedTime(start) >= _pauseMax))
+                _pause = TimeSpan.Zero;
+        }
+    }
+
+    private void Receive(ReadOnlySequence<byte> line, CancellationToken round)
+    {
+        (string type, ReadOnlySequence<byte> content) = Split(line);
+        Utf8JsonReader reader = new(content);
+        if (type == "ERROR")
+            throw new KubeApiException(JsonSerializer.Deserialize(ref reader, WireJson.Default.ApiStatus)!);
+        T item = JsonSerializer.Deserialize(ref reader, kind.Type)!;
+        ObjectKey key = item.Metadata.Key;
+        ImmutableDictionary<ObjectKey, T> before = _objects;
+        _objects = type switch
+        {
+            "ADDED" or "MODIFIED" => before.SetItem(key, kind.Merge(before.GetValueOrDefault(key), item)),
+            "DELETED" => before.Remove(key),
+            "BOOKMARK" => before,
+            _ => throw new JsonException($"An event has the type {type}."),
+        };
+        _version = item.Metadata.ResourceVersion is { Length: > 0 } version ? version : throw new JsonException("An event has no version.");
+        if (_objects != before)
+            Publish(round);
+    }
+
+    /// <summary>Finds the type and the object of an event. The type decides how the object is read.</summary>
+    private static (string Type, ReadOnlySequence<byte> Content) Split(ReadOnlySequence<byte> line)
+    {
+        Utf8JsonReader reader = new(line);
+        string? type = null;
+        ReadOnlySequence<byte> content = default;
+        reader.Read();
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            bool isType = reader.ValueTextEquals("type"u8), isObject = reader.ValueTextEquals("object"u8);
+            reader.Read();
+            if (isType && reader.TokenType == JsonTokenType.String)
+                type = reader.GetString();
+            if (isObject && reader.TokenType == JsonTokenType.StartObject)
+                content = line.Slice(reader.TokenStartIndex);
+            reader.Skip();
+        }
+
+        return type is null || content.IsEmpty ? throw new JsonException("An event has no type or no object.") : (type, content);
+    }
+
+    private void Publish(CancellationToken round)
+    {
+        lock (_lock)
+        {
+            round.ThrowIfCancellationRequested();
+            _current = _objects;
+        }
+
+        changed();
+    }
+
+    private void LogOnce(string line)
+    {
+        if (line != _logged)
+            log.Write(_logged = line);
+    }
+}
