@@ -14,6 +14,7 @@ public static class StateFeatures
         (7, "new services that wait for their checks"),
         (7, "connections that end after their node has left a service"),
         (7, "nodes, backup_use, flow_grace, idle_timeout and client_limits of services"),
+        (7, "names of services with more than 63 characters"),
         (7, "the schedulers first and least_connections"),
         (7, "checks of type tls, udp, dns and mysql, and those with steps, headers or files"),
         (7, "hold, family and the default name_servers of nodes from DNS"),

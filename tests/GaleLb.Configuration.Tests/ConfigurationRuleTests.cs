@@ -56,7 +56,7 @@ public sealed class ConfigurationRuleTests
     [InlineData("[[node_health]]\n", "lb.toml:7:3: node_health: is given as [[node_health]]; expected [node_health] once")]
     [InlineData("[services]\nname = 'web'\n", "lb.toml:7:2: services: is a table; expected [[services]]")]
     [InlineData("[[services]]\nname = 'web'\n", "lb.toml:7:1: services[0].port: is missing; expected a port from 1 to 65535")]
-    [InlineData("[[services]]\nport = 80\n", "lb.toml:7:1: services[0].name: is missing; expected a name of 1 to 63")]
+    [InlineData("[[services]]\nport = 80\n", "lb.toml:7:1: services[0].name: is missing; expected a name of 1 to 253")]
     [InlineData("[[services]]\nname = 'a b'\nport = 80\n", "lb.toml:8:8: services[0].name: \"a b\" is not one; expected a name")]
     [InlineData("[[services]]\nname = 'web'\nport = 0\n", "lb.toml:9:8: services[0].port: 0 is out of range")]
     [InlineData(

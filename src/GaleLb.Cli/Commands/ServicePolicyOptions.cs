@@ -10,7 +10,7 @@ internal sealed class ServicePolicyOptions
     private readonly Option<string[]> _nodes = new("--node")
     {
         Description = "Node of the service, with a weight for it if needed; repeat for more, in order; web-* for all that begin with web-; "
-            + "all: no list (default)",
+            + "all: no list (default); '(none)': no node",
         HelpName = "NAME[=WEIGHT]",
         DefaultValueFactory = _ => [],
     };

@@ -11,7 +11,7 @@ internal static class ListedNodeKind
     public static readonly ValueKind<ListedNode> Kind = new("a name, or a table such as { name = \"db-1\", weight = 50 }", Read);
 
     private static readonly ValueKind<string> Pattern =
-        TextKinds.Text(TextKinds.BackupNode.Name, text => text == "*" || ServiceDefinition.CheckBackupNode(text) is null);
+        TextKinds.Text(TextKinds.BackupNode.Name, text => ListedNode.CheckName(text) is null);
 
     private static readonly ConfigurationSection Section = new("services.nodes", "");
     private static readonly ConfigurationKey<string> Name = Section.Key("name", Pattern, null, "");

@@ -43,7 +43,8 @@ internal static partial class LoadBalancerSchema
             ValueKinds.ListOf(ListedNodeKind.Kind, "a list of nodes such as [\"db-1\", { name = \"db-2\", weight = 50 }, \"web-*\"]"), "[]",
             (o, v) => o with { Nodes = new NodeList(v) },
             $"Nodes of the service in order, at most {NodeList.ItemsMax}. A weight replaces that of the node in this service. A '*' at the "
-            + "end of a name stands for any text. Empty: all nodes that are for the service (docs/operations/scheduling.md).");
+            + "end of a name stands for any text. Empty: all nodes that are for the service. [\"(none)\"]: no node "
+            + "(docs/operations/scheduling.md).");
 
         public static readonly ConfigurationKey<bool> Failback = Section.Key("failback", ValueKinds.Boolean, "true",
             (o, v) => o with { Failback = v },

@@ -18,10 +18,9 @@ internal static class TextKinds
     public static readonly ValueKind<string> DirectoryPath = Text("an absolute path to a directory", t => IsPath(t) && t[0] == '/');
 
     public static readonly ValueKind<string> ServiceName =
-        Text("a name of 1 to 63 letters, digits, '.', '_' and '-'", t => t.Length is > 0 and <= 63 && t.All(IsNameCharacter));
-
-    public static readonly ValueKind<string> NodeName =
         Text("a name of 1 to 253 letters, digits, '.', '_' and '-'", t => t.Length is > 0 and <= 253 && t.All(IsNameCharacter));
+
+    public static readonly ValueKind<string> NodeName = ServiceName;
 
     /// <summary>The name of a backup node, or its beginning followed by <c>*</c>.</summary>
     public static readonly ValueKind<string> BackupNode = Text(

@@ -32,7 +32,7 @@ internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> 
     /// <summary>Returns the present addresses of an interface of this machine; empty if there is none.</summary>
     public static ImmutableArray<IPAddress> ReadAddresses(string name) => [.. TryFind(name)?.Addresses.Select(a => a.Address) ?? []];
 
-    private static NetworkSnapshot ReadNetwork()
+    public static NetworkSnapshot ReadNetwork()
     {
         using NetlinkSocket netlink = NetlinkSocket.OpenForChanges();
         return NetworkSnapshot.Read(netlink);

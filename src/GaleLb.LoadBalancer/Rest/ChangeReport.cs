@@ -33,7 +33,9 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
 
     public ChangesDocument Of(CommandAnswer answer, ClusterState? before, ClusterState? after) => new()
     {
-        Changes = before is null || after is null ? null : [.. SettingsChange.Between(view(before), view(after)).Select(Describe)],
+        Changes = before is null || after is null ? null
+            : ReferenceEquals(before, after) ? []
+            : [.. SettingsChange.Between(view(before), view(after)).Select(Describe)],
         Warnings = Warnings,
         Rejected = [.. Rejected, .. answer.Items.Select(item => new RejectionDocument { Field = item.Field, Detail = item.Message })],
     };

@@ -14,6 +14,12 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
     /// <summary>How often a request without conditions is compared again with a group that has changed meanwhile.</summary>
     private const int AttemptsMax = 5;
 
+    /// <summary>Of JSON. A file has the limit of configuration files.</summary>
+    internal const int BodyBytesMax = 16 << 20;
+
+    /// <summary>An entry is never split, and must fit into a message to the other replicas together with smaller ones.</summary>
+    internal const int EntryBytesMax = 6 << 20;
+
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Groups, request => states.ReadAsync(request, Groups));
@@ -51,7 +57,8 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
 
     private async Task<IResult> ReplaceAsync(HttpRequest request, string name)
     {
-        byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
+        byte[] body = await RequestBody.ReadBytesAsync(
+            request, GroupRequestParser.IsToml(request.ContentType) ? ConfigurationFile.BytesMax : BodyBytesMax);
         RequestOptions terms = RequestOptions.Read(request);
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
@@ -63,14 +70,16 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
             await runner.CatchUpAsync(request);
             ClusterState state = states.State;
             ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, XxHash64.HashToUInt64(body), terms.Force);
-            if (!terms.DryRun && command.HasNoEffectOn(state) && !(terms.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key)))
+            if (!terms.DryRun && !(terms.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key))
+                && command.AnswerIfUnchanged(state) is { } unchanged)
             {
                 // Controllers repeat their requests all the time. Nothing is written for that.
-                CommandAnswer unchanged = new(command.Seen, CommandOutcome.Ok, "nothing to change", "", []);
                 return terms.Conditions.Check(command.Seen) ?? await runner.RespondAsync(
                     unchanged, "unchanged", terms, request.HttpContext.RequestAborted, report.Of(unchanged, state, state));
             }
 
+            if (FindOversize(command) is { } oversize)
+                return oversize;
             IResult result = await runner.CarryOutAsync(request, terms, _ => command, report);
             if (result is not Problem { Status: StatusCodes.Status412PreconditionFailed } || !terms.Conditions.IsEmpty
                 || attempt == AttemptsMax)
@@ -79,6 +88,14 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
             }
         }
     }
+
+    private static Problem? FindOversize(ChangeGroup command) =>
+        CommandCodec.Encode(new CommandEnvelope(command)).Length is > EntryBytesMax and int bytes
+            ? new Problem(
+                StatusCodes.Status413PayloadTooLarge, "Change too large",
+                $"The new and changed services and nodes take {bytes} bytes in the log; expected at most {EntryBytesMax}. Change the "
+                + "group in several steps.")
+            : null;
 
     private async Task<IResult> RemoveAsync(HttpRequest request, string name)
     {

@@ -31,7 +31,7 @@ internal sealed class GroupRequestParser(
     public GroupContent Read(string group, byte[] body, string? contentType, bool isLimited)
     {
         GroupContent content = new();
-        if (contentType?.StartsWith("application/toml", StringComparison.OrdinalIgnoreCase) == true)
+        if (IsToml(contentType))
             ReadToml(body, content);
         else
             ReadJson(RequestFields.Read(body, contentType, RestJson.Default.GroupRequest), content);
@@ -47,6 +47,9 @@ internal sealed class GroupRequestParser(
             ? throw Problem.Invalid($"nodes.{source.Name}.file", "a token that is limited to a group cannot read files; expected dns or ip")
             : content;
     }
+
+    public static bool IsToml(string? contentType) =>
+        contentType?.StartsWith("application/toml", StringComparison.OrdinalIgnoreCase) == true;
 
     /// <summary>A check sends its password to the group's own nodes, so the group must not name that of another one.</summary>
     private static Problem? FindForeignFile(ServiceDefinition service, string group) =>

@@ -24,7 +24,8 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
     public static IEnumerable<ServiceNode> Of(ServiceRecord service, ClusterState state)
     {
         ServiceDefinition definition = service.Definition;
-        IEnumerable<ServiceNode> absent = definition.Nodes.Items.Select(listed => listed.Name).Union(definition.BackupNodes)
+        IEnumerable<ServiceNode> absent = definition.Nodes.Items.Where(listed => listed.IsOneNode).Select(listed => listed.Name)
+            .Union(definition.BackupNodes)
             .Where(name => !name.EndsWith('*') && !(state.FindNode(name) is { } node && service.Includes(node)))
             .Select(name => new ServiceNode(
                 name, null, "absent", state.FindNode(name) is null ? "there is no such node" : "the node is for other services only"));

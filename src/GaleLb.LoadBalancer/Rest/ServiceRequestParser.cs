@@ -61,7 +61,8 @@ internal sealed class ServiceRequestParser(
         uint stateVersion = state().StateVersion;
         return service.For(stateVersion)
             ?? throw Problem.TooNew(
-                stateVersion < scheduler.Implementation().StateVersionMin ? "scheduler"
+                NameRules.CheckServicesAt(stateVersion, [name]) is not null ? "name"
+                : stateVersion < scheduler.Implementation().StateVersionMin ? "scheduler"
                 : service.Policy.Any() && stateVersion < ServiceDefinition.PolicyVersionMin ? service.Policy.First().Key
                 : stateVersion < service.HealthCheck?.StateVersionMin ? "check"
                 : !service.Allow.IsEmpty && stateVersion < ServiceDefinition.ProxyProtocolVersionMin ? "allow"

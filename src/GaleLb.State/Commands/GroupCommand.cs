@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.State.Log;
+using GaleLb.State.Rules;
 using GaleLb.State.Settings;
 
 namespace GaleLb.State.Commands;
@@ -39,10 +40,11 @@ public sealed record ChangeGroup(
             [.. now.Except(next, StringComparer.Ordinal).Where(name => !kept.Contains($"{section}.{name}"))];
     }
 
-    /// <summary>Whether the group exists and already has these definitions.</summary>
-    public bool HasNoEffectOn(ClusterState state) =>
-        Changed is { Services.IsEmpty: true, Nodes.IsEmpty: true } && RemovedServices.IsEmpty && RemovedNodes.IsEmpty
-        && state.Groups.GetValueOrDefault(Group)?.Sources.SequenceEqual(Changed.Sources) == true;
+    /// <summary>
+    /// Returns the answer if the group exists and the command would change nothing, because all its definitions are in effect or would be
+    /// refused; otherwise null.
+    /// </summary>
+    public CommandAnswer? AnswerIfUnchanged(ClusterState state) => GroupRules.AnswerIfUnchanged(state, this);
 
     internal override Command WithoutCircumstances() =>
         new ChangeGroup(Group, Force, LogIndex.Zero, Request, new(new NodeHealthSettings(), []), [], []);

@@ -52,6 +52,8 @@ public static class CommandRules
 
     private static CommandAnswer Run(Transition transition, Command command)
     {
+        if (LongNameRules.Check(transition, command) is { } tooLong)
+            return tooLong;
         if (command is Bootstrap bootstrap)
             return ClusterRules.ApplyBootstrap(transition, bootstrap);
         if (!transition.State.IsBootstrapped)

@@ -13,7 +13,7 @@ namespace GaleLb.State.Rules;
 internal static class GroupRules
 {
     public static CommandAnswer Apply(Transition t, GroupCommand requested) =>
-        t.Attempt(() => requested is ChangeGroup change ? Change(t, change) : Remove(t, requested));
+        t.Attempt(() => requested is ChangeGroup change ? Change(t, change, isTrial: false)! : Remove(t, requested));
 
     /// <summary>Refuses settings of files that have a name of a group's service, node or source.</summary>
     public static CommandAnswer? CheckFile(Transition t, ClusterSettings settings) =>
@@ -29,7 +29,13 @@ internal static class GroupRules
         return answer;
     }
 
-    private static CommandAnswer Change(Transition t, ChangeGroup command)
+    /// <inheritdoc cref="ChangeGroup.AnswerIfUnchanged"/>
+    public static CommandAnswer? AnswerIfUnchanged(ClusterState state, ChangeGroup command) =>
+        Change(new Transition(state, command.Seen, new CommandEnvelope(command)), command, isTrial: true) is { IsOk: true } answer
+            ? answer : null;
+
+    /// <param name="isTrial">Returns null instead of changing anything.</param>
+    private static CommandAnswer? Change(Transition t, ChangeGroup command, bool isTrial)
     {
         string name = command.Group;
         GroupRecord? group = t.State.Groups.GetValueOrDefault(name);
@@ -55,6 +61,8 @@ internal static class GroupRules
         CommandAnswer done = t.Ok() with { Items = [.. refusals.Take(Batch.CommandsMax)] };
         if (change.IsEmpty && group?.Sources.SequenceEqual(sources) == true)
             return t.Ok(TextCode.NothingToChange) with { Items = done.Items };
+        if (isTrial)
+            return null;
         t.State = t.State with { Groups = t.State.Groups.SetItem(name, new GroupRecord(name, sources, t.Index)) };
         t.Record(EventKind.SettingsChanged, $"group {name}", TextCode.Ordered);
         return change.CarryOut(t, command.Force) ?? done;

@@ -7,7 +7,16 @@ namespace GaleLb.State.Services;
 /// <param name="Weight">Replaces the node's weight in this service; null for the node's own.</param>
 public sealed record ListedNode(string Name, ushort? Weight = null)
 {
+    /// <summary>The item that stands for no node. No node can have this name, and an empty list would mean all nodes.</summary>
+    public const string NoNode = "(none)";
+
     public bool IsPattern => Name.EndsWith('*');
+
+    /// <summary>Whether the item names exactly one node.</summary>
+    public bool IsOneNode => !IsPattern && Name != NoNode;
+
+    /// <summary>Returns why a text cannot be the name of an item; null if it can.</summary>
+    public static string? CheckName(string name) => name is "*" or NoNode ? null : ServiceDefinition.CheckBackupNode(name);
 
     public override string ToString() => Weight is { } weight ? $"{Name}={weight}" : Name;
 
@@ -66,8 +75,10 @@ public sealed class NodeList : IEquatable<NodeList>
         for (int i = 0; i < Items.Length; i++)
         {
             (string name, ushort? weight) = Items[i];
-            if (name != "*" && ServiceDefinition.CheckBackupNode(name) is { } wrong)
+            if (ListedNode.CheckName(name) is { } wrong)
                 return wrong;
+            if (name == ListedNode.NoNode && (Items.Length > 1 || weight is not null))
+                return $"'{name}' stands for no node; expected it alone and without a weight";
             if (_names[name] != i)
                 return $"'{name}' is listed twice";
             if (weight > Nodes.NodeDescription.WeightMax)

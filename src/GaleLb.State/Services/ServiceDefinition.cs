@@ -103,7 +103,10 @@ public sealed partial record ServiceDefinition(
     public uint StateVersionMin => Math.Max(
         Math.Max(Scheduler.Implementation().StateVersionMin, HealthCheck?.StateVersionMin ?? 1),
         HasPolicy ? PolicyVersionMin
+        : HasLongName ? NameRules.LongNamesVersionMin
         : NeedsVersion6 ? ProxyProtocolVersionMin : IsRange ? RangeVersionMin : NeedsFlags ? TargetPortSetVersionMin : 1);
+
+    private bool HasLongName => Name.Length > NameRules.ShortNameMax;
 
     private bool NeedsVersion6 => ProxyProtocol || HealthCheck is not null || !Allow.IsEmpty || !BackupNodes.IsEmpty || SlowStartMs != 0;
 
@@ -113,7 +116,7 @@ public sealed partial record ServiceDefinition(
     /// <summary>Returns the definition as a state version can store it; null if it would become a different service.</summary>
     public ServiceDefinition? For(uint stateVersion) =>
         stateVersion >= StateVersionMin ? this
-        : IsRange || NeedsVersion6 || HasPolicy || stateVersion < Scheduler.Implementation().StateVersionMin ? null
+        : IsRange || NeedsVersion6 || HasPolicy || HasLongName || stateVersion < Scheduler.Implementation().StateVersionMin ? null
         : this with { TargetPortSet = TargetPort != Port };
 
     /// <summary>Returns the invalid field and the reason; null if the service can be added.</summary>

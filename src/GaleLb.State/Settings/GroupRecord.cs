@@ -15,6 +15,6 @@ public sealed record GroupRecord(string Name, ImmutableArray<NodeSource> Sources
 
     /// <summary>Returns why a text cannot be the name of a group; null if it can. Names of files begin with it and a dot.</summary>
     public static string? CheckName(string name) =>
-        NameRules.CheckService(name) is null && !name.Contains('.', StringComparison.Ordinal) ? null
-        : $"the name of a group has 1 to {NameRules.ServiceNameMax} letters, digits, '_' and '-'";
+        name.Length <= NameRules.ShortNameMax && NameRules.CheckService(name) is null && !name.Contains('.', StringComparison.Ordinal) ? null
+        : $"the name of a group has 1 to {NameRules.ShortNameMax} letters, digits, '_' and '-'";
 }

@@ -204,7 +204,7 @@ public sealed class LeaderLoopTests
         await side.RoundAsync();
         LogIndex before = side.Machine.AppliedIndex;
         ImmutableArray<string> services =
-            [.. Enumerable.Range(0, NodeDescription.ServicesMax).Select(n => $"{n:D3}".PadRight(NameRules.ServiceNameMax, 'x'))];
+            [.. Enumerable.Range(0, NodeDescription.ServicesMax).Select(n => $"{n:D3}".PadRight(NameRules.ShortNameMax, 'x'))];
         for (int i = 1; i <= 40; i++)
         {
             Heartbeat heard = NodeSide.Heartbeat($"n{i}", $"10.99.0.{i}");

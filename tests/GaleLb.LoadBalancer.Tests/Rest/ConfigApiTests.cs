@@ -107,7 +107,7 @@ public sealed class ConfigApiTests : IAsyncLifetime
         {
             file.Append(
                 CultureInfo.InvariantCulture,
-                $"[[services]]\nname = \"{i:d3}{new string('x', NameRules.ServiceNameMax - 3)}\"\nport = {10_000 + i}\n");
+                $"[[services]]\nname = \"{i:d3}{new string('x', NameRules.ShortNameMax - 3)}\"\nport = {10_000 + i}\n");
         }
 
         while (file.Length < ConfigurationFile.BytesMax - 100)

@@ -83,7 +83,7 @@ public sealed class CommandCodecTests
     public void Pack_LargeCommands_MakesEntriesOfAMegabyteAtMost()
     {
         string[] services = [.. Enumerable.Range(0, NodeDescription.ServicesMax)
-            .Select(n => $"{n:D3}".PadRight(NameRules.ServiceNameMax, 'x'))];
+            .Select(n => $"{n:D3}".PadRight(NameRules.ShortNameMax, 'x'))];
         ImmutableArray<Command> commands =
             [.. Enumerable.Range(0, 260).Select(
                 n => new NodeRegister($"n{n}", LogIndex.Zero, Cluster.At("10.0.0.1", services: services), Serving: true))];

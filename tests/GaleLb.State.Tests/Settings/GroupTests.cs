@@ -56,7 +56,7 @@ public sealed class GroupTests
         ChangeGroup command = Command("a", [Shop, Cluster.Service("new", 83)], Node("a-1"), Node("a-2", 2));
 
         command.Changed.Services.Select(s => s.Name).Concat(command.Changed.Nodes.Select(n => n.Name)).Should().Equal("new", "a-2");
-        Command("a", [Shop], Node("a-1")).HasNoEffectOn(_cluster.State).Should().BeTrue();
+        Command("a", [Shop], Node("a-1")).AnswerIfUnchanged(_cluster.State).Should().NotBeNull();
     }
 
     [Fact]
