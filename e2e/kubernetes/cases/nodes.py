@@ -1,0 +1,99 @@
+"""Behaviours 22 to 24: nodes are excluded, or fail."""
+
+import contextlib
+from collections.abc import Iterator
+
+import clients
+import network
+from checks import becomes, expect
+from rest import Json
+from suite import Run, case
+
+EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
+
+
+@contextlib.contextmanager
+def changed(run: Run, worker: int, change: Json, undo: Json, part: str = "") -> Iterator[None]:
+    path = f"/api/v1/nodes/worker-{worker}{part}"
+    run.prod.api.patch(path, change)
+    try:
+        yield
+    finally:
+        run.prod.api.patch(path, undo)
+
+
+def labelled(run: Run, worker: int, value: str) -> contextlib.AbstractContextManager[None]:
+    return changed(run, worker, {"metadata": {"labels": {EXCLUDED: value}}}, {"metadata": {"labels": {EXCLUDED: None}}})
+
+
+def tainted(run: Run, worker: int) -> contextlib.AbstractContextManager[None]:
+    taint = {"key": "ToBeDeletedByClusterAutoscaler", "effect": "NoSchedule"}
+    return changed(run, worker, {"spec": {"taints": [taint]}}, {"spec": {"taints": None}})
+
+
+def cordoned(run: Run, worker: int) -> contextlib.AbstractContextManager[None]:
+    return changed(run, worker, {"spec": {"unschedulable": True}}, {"spec": {"unschedulable": None}})
+
+
+def not_ready(run: Run, worker: int) -> contextlib.AbstractContextManager[None]:
+    change, undo = ({"status": {"conditions": [{"type": "Ready", "status": status}]}} for status in ("False", "True"))
+    return changed(run, worker, change, undo, "/status")
+
+
+@contextlib.contextmanager
+def being_deleted(run: Run, worker: int) -> Iterator[None]:
+    try:
+        with changed(run, worker, {"metadata": {"finalizers": ["example.com/hold"]}}, {"metadata": {"finalizers": None}}):
+            run.prod.api.send("DELETE", f"/api/v1/nodes/worker-{worker}")
+            yield
+    finally:
+        run.prod.api.send("POST", "/api/v1/nodes", run.prod.worker(worker).node())
+        run.prod.worker(worker).restart_proxy()  # it ends when its Node is deleted
+
+
+@case(22)
+def excluded_nodes(run: Run) -> None:
+    """Excluded nodes and those that will be deleted drain. Cordoned and NotReady nodes stay."""
+    service = run.service("web")
+    address = service.wait_until_served()
+    service.wait_for_workers(1, 2, 3, 4)
+    with labelled(run, 1, "false"), cordoned(run, 2), not_ready(run, 3), labelled(run, 4, ""):
+        service.wait_for_workers(1, 2, 3)
+    service.wait_for_workers(1, 2, 3, 4)
+    with contextlib.ExitStack() as stack:
+        with clients.Connections(address) as held:
+            for exclusion in (labelled(run, 2, "true"), tainted(run, 3), being_deleted(run, 4)):
+                stack.enter_context(exclusion)
+            service.wait_for_workers(1)
+            states = {node["id"]: node["state"] for node in run.gale.get(f"services/{service.prefix}80-tcp/nodes")["nodes"]}
+            expect("the states of the excluded nodes", [states.get(f"prod.ipv4.worker-{n}") for n in (2, 3, 4)], ["draining"] * 3)
+        expect("the failures of open connections", held.failures, [])
+    service.wait_for_workers(1, 2, 3, 4)
+
+
+@case(23)
+def all_nodes_excluded(run: Run) -> None:
+    """If the label leaves no node, an event says so, and a setting ignores the label."""
+    service = run.service("web")
+    address = service.wait_until_served()
+    with contextlib.ExitStack() as stack:
+        for worker in (1, 2, 3, 4):
+            stack.enter_context(labelled(run, worker, ""))
+        service.wait_for_problem("NoNodes")
+        becomes("an answer without nodes", lambda: clients.answers(address), False)
+        with run.controllers.configured(ignore_exclude_label=True):
+            service.wait_for_workers(1, 2, 3, 4)
+            expect("the address", service.wait_until_served(), address)
+
+
+@case(24)
+def dead_worker(run: Run) -> None:
+    """A dead worker leaves within seconds, without the API server. No new connection fails."""
+    service = run.service("web")
+    address = service.wait_until_served()
+    service.wait_for_workers(1, 2, 3, 4)
+    with run.prod.api_server_killed(1), network.unplugged(run.prod.worker(4).machine), clients.Requests(address) as stream:
+        run.measure("until the worker gets no connections", service.wait_for_workers(1, 2, 3), 10)
+    run.count_failures("meanwhile", stream)
+    run.measure("the slowest request", stream.slowest, 1.5)
+    service.wait_for_workers(1, 2, 3, 4, seconds=60)

@@ -1,0 +1,71 @@
+"""A network with GaleLB and the cluster "prod". Cases that need the same layout share one."""
+
+import contextlib
+import dataclasses
+import json
+import pathlib
+import shutil
+import tomllib
+
+import network
+from cluster import API_SERVICE_ADDRESS, Cluster
+from galelb import Controllers, Replicas
+from guides.lab import ROOT
+
+FILES = ROOT / ".build/kubernetes" / network.PREFIX[:-1]
+
+
+@dataclasses.dataclass(frozen=True)
+class Layout:
+    name: str
+    workers: int = 4
+    kubelets: bool = False
+    api_behind_galelb: bool = False
+
+
+PLAIN = Layout("plain")
+API_SERVERS = Layout("api-servers", api_behind_galelb=True)
+KUBELETS = Layout("kubelets", kubelets=True)
+LARGE = Layout("large", workers=20)
+
+
+class Lab:
+    """node-1 to node-3 are the control machines of prod. node-4 to node-6 wait for the cluster "staging". Workers of prod follow."""
+
+    controllers: Controllers
+
+    def __init__(self, layout: Layout, proxy_mode: str) -> None:
+        self.layout = layout
+        self.files: pathlib.Path = FILES / layout.name
+        self.prod = Cluster("prod", self.files, (1, 2, 3), range(7, 7 + layout.workers), proxy_mode)
+        self.staging = Cluster("staging", self.files, (4,), (5, 6), proxy_mode)
+        example = ROOT / "configs/examples/kubernetes-api.toml"
+        self.gale = Replicas(self.files, tomllib.loads(example.read_text()) if layout.api_behind_galelb else {})
+
+    def start(self, with_galelb: bool = True) -> None:
+        network.up(self.prod.workers[-1].number)
+        if self.files.exists():
+            shutil.rmtree(self.files)
+        self.files.mkdir(parents=True, mode=0o700)
+        self.gale.write_files()
+        if with_galelb:
+            self.gale.start()
+        self.prod.start_control_plane()
+        if with_galelb:
+            self.gale.wait_until_ready()
+        server = API_SERVICE_ADDRESS if self.layout.api_behind_galelb else ""
+        self.prod.start_workers(self.layout.kubelets, server)
+        self.controllers = Controllers("prod", self.files, self.prod.create_account(server))
+        if with_galelb:
+            self.controllers.start()
+
+    def save_state(self, name: str) -> None:
+        """Writes what GaleLB and the cluster have now, as far as they answer."""
+        state = {}
+        for path in ("status", "nodes", "services", "addresses", "events"):
+            with contextlib.suppress(OSError):
+                state[f"galelb {path}"] = self.gale.get(path)
+        for path in ("services", "nodes", "events"):
+            with contextlib.suppress(OSError):
+                state[f"prod {path}"] = self.prod.api.get(f"/api/v1/{path}")["items"]
+        (self.files / f"{name}.json").write_text(json.dumps(state, indent=1))
