@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.Api;
+using GaleLb.Configuration.Options;
+
+namespace GaleLb.Kube.Planning;
+
+/// <summary>The addresses that Services ask GaleLB for, and what they have got.</summary>
+internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
+{
+    private readonly Dictionary<(string Key, string Family), ClaimDocument> _answers = answers.ToDictionary(a => (a.Key, a.Family));
+
+    /// <summary>
+    /// A Service that cannot be served keeps the address that it has, but gets no new one. Of Services that share an address, the first
+    /// one chooses it.
+    /// </summary>
+    public static ClaimsRequest Request(IEnumerable<ServiceWish> wishes, KubeOptions options) => new(
+        options.Pools,
+        [
+            .. wishes.Where(wish => !wish.Ports.IsEmpty || !wish.Published.IsEmpty)
+                .SelectMany(wish => wish.Families.Select(family => new ClaimRequest(
+                    wish.ClaimKey, GroupNames.WordOf(family), wish.Annotations.Pool, wish.Annotations.AddressOf(family)?.ToString(),
+                    wish.Published.FirstOrDefault(address => address.AddressFamily == family)?.ToString())))
+                .DistinctBy(claim => (claim.Key, claim.Family))
+                // An address in a status is adopted before a new Service can get it.
+                .OrderBy(claim => claim.Preferred is null).ThenBy(claim => claim.Address is null),
+        ]);
+
+    /// <summary>Returns the addresses of a Service, and its wish with what is wrong with them.</summary>
+    public (ServiceWish Wish, ImmutableArray<IPAddress> Addresses) Of(ServiceWish wish)
+    {
+        List<IPAddress> addresses = [];
+        List<(Verdict Fault, bool IsOptional)> faults = [];
+        foreach (AddressFamily family in wish.Families)
+        {
+            if (_answers.GetValueOrDefault((wish.ClaimKey, GroupNames.WordOf(family))) is not { } answer)
+                continue;
+            IPAddress? address = AddressText.Parse(answer.Address), wanted = wish.Annotations.AddressOf(family);
+            bool isAsWanted = (wanted is null || wanted.Equals(address)) && (wish.Annotations.Pool ?? answer.Pool) == answer.Pool;
+            string? refusal = answer.Refusal ?? (isAsWanted || wish.Annotations.ShareKey is null ? null
+                : $"the Services with the key {wish.Annotations.ShareKey} have {address} of the pool {answer.Pool}");
+            // A Service keeps the address that it has until it can get the one that it wants.
+            if (address is not null && (refusal is null || isAsWanted || wish.Published.Contains(address)))
+                addresses.Add(address);
+            if (refusal is not null && !(isAsWanted && address is not null))
+            {
+                string message = $"The Service does not get its {GroupNames.WordOf(family)} address: {refusal.TrimEnd('.')}.";
+                faults.Add((
+                    new(Reason.AddressUnavailable, message),
+                    wanted is null && address is null && wish.Service.Spec.IpFamilyPolicy == "PreferDualStack"));
+            }
+        }
+
+        if (addresses.Count == 0)
+            return (faults.Count > 0 ? wish.Refuse(faults[0].Fault) : wish with { Ports = [] }, []);
+        return (faults.Find(fault => !fault.IsOptional).Fault is { } first ? wish.Note(first) : wish, [.. addresses]);
+    }
+}

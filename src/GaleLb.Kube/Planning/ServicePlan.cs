@@ -1,0 +1,28 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.Api;
+using GaleLb.Kube.Model;
+
+namespace GaleLb.Kube.Planning;
+
+/// <summary>How GaleLB serves one Service.</summary>
+/// <param name="Verdict">What holds as soon as the nodes answer.</param>
+internal sealed record ServicePlan(Service Service, ImmutableArray<IPAddress> Addresses, Verdict Verdict)
+{
+    /// <summary>One service for each port that is served.</summary>
+    public ImmutableArray<ServiceRequest> Services { get; init; } = [];
+
+    /// <summary>Those of <see cref="Services"/> that have pods and nodes.</summary>
+    public ImmutableArray<ServiceRequest> WithNodes { get; init; } = [];
+
+    /// <summary>Whether nodes get packets for the service address, which they accept only once it is in the status.</summary>
+    public bool WantsVip { get; init; }
+
+    /// <summary>Whether L2 has to wait until kube-proxy has read the status.</summary>
+    public bool AwaitsStatus { get; init; }
+
+    /// <summary>Node ports at which connections show whether kube-proxy knows the Service. Empty without TCP, pods or L4.</summary>
+    public ImmutableArray<IPEndPoint> NodePorts { get; init; } = [];
+
+    public IReadOnlyList<Ingress> Ingress => [.. Addresses.Select(address => new Ingress(address.ToString(), WantsVip ? "VIP" : "Proxy"))];
+}

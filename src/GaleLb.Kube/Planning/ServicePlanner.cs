@@ -1,0 +1,162 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.Api;
+using GaleLb.Configuration.Options;
+using GaleLb.Kube.Model;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+
+namespace GaleLb.Kube.Planning;
+
+/// <summary>Converts a Service with its pods to services of GaleLB.</summary>
+/// <param name="segment">The networks that replicas reach without a router.</param>
+/// <param name="unsettled">The Services whose status has got the ipMode VIP so recently that kube-proxy may not know it.</param>
+internal sealed class ServicePlanner(
+    KubeOptions options, Workers workers, Pods pods, IReadOnlyList<IPNetwork> segment, IReadOnlySet<ObjectKey> unsettled,
+    Rejections rejections)
+{
+    /// <summary>Each node port that is tried opens a connection to a pod.</summary>
+    private const int NodePortsMax = 32;
+
+    private static readonly ListedNodeFields[] NoNodes = [new(ListedNode.NoNode)];
+
+    private readonly GroupNames _names = new(options.Group);
+
+    public ServicePlan Plan(ServiceWish wish, ImmutableArray<IPAddress> addresses)
+    {
+        AddressFamily[] families = [.. addresses.Select(address => address.AddressFamily)];
+        Worker? distant = wish.WantsL2
+            ? families.SelectMany(workers.Usable).FirstOrDefault(worker => !segment.Any(network => network.Contains(worker.Address)))
+            : null;
+        bool wantsVip = wish.WantsL2 && distant is null;
+        if (!wantsVip && !wish.HasNodePorts)
+        {
+            wish = wish.Refuse(new(
+                Reason.NoNodePorts,
+                $"{(distant is null ? "Its annotations need L4" : WhyNoL2(distant))}. L4 needs allocateLoadBalancerNodePorts: true."));
+        }
+
+        if (wish.Ports.IsEmpty)
+            return new ServicePlan(wish.Service, [.. addresses.Intersect(wish.Published)], wish.Fault!) { WantsVip = wantsVip };
+
+        // Until kube-proxy knows the address, a node would route the packets back to the replica.
+        IReadOnlyList<Ingress> ingress = wish.Service.Status.LoadBalancer.Ingress;
+        bool awaitsStatus = wantsVip
+            && (unsettled.Contains(wish.Key) || !addresses.All(address => ingress.Contains(new Ingress(address.ToString(), "VIP"))));
+        bool bridgesWithL4 = awaitsStatus && wish.HasNodePorts && ServiceStatusPatch.FindCondition(wish.Service)?.Status == "True";
+        bool isL2 = wantsVip && !bridgesWithL4;
+        List<ServiceRequest> services = [], withNodes = [];
+        ImmutableArray<IPEndPoint> nodePorts = [];
+        Verdict? lack = null;
+        foreach (ServicePort port in wish.Ports)
+        {
+            Choice choice = Choose(wish, port, families, isL2);
+            bool hasNodes = choice.Usable.Length > 0 && !(awaitsStatus && isL2);
+            ServiceRequest service = Define(wish, port, addresses, isL2);
+            service = awaitsStatus && isL2 ? service : service with { Nodes = choice.Nodes, BackupNodes = choice.Backups };
+            if (rejections.Of(service) is { } why)
+            {
+                wish = wish.Without([port], new(Reason.Rejected, $"GaleLB refuses port {ServiceWish.Describe([port])}: {why}."));
+                continue;
+            }
+
+            services.Add(service);
+            lack ??= choice.Lack;
+            if (hasNodes)
+                withNodes.Add(service);
+            if (hasNodes && !isL2 && port.Protocol == "TCP" && nodePorts.IsEmpty)
+                nodePorts = [.. choice.Usable.Take(NodePortsMax).Select(worker => new IPEndPoint(worker.Address, port.NodePort))];
+        }
+
+        return new ServicePlan(
+            wish.Service, services.Count > 0 ? addresses : [.. addresses.Intersect(wish.Published)],
+            wish.Fault ?? lack ?? Served(wish, wantsVip, distant))
+        {
+            Services = [.. services],
+            WithNodes = [.. withNodes],
+            WantsVip = wantsVip,
+            AwaitsStatus = awaitsStatus && isL2,
+            NodePorts = nodePorts,
+        };
+    }
+
+    private static string WhyNoL2(Worker distant) =>
+        $"L2 is not possible, because the node {distant.Node} ({distant.Address}) is not on the private segment of the replicas";
+
+    private Verdict Served(ServiceWish wish, bool isL2, Worker? distant)
+    {
+        if (distant is not null)
+        {
+            string affinity = wish.HasAffinity ? ", and all clients of a node reach the same pod" : "";
+            return new(Reason.ServedWithL4, $"{WhyNoL2(distant)}. With L4, pods do not see the addresses of clients{affinity}.");
+        }
+
+        string header = wish.Annotations.ProxyProtocol ? " TCP connections begin with a PROXY protocol header." : "";
+        return new(Reason.Served, $"GaleLB serves the Service in the group {options.Group}, with {(isL2 ? "L2" : "L4")}.{header}");
+    }
+
+    /// <summary>Returns the service without nodes.</summary>
+    private ServiceRequest Define(ServiceWish wish, ServicePort port, ImmutableArray<IPAddress> addresses, bool isL2) => new(
+        _names.Of(wish.Key, port), [.. addresses.Select(address => address.ToString())], new PortRequest(port.Port, null), LastPort: null,
+        port.Protocol.ToLowerInvariant(), isL2 ? "l2" : "l4", wish.HasAffinity ? "source" : "five_tuple",
+        TargetPort: isL2 ? null : port.NodePort, TargetPortSet: null, Scheduler: null,
+        ProxyProtocol: wish.Annotations.ProxyProtocol && port.Protocol == "TCP", CheckOf(wish), wish.Allow, Nodes: NoNodes,
+        // Datagrams have no end of their own. They must leave a node that has no pod anymore.
+        FlowGrace: port.Protocol == "UDP" ? "0s" : null);
+
+    /// <summary>kube-proxy answers 503 without a ready pod on the node, or when the node is to be deleted. Neither is a failure.</summary>
+    private CheckFields CheckOf(ServiceWish wish)
+    {
+        CheckFields check = new("http", options.NodeCheckPort, options.NodeCheckPath, DrainStatus: 503, Interval: "1s", Rise: 1);
+        return wish.IsLocal && wish.Service.Spec.HealthCheckNodePort is > 0 and int port ? check with { Port = port, Path = "/healthz" }
+            : options.NodeCheckPath.Length > 0 ? check
+            : check with { Type = "tcp", Path = null, DrainStatus = null };
+    }
+
+    private Choice Choose(ServiceWish wish, ServicePort port, AddressFamily[] families, bool isL2)
+    {
+        Pod[] found = [.. pods.Of(wish.Key, port).Where(pod => families.Contains(pod.Family))];
+        if (found.Length == 0)
+        {
+            return new Choice(
+                NoNodes, [], [], new(Reason.NoPods, $"No pod is ready for port {ServiceWish.Describe([port])}, so clients are refused."));
+        }
+
+        Choice choice = wish.IsLocal ? ChooseLocal(found) : new Choice(
+            [.. families.Select(family => new ListedNodeFields(_names.AllNodes(family)))], [], [.. families.SelectMany(workers.Usable)]);
+        // L4 keeps the family of a packet. L2 needs an address only to find the node's MAC address.
+        AddressFamily[] missing = [.. families.Except(choice.Usable.Select(worker => worker.Address.AddressFamily))];
+        return missing.Length == 0 || (isL2 && choice.Usable.Length > 0) ? choice : choice with
+        {
+            Lack = workers.Explain(
+                $"No node{(wish.IsLocal ? " with a pod" : "")} can get connections over {GroupNames.WordOf(missing[0])}."),
+        };
+    }
+
+    /// <summary>
+    /// The weight of a node is the number of its ready pods. A node with only terminating pods is a backup node: it keeps its flows, and
+    /// gets new ones while no other node can, such as before the first check of the node with the new pod.
+    /// </summary>
+    private Choice ChooseLocal(Pod[] found)
+    {
+        (Worker Worker, int Ready)[] nodes =
+        [
+            .. found.GroupBy(pod => workers.Find(pod.Node ?? "", pod.Family)).Where(node => node.Key is not null)
+                .Select(node => (Worker: node.Key!, Ready: Math.Min(node.Count(pod => pod.IsReady), NodeDescription.WeightMax)))
+                .OrderBy(node => node.Worker.Name, StringComparer.Ordinal),
+        ];
+        Worker[] backups = [.. nodes.Where(node => node.Ready == 0).Select(node => node.Worker).Take(ServiceDefinition.BackupNodesMax)];
+        (Worker Worker, int Ready)[] listed = [.. nodes.Where(node => !backups.Contains(node.Worker)).Take(NodeList.ItemsMax)];
+        return new Choice(
+            listed.Length == 0 ? NoNodes : [.. listed.Select(node => new ListedNodeFields(node.Worker.Name, node.Ready))],
+            [.. backups.Select(worker => worker.Name)],
+            [.. listed.Where(node => node.Ready > 0).Select(node => node.Worker).Concat(backups).Where(worker => !worker.IsExcluded)],
+            nodes.Length - backups.Length <= NodeList.ItemsMax ? null : new(
+                Reason.LimitReached, $"With the policy Local, GaleLB uses the pods of at most {NodeList.ItemsMax} addresses of nodes."));
+    }
+
+    /// <param name="Usable">The nodes that can get new connections if their checks pass.</param>
+    /// <param name="Lack">Why not all clients are served.</param>
+    private sealed record Choice(ListedNodeFields[] Nodes, string[] Backups, Worker[] Usable, Verdict? Lack = null);
+}

@@ -1,0 +1,76 @@
+using System.Text.Json.Nodes;
+using GaleLb.Configuration.Options;
+using GaleLb.Kube.Model;
+
+namespace GaleLb.Kube.Planning;
+
+/// <summary>
+/// The strategic merge patches for the status of a Service. They keep the finalizers and conditions of others, and apply only to the
+/// version that they were made for.
+/// </summary>
+internal static class ServiceStatusPatch
+{
+    public const string ConditionType = "galelb.io/Ready";
+    public const string Finalizer = "service.kubernetes.io/load-balancer-cleanup";
+
+    public static Condition? FindCondition(Service service) => service.Status.Conditions.FirstOrDefault(c => c.Type == ConditionType);
+
+    /// <summary>Whether the condition of a Service says this already.</summary>
+    public static bool Says(Service service, Verdict verdict) =>
+        FindCondition(service) is { } present && present.Reason == verdict.Reason.ToString() && present.Message == verdict.Message;
+
+    /// <returns>Null if the Service has this status, and the finalizer.</returns>
+    public static JsonObject? Publish(Service service, IReadOnlyList<Ingress> ingress, Verdict verdict, DateTimeOffset now)
+    {
+        if (Says(service, verdict) && service.Metadata.Finalizers.Contains(Finalizer)
+            && service.Status.LoadBalancer.Ingress.SequenceEqual(ingress))
+        {
+            return null;
+        }
+
+        string status = verdict.IsReady ? "True" : "False";
+        JsonObject condition = new()
+        {
+            ["status"] = status,
+            ["reason"] = verdict.Reason.ToString(),
+            ["message"] = verdict.Message,
+            ["lastTransitionTime"] = FindCondition(service) is { } present && present.Status == status
+                ? present.LastTransitionTime : now.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'"),
+        };
+        return Create(service, "finalizers", ingress, condition);
+    }
+
+    /// <summary>Removes all that gale-kube has written.</summary>
+    public static JsonObject Release(Service service) =>
+        Create(service, "$deleteFromPrimitiveList/finalizers", [], new JsonObject { ["$patch"] = "delete" });
+
+    /// <summary>
+    /// Whether a Service that is not to be served still has something of gale-kube. A change of the type clears the class. Another
+    /// instance, with another class and another GaleLB, writes the same condition.
+    /// </summary>
+    /// <param name="wasInGroup">Whether this process has seen the Service in its group.</param>
+    public static bool NeedsRelease(Service service, KubeOptions options, bool wasInGroup) =>
+        !ServiceWish.IsWanted(service, options) && (FindCondition(service) is null
+            ? service.Spec.Type == "LoadBalancer" && ServiceWish.HasClass(service, options)
+                && service.Metadata.Finalizers.Contains(Finalizer)
+            : wasInGroup || service.Spec.Type != "LoadBalancer" || ServiceWish.HasClass(service, options));
+
+    private static JsonObject Create(Service service, string finalizersKey, IReadOnlyList<Ingress> ingress, JsonObject condition)
+    {
+        condition["type"] = ConditionType;
+        JsonNode[] addresses = [.. ingress.Select(one => new JsonObject { ["ip"] = one.Ip, ["ipMode"] = one.IpMode })];
+        return new JsonObject
+        {
+            ["metadata"] = new JsonObject
+            {
+                ["resourceVersion"] = service.Metadata.ResourceVersion,
+                [finalizersKey] = new JsonArray(Finalizer),
+            },
+            ["status"] = new JsonObject
+            {
+                ["loadBalancer"] = new JsonObject { ["ingress"] = addresses.Length == 0 ? null : new JsonArray(addresses) },
+                ["conditions"] = new JsonArray(condition),
+            },
+        };
+    }
+}

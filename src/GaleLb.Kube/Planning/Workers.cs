@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.Api;
+using GaleLb.Configuration.Options;
+using GaleLb.Kube.Model;
+
+namespace GaleLb.Kube.Planning;
+
+/// <summary>One address of a Node, which is one node of GaleLB.</summary>
+/// <param name="Name">Its name in GaleLB.</param>
+/// <param name="IsExcluded">Whether it gets no new connections.</param>
+internal sealed record Worker(string Name, string Node, IPAddress Address, bool IsExcluded)
+{
+    public NodeRequest Request => new(Name, Address.ToString(), Port: null, Weight: IsExcluded ? 0 : null, Services: null);
+}
+
+/// <summary>The Nodes of a cluster as nodes of GaleLB.</summary>
+internal sealed class Workers
+{
+    private const string AutoscalerTaint = "ToBeDeletedByClusterAutoscaler";
+
+    private readonly Dictionary<(string Node, AddressFamily Family), Worker> _byNode;
+    private readonly ILookup<AddressFamily, Worker> _usable;
+    private readonly string? _firstRejection;
+    private readonly bool _hasLabelled;
+
+    public Workers(IEnumerable<KubeNode> nodes, KubeOptions options, Rejections rejections)
+    {
+        GroupNames names = new(options.Group);
+        // A machine that has joined again under another name leaves its former Node behind, with the same address.
+        KubeNode[] newestFirst = [.. nodes.OrderByDescending(node => node.Metadata.CreationTimestamp)
+            .ThenBy(node => node.Metadata.Name, StringComparer.Ordinal)];
+        Worker[] all = [.. newestFirst
+            .SelectMany(node => AddressesOf(node).Select(address => new Worker(
+                names.Of(node.Metadata.Name, address.AddressFamily), node.Metadata.Name, address, IsExcluded(node, options))))
+            .DistinctBy(worker => worker.Address).OrderBy(worker => worker.Name, StringComparer.Ordinal)];
+        All = [.. all.Where(worker => rejections.Of(worker.Request) is null)];
+        _byNode = All.ToDictionary(worker => (worker.Node, worker.Address.AddressFamily));
+        _usable = All.Where(worker => !worker.IsExcluded).ToLookup(worker => worker.Address.AddressFamily);
+        _firstRejection = all.Select(w => rejections.Of(w.Request) is { } why ? $"GaleLB refuses the node {w.Node}: {why}." : null)
+            .FirstOrDefault(text => text is not null);
+        _hasLabelled = !options.IgnoreExcludeLabel && newestFirst.Any(HasLabel);
+    }
+
+    /// <summary>In the order of their names, without those that GaleLB has rejected.</summary>
+    public ImmutableArray<Worker> All { get; }
+
+    /// <summary>Returns the nodes that can get new connections.</summary>
+    public IEnumerable<Worker> Usable(AddressFamily family) => _usable[family];
+
+    public Worker? Find(string node, AddressFamily family) => _byNode.GetValueOrDefault((node, family));
+
+    /// <summary>Adds to a sentence about missing nodes what the cause may be.</summary>
+    public Verdict Explain(string lack) => new(Reason.NoNodes, string.Join(' ', new[]
+    {
+        lack,
+        _hasLabelled ? $"Nodes with the label {KnownKeys.ExcludeNode} get none, unless gale-kube has ignore_exclude_label = true." : null,
+        _firstRejection,
+    }.OfType<string>()));
+
+    /// <summary>Returns the first address of each family; internal ones come first.</summary>
+    private static IEnumerable<IPAddress> AddressesOf(KubeNode node) =>
+        node.Status.Addresses.Where(address => address.Type is "InternalIP" or "ExternalIP")
+            .OrderBy(address => address.Type != "InternalIP").Select(address => AddressText.Parse(address.Address))
+            .OfType<IPAddress>().DistinctBy(address => address.AddressFamily);
+
+    private static bool IsExcluded(KubeNode node, KubeOptions options) =>
+        node.Metadata.DeletionTimestamp is not null || node.Spec.Taints.Any(taint => taint.Key == AutoscalerTaint)
+        || (!options.IgnoreExcludeLabel && HasLabel(node));
+
+    private static bool HasLabel(KubeNode node) =>
+        node.Metadata.Labels.GetValueOrDefault(KnownKeys.ExcludeNode) is { } value
+        && !value.Equals("false", StringComparison.OrdinalIgnoreCase);
+}
