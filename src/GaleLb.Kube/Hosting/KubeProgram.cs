@@ -6,6 +6,7 @@ using GaleLb.Executable;
 using GaleLb.Kube.Connecting;
 using GaleLb.Kube.Mirroring;
 using GaleLb.Kube.Model;
+using GaleLb.Kube.Reconciling;
 
 namespace GaleLb.Kube.Hosting;
 
@@ -62,13 +63,15 @@ internal static class KubeProgram
         KubeApi api = new(clusterClient, time);
         using ClusterMirror mirror = new(api, log, time);
         ServiceWriter writer = new(api, Environment.MachineName, time);
+        using NodePortProbe probe = new(time);
+        Reconciler reconciler = new(options, mirror, writer, replicaClient, log, time, probe.AnswersAsync);
 
         string purpose = $"group {options.Group}, API server {cluster.Address.Authority}";
         log.Write($"gale-kube {ProgramCommandLine.Version} starting; {purpose}, replica {replica.Address.Authority}");
         // Ready at once: the API server may itself be a service of GaleLB, or be away for long.
         if (systemd?.Ready(purpose) is { } unheard)
             log.Write(unheard);
-        await Loops.RunAsync(stop.Token, mirror.RunAsync, ShowStatusAsync);
+        await Loops.RunAsync(stop.Token, mirror.RunAsync, reconciler.RunAsync, ShowStatusAsync);
         log.Write("stopped");
 
         async Task ShowStatusAsync(CancellationToken cancellation)

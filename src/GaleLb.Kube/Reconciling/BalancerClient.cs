@@ -1,0 +1,101 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using GaleLb.Api;
+using GaleLb.Executable;
+using GaleLb.State.Forwarding;
+
+namespace GaleLb.Kube.Reconciling;
+
+/// <summary>What GaleLB has at one index of its log.</summary>
+/// <param name="GroupIndex">The ETag of the group; null if it does not exist.</param>
+/// <param name="Services">Those of the group.</param>
+/// <param name="Room">How many services the group can have beside those of others.</param>
+internal sealed record BalancerView(ulong Index, ulong? GroupIndex, IReadOnlyDictionary<string, ServiceDocument> Services, int Room);
+
+/// <summary>The requests of gale-kube to the REST API of GaleLB. All failures are <see cref="HttpRequestException"/>s.</summary>
+internal sealed class BalancerClient(HttpClient http, string group, TimeProvider time)
+{
+    /// <summary>More than a replica waits for a leader.</summary>
+    private static readonly TimeSpan RequestLimit = TimeSpan.FromSeconds(10);
+
+    public Task<StatusDocument> ReadStatusAsync(CancellationToken cancellation) =>
+        SendAsync(new(HttpMethod.Get, "status"), BalancerJson.Default.StatusDocument, cancellation);
+
+    /// <param name="index">An index that the replica had applied before this call.</param>
+    public async Task<BalancerView> ReadAsync(ulong index, CancellationToken cancellation)
+    {
+        GroupDocument? own = null;
+        try
+        {
+            own = await SendAsync(new(HttpMethod.Get, $"groups/{group}"), BalancerJson.Default.GroupDocument, cancellation);
+        }
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.NotFound)
+        {
+            // The first write creates it.
+        }
+
+        HashSet<string> names = [.. own?.Services ?? []];
+        ServicesDocument all = await SendAsync(new(HttpMethod.Get, "services"), BalancerJson.Default.ServicesDocument, cancellation);
+        Dictionary<string, ServiceDocument> services = all.Services.Where(s => names.Contains(s.Name)).ToDictionary(s => s.Name);
+        return new BalancerView(index, own?.Index, services, ForwardingTable.ServicesMax - (all.Total - services.Count));
+    }
+
+    public async Task<IReadOnlyList<ClaimDocument>> ClaimAsync(byte[] claims, bool isDryRun, CancellationToken cancellation)
+    {
+        HttpRequestMessage request = Put($"groups/{group}/addresses?dry_run={Word(isDryRun)}", claims);
+        return (await SendAsync(request, BalancerJson.Default.WriteDocument, cancellation)).Addresses ?? [];
+    }
+
+    /// <summary>Replaces the group, unless it has changed since it was read (status 412).</summary>
+    /// <param name="wait">How long to wait for the kernels of all replicas and for first checks, such as "1s"; null for not at all.</param>
+    public Task<WriteDocument> ReplaceAsync(byte[] body, ulong? seen, string? wait, bool isDryRun, CancellationToken cancellation)
+    {
+        // Without force, GaleLB would refuse to take the last node from a service.
+        HttpRequestMessage request = Put(
+            $"groups/{group}?force=true&dry_run={Word(isDryRun)}{(wait is null ? "" : $"&wait=applied&timeout={wait}")}", body);
+        if (seen is null)
+            request.Headers.IfNoneMatch.Add(EntityTagHeaderValue.Any);
+        else
+            request.Headers.IfMatch.Add(new EntityTagHeaderValue($"\"{seen}\""));
+        return SendAsync(request, BalancerJson.Default.WriteDocument, cancellation);
+    }
+
+    private static string Word(bool flag) => flag ? "true" : "false";
+
+    private static HttpRequestMessage Put(string path, byte[] body) =>
+        new(HttpMethod.Put, path) { Content = new ByteArrayContent(body) { Headers = { ContentType = new("application/json") } } };
+
+    private async Task<T> SendAsync<T>(HttpRequestMessage request, JsonTypeInfo<T> type, CancellationToken cancellation)
+    {
+        string what = $"{request.Method} {request.RequestUri!.OriginalString.Split('?')[0]}";
+        using TimeLimit limit = new(RequestLimit, time, cancellation);
+        HttpStatusCode? status = null;
+        try
+        {
+            using (request)
+            using (HttpResponseMessage response = await http.SendAsync(request, limit.Token))
+            {
+                byte[] body = await response.Content.ReadAsByteArrayAsync(limit.Token);
+                if (response.IsSuccessStatusCode)
+                    return JsonSerializer.Deserialize(body, type) ?? throw new JsonException("The answer is null.");
+                status = response.StatusCode;
+                ProblemDocument? problem = JsonSerializer.Deserialize(body, BalancerJson.Default.ProblemDocument);
+                throw new HttpRequestException($"GaleLB answers {what} with {(int)status}: {problem?.Detail}", null, status);
+            }
+        }
+        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
+        {
+            throw new HttpRequestException($"GaleLB at {http.BaseAddress} does not answer {what} within {RequestLimit.TotalSeconds} s", e);
+        }
+        catch (JsonException e)
+        {
+            throw new HttpRequestException($"{http.BaseAddress} does not answer {what} as GaleLB does: {e.Message}", e, status);
+        }
+        catch (HttpRequestException e) when (e.StatusCode is null)
+        {
+            throw new HttpRequestException($"GaleLB at {http.BaseAddress} cannot be reached: {e.GetBaseException().Message}", e);
+        }
+    }
+}

@@ -1,0 +1,15 @@
+using System.Text.Json.Serialization;
+using GaleLb.Api;
+
+namespace GaleLb.Kube.Reconciling;
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(StatusDocument))]
+[JsonSerializable(typeof(GroupDocument))]
+[JsonSerializable(typeof(ServicesDocument))]
+[JsonSerializable(typeof(WriteDocument))]
+[JsonSerializable(typeof(ProblemDocument))]
+[JsonSerializable(typeof(GroupRequest))]
+[JsonSerializable(typeof(ClaimsRequest))]
+internal sealed partial class BalancerJson : JsonSerializerContext;

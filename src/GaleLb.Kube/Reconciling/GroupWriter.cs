@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Text.Json;
+using GaleLb.Api;
+using GaleLb.Configuration.Options;
+using GaleLb.Executable;
+using GaleLb.Kube.Model;
+using GaleLb.Kube.Planning;
+
+namespace GaleLb.Kube.Reconciling;
+
+/// <summary>Gives GaleLB the claims and the group of the plan. It sends nothing while neither the plan nor the log has changed.</summary>
+internal sealed class GroupWriter(KubeOptions options, BalancerClient client, LineLog log, TimeProvider time)
+{
+    /// <summary>What GaleLB has rejected is tried again this often, if its log has changed.</summary>
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>A rejected node changes the services that list it, and a rejected service keeps its former definition.</summary>
+    private const int AttemptsMax = 3;
+
+    private (byte[] Body, ulong Index, AddressClaims Answers)? _claimed;
+    private (byte[] Body, ulong? GroupIndex)? _written;
+    private Rejections _rejections = Rejections.None;
+    private (long At, ulong Index) _rejected;
+    private HashSet<string> _logged = [];
+
+    /// <summary>The ETag that the group had after the last write; null before the first one.</summary>
+    public ulong? GroupIndex => _written?.GroupIndex;
+
+    public async Task<GroupPlan> WriteAsync(
+        ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, IReadOnlySet<ObjectKey> unsettled,
+        CancellationToken cancellation)
+    {
+        ImmutableArray<ServiceWish> wishes = Admit(cluster, view);
+        byte[] claims = Serialize(wishes);
+        if (_claimed is not { } claimed || claimed.Index != view.Index || !claims.AsSpan().SequenceEqual(claimed.Body))
+            _claimed = claimed = (claims, view.Index, new AddressClaims(await client.ClaimAsync(claims, isDryRun: false, cancellation)));
+        if (view.Index > _rejected.Index && time.GetElapsedTime(_rejected.At) >= RetryInterval)
+            _rejections = Rejections.None;
+
+        ulong? seen = view.GroupIndex;
+        for (int attempt = 1; ; attempt++)
+        {
+            GroupPlan plan = GroupPlan.Of(options, cluster, wishes, claimed.Answers, segment, unsettled, _rejections);
+            byte[] body = JsonSerializer.SerializeToUtf8Bytes(plan.Group, BalancerJson.Default.GroupRequest);
+            if (attempt > AttemptsMax || (_written is { } last && last.GroupIndex == seen && body.AsSpan().SequenceEqual(last.Body)))
+                return plan;
+            WriteDocument answer = await client.ReplaceAsync(body, seen, wait: null, isDryRun: false, cancellation);
+            // An entry that has only rejections leaves the ETag as it is.
+            if (seen is null || answer.Report?.Changes is not { Count: 0 })
+                seen = answer.Index;
+            _written = (body, seen);
+            Log(answer);
+            if (answer.Report?.Rejected is not { Count: > 0 } rejected)
+                return plan;
+            _rejections = _rejections.With(plan.Group, rejected);
+            _rejected = (time.GetTimestamp(), answer.Index);
+        }
+    }
+
+    /// <summary>Returns when the kernels of all reachable replicas have the last write and its first checks, or after a second.</summary>
+    public Task WaitForKernelsAsync(CancellationToken cancellation) => _written is { } last
+        ? client.ReplaceAsync(last.Body, last.GroupIndex, wait: "1s", isDryRun: false, cancellation)
+        : Task.CompletedTask;
+
+    /// <summary>Whether <see cref="WriteAsync"/> would change the group. Changes nothing.</summary>
+    public async Task<bool> WouldChangeAsync(
+        ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, CancellationToken cancellation)
+    {
+        ImmutableArray<ServiceWish> wishes = Admit(cluster, view);
+        AddressClaims claims = new(await client.ClaimAsync(Serialize(wishes), isDryRun: true, cancellation));
+        Rejections rejections = Rejections.None;
+        for (int attempt = 1; ; attempt++)
+        {
+            GroupRequest group = GroupPlan.Of(options, cluster, wishes, claims, segment, new HashSet<ObjectKey>(), rejections).Group;
+            WriteDocument answer = await client.ReplaceAsync(
+                JsonSerializer.SerializeToUtf8Bytes(group, BalancerJson.Default.GroupRequest), view.GroupIndex, wait: null, isDryRun: true,
+                cancellation);
+            if (attempt == AttemptsMax || answer.Report?.Rejected is not { Count: > 0 } rejected)
+                return answer.Report?.Changes is { Count: > 0 };
+            rejections = rejections.With(group, rejected);
+        }
+    }
+
+    private ImmutableArray<ServiceWish> Admit(ClusterSnapshot cluster, BalancerView view) =>
+        Admission.Of(cluster.Services.Values, options, view.Services.Keys.ToHashSet(), view.Room);
+
+    private byte[] Serialize(IEnumerable<ServiceWish> wishes) =>
+        JsonSerializer.SerializeToUtf8Bytes(AddressClaims.Request(wishes, options), BalancerJson.Default.ClaimsRequest);
+
+    private void Log(WriteDocument answer)
+    {
+        if (answer.Report?.Changes is { Count: > 0 } changes)
+            log.Write($"index {answer.Index}: {changes[0].Summary}{(changes.Count > 1 ? $", and {changes.Count - 1} more changes" : "")}");
+        if (answer.Report?.Rejected is not { Count: > 0 } rejected)
+            return;
+        HashSet<string> lines = [.. rejected.Select(rejection => $"GaleLB refuses {rejection.Field}: {rejection.Detail}")];
+        foreach (string line in lines.Except(_logged))
+            log.Write(line);
+        _logged = lines;
+    }
+}

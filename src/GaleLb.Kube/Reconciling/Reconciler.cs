@@ -1,0 +1,229 @@
+using System.Net;
+using GaleLb.Api;
+using GaleLb.Configuration.Options;
+using GaleLb.Executable;
+using GaleLb.Kube.Model;
+using GaleLb.Kube.Planning;
+
+namespace GaleLb.Kube.Reconciling;
+
+/// <summary>
+/// Makes GaleLB and the statuses of Services follow a cluster. Each round writes claims, the group and statuses, in this order. Nothing is
+/// written while the mirror is incomplete.
+/// </summary>
+internal sealed class Reconciler
+{
+    /// <summary>GaleLB is asked for changes this often.</summary>
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WaitingInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Changes within this time after a round go into one log entry.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RefreshLimit = TimeSpan.FromMinutes(2);
+
+    private readonly KubeOptions _options;
+    private readonly IClusterMirror _mirror;
+    private readonly BalancerClient _client;
+    private readonly GroupWriter _group;
+    private readonly StatusWriter _statuses;
+    private readonly Readiness _readiness;
+    private readonly Standby _standby;
+    private readonly LineLog _log;
+    private readonly TimeProvider _time;
+
+    /// <summary>The Services that were seen in the group, until they are released.</summary>
+    private readonly HashSet<ObjectKey> _members = [];
+    private BalancerView? _view;
+    private Role? _role;
+    private string? _failure;
+
+    /// <param name="probe">As <see cref="NodePortProbe.AnswersAsync"/>.</param>
+    public Reconciler(
+        KubeOptions options, IClusterMirror mirror, IServiceWriter writer, HttpClient balancer, LineLog log, TimeProvider time,
+        Func<IReadOnlyList<IPEndPoint>, CancellationToken, Task<bool>> probe)
+    {
+        (_options, _mirror, _log, _time) = (options, mirror, log, time);
+        _client = new BalancerClient(balancer, options.Group, time);
+        _group = new GroupWriter(options, _client, log, time);
+        _statuses = new StatusWriter(writer, log, time);
+        _readiness = new Readiness(probe, time);
+        _standby = new Standby(time);
+    }
+
+    private enum Role
+    {
+        Standby,
+        BesideLeader,
+        Substitute,
+        WithoutSegment,
+    }
+
+    private bool IsWriter => _role is Role.BesideLeader or Role.Substitute;
+
+    /// <summary>Returns when it is cancelled.</summary>
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            while (true)
+            {
+                ClusterSnapshot? seen = _mirror.Current;
+                TimeSpan wait = await RoundAsync(cancellation);
+                await Task.Delay(Pause, _time, cancellation);
+                using TimeLimit limit = new(wait > Pause ? wait - Pause : TimeSpan.Zero, _time, cancellation);
+                await _mirror.WaitForChangeAsync(seen, limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+        {
+            // The program ends.
+        }
+    }
+
+    /// <returns>The time until the next round, unless the cluster changes before.</returns>
+    internal async Task<TimeSpan> RoundAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            TimeSpan wait = await ReconcileAsync(cancellation);
+            if (_failure is not null && _mirror.Current is not null)
+            {
+                _log.Write("GaleLB answers again");
+                _failure = null;
+            }
+
+            return wait;
+        }
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.PreconditionFailed)
+        {
+            _view = null;
+            return WaitingInterval;
+        }
+        catch (HttpRequestException e)
+        {
+            if (_failure != e.Message)
+                _log.Write(e.Message);
+            (_failure, _view) = (e.Message, null);
+            // A refusal lasts, such as one of the token. If the replica is only away, another instance has the task.
+            if (e.StatusCode < HttpStatusCode.InternalServerError && IsWriter && _mirror.Current is { } cluster)
+                await ExplainAsync(cluster, e.Message, cancellation);
+            return IdleInterval;
+        }
+    }
+
+    private async Task<TimeSpan> ReconcileAsync(CancellationToken cancellation)
+    {
+        if (_mirror.Current is null)
+            return IdleInterval;
+        StatusDocument status = await _client.ReadStatusAsync(cancellation);
+        IPNetwork[] segment =
+            [.. status.DataPlane.Interfaces.Where(i => i.Side != "public").SelectMany(i => i.Networks).Select(IPNetwork.Parse)];
+        // Without it, this instance would take all nodes for distant ones, and change all Services to L4.
+        if (segment.Length == 0)
+        {
+            Become(Role.WithoutSegment);
+            return IdleInterval;
+        }
+
+        BalancerView view = await ObserveAsync(status.Raft.AppliedIndex, cancellation);
+        if (!await TakeTurnAsync(status.Raft.Role == "leader", view, segment, cancellation) || _mirror.Current is not { } cluster)
+            return IdleInterval;
+
+        GroupPlan plan = await _group.WriteAsync(cluster, view, segment, _readiness.Unsettled, cancellation);
+        // What the view says of nodes is not about the services that were just written.
+        if (_group.GroupIndex != view.GroupIndex)
+            view = await ObserveAsync(_group.GroupIndex ?? 0, cancellation);
+        IReadOnlyList<Publication> publications = _readiness.Of(plan.Services, view, cancellation);
+        if (publications.Any(publication => publication.IsPromise))
+            await _group.WaitForKernelsAsync(cancellation);
+        return await _statuses.WriteAsync(publications, FindReleased(cluster), cancellation) ? TimeSpan.Zero
+            : _readiness.IsWaiting ? WaitingInterval : IdleInterval;
+    }
+
+    private async Task<BalancerView> ObserveAsync(ulong index, CancellationToken cancellation)
+    {
+        if (_view?.Index == index)
+            return _view;
+        _view = await _client.ReadAsync(index, cancellation);
+        _members.UnionWith(_view.Services.Keys.Select(new GroupNames(_options.Group).ServiceOf).OfType<ObjectKey>());
+        return _view;
+    }
+
+    /// <returns>Whether this instance writes.</returns>
+    private async Task<bool> TakeTurnAsync(bool isBesideLeader, BalancerView view, IPNetwork[] segment, CancellationToken cancellation)
+    {
+        if (isBesideLeader)
+            return (IsWriter || await RefreshAsync(cancellation)) && Become(Role.BesideLeader);
+        if (_role == Role.Substitute && _group.GroupIndex == view.GroupIndex)
+            return true;
+        if (_role == Role.Substitute)
+            _standby.Yield();
+        Become(Role.Standby);
+        if (_mirror.Current is not { } cluster || !_standby.IsDue(cluster, view))
+            return false;
+        // The work may be only that of a mirror that is behind.
+        if (await HasWorkAsync(view, segment, cancellation) && await RefreshAsync(cancellation)
+            && await HasWorkAsync(view, segment, cancellation))
+        {
+            return Become(Role.Substitute);
+        }
+
+        _standby.FoundNoWork(cluster, view);
+        return false;
+    }
+
+    private bool Become(Role role)
+    {
+        if (_role != role)
+        {
+            _log.Write(role switch
+            {
+                Role.BesideLeader => $"this instance writes the group {_options.Group}, because its replica leads",
+                Role.Substitute => $"this instance writes the group {_options.Group}, because no other one does",
+                Role.WithoutSegment => "this instance writes nothing, because its replica forwards on no private interface",
+                _ => "this instance stands by",
+            });
+        }
+
+        _role = role;
+        return IsWriter;
+    }
+
+    /// <summary>A dead watch goes unnoticed for some seconds. Writing from it would undo the work of another instance.</summary>
+    private async Task<bool> RefreshAsync(CancellationToken cancellation)
+    {
+        using TimeLimit limit = new(RefreshLimit, _time, cancellation);
+        try
+        {
+            await _mirror.RefreshAsync(limit.Token);
+            return true;
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            // The mirror logs why it gets no list.
+            return false;
+        }
+    }
+
+    private async Task<bool> HasWorkAsync(BalancerView view, IPNetwork[] segment, CancellationToken cancellation) =>
+        _mirror.Current is { } cluster
+        && (FindReleased(cluster).Count > 0
+            || cluster.Services.Values.Any(service => ServiceWish.IsWanted(service, _options)
+                && ServiceStatusPatch.FindCondition(service)?.Reason is null or nameof(Reason.Pending))
+            || await _group.WouldChangeAsync(cluster, view, segment, cancellation));
+
+    private List<Service> FindReleased(ClusterSnapshot cluster)
+    {
+        _members.RemoveWhere(key => cluster.Services.GetValueOrDefault(key) is not { } service
+            || (!ServiceWish.IsWanted(service, _options) && ServiceStatusPatch.FindCondition(service) is null));
+        return [.. cluster.Services.Values.Where(s => ServiceStatusPatch.NeedsRelease(s, _options, _members.Contains(s.Metadata.Key)))];
+    }
+
+    /// <summary>Tells the Services without an address why they get none. The others are served as before.</summary>
+    private Task<bool> ExplainAsync(ClusterSnapshot cluster, string failure, CancellationToken cancellation) => _statuses.WriteAsync(
+        [
+            .. cluster.Services.Values.Where(s => ServiceWish.IsWanted(s, _options) && s.Status.LoadBalancer.Ingress.Count == 0)
+                .Select(service => new Publication(service, [], new Verdict(Reason.Rejected, failure))),
+        ],
+        [], cancellation);
+}
