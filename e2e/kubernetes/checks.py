@@ -2,9 +2,6 @@
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 class Failed(Exception):
@@ -16,12 +13,12 @@ def require(what: str, holds: object) -> None:
         raise Failed(f"not true: {what}")
 
 
-def expect(what: str, actual: T, expected: T) -> None:
+def expect(what: str, actual: object, expected: object) -> None:
     if actual != expected:
         raise Failed(f"{what}: expected {expected!r}, found {actual!r}")
 
 
-def becomes(what: str, observe: Callable[[], T], expected: T, seconds: float = 30, pause: float = 0.1) -> float:
+def becomes(what: str, observe: Callable[[], object], expected: object, seconds: float = 30, pause: float = 0.1) -> float:
     """Waits for a value, and returns how long that took. A server that does not answer yet has another value."""
     began = time.monotonic()
     while True:
@@ -37,7 +34,7 @@ def becomes(what: str, observe: Callable[[], T], expected: T, seconds: float = 3
         time.sleep(pause)
 
 
-def stays(what: str, observe: Callable[[], T], expected: T, seconds: float) -> None:
+def stays(what: str, observe: Callable[[], object], expected: object, seconds: float) -> None:
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         expect(what, observe(), expected)

@@ -18,6 +18,9 @@ CONDITION = "galelb.io/Ready"
 LOCAL: Json = {"externalTrafficPolicy": "Local"}
 DUAL_STACK: Json = {"ipFamilyPolicy": "RequireDualStack"}
 
+# The spec and the annotations of each path on which a client reaches pods.
+KINDS: dict[str, tuple[Json, Json]] = {"cluster": ({}, {}), "local": (LOCAL, {}), "local-l4": (LOCAL, {"forwarding": "l4"})}
+
 
 def ports(number: int, *protocols: str) -> Json:
     return {"ports": [{"name": name.lower(), "protocol": name, "port": number, "targetPort": 8080} for name in protocols or ["TCP"]]}

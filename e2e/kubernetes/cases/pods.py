@@ -6,10 +6,9 @@ import time
 import clients
 from checks import becomes, expect, require, stays
 from lab import KUBELETS
-from services import LOCAL, deployment_manifest, service_manifest
+from services import KINDS, LOCAL, deployment_manifest, service_manifest
 from suite import Run, case
 
-KINDS = {"cluster": ({}, {}), "local": (LOCAL, {}), "local-l4": (LOCAL, {"forwarding": "l4"})}
 FLOW_GRACE = 30  # the default, after which connections to a failed node end
 
 

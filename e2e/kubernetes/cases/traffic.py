@@ -7,7 +7,7 @@ from collections.abc import Callable
 import clients
 from checks import becomes, expect, require
 from network import CLIENT_IPV6, CLIENTS
-from services import DUAL_STACK, LOCAL, ports
+from services import DUAL_STACK, KINDS, LOCAL, ports
 from suite import Run, case
 
 POLICIES = {"cluster": {}, "local": LOCAL}
@@ -133,7 +133,7 @@ def no_pods(run: Run) -> None:
 @case(16)
 def udp_follows_pod(run: Run) -> None:
     """A UDP client with a fixed port reaches the new pod within 2 s, also on another node."""
-    for name, spec, annotations in (("cluster", {}, {}), ("local", LOCAL, {}), ("local-l4", LOCAL, {"forwarding": "l4"})):
+    for name, (spec, annotations) in KINDS.items():
         service = run.service(name, spec | BOTH_PROTOCOLS, annotations, [run.pod(1)])
         with clients.open_udp(service.wait_until_served(), timeout=0.1) as connection:
             # The seventh datagram makes it a confirmed flow.
