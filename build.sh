@@ -29,6 +29,7 @@ usage: ./build.sh VERB [arguments]
   nightly [--list] [--part K/N] [TEXT...]
                                 every command of CONTRIBUTING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
   demo [--once]                 three replicas, three nodes and a client in network namespaces; needs root
+  demo --kubernetes [--once]    a Service of a real cluster, through a rolling update and a failover; needs root
   e2e [FILTER]                  the tests against real processes; needs root
   e2e --hosts systemd|INVENTORY [--keep] [-K] [--source | FILTER]
                                 the tests of what the playbooks install, on hosts made on this machine (root) or your own;
@@ -42,6 +43,8 @@ usage: ./build.sh VERB [arguments]
   guides [NAME...] [--config FILE | --import]
                                 the files of configs/examples with real servers, beside HAProxy; gets its packages itself; needs root.
                                 --config: another lb.toml for one guide
+  kubernetes [NAME|NUMBER...] [--proxy-mode iptables] [--list]
+                                Services of type LoadBalancer on real clusters; gets its programs itself; needs root
   sim [--seeds N] [--seed S]    the deterministic simulator of address leases; sim --help lists all options
   soak [MINUTES] [SEED]         real processes to which something happens all the time, beside connections that are held; needs root
   upgrade [COMMIT]              rolling upgrades under load from the last release, or from COMMIT, which it builds; needs root
@@ -749,23 +752,24 @@ verb_package() {
 # ---- the other verbs --------------------------------------------------------------------------------------------------
 
 verb_demo() {
-	local once=()
+	local once=() demo=(e2e/demo.sh)
 	while (($#)); do
 		case $1 in
 		--once) once=(--once) ;;
+		--kubernetes) demo=(e2e/kubernetes/run.sh demo) ;;
 		--consensus)
 			[[ ${2:-} == builtin || ${2:-} == dotnext ]] || die 2 "demo: --consensus ${2:-}: builtin or dotnext expected"
 			[[ $2 == dotnext ]] || echo "build.sh: demo: --consensus builtin has no effect: the only engine is dotnext" >&2
 			shift
 			;;
-		*) die 2 "demo: unknown argument $1; --once and --consensus are known" ;;
+		*) die 2 "demo: unknown argument $1; --once, --kubernetes and --consensus are known" ;;
 		esac
 		shift
 	done
 	need_root demo
 	install_deps demo
 	build_all quick
-	spawn e2e/demo.sh "${once[@]}"
+	spawn "${demo[@]}" "${once[@]}"
 }
 
 verb_guides() {
@@ -774,6 +778,16 @@ verb_guides() {
 	spawn e2e/guides/run.sh --unpack "$@" # rejects wrong arguments before the build
 	build_all release
 	spawn e2e/guides/run.sh "$@"
+}
+
+verb_kubernetes() {
+	if [[ " $* " != *" --list "* ]]; then
+		e2e/kubernetes/run.sh test --list "$@" >/dev/null # rejects wrong arguments before the build
+		need_root kubernetes
+		install_deps demo
+		build_all release
+	fi
+	spawn e2e/kubernetes/run.sh test "$@"
 }
 
 verb_sim() {
@@ -837,6 +851,7 @@ verb_clean() {
 			"${GALE_GUIDES_PREFIX:-galeguides-}" galedp-; do
 			e2e/topology.sh -p "$prefix" down
 		done
+		e2e/kubernetes/run.sh down
 		if [[ -d .build/hosts ]]; then e2e/hosts/systemd.sh down; fi
 	elif compgen -G '/run/netns/gale*' >/dev/null; then
 		echo "build.sh: namespaces of a killed run are still there; to remove them: sudo ./build.sh clean" >&2
@@ -853,7 +868,7 @@ trap leave EXIT
 trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
-deps | build | package | check | test | paused | nightly | demo | e2e | kernels | bench | guides | sim | soak | upgrade | fuzz | fmt | clean)
+deps | build | package | check | test | paused | nightly | demo | e2e | kernels | bench | guides | kubernetes | sim | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
 help | -h | --help) usage ;;

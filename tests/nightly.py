@@ -74,6 +74,11 @@ def keep_evidence(directory: pathlib.Path) -> None:
     for name in ("logs", "test-results", "e2e/failed"):
         if (ROOT / ".build" / name).exists():
             shutil.copytree(ROOT / ".build" / name, directory / name, symlinks=True)
+    for pattern in ("*/*/*.json", "*/*/*.log", "*/*/*/*.log"):
+        for file in (ROOT / ".build/kubernetes").glob(pattern):
+            copy = directory / file.relative_to(ROOT / ".build")
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(file, copy)
 
 
 def part(text: str) -> slice:

@@ -18,6 +18,11 @@ jobs:
         with:
           fetch-depth: 0 # upgrades begin with released commits
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3
+        with:
+          init-shell: none
+      - name: Let root get Kubernetes from conda-forge
+        run: sudo install ~/micromamba-bin/micromamba /usr/local/bin/
       - run: sudo --preserve-env=CI ./build.sh deps
       - run: sudo --preserve-env=CI ./build.sh nightly --part ${{ matrix.part }}/4
       - name: Keep the logs
