@@ -1,0 +1,48 @@
+using System.Text.Json.Nodes;
+using GaleLb.Kube.Model;
+using GaleLb.Kube.Planning;
+
+namespace GaleLb.Kube.Tests.Planning;
+
+public sealed class ServiceStatusPatchTests
+{
+    private readonly TestCluster _cluster = new();
+
+    [Fact]
+    public void Publish_NewService_AddsFinalizerAddressAndConditionToItsVersion()
+    {
+        Service service = _cluster.Add("web");
+
+        JsonObject? patch = ServiceStatusPatch.Publish(service, [new("203.0.113.1", "VIP")], new(Reason.Served, "It is."), default);
+
+        patch!.ToJsonString().Should().Be(JsonNode.Parse(
+            $$$"""
+            {"metadata": {"resourceVersion": "{{{service.Metadata.ResourceVersion}}}", "finalizers": ["service.kubernetes.io/load-balancer-cleanup"]},
+             "status": {"loadBalancer": {"ingress": [{"ip": "203.0.113.1", "ipMode": "VIP"}]}, "conditions": [{"status": "True",
+               "reason": "Served", "message": "It is.", "lastTransitionTime": "0001-01-01T00:00:00Z", "type": "galelb.io/Ready"}]}}
+            """)!.ToJsonString());
+    }
+
+    [Theory]
+    [InlineData("ClusterIP", null, false, true, false, true)]
+    [InlineData("LoadBalancer", "galelb.io/lb", true, true, false, true)]
+    [InlineData("LoadBalancer", "galelb.io/lb", true, false, false, true)]
+    [InlineData("LoadBalancer", "galelb.io/lb", false, true, true, false)]
+    [InlineData("LoadBalancer", null, false, true, true, true)]
+    [InlineData("LoadBalancer", null, false, true, false, false)]
+    [InlineData("LoadBalancer", "other", true, true, false, false)]
+    [InlineData("LoadBalancer", "other", true, false, true, false)]
+    [InlineData("ClusterIP", null, false, false, false, false)]
+    public void NeedsRelease_Service_OnlyIfItWasOfThisInstance(
+        string type, string? named, bool isDeleted, bool hasCondition, bool wasInGroup, bool expected)
+    {
+        _cluster.Add("web", spec => (spec.Type, spec.LoadBalancerClass) = (type, named));
+        if (hasCondition)
+            _cluster.Publish("web", "203.0.113.1");
+        Service service = _cluster["web"];
+        service.Metadata.Finalizers = [ServiceStatusPatch.Finalizer];
+        service.Metadata.DeletionTimestamp = isDeleted ? DateTimeOffset.UnixEpoch : null;
+
+        ServiceStatusPatch.NeedsRelease(service, _cluster.Options, wasInGroup).Should().Be(expected);
+    }
+}

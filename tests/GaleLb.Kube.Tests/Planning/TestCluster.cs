@@ -1,0 +1,157 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Text.Json;
+using GaleLb.Api;
+using GaleLb.Configuration.Options;
+using GaleLb.Kube.Model;
+using GaleLb.Kube.Planning;
+
+namespace GaleLb.Kube.Tests.Planning;
+
+/// <summary>The objects of a cluster with four workers, and what GaleLB would answer to its claims.</summary>
+internal sealed class TestCluster
+{
+    private int _version;
+
+    public TestCluster()
+    {
+        for (int i = 1; i <= 4; i++)
+            AddNode($"w{i}", $"10.0.0.{i}", $"fd00::{i}");
+    }
+
+    public KubeOptions Options { get; set; } = new() { Group = "prod", Pools = ["public"] };
+    public ClusterSnapshot Snapshot { get; private set; } = new([], [], []);
+    public IPNetwork[] Segment { get; } = [IPNetwork.Parse("10.0.0.0/24"), IPNetwork.Parse("fd00::/64")];
+    public HashSet<string> Present { get; } = [];
+    public HashSet<ObjectKey> Unsettled { get; } = [];
+    public int Room { get; set; } = 512;
+    public Rejections Rejections { get; set; } = Rejections.None;
+
+    /// <summary>Claims without an entry get one with the address that they ask for, or with a new one.</summary>
+    public Dictionary<(string Key, string Family), ClaimDocument> Answers { get; } = [];
+
+    public ImmutableArray<ServiceWish> Wishes => Admission.Of(Snapshot.Services.Values, Options, Present, Room);
+    public IReadOnlyList<ClaimRequest> Claims => AddressClaims.Request(Wishes, Options).Claims!;
+
+    public Service this[string name] => Snapshot.Services[KeyOf(name)];
+
+    public static ObjectKey KeyOf(string name) => new("default", name);
+
+    public static ServicePort Port(int port, string protocol = "TCP") =>
+        new() { Port = port, Protocol = protocol, Name = $"{protocol}-{port}", NodePort = 30000 + port };
+
+    public KubeNode AddNode(string name, params string[] addresses)
+    {
+        KubeNode node = new()
+        {
+            Metadata = NewMeta(name) with { Namespace = "" },
+            Status = new() { Addresses = [new("Hostname", name), .. addresses.Select(address => new NodeAddress("InternalIP", address))] },
+        };
+        Snapshot = Snapshot with { Nodes = Snapshot.Nodes.SetItem(node.Metadata.Key, node) };
+        return node;
+    }
+
+    public KubeNode Node(string name) => Snapshot.Nodes[new ObjectKey("", name)];
+
+    /// <summary>Adds a Service with port 80 and a pod on w1.</summary>
+    /// <param name="annotations">As "pool=public", without the prefix.</param>
+    public Service Add(string name, Action<ServiceSpec>? change = null, params string[] annotations)
+    {
+        Service service = new()
+        {
+            Metadata = NewMeta(name) with
+            {
+                Annotations = annotations.Select(text => text.Split('=', 2))
+                    .ToDictionary(pair => KnownKeys.Prefix + pair[0], pair => pair[1]),
+            },
+            Spec = new() { Type = "LoadBalancer", LoadBalancerClass = "galelb.io/lb", IpFamilies = ["IPv4"], Ports = [Port(80)] },
+        };
+        change?.Invoke(service.Spec);
+        Put(service);
+        SetPods(name, "w1");
+        return this[name];
+    }
+
+    /// <summary>Stores a Service under a new version.</summary>
+    public Service Put(Service service)
+    {
+        service = service with { Metadata = service.Metadata with { ResourceVersion = $"{++_version}" } };
+        Snapshot = Snapshot with { Services = Snapshot.Services.SetItem(service.Metadata.Key, service) };
+        return service;
+    }
+
+    public void Remove(string name) => Snapshot = Snapshot with { Services = Snapshot.Services.Remove(KeyOf(name)) };
+
+    /// <summary>Gives a Service the status that it has while it is served.</summary>
+    public void Publish(string name, string address, string mode = "Proxy") => Put(this[name] with
+    {
+        Status = new()
+        {
+            LoadBalancer = new() { Ingress = [new(address, mode)] },
+            Conditions = [new() { Type = ServiceStatusPatch.ConditionType, Status = "True", Reason = "Served" }],
+        },
+    });
+
+    /// <param name="pods">The node of each pod; "w1 terminating" and "w1 starting" are not ready.</param>
+    public void SetPods(string name, params string[] pods)
+    {
+        foreach (string family in this[name].Spec.IpFamilies)
+        {
+            PutSlice(name, $"{name}-{family}", new EndpointSlice
+            {
+                AddressType = family,
+                Ports = [.. this[name].Spec.Ports.Select(port => new EndpointPort(port.Name))],
+                Endpoints = [.. pods.Select(pod => pod.Split(' ')).Select((words, i) => new Endpoint
+                {
+                    Addresses = [$"{family}-{i}"],
+                    NodeName = words[0],
+                    Conditions = new(words.Length == 1, words is not [_, "starting"], words is [_, "terminating"]),
+                })],
+            });
+        }
+    }
+
+    /// <summary>Replaces the IPv4 slice of a Service, or adds one with another name.</summary>
+    public void SetSlice(string service, string json, string suffix = "IPv4") =>
+        PutSlice(service, $"{service}-{suffix}", JsonSerializer.Deserialize(json, KubeJson.Default.EndpointSlice)!);
+
+    public ClaimDocument Answer(ClaimRequest claim)
+    {
+        (string key, string family) = (claim.Key!, claim.Family!);
+        if (!Answers.ContainsKey((key, family)))
+        {
+            string next = family == "ipv4" ? $"203.0.113.{Answers.Count + 1}" : $"2001:db8::{Answers.Count + 1}";
+            Answers[(key, family)] = new()
+            {
+                Key = key,
+                Family = family,
+                Address = claim.Address ?? claim.Preferred ?? next,
+                Pool = claim.Pool ?? "public",
+            };
+        }
+
+        return Answers[(key, family)];
+    }
+
+    public void Refuse(string name, string refusal, string family = "ipv4", string? kept = null) => Answers[($"default/{name}", family)] =
+        new() { Key = $"default/{name}", Family = family, Refusal = refusal, Address = kept, Pool = kept is null ? null : "public" };
+
+    public GroupPlan Plan() =>
+        GroupPlan.Of(Options, Snapshot, Wishes, new AddressClaims([.. Claims.Select(Answer)]), Segment, Unsettled, Rejections);
+
+    public ServicePlan Plan(string name) => Plan().Services.Single(plan => plan.Service.Metadata.Name == name);
+
+    private void PutSlice(string service, string name, EndpointSlice slice)
+    {
+        slice.Metadata = NewMeta(name) with { Labels = new Dictionary<string, string> { [KnownKeys.ServiceName] = service } };
+        Snapshot = Snapshot with { Slices = Snapshot.Slices.SetItem(slice.Metadata.Key, slice) };
+    }
+
+    private ObjectMeta NewMeta(string name) => new()
+    {
+        Name = name,
+        Namespace = "default",
+        Uid = $"uid-{++_version}",
+        CreationTimestamp = DateTimeOffset.UnixEpoch.AddSeconds(_version),
+    };
+}

@@ -1,0 +1,103 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json;
+using GaleLb.Api;
+using GaleLb.Kube.Reconciling;
+using GaleLb.Kube.Tests.Planning;
+
+namespace GaleLb.Kube.Tests.Reconciling;
+
+/// <summary>The part of GaleLB's REST API that gale-kube uses, for the group prod.</summary>
+/// <param name="writes">Gets a line for each change of the group.</param>
+internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : HttpMessageHandler
+{
+    private ulong _index = 1;
+    private ulong? _groupIndex;
+    private bool _passes = true;
+
+    public GroupRequest Group { get; private set; } = new([], []);
+    public bool IsLeader { get; set; } = true;
+    public string[] Networks { get; set; } = ["10.0.0.0/24", "fd00::/64"];
+
+    /// <summary>The status of all writes; null if they work.</summary>
+    public HttpStatusCode? Failure { get; set; }
+
+    /// <summary>The name of a service whose changes are rejected.</summary>
+    public string? Rejects { get; set; }
+
+    public int Puts { get; private set; }
+
+    /// <summary>Whether nodes pass their checks.</summary>
+    public bool Passes
+    {
+        get => _passes;
+        set => (_passes, _index) = (value, _index + 1);
+    }
+
+    /// <summary>Changes the group as somebody else would.</summary>
+    public void Replace(GroupRequest group) => (Group, _groupIndex) = (group, ++_index);
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
+        Puts += request.Method == HttpMethod.Put ? 1 : 0;
+        return $"{request.Method} {request.RequestUri!.AbsolutePath}" switch
+        {
+            ['P', ..] when Failure is { } failure => Problem(failure),
+            "GET /status" => Ok(new StatusDocument
+            {
+                Raft = new() { Role = IsLeader ? "leader" : "follower", AppliedIndex = _index },
+                DataPlane = new()
+                {
+                    Interfaces = [new() { Side = "public", Networks = ["10.9.0.0/24"] }, new() { Side = "private", Networks = Networks }],
+                },
+            }),
+            "GET /groups/prod" => _groupIndex is { } index
+                ? Ok(new GroupDocument { Index = index, Services = [.. Group.Services!.Select(service => service.Name!)] })
+                : Problem(HttpStatusCode.NotFound),
+            "GET /services" => Ok(new ServicesDocument { Total = Group.Services!.Count, Services = [.. Group.Services.Select(Describe)] }),
+            "PUT /groups/prod/addresses" => Ok(new WriteDocument
+            {
+                Addresses = [.. JsonSerializer.Deserialize(body, BalancerJson.Default.ClaimsRequest)!.Claims!.Select(cluster.Answer)],
+            }),
+            "PUT /groups/prod" => Put(request, JsonSerializer.Deserialize(body, BalancerJson.Default.GroupRequest)!),
+            var other => throw new InvalidOperationException(other),
+        };
+    }
+
+    private static HttpResponseMessage Ok<T>(T document) =>
+        new(HttpStatusCode.OK) { Content = JsonContent.Create(document, options: BalancerJson.Default.Options) };
+
+    private static HttpResponseMessage Problem(HttpStatusCode status) =>
+        new(status) { Content = JsonContent.Create(new ProblemDocument { Detail = "no" }, options: BalancerJson.Default.Options) };
+
+    private static string Text<T>(T value) => JsonSerializer.Serialize(value, BalancerJson.Default.Options);
+
+    private ServiceDocument Describe(ServiceRequest service) =>
+        new() { Name = service.Name!, Nodes = Passes && service.Nodes![0].Name != "(none)" ? 1 : 0 };
+
+    private HttpResponseMessage Put(HttpRequestMessage request, GroupRequest wanted)
+    {
+        if (request.Headers.IfMatch.SingleOrDefault()?.Tag != (_groupIndex is null ? null : $"\"{_groupIndex}\""))
+            return Problem(HttpStatusCode.PreconditionFailed);
+        ChangesDocument report = new() { Changes = [] };
+        if (wanted.Services!.Any(service => service.Name == Rejects))
+        {
+            report.Rejected = [new() { Field = $"services.{Rejects}.port", Detail = "it is taken" }];
+            wanted = wanted with
+            {
+                Services = [.. wanted.Services!.Where(s => s.Name != Rejects), .. Group.Services!.Where(s => s.Name == Rejects)],
+            };
+        }
+
+        if (Text(wanted) != Text(Group))
+            report.Changes = [new() { Summary = "changed" }];
+        if (report.Changes.Count > 0 && !request.RequestUri!.Query.Contains("dry_run=true"))
+        {
+            Replace(wanted);
+            writes.Add($"group {string.Join(", ", wanted.Services!.Select(s => $"{s.Name} {s.Forwarding} {s.Nodes![0].Name}"))}".Trim());
+        }
+
+        return Ok(new WriteDocument { Index = _groupIndex ?? 0, Report = report });
+    }
+}

@@ -1,0 +1,58 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using GaleLb.Kube.Model;
+using GaleLb.Kube.Planning;
+using GaleLb.Kube.Tests.Planning;
+
+namespace GaleLb.Kube.Tests.Reconciling;
+
+/// <summary>The mirror of a test cluster, and its API server.</summary>
+/// <param name="writes">Gets a line for each patch and event.</param>
+internal sealed class FakeKubernetes(TestCluster cluster, List<string> writes) : IClusterMirror, IServiceWriter
+{
+    public bool IsAway { get; set; }
+
+    /// <summary>What a dead watch shows until the next list.</summary>
+    public ClusterSnapshot? Outdated { get; set; }
+
+    /// <summary>"patch" or "event" if these fail.</summary>
+    public string? Fails { get; set; }
+
+    public ClusterSnapshot? Current => IsAway ? null : Outdated ?? cluster.Snapshot;
+
+    public Task WaitForChangeAsync(ClusterSnapshot? seen, CancellationToken cancellation) => throw new NotSupportedException();
+
+    public Task RefreshAsync(CancellationToken cancellation)
+    {
+        Outdated = null;
+        return Task.CompletedTask;
+    }
+
+    public Task<Service?> PatchStatusAsync(ObjectKey service, JsonObject patch, CancellationToken cancellation)
+    {
+        if (Fails == "patch")
+            throw new HttpRequestException("it is forbidden");
+        Service present = cluster[service.Name];
+        if ((string?)patch["metadata"]!["resourceVersion"] != present.Metadata.ResourceVersion)
+            return Task.FromResult<Service?>(null);
+        Service sent = patch.Deserialize(KubeJson.Default.Service)!;
+        ServiceStatus status = new()
+        {
+            LoadBalancer = patch["status"]!["loadBalancer"]!["ingress"] is null ? new() : sent.Status.LoadBalancer,
+            Conditions = patch["status"]!["conditions"]![0]!["$patch"] is null ? sent.Status.Conditions : [],
+        };
+        Service patched = cluster.Put(
+            present with { Metadata = present.Metadata with { Finalizers = sent.Metadata.Finalizers }, Status = status });
+        string ingress = string.Concat(status.LoadBalancer.Ingress.Select(one => $" {one.Ip} {one.IpMode}"));
+        writes.Add($"status {service.Name} {ServiceStatusPatch.FindCondition(patched)?.Reason ?? "released"}{ingress}");
+        return Task.FromResult<Service?>(patched);
+    }
+
+    public Task RecordEventAsync(Service service, bool isWarning, string reason, string message, CancellationToken cancellation)
+    {
+        if (Fails == "event")
+            throw new HttpRequestException("it is forbidden");
+        writes.Add($"{(isWarning ? "warning" : "event")} {service.Metadata.Name} {reason}");
+        return Task.CompletedTask;
+    }
+}

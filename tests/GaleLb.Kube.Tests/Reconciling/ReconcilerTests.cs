@@ -1,0 +1,208 @@
+using System.Net;
+using GaleLb.Kube.Model;
+using GaleLb.Kube.Planning;
+using GaleLb.Kube.Reconciling;
+using GaleLb.Kube.Tests.Planning;
+
+namespace GaleLb.Kube.Tests.Reconciling;
+
+public sealed class ReconcilerTests : IDisposable
+{
+    private const string Served = "group prod.default.web.80-tcp l4 prod.ipv4.*";
+
+    private readonly ReconcilerFixture _test = new();
+
+    private TestCluster Cluster => _test.Cluster;
+
+    public void Dispose() => _test.Dispose();
+
+    [Fact]
+    public async Task Round_NewService_GetsItsAddressAfterChecksAndNodePortsAnswer()
+    {
+        (_test.Balancer.Passes, _test.NodePortsAnswer) = (false, false);
+        Cluster.Add("web");
+        (await _test.RunAsync(1)).Should().Equal(Served, "status web Pending");
+        _test.Balancer.Passes = true;
+        (await _test.RunAsync(2)).Should().BeEmpty();
+
+        _test.NodePortsAnswer = true;
+
+        (await _test.RunAsync(0.1)).Should().Equal("status web Served 203.0.113.1 Proxy", "event web Served");
+        Cluster["web"].Metadata.Finalizers.Should().Equal(ServiceStatusPatch.Finalizer);
+    }
+
+    [Fact]
+    public async Task Round_NewServiceWithL2_WritesTheStatusBeforeTheNodes()
+    {
+        Cluster.Add("web", spec => spec.ExternalTrafficPolicy = "Local");
+
+        (await _test.RunAsync(1)).Should().Equal("group prod.default.web.80-tcp l2 (none)", "status web Pending 203.0.113.1 VIP");
+        (await _test.RunAsync(0.5)).Should().Equal(
+            "group prod.default.web.80-tcp l2 prod.ipv4.w1", "status web Served 203.0.113.1 VIP", "event web Served");
+    }
+
+    [Fact]
+    public async Task Round_SliceFollowsItsService_PublishesNoAddressThatRefuses()
+    {
+        Cluster.Add("web");
+        Cluster.SetPods("web");
+        (await _test.RunAsync(0.5)).Should().Equal("group prod.default.web.80-tcp l4 (none)", "status web Pending");
+
+        Cluster.SetPods("web", "w1");
+
+        (await _test.RunAsync(2)).Should().Equal(Served, "status web Served 203.0.113.1 Proxy", "event web Served");
+    }
+
+    [Fact]
+    public async Task Round_ServiceWithoutPods_GetsItsAddress()
+    {
+        Cluster.Add("web");
+        Cluster.SetPods("web");
+
+        (await _test.RunAsync(1.5)).Should().EndWith(["status web NoPods 203.0.113.1 Proxy", "event web NoPods"]);
+    }
+
+    [Fact]
+    public async Task Round_NoNodePassesItsCheck_SaysSoAfterAWhileAndAgainBeforeTheEventExpires()
+    {
+        await _test.ServeAsync();
+        _test.Balancer.Passes = false;
+
+        (await _test.RunAsync(4)).Should().BeEmpty();
+        (await _test.RunAsync(60)).Should().Equal("status web NoNodes 203.0.113.1 Proxy", "warning web NoNodes");
+        _test.Time.Advance(StatusWriter.ReminderInterval);
+        (await _test.RunAsync(60)).Should().Equal("warning web NoNodes");
+        _test.Balancer.Passes = true;
+        (await _test.RunAsync(1)).Should().Equal("status web Served 203.0.113.1 Proxy", "event web Served");
+    }
+
+    [Fact]
+    public async Task Round_IdleCluster_SendsNoWriteAndARestartChangesNothing()
+    {
+        await _test.ServeAsync();
+        int puts = _test.Balancer.Puts;
+
+        (await _test.RunAsync(60)).Should().BeEmpty();
+        _test.Balancer.Puts.Should().Be(puts);
+        _test.Restart();
+        (await _test.RunAsync(60)).Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Round_DeletedOrOfAnotherTypeWhileStopped_LeavesTheGroupBeforeItIsReleased(bool isDeleted)
+    {
+        await _test.ServeAsync();
+        Service service = Cluster["web"];
+        Cluster.Put(isDeleted
+            ? service with { Metadata = service.Metadata with { DeletionTimestamp = DateTimeOffset.UnixEpoch } }
+            : service with { Spec = new() { Type = "ClusterIP" } });
+
+        _test.Restart();
+
+        (await _test.RunAsync(10)).Should().Equal("group", "status web released");
+        Cluster["web"].Metadata.Finalizers.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Round_ClassIsNoLongerServed_ReleasesItsServices()
+    {
+        await _test.ServeAsync();
+        Cluster.Options = Cluster.Options with { Class = "other" };
+
+        _test.Restart();
+
+        (await _test.RunAsync(10)).Should().Equal("group", "status web released");
+    }
+
+    [Fact]
+    public async Task Round_ManualChangeOfTheGroup_IsUndone()
+    {
+        await _test.ServeAsync();
+
+        _test.Balancer.Replace(new([], []));
+
+        (await _test.RunAsync(10)).Should().Equal(Served);
+    }
+
+    [Fact]
+    public async Task Round_ApiServerIsAway_ChangesNothingUntilItReturns()
+    {
+        await _test.ServeAsync();
+        _test.Kubernetes.IsAway = true;
+        Cluster.Remove("web");
+
+        (await _test.RunAsync(60)).Should().BeEmpty();
+        _test.Kubernetes.IsAway = false;
+        (await _test.RunAsync(1)).Should().Equal("group");
+    }
+
+    [Fact]
+    public async Task Round_RejectedChange_RemovesTheMoreOpenDefinitionAndIsTriedAgain()
+    {
+        await _test.ServeAsync();
+        _test.Balancer.Rejects = "prod.default.web.80-tcp";
+        Cluster.Put(Cluster["web"] with { Spec = Cluster["web"].Spec with { LoadBalancerSourceRanges = ["10.0.0.0/8"] } });
+
+        (await _test.RunAsync(60)).Should().Equal("group", "status web Rejected 203.0.113.1 Proxy", "warning web Rejected");
+        _test.Log.Should().ContainSingle(line => line.EndsWith("GaleLB refuses services.prod.default.web.80-tcp.port: it is taken"));
+
+        (_test.Balancer.Rejects, _test.Balancer.Passes) = (null, true);
+        (await _test.RunAsync(11)).Should().Equal(Served, "status web Served 203.0.113.1 Proxy", "event web Served");
+    }
+
+    [Theory]
+    [InlineData(HttpStatusCode.Forbidden, "status new Rejected,warning new Rejected")]
+    [InlineData(HttpStatusCode.ServiceUnavailable, "")]
+    public async Task Round_GaleLbRefusesAllWrites_LogsItOnceAndLeavesServedServicesAlone(HttpStatusCode status, string writes)
+    {
+        await _test.ServeAsync();
+        _test.Balancer.Failure = status;
+        Cluster.Add("new");
+
+        string.Join(',', await _test.RunAsync(30)).Should().Be(writes);
+        _test.Log.Should().ContainSingle(line => line.EndsWith($"GaleLB answers PUT groups/prod/addresses with {(int)status}: no")
+            && !line.Contains("Service"));
+
+        _test.Balancer.Failure = null;
+        (await _test.RunAsync(2)).Should().EndWith("event new Served");
+    }
+
+    [Theory]
+    [InlineData("patch")]
+    [InlineData("event")]
+    public async Task Round_ApiServerRefusesAWrite_LogsItOnceAndRepeatsIt(string write)
+    {
+        _test.Kubernetes.Fails = write;
+        await _test.ServeAsync();
+        await _test.RunAsync(30);
+
+        _test.Kubernetes.Fails = null;
+
+        (await _test.RunAsync(30)).Should().EndWith("event web Served").And.OnlyHaveUniqueItems();
+        _test.Log.Should().ContainSingle(line => line.EndsWith("Service default/web: it is forbidden"));
+    }
+
+    [Fact]
+    public async Task Round_ManyNewServices_NeedOneEntryOfTheLog()
+    {
+        for (int i = 0; i < 50; i++)
+            Cluster.Add($"web-{i}");
+
+        string[] writes = await _test.RunAsync(0.1);
+
+        writes.Should().ContainSingle(write => write.StartsWith("group"));
+        writes.Count(write => write.StartsWith("event")).Should().Be(50);
+    }
+
+    [Fact]
+    public async Task Round_ReplicaWithoutAPrivateInterface_WritesNothing()
+    {
+        _test.Balancer.Networks = [];
+        Cluster.Add("web");
+
+        (await _test.RunAsync(60)).Should().BeEmpty();
+        _test.Log.Should().ContainSingle().Which.Should().Contain("no private interface");
+    }
+}
