@@ -261,7 +261,7 @@ public static class ApiEndpoints
     public static ApiEndpoint ApplyConfig { get; } = Write(
         "PUT",
         "/api/v1/config",
-        "Make the services, nodes and health settings those of a file, with one log entry.",
+        "Make the services, nodes, pools and health settings those of a file, with one log entry.",
         typeof(string)) with
     {
         BodyMediaType = "application/toml",
@@ -281,7 +281,18 @@ public static class ApiEndpoints
         "PUT", "/api/v1/groups/{name}", "Create a group or replace all its services and nodes, with one log entry.", typeof(GroupRequest));
 
     public static ApiEndpoint RemoveGroup { get; } = Write(
-        "DELETE", "/api/v1/groups/{name}", "Remove a group with its services and nodes.");
+        "DELETE", "/api/v1/groups/{name}", "Remove a group with its services and nodes, and release its addresses.");
+
+    public static ApiEndpoint GroupAddresses { get; } = Read<AssignmentsDocument>(
+        "/api/v1/groups/{name}/addresses", "The addresses of pools that a group has, with their ETag.", Consistency, IfNoneMatch);
+
+    public static ApiEndpoint ClaimAddresses { get; } = Write(
+        "PUT", "/api/v1/groups/{name}/addresses", "Replace all claims of a group to addresses of pools, with at most one log entry.",
+        typeof(ClaimsRequest));
+
+    public static ApiEndpoint Pools { get; } = Read<PoolsDocument>("/api/v1/pools", "The pools of addresses and their use.", Consistency);
+
+    public static ApiEndpoint Pool { get; } = Read<PoolDocument>("/api/v1/pools/{name}", "One pool, with its assignments.", Consistency);
 
     public static ApiEndpoint StageConfig { get; } = Write(
         "PUT",

@@ -1,31 +1,68 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
-/// <summary>All claims of a group. A claim that is missing is released.</summary>
-/// <param name="Pools">The pools that new addresses come from, in order.</param>
-/// <param name="Claims">They are served in this order.</param>
-public sealed record ClaimsRequest(IReadOnlyList<string>? Pools, IReadOnlyList<ClaimRequest>? Claims);
-
-/// <summary>The wish for one address. The key and the family identify it within its group.</summary>
-/// <param name="Pool">The address must be of this pool.</param>
-/// <param name="Address">Exactly this address, or a refusal.</param>
-/// <param name="Preferred">For a claim without an assignment: this address, if it is free and in one of the pools.</param>
-public sealed record ClaimRequest(
-    string? Key, [OneOf("ipv4", "ipv6")] string? Family, string? Pool = null, string? Address = null, string? Preferred = null);
-
-/// <summary>What a claim has got.</summary>
-public sealed record ClaimDocument
+public sealed record PoolsDocument : AnswerDocument
 {
-    public string Key { get; set; } = "";
+    public IReadOnlyList<PoolDocument> Pools { get; set; } = [];
+}
+
+/// <summary>Addresses that groups can claim. A pool that was removed is listed as long as addresses of it are assigned.</summary>
+[MayLack(nameof(AppliedIndex), nameof(TableDigest), nameof(AgeMs))]
+public sealed record PoolDocument : AnswerDocument
+{
+    public string Name { get; set; } = "";
+
+    /// <summary>Its addresses, ranges and prefixes. Empty if it was removed.</summary>
+    public IReadOnlyList<string> Addresses { get; set; } = [];
+
+    /// <summary>One item for each family of which it has addresses.</summary>
+    public IReadOnlyList<PoolFamilyDocument> Families { get; set; } = [];
+
+    /// <summary>Names the machines that have addresses of it.</summary>
+    public string? Warning { get; set; }
+
+    /// <summary>In the order of the addresses. Absent in the list of all pools.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<AssignmentDocument>? Assignments { get; set; }
+}
+
+/// <summary>The use of the IPv4 or IPv6 addresses of a pool. Numbers beyond 2^53 are rounded.</summary>
+public sealed record PoolFamilyDocument
+{
+    [OneOf("ipv4", "ipv6")]
+    public string Family { get; set; } = "";
+    public double Size { get; set; }
+
+    /// <summary>Includes addresses that were assigned from the pool and are in no pool now.</summary>
+    public int Assigned { get; set; }
+
+    /// <summary>The addresses that no group, service or machine has.</summary>
+    public double Free { get; set; }
+}
+
+/// <summary>The addresses that are assigned to a group.</summary>
+public sealed record AssignmentsDocument : AnswerDocument
+{
+    public IReadOnlyList<AssignmentDocument> Addresses { get; set; } = [];
+
+    /// <summary>The log index of their last change; 0 for none.</summary>
+    public ulong Index { get; set; }
+}
+
+/// <summary>An address that a group has for one of its keys.</summary>
+public sealed record AssignmentDocument
+{
+    public string Address { get; set; } = "";
 
     [OneOf("ipv4", "ipv6")]
     public string Family { get; set; } = "";
 
-    /// <summary>Null if the claim has none.</summary>
-    public string? Address { get; set; }
+    /// <summary>The pool that has the address, or else the one that it was assigned from.</summary>
+    public string Pool { get; set; } = "";
+    public string Group { get; set; } = "";
+    public string Key { get; set; } = "";
 
-    /// <summary>The pool that the address was assigned from.</summary>
-    public string? Pool { get; set; }
-
-    /// <summary>Why the claim did not get what it asks for. It can still have the address that it had before.</summary>
-    public string? Refusal { get; set; }
+    /// <summary>The services at the address.</summary>
+    public IReadOnlyList<string> Services { get; set; } = [];
 }

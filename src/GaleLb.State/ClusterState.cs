@@ -6,6 +6,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
@@ -53,6 +54,8 @@ public sealed record ClusterState
 
     public ImmutableSortedDictionary<string, GroupRecord> Groups { get; init; } =
         ImmutableSortedDictionary.Create<string, GroupRecord>(StringComparer.Ordinal);
+
+    public PoolState Pools { get; init; } = PoolState.Empty;
 
     /// <summary>The sources of nodes: those of the files, and those of groups.</summary>
     public IEnumerable<NodeSource> Sources => Baseline.Sources.Concat(Groups.Values.SelectMany(group => group.Sources));

@@ -11,6 +11,7 @@ public static class StateFeatures
         (6, "nodes without gale-node"),
         (6, "proxy_protocol, allow, backup_nodes and slow_start of services"),
         (7, "galectl restore, galectl apply, reloads and groups"),
+        (7, "pools of addresses"),
         (7, "new services that wait for their checks"),
         (7, "connections that end after their node has left a service"),
         (7, "nodes, backup_use, flow_grace, idle_timeout and client_limits of services"),

@@ -244,7 +244,7 @@ public sealed class ConfigurationErrorTests
         string[] parts = key.Split(' ');
         IEnumerable<object[]> table = parts[0] == "gale-lb" ? WrongLoadBalancerValues : WrongNodeValues;
         bool hasOwnTests = parts[0] == "gale-lb"
-            && parts[1] is "local" or "services" or "services.check" or "services.client_limits" or "nodes";
+            && parts[1] is "local" or "services" or "services.check" or "services.client_limits" or "nodes" or "pools";
 
         (hasOwnTests || table.Any(row => (string)row[0] == parts[1] && (string)row[1] == parts[2])).Should().BeTrue();
     }

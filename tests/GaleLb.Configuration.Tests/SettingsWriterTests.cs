@@ -136,6 +136,10 @@ public sealed class SettingsWriterTests
         [[nodes]]
         name = "listed"
         file = "/etc/gale-lb/nodes"
+
+        [[pools]]
+        name = "public"
+        addresses = ["203.0.113.10-203.0.113.50", "2001:db8::100/120", "198.51.100.7"]
         """;
 
     private static readonly LoadBalancerOptions Sample = Read(Own + Everything);
@@ -150,7 +154,7 @@ public sealed class SettingsWriterTests
         string[] written = [.. SettingsEntries.Of(Sample.ToClusterSettings()).SelectMany(e => e.Keys.Select(k => $"{e.Section}.{k.Key}"))];
 
         LoadBalancerSchema.Sections.Except(OwnSections.All).SelectMany(section => section.Keys.Select(key => $"{section.Name}.{key.Name}"))
-            .Except(written).Should().BeEquivalentTo("services.name", "nodes.name", "nodes.other_services");
+            .Except(written).Should().BeEquivalentTo("services.name", "nodes.name", "nodes.other_services", "pools.name");
         text.Should().Contain("services = [\"cache\", \"web\"]\nother_services = [\"elsewhere\"]\n")
             .And.Contain("checks_timeout = \"1m30s\"");
     }
@@ -224,6 +228,7 @@ public sealed class SettingsWriterTests
     [Theory]
     [InlineData("", false, "f: services: is missing; expected [[services]], or services = [] for none")]
     [InlineData("services = []\n[node_health]", true, "f:2:2: node_health: is not for a group; expected [[services]] and [[nodes]] only")]
+    [InlineData("services = []\npools = []", true, "f:2:1: pools: is not for a group*")]
     [InlineData("[[services]]\nname = 'a'\nport = 5556", false, "f:3:8: services[0].port: 5556 cannot be a service's port*")]
     public void ReadSettings_WithoutTheSectionsOfAReplica_IsCheckedWithThoseOfTheCluster(string text, bool isOfGroup, string error) =>
         ConfigurationFile.ReadSettings("f", Encoding.UTF8.GetBytes(text), Sample, isOfGroup)

@@ -17,6 +17,7 @@ internal static partial class LoadBalancerSchema
         Check.Section,
         Limits.Section,
         Nodes.Section,
+        Pools.Section,
     ];
 
     private static long Ms(TimeSpan duration) => (long)duration.TotalMilliseconds;

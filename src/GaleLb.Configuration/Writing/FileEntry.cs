@@ -5,13 +5,14 @@ namespace GaleLb.Configuration.Writing;
 
 /// <summary>A section of lb.toml.</summary>
 /// <param name="Section">The name in its header, such as "services".</param>
-/// <param name="Name">Of a service or node; empty for a section that occurs once.</param>
+/// <param name="Name">Of a service, node or pool; empty for a section that occurs once.</param>
 /// <param name="Keys">The other keys, with their values in TOML. Those of a table begin with its name: "check.type".</param>
 public sealed record FileEntry(string Section, string Name, ImmutableArray<Setting> Keys)
 {
     public const string Health = "node_health";
     public const string Services = "services";
     public const string Nodes = "nodes";
+    public const string Pools = "pools";
 
     /// <summary>Identifies the entry in a file: "services.web".</summary>
     public string Path => Name.Length == 0 ? Section : $"{Section}.{Name}";

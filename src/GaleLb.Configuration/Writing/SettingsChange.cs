@@ -14,11 +14,12 @@ public sealed record SettingsChange(FileEntry? Before, FileEntry? After)
     /// <summary>"added", "changed" or "removed".</summary>
     public string Action => Before is null ? "added" : After is null ? "removed" : "changed";
 
-    /// <summary>"service", "node", "source", or the name of another section.</summary>
+    /// <summary>"service", "node", "source", "pool", or the name of another section.</summary>
     public string Kind => Entry.Section switch
     {
         FileEntry.Services => "service",
         FileEntry.Nodes => Entry.Find("ip") is null ? "source" : "node",
+        FileEntry.Pools => "pool",
         var section => section,
     };
 

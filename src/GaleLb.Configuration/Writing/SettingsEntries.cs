@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
@@ -16,7 +17,13 @@ namespace GaleLb.Configuration.Writing;
 public static class SettingsEntries
 {
     public static ImmutableArray<FileEntry> Of(ClusterSettings settings) =>
-        [Of(settings.NodeHealth), .. settings.Services.Select(Of), .. settings.Nodes.Select(Of), .. settings.Sources.Select(Of)];
+    [
+        Of(settings.NodeHealth), .. settings.Services.Select(Of), .. settings.Nodes.Select(Of), .. settings.Sources.Select(Of),
+        .. settings.Pools.Select(Of),
+    ];
+
+    public static FileEntry Of(AddressPool pool) =>
+        new(FileEntry.Pools, pool.Name, new KeyList().Texts(Keys.Pools.Addresses, pool.Ranges).Keys);
 
     public static FileEntry Of(NodeHealthSettings health) => new(FileEntry.Health, "", new KeyList(withDefaults: true)
         .Number(Keys.NodeHealth.ChecksBeforeRouting, health.ChecksBeforeRouting)

@@ -6,7 +6,7 @@ using GaleLb.State.Settings;
 namespace GaleLb.Configuration.Writing;
 
 /// <summary>The changes between two versions of a file, carried over to other settings key by key.</summary>
-/// <param name="Edited">The services, nodes and sources that the changes add or alter, and the health settings.</param>
+/// <param name="Edited">The services, nodes, sources and pools that the changes add or alter, and the health settings.</param>
 /// <param name="Whole">The other settings with all changes.</param>
 public sealed record SettingsMerge(ClusterSettings Edited, ClusterSettings Whole)
 {
@@ -21,6 +21,7 @@ public sealed record SettingsMerge(ClusterSettings Edited, ClusterSettings Whole
         ClusterSettings edited = Read([.. merged[FileEntry.Nodes]], replica) with
         {
             Services = Read([.. merged[FileEntry.Services]], replica).Services,
+            Pools = Read([.. merged[FileEntry.Pools]], replica).Pools,
             NodeHealth = merged.Contains(FileEntry.Health) ? Read([.. merged[FileEntry.Health]], replica).NodeHealth : target.NodeHealth,
         };
         HashSet<(string, string)> replaced = [.. changes.Select(change => (change.Entry.Section, change.Entry.Name))];
@@ -29,6 +30,7 @@ public sealed record SettingsMerge(ClusterSettings Edited, ClusterSettings Whole
             Services = [.. target.Services.Where(s => !replaced.Contains((FileEntry.Services, s.Name))), .. edited.Services],
             Nodes = [.. target.Nodes.Where(n => !replaced.Contains((FileEntry.Nodes, n.Name))), .. edited.Nodes],
             Sources = [.. target.Sources.Where(s => !replaced.Contains((FileEntry.Nodes, s.Name))), .. edited.Sources],
+            Pools = [.. target.Pools.Where(p => !replaced.Contains((FileEntry.Pools, p.Name))), .. edited.Pools],
         });
     }
 

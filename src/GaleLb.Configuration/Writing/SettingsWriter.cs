@@ -5,7 +5,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.Configuration.Writing;
 
-/// <summary>Writes health settings, services, nodes and sources as lb.toml has them.</summary>
+/// <summary>Writes health settings, services, nodes, sources and pools as lb.toml has them.</summary>
 public static class SettingsWriter
 {
     /// <summary>Returns a whole file: the replica's own sections, and the settings.</summary>

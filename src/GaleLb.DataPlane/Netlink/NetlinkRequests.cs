@@ -35,6 +35,9 @@ public static class NetlinkRequests
 
     public static byte[] DumpNeighbours() => Message(NetlinkType.GetNeighbour, Request | Dump, new byte[12]);
 
+    public static byte[] DumpRoutes(bool isIPv6) =>
+        Message(NetlinkType.GetRoute, Request | Dump, [isIPv6 ? FamilyIPv6 : FamilyIPv4, .. new byte[11]]); // struct rtmsg
+
     public static byte[] DumpFilters(int ifindex, uint parent)
     {
         // struct tcmsg: family, pads, ifindex, handle, parent, info.

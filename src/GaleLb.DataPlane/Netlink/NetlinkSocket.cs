@@ -75,11 +75,12 @@ public sealed class NetlinkSocket : IDisposable
     /// Sends a request and passes each message of the response to <paramref name="receive"/> immediately. For long responses that need not
     /// be consistent.
     /// </summary>
+    /// <param name="messagesMax">Stops reading soon after this many messages. The socket then takes no further dump.</param>
     /// <exception cref="BpfException">The kernel returned an errno.</exception>
-    public void RequestEach(byte[] request, Receiver receive, string what)
+    public void RequestEach(byte[] request, Receiver receive, string what, long messagesMax = long.MaxValue)
     {
         Send(request, what);
-        while (true)
+        while (messagesMax > 0)
         {
             ReadOnlySpan<byte> received = Receive(what);
             while (NetlinkMessage.TryRead(ref received, out NetlinkMessage message))
@@ -95,6 +96,7 @@ public sealed class NetlinkSocket : IDisposable
                 }
 
                 receive(in message);
+                messagesMax--;
             }
         }
     }

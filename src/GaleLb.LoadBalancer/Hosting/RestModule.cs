@@ -1,3 +1,5 @@
+using GaleLb.Configuration.Options;
+using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest;
@@ -17,19 +19,28 @@ internal sealed class RestModule : IAsyncDisposable
         StateReader states = new(
             cluster.Replica, cluster.Machine, new ForwardingTableCache(() => plane.Tables.View), cluster.Contact, time);
         CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, time);
+        MachineAddresses machines = new(
+            cluster.Identity, () => cluster.Replica.Status.Membership, () => cluster.PeerHandshake.LocalMachine(),
+            cluster.Network.Directory, cluster.File.Started.PublicInterface.Failover != AddressFailover.None);
         ServiceRequestParser services = new(
-            new ReservedPorts(plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.IsOwnAddress),
+            new ReservedPorts(plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.IsOwnAddress), machines,
             plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership, () => cluster.Machine.State);
         NodeRequestParser definitions = new(nodes.Access, nodes.Observations, () => cluster.Machine.State);
-        Obstacles = new DefinitionObstacles(services, definitions, () => cluster.Machine.State);
+        Obstacles = new DefinitionObstacles(services, definitions, machines, () => cluster.Machine.State);
         SlowReads slow = new();
         ReplicaParts parts = new(
             cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
             cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Missing);
+        RestOptions status = options with
+        {
+            Sources = () => nodes.Sources.Problems,
+            Warnings = () => [.. options.Warnings(), .. machines.Warnings(cluster.Machine.State)],
+            AddressUsers = machines.UsersIn,
+        };
         Server = ApiServer.Build(
             options,
             [
-                new StatusApi(parts, states, watches, options with { Sources = () => nodes.Sources.Problems }, time).Map,
+                new StatusApi(parts, states, watches, status, time).Map,
                 new ClusterApi(parts, cluster.Members, states, runner, time).Map,
                 new StateVersionApi(runner).Map,
                 new BackupApi(parts, options.Recovery, runner, slow, time).Map,
@@ -37,6 +48,8 @@ internal sealed class RestModule : IAsyncDisposable
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(parts, states, cluster.Files, Obstacles, runner).Map,
                 new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), runner).Map,
+                new PoolApi(states, machines).Map,
+                new ClaimApi(states, machines, runner).Map,
                 new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, runner, cluster.Traffic).Map,
                 new ServiceApi(services, plane.DataPlane, states, runner).Map,
                 new ServiceNodeApi(states, cluster.Connections, nodes.Checks, nodes.Heartbeats).Map,

@@ -22,7 +22,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
     private static readonly object GroupKey = new();
 
     /// <summary>The group to which the caller of an allowed write request is limited; null if it may change everything.</summary>
-    public static string? GroupOf(HttpRequest request) => request.HttpContext.Items[GroupKey] as string;
+    public static GroupScope? GroupOf(HttpRequest request) => request.HttpContext.Items[GroupKey] as GroupScope;
 
     /// <summary>Returns null if the request is allowed. Otherwise it counts the refusal and returns the response.</summary>
     public Problem? Refuse(HttpRequest request)
@@ -37,9 +37,11 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             && tokens.GroupOf(token) is { } group)
         {
             request.HttpContext.Items[GroupKey] = group;
-            return request.Path.Value == $"/api/v1/groups/{group}" ? null : Refuse(
+            string own = $"/api/v1/groups/{group.Name}";
+            return request.Path.Value == own || request.Path.Value == $"{own}/addresses" ? null : Refuse(
                 caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
-                ("This caller may change only a group", $"{request.Method} {request.Path}: the token is limited to the group {group}."),
+                ("This caller may change only a group",
+                    $"{request.Method} {request.Path}: the token is limited to the group {group.Name}."),
                 $"{BearerChallenge}, error=\"insufficient_scope\", scope=\"order\"");
         }
 

@@ -107,6 +107,8 @@ internal sealed class ConfigApi(
         ClusterSettings held = settings.For(states.State.StateVersion);
         if (settings.Services.FirstOrDefault(s => !held.Services.Any(h => h.Name == s.Name)) is { } left)
             throw Problem.TooNew($"services.{left.Name}");
+        if (held.Pools.Length < settings.Pools.Length)
+            throw Problem.TooNew("pools");
         return held.Nodes.Length == settings.Nodes.Length && held.Sources.Length == settings.Sources.Length
             ? new StageSettings(held)
             : throw Problem.TooNew("nodes");
@@ -132,6 +134,6 @@ internal sealed class ConfigApi(
     {
         byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
         ClusterSettings staged = Require(ConfigurationFile.ReadLoadBalancer(BodyName, body));
-        return await runner.CarryOutAsync(request, _ => Stage(staged));
+        return obstacles.FindInPools(staged) ?? await runner.CarryOutAsync(request, _ => Stage(staged));
     }
 }

@@ -1,3 +1,4 @@
+using GaleLb.LoadBalancer.Addresses;
 using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
@@ -5,12 +6,18 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Rest;
 
-/// <summary>Checks the services and nodes of a file against this machine, as those of single requests are checked.</summary>
-internal sealed class DefinitionObstacles(ServiceRequestParser services, NodeRequestParser nodes, Func<ClusterState> state)
+/// <summary>Checks the definitions of a file against this machine, as those of single requests are checked.</summary>
+internal sealed class DefinitionObstacles(
+    ServiceRequestParser services, NodeRequestParser nodes, MachineAddresses machines, Func<ClusterState> state)
 {
     /// <summary>Returns the first obstacle; null if there is none.</summary>
     public Problem? Find(ClusterSettings settings) =>
-        settings.Services.Select(Find).Concat(settings.Nodes.Select(Find)).FirstOrDefault(problem => problem is not null);
+        settings.Services.Select(Find).Concat(settings.Nodes.Select(Find)).FirstOrDefault(problem => problem is not null)
+        ?? FindInPools(settings);
+
+    /// <inheritdoc cref="Find(ClusterSettings)"/>
+    public Problem? FindInPools(ClusterSettings settings) => machines.FindObstacle(state(), settings) is { } obstacle
+        ? Problem.Invalid($"pools.{obstacle.Pool}.addresses", obstacle.Reason) : null;
 
     /// <summary>What is already in effect has no obstacle.</summary>
     public Problem? Find(ServiceDefinition service)

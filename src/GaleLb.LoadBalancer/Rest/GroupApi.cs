@@ -63,7 +63,10 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
         await runner.RequireVersionAsync(GroupRecord.VersionMin, request);
-        GroupContent content = requests.Read(name, body, request.ContentType, isLimited: ApiAccess.GroupOf(request) is not null);
+        // The addresses of the services may just have been assigned through another replica.
+        if (ApiAccess.GroupOf(request)?.Pools is not null)
+            await runner.CatchUpAsync(request);
+        GroupContent content = requests.Read(name, body, request.ContentType, ApiAccess.GroupOf(request), states.State.Pools);
         ChangeReport report = Report(name, content);
         for (int attempt = 1; ; attempt++)
         {

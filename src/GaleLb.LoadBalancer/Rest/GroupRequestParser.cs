@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.Api;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
@@ -27,8 +30,8 @@ internal sealed class GroupContent
 internal sealed class GroupRequestParser(
     ServiceRequestParser services, NodeRequestParser nodes, DefinitionObstacles obstacles, FileSettings own)
 {
-    /// <param name="isLimited">Whether the caller's token is limited to this group.</param>
-    public GroupContent Read(string group, byte[] body, string? contentType, bool isLimited)
+    /// <param name="scope">The limits of the caller's token; null if it has none.</param>
+    public GroupContent Read(string group, byte[] body, string? contentType, GroupScope? scope, PoolState pools)
     {
         GroupContent content = new();
         if (IsToml(contentType))
@@ -40,10 +43,11 @@ internal sealed class GroupRequestParser(
         {
             Services = Take(
                 content, FileEntry.Services, read.Services, service => service.Name,
-                s => ((isLimited ? FindForeignFile(s, group) : null) ?? obstacles.Find(s)) is { } no ? throw no : s),
+                s => ((scope is null ? null : FindForeignFile(s, group) ?? FindForeignAddress(s, scope, pools)) ?? obstacles.Find(s))
+                    is { } no ? throw no : s),
             Nodes = Take(content, FileEntry.Nodes, read.Nodes, node => node.Name, node => obstacles.Find(node) is { } no ? throw no : node),
         };
-        return isLimited && read.Sources.FirstOrDefault(source => source.IsFile) is { } source
+        return scope is not null && read.Sources.FirstOrDefault(source => source.IsFile) is { } source
             ? throw Problem.Invalid($"nodes.{source.Name}.file", "a token that is limited to a group cannot read files; expected dns or ip")
             : content;
     }
@@ -58,6 +62,18 @@ internal sealed class GroupRequestParser(
                 $"services.{service.Name}.check.{file.Field}",
                 $"with a token that is limited to the group, a name that begins with \"{group}.\" expected; not \"{file.Name}\""))
             .FirstOrDefault();
+
+    /// <summary>With a token that names pools, a service needs addresses, and only those that its group has from these pools.</summary>
+    private static Problem? FindForeignAddress(ServiceDefinition service, GroupScope scope, PoolState pools)
+    {
+        IPAddress? foreign = service.Addresses.FirstOrDefault(
+            address => pools.Assigned.GetValueOrDefault(IpKey.Of(address)) is not { } assigned || assigned.Group != scope.Name
+                || scope.Pools?.Any(pool => pools.IsOf(assigned, pool)) != true);
+        return scope.Pools is null || (foreign is null && !service.Addresses.IsEmpty) ? null : Problem.Invalid(
+            $"services.{service.Name}.addresses",
+            $"with this token, addresses expected that are assigned to the group from pool {string.Join(" or ", scope.Pools)}; not "
+            + (foreign?.ToString() ?? "the replicas' own ones"));
+    }
 
     /// <summary>Converts items, and notes those that are refused with a <see cref="Problem"/>.</summary>
     private static ImmutableArray<TResult> Take<T, TResult>(

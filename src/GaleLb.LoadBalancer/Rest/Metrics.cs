@@ -12,6 +12,7 @@ using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Rest;
@@ -49,6 +50,7 @@ internal static class Metrics
         Nodes(text, state.Tally);
         OnBackup(text, state);
         Sources(text, [.. options.Sources()]);
+        Pools(text, [.. PoolUse.All(state.Pools, options.AddressUsers(state))]);
         Gauge(text, "galelb_table_applied_index", "The log index of the newest forwarding table.", table.Index.Value);
         Gauge(
             text, "galelb_table_in_kernel", "1 while the kernel forwards by the newest table.",
@@ -122,6 +124,25 @@ internal static class Metrics
         Header(text, "galelb_service_on_backup", "gauge", "1 while backup nodes of a service get connections.");
         foreach (ServiceRecord service in services)
             Sample(text, "galelb_service_on_backup", $"service=\"{Escape(service.Name)}\"", service.IsOnBackup ? 1UL : 0);
+    }
+
+    private static void Pools(StringBuilder text, PoolUse[] pools)
+    {
+        if (pools.Length == 0)
+            return;
+        Write("galelb_pool_addresses", "Addresses of a pool.", family => (double)family.Size);
+        Write("galelb_pool_addresses_assigned", "Addresses of a pool that are assigned to groups.", family => family.Assigned);
+        Write("galelb_pool_addresses_free", "Addresses of a pool that no group, service or machine has.", family => (double)family.Free);
+
+        void Write(string name, string help, Func<FamilyUse, double> value)
+        {
+            Header(text, name, "gauge", help);
+            foreach (PoolUse use in pools)
+            {
+                foreach (FamilyUse family in use.Families)
+                    Sample(text, name, $"pool=\"{Escape(use.Pool.Name)}\",family=\"{PoolApi.Family(family.V6)}\"", value(family));
+            }
+        }
     }
 
     private static void Sources(StringBuilder text, (string Name, string? Problem)[] sources)

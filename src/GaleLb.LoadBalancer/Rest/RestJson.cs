@@ -45,6 +45,10 @@ namespace GaleLb.LoadBalancer.Rest;
 [JsonSerializable(typeof(GroupsDocument))]
 [JsonSerializable(typeof(GroupDocument))]
 [JsonSerializable(typeof(GroupRequest))]
+[JsonSerializable(typeof(PoolsDocument))]
+[JsonSerializable(typeof(PoolDocument))]
+[JsonSerializable(typeof(AssignmentsDocument))]
+[JsonSerializable(typeof(ClaimsRequest))]
 [JsonSerializable(typeof(ProblemDocument))]
 internal sealed partial class RestJson : JsonSerializerContext
 {

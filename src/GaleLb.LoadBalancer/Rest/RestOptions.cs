@@ -3,6 +3,9 @@ using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.Rpc.Security;
+using GaleLb.State;
+using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 
 namespace GaleLb.LoadBalancer.Rest;
 
@@ -26,6 +29,9 @@ internal sealed record RestOptions
 
     /// <summary>The sources of nodes that this replica follows, with what is wrong with them.</summary>
     public Func<IEnumerable<(string Name, string? Problem)>> Sources { get; init; } = () => [];
+
+    /// <summary>Returns the services and machines that have addresses in a state.</summary>
+    public Func<ClusterState, AddressUsers> AddressUsers { get; init; } = state => new(state, new Dictionary<IpKey, string>());
 
     /// <summary>Null if this replica has no data directory.</summary>
     public Recovery? Recovery { get; init; }

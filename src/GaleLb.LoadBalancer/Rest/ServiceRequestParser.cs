@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Api;
 using GaleLb.Configuration;
+using GaleLb.LoadBalancer.Addresses;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -12,7 +13,7 @@ namespace GaleLb.LoadBalancer.Rest;
 /// <summary>Converts requests to service definitions, and refuses services that clients could not reach.</summary>
 /// <param name="l2Obstacle">Why L2 does not work on this replica; null if it does.</param>
 internal sealed class ServiceRequestParser(
-    ReservedPorts reservedPorts, string? l2Obstacle, Func<Membership> membership, Func<ClusterState> state)
+    ReservedPorts reservedPorts, MachineAddresses machines, string? l2Obstacle, Func<Membership> membership, Func<ClusterState> state)
 {
     /// <param name="ifMatch">The version of the service that the client has read; null if unknown.</param>
     public ServiceDefinition Define(string name, ServiceRequest body, LogIndex? ifMatch = null)
@@ -94,11 +95,13 @@ internal sealed class ServiceRequestParser(
         return new ServicePorts((ushort)port.Number, (ushort)last);
     }
 
-    /// <summary>Refuses services at ports or addresses that replicas use themselves, since clients could not reach them.</summary>
+    /// <summary>Refuses services at ports of replicas or at addresses of machines, since clients could not reach them.</summary>
     public void RefuseCollision(ServiceDefinition service)
     {
         if (reservedPorts.Refusal(service, membership(), state().StateVersion) is { } refusal)
             throw Conflict("port", refusal);
+        if (machines.FindObstacle(state(), service) is { } taken)
+            throw Conflict("addresses", taken);
         if (service.Forwarding == ForwardingMode.L4)
             return;
         if (service.Forwarding == ForwardingMode.L2 && l2Obstacle is not null)

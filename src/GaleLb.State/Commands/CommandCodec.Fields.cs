@@ -52,6 +52,7 @@ public static partial class CommandCodec
         CommandKind.AssignAddress when codec.StateVersion >= AssignAddress.VersionMin => Fields(ref codec, (AssignAddress?)value),
         CommandKind.MoveAddress when codec.StateVersion >= AssignAddress.VersionMin => Fields(ref codec, (MoveAddress?)value),
         CommandKind.SetSourceAddresses when codec.StateVersion >= AssignAddress.VersionMin => Fields(ref codec, (SetSourceAddresses?)value),
+        CommandKind.ChangeClaims when codec.StateVersion >= Pools.AddressPool.VersionMin => codec.Claims((ChangeClaims?)value),
         CommandKind.RestoreState when codec.StateVersion >= RestoreState.VersionMin => Fields(ref codec, (RestoreState?)value),
         _ when codec.IsWriting => throw new ArgumentException($"{kind} has no encoding.", nameof(value)),
         _ => throw codec.Bad(new(TextCode.UnknownCommand, (byte)kind)),

@@ -70,6 +70,9 @@ public enum CommandKind : byte
     SetSourceAddresses = 62,
 
     /// <summary>Requires state version 7.</summary>
+    ChangeClaims = 63,
+
+    /// <summary>Requires state version 7.</summary>
     ApplySettings = 70,
 
     /// <summary>Requires state version 7.</summary>

@@ -58,6 +58,8 @@ public static class CommandTexts
             Service("name", change.Group), .. change.Changed.Services.SelectMany(Definition),
             .. Services("services", change.RemovedServices), .. change.RemovedNodes.Select(Node),
         ],
+        ChangeClaims claims =>
+            [Service("name", claims.Group), .. claims.Assigned.Select(item => ("claims.key", item.Key, Pools.PoolAssignment.KeyMax))],
         RemoveGroup remove => [Service("name", remove.Group)],
         ApplySettings apply => apply.Settings.Services.SelectMany(Definition),
         _ => [],

@@ -5,7 +5,7 @@ using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Commands;
 
-/// <summary>Replaces the services, nodes, bans, blocks and hash seed of the cluster with those of a backup.</summary>
+/// <summary>Replaces the services, nodes, pools, bans, blocks and hash seed of the cluster with those of a backup.</summary>
 /// <param name="Deflated">A snapshot of the state, compressed with Deflate. An entry is never split, and messages have a limit.</param>
 /// <param name="Force">Also restores into a cluster that is in use.</param>
 public sealed record RestoreState(ImmutableArray<byte> Deflated, bool Force) : Command(CommandKind.RestoreState)

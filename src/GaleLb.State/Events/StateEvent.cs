@@ -40,6 +40,8 @@ public enum EventKind : byte
     AddressAssigned = 60,
     AddressMoveRequested = 61,
     AddressReleased = 62,
+    PoolAddressAssigned = 63,
+    PoolAddressReleased = 64,
 }
 
 /// <summary>

@@ -2,6 +2,7 @@ using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
@@ -183,6 +184,19 @@ internal static class DomainFormats
         TextCode.Reason);
 
     public static ClusterSettings Settings(this scoped ref FieldCodec codec, ClusterSettings? value)
+    {
+        // Pools come last if flow_grace is stored as its complement, which is negative.
+        ClusterSettings settings = WithoutPools(ref codec, value is { Pools.IsEmpty: false } ? Complement(value) : value);
+        if (value?.Pools.IsEmpty ?? (settings.NodeHealth.FlowGraceMs >= 0 || codec.StateVersion < AddressPool.VersionMin))
+            return settings;
+        settings = Complement(settings) with { Pools = codec.Pools(value?.Pools) };
+        return settings.Pools.IsEmpty ? throw codec.Bad(TextCode.RedundantFlags) : settings;
+
+        static ClusterSettings Complement(ClusterSettings of) =>
+            of with { NodeHealth = of.NodeHealth with { FlowGraceMs = ~of.NodeHealth.FlowGraceMs } };
+    }
+
+    private static ClusterSettings WithoutPools(scoped ref FieldCodec codec, ClusterSettings? value)
     {
         // Defined nodes and their sources follow the services if forget_after is stored as its complement, which is negative.
         NodeHealthSettings? written = value is { HasNodes: true }

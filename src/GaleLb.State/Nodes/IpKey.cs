@@ -16,6 +16,13 @@ public readonly record struct IpKey(bool V6, UInt128 Bits) : IComparable<IpKey>
         return new IpKey(v6, BinaryPrimitives.ReadUInt128BigEndian(bytes));
     }
 
+    public IPAddress ToAddress()
+    {
+        Span<byte> bytes = stackalloc byte[16];
+        BinaryPrimitives.WriteUInt128BigEndian(bytes, Bits);
+        return new IPAddress(V6 ? bytes : bytes[12..]);
+    }
+
     public int CompareTo(IpKey other)
     {
         int family = V6.CompareTo(other.V6);

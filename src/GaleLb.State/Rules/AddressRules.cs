@@ -88,6 +88,8 @@ internal static class AddressRules
                 return t.Conflict($"{address} is the source address of {present.Home}, so it cannot be that of {command.Home}");
         }
 
+        if (PoolRules.CheckUse(t, command.Addresses, owner: "", "addresses") is { } ofGroup)
+            return ofGroup;
         ImmutableSortedSet<IpKey> wanted = [.. command.Addresses.Select(IpKey.Of)];
         foreach ((IpKey key, AddressAssignment assigned) in t.State.Addresses.Where(
             a => a.Value.Home == command.Home && !wanted.Contains(a.Key)).ToArray())
@@ -106,8 +108,12 @@ internal static class AddressRules
         return t.Ok();
     }
 
+    /// <summary>Rejects a service at a NAT source address, or at one that is assigned to another group; null if it has none.</summary>
+    public static CommandAnswer? CheckService(Transition t, ServiceDefinition service, string field) =>
+        CheckSources(t, service, field) ?? PoolRules.CheckUse(t, service.Addresses, service.Group, field);
+
     /// <summary>Rejects a service at a NAT source address; null if it has none.</summary>
-    public static CommandAnswer? CheckService(Transition t, ServiceDefinition service, string field)
+    public static CommandAnswer? CheckSources(Transition t, ServiceDefinition service, string field)
     {
         foreach (IPAddress address in service.Addresses)
         {

@@ -3,6 +3,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Settings;
 using GaleLb.State.Texts;
 
@@ -22,8 +23,11 @@ internal static class BaselineRules
             return owned;
         ClusterSettings old = t.State.Baseline;
         DefinitionChange change = FindChange(t.State, command);
-        bool changes = !change.IsEmpty || !old.IsSameAs(command.Settings);
-        if (changes && Change(t, command, change) is { } refusal)
+        ImmutableArray<AddressPool> pools = PoolRules.After(
+            t.State, command.Settings, ((command as ReloadSettings)?.Edited ?? command.Settings).Pools,
+            command is ApplySettings { Prune: true });
+        bool changes = !change.IsEmpty || !old.IsSameAs(command.Settings) || !pools.SequenceEqual(t.State.Pools.Defined);
+        if (changes && (PoolRules.Check(t, pools) ?? Change(t, command, change, pools)) is { } refusal)
             return refusal;
         if (changes || command is ReloadSettings)
             KeepFiles(t, command, old);
@@ -49,7 +53,7 @@ internal static class BaselineRules
     }
 
     /// <summary>Returns the refusal; null if there is none.</summary>
-    private static CommandAnswer? Change(Transition t, BaselineChange command, DefinitionChange change)
+    private static CommandAnswer? Change(Transition t, BaselineChange command, DefinitionChange change, ImmutableArray<AddressPool> pools)
     {
         bool force = command is ApplySettings { Force: true };
         ClusterSettings old = t.State.Baseline, next = command.Settings;
@@ -73,6 +77,7 @@ internal static class BaselineRules
             // The leader goes on with the last answer of a source as long as it is the same object.
             Baseline = next with { Sources = [.. next.Sources.Select(s => old.Sources.FirstOrDefault(s.Equals) ?? s)] },
             Staged = null,
+            Pools = t.State.Pools with { Defined = pools },
             NodeHealth = next.NodeHealth,
             SettingsLastChange = t.Index,
         };

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Texts;
@@ -28,6 +29,7 @@ internal static class ClusterRules
             HashSeed = command.HashSeed,
             NodeHealth = command.Settings.NodeHealth,
             Baseline = command.Settings,
+            Pools = PoolState.Empty with { Defined = PoolRules.After(t.State, command.Settings) },
             SettingsLastChange = t.Index,
         };
         t.Record(EventKind.ClusterFounded, command.ClusterId.ToString(), new(TextCode.ServiceCount, command.Settings.Services.Length));
@@ -123,6 +125,7 @@ internal static class ClusterRules
         t.State = t.State with
         {
             Baseline = settings,
+            Pools = t.State.Pools with { Defined = PoolRules.After(t.State, settings) },
             Staged = null,
             NodeHealth = settings.NodeHealth,
             SettingsLastChange = t.Index,
@@ -185,7 +188,7 @@ internal static class ClusterRules
     /// </summary>
     private static CommandAnswer? CheckOverlay(Transition t, ClusterSettings settings)
     {
-        if (GroupRules.CheckFile(t, settings) is { } owned)
+        if ((GroupRules.CheckFile(t, settings) ?? PoolRules.Check(t, PoolRules.After(t.State, settings))) is { } owned)
             return owned;
         ClusterSettings old = t.State.Baseline;
         ImmutableArray<ServiceDefinition> changed = [.. settings.Services.Where(s => IsNewOrChanged(old, s))];

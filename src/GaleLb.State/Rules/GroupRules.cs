@@ -63,7 +63,8 @@ internal static class GroupRules
             return t.Ok(TextCode.NothingToChange) with { Items = done.Items };
         if (isTrial)
             return null;
-        t.State = t.State with { Groups = t.State.Groups.SetItem(name, new GroupRecord(name, sources, t.Index)) };
+        GroupRecord changed = new(name, sources, t.Index) { AddressesChange = group?.AddressesChange ?? LogIndex.Zero };
+        t.State = t.State with { Groups = t.State.Groups.SetItem(name, changed) };
         t.Record(EventKind.SettingsChanged, $"group {name}", TextCode.Ordered);
         return change.CarryOut(t, command.Force) ?? done;
     }
@@ -116,6 +117,7 @@ internal static class GroupRules
             [.. t.State.Nodes.Values.Where(n => n.Group == command.Group).Select(n => n.Name)]);
         t.State = t.State with { Groups = t.State.Groups.Remove(command.Group) };
         t.Record(EventKind.SettingsChanged, $"group {command.Group}", TextCode.Withdrawn);
+        PoolRules.Release(t, t.State.Pools.Of(command.Group));
         return change.CarryOut(t, command.Force) ?? t.Ok();
     }
 

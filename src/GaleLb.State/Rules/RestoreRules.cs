@@ -52,7 +52,7 @@ internal static class RestoreRules
         {
             if (service.Definition.Check() is { } wrong)
                 return t.Invalid($"services.{service.Name}.{wrong.Field}", wrong.Message);
-            if (AddressRules.CheckService(t, service.Definition, $"services.{service.Name}.addresses") is { } taken)
+            if (AddressRules.CheckSources(t, service.Definition, $"services.{service.Name}.addresses") is { } taken)
                 return taken;
         }
 
@@ -90,6 +90,7 @@ internal static class RestoreRules
             HashSeed = next.HashSeed,
             Services = next.Services,
             Groups = next.Groups,
+            Pools = next.Pools,
             Rings = next.Rings,
             Nodes = next.Nodes,
             AddressHolders = next.AddressHolders,
@@ -107,6 +108,7 @@ internal static class RestoreRules
         [
             .. present.Baseline.Services.Where(s => !s.Equals(next.FindService(s.Name)?.Definition)).Select(s => $"services.{s.Name}"),
             .. present.Baseline.Nodes.Where(n => !n.Equals(next.FindNode(n.Name)?.Definition)).Select(n => $"nodes.{n.Name}"),
+            .. present.Baseline.Pools.Except(next.Pools.Defined).Select(pool => $"pools.{pool.Name}"),
         ];
         if (unlike.Length > 0)
             text = new(TextCode.RestoredUnlikeFiles, text, string.Join(", ", unlike));

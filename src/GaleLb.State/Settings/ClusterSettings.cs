@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Services;
 
 namespace GaleLb.State.Settings;
@@ -16,10 +17,13 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
     /// <summary>Names in DNS and files with the addresses of further nodes.</summary>
     public ImmutableArray<NodeSource> Sources { get; init; } = [];
 
+    public ImmutableArray<AddressPool> Pools { get; init; } = [];
+
     internal bool HasNodes => !Nodes.IsEmpty || !Sources.IsEmpty;
 
     /// <summary>The first state version that can store these settings.</summary>
-    public uint StateVersionMin => !HasNodes ? ServicesVersionMin : Math.Max(ServicesVersionMin, NodesVersionMin);
+    public uint StateVersionMin =>
+        Math.Max(Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1), Pools.IsEmpty ? 1 : AddressPool.VersionMin);
 
     private uint NodesVersionMin => Sources.IsEmpty ? NodeDefinition.VersionMin : Sources.Max(s => s.StateVersionMin);
 
@@ -30,7 +34,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
 
     private int Rows => Services.Sum(s => s.Rows);
 
-    /// <summary>Returns the settings as a state version can store them, without services and nodes that need a later one.</summary>
+    /// <summary>Returns the settings as a state version can store them, without the definitions that need a later one.</summary>
     public ClusterSettings For(uint stateVersion)
     {
         int rows = 0;
@@ -40,6 +44,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
                 .TakeWhile(s => (rows += s.Rows) <= ForwardingTable.AddressesMaxIn(stateVersion))],
             Nodes = stateVersion >= NodeDefinition.VersionMin ? Nodes : [],
             Sources = [.. Sources.Where(s => stateVersion >= s.StateVersionMin)],
+            Pools = stateVersion >= AddressPool.VersionMin ? Pools : [],
         };
     }
 
@@ -67,7 +72,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
                     return ($"services.{Services[i].Name}.port", $"service {Services[j].Name} is already at {where}");
             }
         }
-        return CheckNodes(mayNameOthers);
+        return CheckNodes(mayNameOthers) ?? AddressPool.Check(Pools);
     }
 
     private (string Field, string Message)? CheckNodes(bool mayNameOthers)

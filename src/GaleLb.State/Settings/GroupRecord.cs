@@ -13,6 +13,9 @@ public sealed record GroupRecord(string Name, ImmutableArray<NodeSource> Sources
     public const uint VersionMin = 7;
     public const int GroupsMax = 512;
 
+    /// <summary>The index of the entry that last assigned or released one of its addresses; their ETag. Zero for none.</summary>
+    public LogIndex AddressesChange { get; init; }
+
     /// <summary>Returns why a text cannot be the name of a group; null if it can. Names of files begin with it and a dot.</summary>
     public static string? CheckName(string name) =>
         name.Length <= NameRules.ShortNameMax && NameRules.CheckService(name) is null && !name.Contains('.', StringComparison.Ordinal) ? null

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
@@ -93,6 +94,9 @@ public static class SettingsDigest
                 AddNumber(prefix + "max_connections", source.MaxConnections);
             Add(prefix + "services", string.Join(',', source.Services));
         }
+
+        foreach (AddressPool pool in settings.Pools)
+            Add($"pools.{pool.Name}.addresses", string.Join(',', pool.Ranges));
 
         list.Sort((a, b) => string.CompareOrdinal(a.Key, b.Key));
         return [.. list];

@@ -23,6 +23,7 @@ public static class SettingsEquality
             Services = [.. settings.Services.OrderBy(service => service.Name, StringComparer.Ordinal)],
             Nodes = [.. settings.Nodes.OrderBy(node => node.Name, StringComparer.Ordinal)],
             Sources = [.. settings.Sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
+            Pools = [.. settings.Pools.OrderBy(pool => pool.Name, StringComparer.Ordinal)],
         });
         return writer.ToArray();
     }

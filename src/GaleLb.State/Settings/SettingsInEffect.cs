@@ -23,6 +23,7 @@ public static class SettingsInEffect
                     .Where(node => node.Group == group && (listed.Contains(node.Name) || !sources.AnyOwns(node))),
             ],
             Sources = [.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
+            Pools = group.Length == 0 ? state.Pools.Defined : [],
         };
     }
 

@@ -14,18 +14,15 @@ public static partial class StateSnapshotCodec
     {
         CanonicalWriter writer = new();
         FieldCodec writing = new(writer, state.StateVersion);
-        bool hasOwnership = OwnershipFormat.IsNeeded(state);
+        byte version = FormatOf(state);
         Fields(ref writing, state);
-        if (hasOwnership)
-            writing.Ownership(state);
+        Ending(ref writing, version, state);
         FieldCodec reading = new(new CanonicalReader("state snapshot", writer.Written), state.StateVersion)
         {
             IndexInstead = index,
             TimeShiftMs = now.Since(state.LogTime),
         };
-        ClusterState read = Fields(ref reading, null);
-        if (hasOwnership)
-            read = reading.Ownership(read);
+        ClusterState read = Ending(ref reading, version, Fields(ref reading, null));
         return Derive(ref reading, read);
     }
 }

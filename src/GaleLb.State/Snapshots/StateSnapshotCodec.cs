@@ -19,6 +19,9 @@ public static partial class StateSnapshotCodec
     /// <summary>The same, followed by <see cref="OwnershipFormat"/>. From state version 7 on.</summary>
     private const byte OwnershipFormatVersion = 2;
 
+    /// <summary>The first one, followed by that part if it is needed, and by <see cref="PoolFormat"/>. From state version 7 on.</summary>
+    private const byte PoolFormatVersion = 3;
+
     /// <summary>Far more NAT source addresses than a cluster's replicas have.</summary>
     private const int SourcesMax = 1024;
 
@@ -26,12 +29,10 @@ public static partial class StateSnapshotCodec
     {
         CanonicalWriter writer = new(4096 + (state.Nodes.Count * 160) + (state.Events.Count * 128));
         FieldCodec codec = new(writer, state.StateVersion);
-        bool hasOwnership = OwnershipFormat.IsNeeded(state);
-        codec.U8(hasOwnership ? OwnershipFormatVersion : FormatVersion);
+        byte version = codec.U8(FormatOf(state));
         codec.U32(state.StateVersion);
         Fields(ref codec, state);
-        if (hasOwnership)
-            codec.Ownership(state);
+        Ending(ref codec, version, state);
         return writer.ToArray();
     }
 
@@ -41,16 +42,25 @@ public static partial class StateSnapshotCodec
     {
         FieldCodec codec = new(new CanonicalReader("state snapshot", bytes), ClusterState.StateVersionMax);
         byte version = codec.U8(null);
-        if (version is not (FormatVersion or OwnershipFormatVersion))
-            throw codec.Bad($"format version {FormatVersion} or {OwnershipFormatVersion} expected, {version} found");
+        if (version is < FormatVersion or > PoolFormatVersion)
+            throw codec.Bad($"format version {FormatVersion} to {PoolFormatVersion} expected, {version} found");
         codec.StateVersion = codec.U32(null);
         if (codec.StateVersion > ClusterState.StateVersionMax)
             throw new UnsupportedStateVersionException(codec.StateVersion, ClusterState.StateVersionMax);
-        ClusterState state = Fields(ref codec, null);
-        if (version == OwnershipFormatVersion)
-            state = codec.Ownership(state);
+        ClusterState state = Ending(ref codec, version, Fields(ref codec, null));
         codec.End();
         return Derive(ref codec, state);
+    }
+
+    private static byte FormatOf(ClusterState state) =>
+        PoolFormat.IsNeeded(state) ? PoolFormatVersion : OwnershipFormat.IsNeeded(state) ? OwnershipFormatVersion : FormatVersion;
+
+    /// <summary>The parts that later format versions have added.</summary>
+    private static ClusterState Ending(scoped ref FieldCodec codec, byte version, ClusterState state)
+    {
+        if (version == OwnershipFormatVersion || (version == PoolFormatVersion && codec.Bool(OwnershipFormat.IsNeeded(state))))
+            state = codec.Ownership(state);
+        return version == PoolFormatVersion ? codec.PoolsOfState(state) : state;
     }
 
     private static ClusterState Fields(scoped ref FieldCodec codec, ClusterState? value)

@@ -155,4 +155,7 @@ public enum TextCode : byte
     // Backups.
     Restored = 200,
     RestoredUnlikeFiles = 201,
+
+    // Pools.
+    PoolAddress = 210,
 }

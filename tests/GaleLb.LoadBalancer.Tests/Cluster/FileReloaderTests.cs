@@ -93,6 +93,27 @@ public sealed class FileReloaderTests : IAsyncLifetime
             .Contain("services.db, services.web.hash, services.web.proxy_protocol").And.Contain($"galectl apply {_path}");
     }
 
+    [Fact]
+    public async Task Reload_OfPools_AddsChangesAndRemovesThemAndKeepsOneThatWasApplied()
+    {
+        Apply(Web + Pool("applied", "198.51.100.1"));
+
+        foreach ((string pools, string line) in new[]
+        {
+            (Pool("a", "192.0.2.1"), "added pool a, addresses 192.0.2.1"),
+            (Pool("a", "192.0.2.0/24"), "changed pool a: addresses from [\"192.0.2.1\"] to [\"192.0.2.0/24\"]"),
+            ("", "removed pool a, addresses 192.0.2.0/24"),
+        })
+        {
+            await EditAsync(Web + pools);
+            (await ReloadAsync()).Lines[0].Should().Be(line);
+        }
+
+        _machine.State.Pools.Defined.Select(pool => pool.Name).Should().Equal("applied");
+
+        static string Pool(string name, string addresses) => $"[[pools]]\nname = '{name}'\naddresses = ['{addresses}']\n";
+    }
+
     /// <summary>The file reaches the cluster by a reload, by galectl apply, or not at all.</summary>
     [Theory]
     [InlineData("reload")]

@@ -12,6 +12,7 @@ using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
+using GaleLb.State.Pools;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
@@ -38,7 +39,8 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_flows_half_open gauge", "galelb_flows_expired_total counter", "galelb_blocks gauge",
         "galelb_block_packets_total counter cidr", "galelb_block_bytes_total counter cidr",
         "galelb_service_address_held gauge address", "galelb_service_address_conflict gauge address",
-        "galelb_node_source_failing gauge source",
+        "galelb_node_source_failing gauge source", "galelb_pool_addresses gauge pool,family",
+        "galelb_pool_addresses_assigned gauge pool,family", "galelb_pool_addresses_free gauge pool,family",
         "galelb_nodes_failing gauge", "galelb_flow_table_slots gauge", "galelb_source_ports gauge node",
         "galelb_source_ports_used gauge node", "galelb_raft_disk_failed gauge", "galelb_services_unreached gauge",
         "galelb_certificate_expiration_timestamp_seconds gauge", "galelb_certificate_accepted gauge",
@@ -64,7 +66,11 @@ public sealed partial class MetricsTests : IAsyncLifetime
         _api.Replica.Apply(
             new AssignAddress(IPAddress.Parse("192.0.2.1"), LogIndex.Zero, SoleReplica.Id, AssignmentReason.First, new Term(1))).IsOk
                 .Should().BeTrue();
-        _api.Replica.Apply(new StageSettings(_api.State.Baseline with { Sources = [new("db", "/nonexistent", [], 0, 100, [])] }));
+        _api.Replica.Apply(new StageSettings(_api.State.Baseline with
+        {
+            Sources = [new("db", "/nonexistent", [], 0, 100, [])],
+            Pools = [new("public", [AddressRange.Parse("192.0.2.0/24"), AddressRange.Parse("2001:db8::/32")])],
+        }));
         _api.Replica.Apply(new SwitchSettings(_api.State.Staged!.Index)).IsOk.Should().BeTrue();
         await _api.Sources.RunOnceAsync(CancellationToken.None);
         await _api.Sources.RoundOf("db");

@@ -345,7 +345,8 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     public void Define_ByL2WhereThatIsImpossible_IsRefusedWithTheCause()
     {
         ServiceRequestParser parser = new(
-            new ReservedPorts([], [], _ => false), "no MACs here", () => _api.Replica.Membership, () => _api.Machine.State);
+            new ReservedPorts([], [], _ => false), Addresses.MachineAddressesTests.Of(_api, movesAddresses: false), "no MACs here",
+            () => _api.Replica.Membership, () => _api.Machine.State);
         ServiceRequest Request(string forwarding) =>
             new(null, ["203.0.113.10"], new PortRequest(80, null), null, null, forwarding, null, null, null, null, null);
 

@@ -5,6 +5,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
@@ -35,6 +36,8 @@ internal static class CommandSamples
         new UnstageSettings(),
         new ChangeGroup("prod", Force: true, Seen, 9, Settings, ["old"], ["old-1"]),
         new RemoveGroup("prod", Force: false),
+        new ChangeClaims("prod", Seen, 9, [IpKey.Of(IPAddress.Parse("192.0.2.1"))], [new("a/b", IpKey.Of(IPAddress.Parse("2001:db8::1")))]),
+        new StageSettings(Settings with { Pools = [new("p", [AddressRange.Parse("192.0.2.0/24"), AddressRange.Parse("2001:db8::1")])] }),
         new ApplySettings(Settings, [new MemberDigest(new MemberId(0x11), "ab"), new MemberDigest(new MemberId(0x12), "")], true, false),
         new ReloadSettings(Settings, [], new MemberId(0x11), Settings with { Services = [] }, Settings with { Services = [Cluster.Web] }),
         new SwitchSettings(Seen),

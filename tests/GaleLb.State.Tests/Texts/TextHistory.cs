@@ -5,6 +5,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
@@ -37,9 +38,18 @@ internal sealed class TextHistory
         history.ChangeSettings();
         history.KeepLastNodes();
         history.AddUnreadableEntries();
+        if (version >= AddressPool.VersionMin)
+            history.ClaimAddress();
         if (version >= RestoreState.VersionMin)
             history.Do(RestoreState.Of(Cluster.Bootstrapped().State, force: true));
         return history._cluster.State;
+    }
+
+    private void ClaimAddress()
+    {
+        AddressRange range = AddressRange.Parse("198.51.100.7");
+        Do(new ApplySettings(_cluster.State.Baseline with { Pools = [new("public", [range])] }, [], Prune: false, Force: true));
+        Do(new ChangeClaims("prod", LogIndex.Zero, 0, [], [new KeyAddress("default/web", range.First)]));
     }
 
     private void ChangeNodes()

@@ -1,0 +1,109 @@
+using System.Net;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.State;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
+using GaleLb.State.Services;
+using GaleLb.State.Settings;
+using Google.Protobuf;
+
+namespace GaleLb.LoadBalancer.Addresses;
+
+/// <summary>Keeps pools and services away from the addresses of replicas, nodes and gateways.</summary>
+/// <param name="movesAddresses">Whether a replica answers for each service address, and would so take it from its machine.</param>
+internal sealed class MachineAddresses(
+    ReplicaIdentity identity, Func<Membership> membership, Func<MachineView> local, PeerDirectory peers, bool movesAddresses)
+{
+    private const int ShownMax = 3;
+
+    public AddressUsers UsersIn(ClusterState state) => new(state, Describe(withReplicas: true));
+
+    /// <summary>Returns the pool that settings would give a machine's address, and the reason; null if there is none.</summary>
+    /// <remarks>An address that is already in a pool does not count, so that a node that came later blocks no other change.</remarks>
+    public (string Pool, string Reason)? FindObstacle(ClusterState state, ClusterSettings settings)
+    {
+        foreach (AddressPool pool in settings.Pools)
+        {
+            AddressUsers users = UsersIn(state);
+            IEnumerable<(IpKey Address, string? Machine)> found = users.MachinesIn(pool).Select(a => (a, users.FindMachine(a))).Concat(
+                settings.Nodes.Select(node => (Address: IpKey.Of(node.Address), Machine: (string?)$"the address of node '{node.Name}'"))
+                    .Where(node => pool.Contains(node.Address)));
+            if (found.FirstOrDefault(item => state.Pools.FindContaining(item.Address) is null) is { Machine: not null } first)
+                return (pool.Name, $"{first.Address.ToAddress()} is {first.Machine}; expected only addresses that no machine has");
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns why a service cannot get one of its new addresses; null if it can.</summary>
+    public string? FindObstacle(ClusterState state, ServiceDefinition service)
+    {
+        IPAddress[] added = [.. service.Addresses.Except(state.FindService(service.Name)?.Definition.Addresses ?? [])];
+        if (!movesAddresses || added.Length == 0)
+            return null;
+        AddressUsers users = UsersIn(state);
+        return added.FirstOrDefault(address => users.FindMachine(address) is not null) is { } taken
+            ? $"{taken} is {users.FindMachine(taken)}, and with failover a replica would answer for it; expected an address that no "
+            + "machine has"
+            : null;
+    }
+
+    /// <summary>Says which machines have addresses of a pool; null if none has.</summary>
+    public static string? WarningOf(ClusterState state, AddressUsers users, AddressPool pool) => Summary(users.MachinesIn(pool).Select(
+        address => $"{address.ToAddress()} is {users.FindMachine(address)}, " + (state.Pools.Assigned.GetValueOrDefault(address) is { } held
+            ? $"but {held.Key} of group '{held.Group}' had it before and keeps it" : "so it is never assigned")));
+
+    /// <summary>Returns a warning for each such pool, and one for the services at addresses of machines.</summary>
+    public IEnumerable<string> Warnings(ClusterState state)
+    {
+        AddressUsers users = UsersIn(state);
+        foreach (AddressPool pool in state.Pools.Defined)
+        {
+            if (WarningOf(state, users, pool) is { } warning)
+                yield return $"pool '{pool.Name}': {warning}";
+        }
+
+        // Without failover, a service can be meant for the address of one replica.
+        AddressUsers others = movesAddresses ? users : new(state, Describe(withReplicas: false));
+        IEnumerable<string> clashes = state.Services.Values.SelectMany(service => service.Definition.Addresses
+            .Where(address => others.FindMachine(address) is not null)
+            .Select(address => $"service '{service.Name}' is at {address}, which is {others.FindMachine(address)}"));
+        if (Summary(clashes) is { } text)
+            yield return text;
+    }
+
+    private static string? Summary(IEnumerable<string> findings) => findings.Take(ShownMax + 1).ToArray() is { Length: > 0 } first
+        ? string.Join("; ", first.Take(ShownMax)) + (first.Length > ShownMax ? "; and more" : "") : null;
+
+    private Dictionary<IpKey, string> Describe(bool withReplicas)
+    {
+        Dictionary<IpKey, string> known = [];
+        foreach (string member in withReplicas ? membership().Members.Select(member => member.Address) : [])
+        {
+            if (IPEndPoint.TryParse(member, out IPEndPoint? at))
+                known.TryAdd(IpKey.Of(at.Address), $"an address of replica {member}");
+        }
+
+        Add(identity.Address, local().Own, local().Gateways);
+        foreach (PeerRecord peer in peers.All)
+        {
+            if (peer is { Refusal: null, Introduction: { } theirs })
+                Add(peer.Address, Read(theirs.OwnAddresses), Read(theirs.Gateways));
+        }
+
+        return known;
+
+        void Add(string replica, IEnumerable<IPAddress> own, IEnumerable<IPAddress> gateways)
+        {
+            foreach (IPAddress address in withReplicas ? own : [])
+                known.TryAdd(IpKey.Of(address), $"an address of replica {replica}");
+            foreach (IPAddress address in gateways)
+                known.TryAdd(IpKey.Of(address), $"a gateway of replica {replica}");
+        }
+
+        static IEnumerable<IPAddress> Read(IEnumerable<ByteString> addresses) =>
+            addresses.Where(bytes => bytes.Length is 4 or 16).Select(bytes => new IPAddress(bytes.Span));
+    }
+}

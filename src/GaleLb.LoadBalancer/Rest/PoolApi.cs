@@ -1,0 +1,78 @@
+using GaleLb.Api;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.State;
+using GaleLb.State.Addresses;
+using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
+
+namespace GaleLb.LoadBalancer.Rest;
+
+/// <summary>Shows the pools of addresses, and what is assigned to whom.</summary>
+internal sealed class PoolApi(StateReader states, MachineAddresses machines)
+{
+    public void Map(ApiRoutes routes)
+    {
+        routes.Map(ApiEndpoints.Pools, request => states.ReadAsync(request, Pools));
+        routes.Map(ApiEndpoints.Pool, (request, name) => states.ReadAsync(request, () => Pool(name)));
+        routes.Map(ApiEndpoints.GroupAddresses, (request, name) => states.ReadAsync(request, () => OfGroup(request.HttpContext, name)));
+    }
+
+    public static string Family(bool v6) => v6 ? "ipv6" : "ipv4";
+
+    private static PoolDocument Describe(PoolUse use, ClusterState state, AddressUsers users) => new()
+    {
+        Name = use.Pool.Name,
+        Addresses = [.. use.Pool.Ranges.Select(range => range.ToString())],
+        Families = [.. use.Families.Select(
+            f => new PoolFamilyDocument { Family = Family(f.V6), Size = (double)f.Size, Assigned = f.Assigned, Free = (double)f.Free })],
+        Warning = MachineAddresses.WarningOf(state, users, use.Pool),
+    };
+
+    private static AssignmentDocument[] Describe(IEnumerable<PoolAssignment> assignments, ClusterState state)
+    {
+        ILookup<IpKey, string> services = ServiceAddresses.ServicesAt(state);
+        return
+        [
+            .. assignments.Select(assigned => new AssignmentDocument
+            {
+                Address = assigned.Address.ToAddress().ToString(),
+                Family = Family(assigned.Address.V6),
+                Pool = state.Pools.PoolOf(assigned),
+                Group = assigned.Group,
+                Key = assigned.Key,
+                Services = [.. services[assigned.Address]],
+            }),
+        ];
+    }
+
+    private IResult Pools()
+    {
+        ClusterState state = states.State;
+        AddressUsers users = machines.UsersIn(state);
+        PoolsDocument all = new() { Pools = [.. PoolUse.All(state.Pools, users).Select(use => Describe(use, state, users))] };
+        return Results.Json(states.Describe(state, all), RestJson.Answers.PoolsDocument);
+    }
+
+    private IResult Pool(string name)
+    {
+        ClusterState state = states.State;
+        AddressUsers users = machines.UsersIn(state);
+        return PoolUse.All(state.Pools, users).FirstOrDefault(use => use.Pool.Name == name) is { } found
+            ? Results.Json(
+                states.Describe(state, Describe(found, state, users) with { Assignments = Describe(found.Assignments, state) }),
+                RestJson.Answers.PoolDocument)
+            : Problem.NotFound("pool", name, state.Pools.Defined.Select(pool => pool.Name));
+    }
+
+    private IResult OfGroup(HttpContext context, string name)
+    {
+        ClusterState state = states.State;
+        return state.Groups.GetValueOrDefault(name) is { } group
+            ? Preconditions.Answer(context, group.AddressesChange, () => Results.Json(
+                states.Describe(
+                    state,
+                    new AssignmentsDocument { Addresses = Describe(state.Pools.Of(name), state), Index = group.AddressesChange.Value }),
+                RestJson.Answers.AssignmentsDocument))
+            : Problem.NotFound("group", name, state.Groups.Keys);
+    }
+}

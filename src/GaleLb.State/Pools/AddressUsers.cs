@@ -1,0 +1,47 @@
+using System.Net;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+
+namespace GaleLb.State.Pools;
+
+/// <summary>Knows which services and machines have an address in one state.</summary>
+/// <param name="machines">What the log does not know: the addresses of replicas and gateways, each with a description.</param>
+public sealed class AddressUsers(ClusterState state, IReadOnlyDictionary<IpKey, string> machines)
+{
+    private ILookup<IpKey, ServiceDefinition>? _services;
+
+    /// <summary>The services at each address. Staged ones count, because they could not be activated otherwise.</summary>
+    public ILookup<IpKey, ServiceDefinition> Services => _services ??= state.Services.Values.Select(service => service.Definition)
+        .Concat(state.Staged?.Settings.Services ?? [])
+        .SelectMany(service => service.Addresses.Select(address => (Key: IpKey.Of(address), Service: service)))
+        .ToLookup(pair => pair.Key, pair => pair.Service);
+
+    /// <summary>Describes a machine's address, as "the address of node 'a'"; null if no machine is known to have it.</summary>
+    public string? FindMachine(IpKey address) =>
+        machines.GetValueOrDefault(address)
+        ?? (state.Addresses.GetValueOrDefault(address) is { IsSource: true } source ? $"the source address of replica {source.Home}"
+            : NodesFrom(address).FirstOrDefault() is { Node: { } name } node && node.Address == address ? $"the address of node '{name}'"
+            : null);
+
+    /// <summary>Returns the addresses of machines in a pool.</summary>
+    public IEnumerable<IpKey> MachinesIn(AddressPool pool) => machines.Keys.Order()
+        .Concat(state.Addresses.Where(pair => pair.Value.IsSource).Select(pair => pair.Key)).Where(pool.Contains)
+        .Concat(pool.Ranges.SelectMany(range => NodesFrom(range.First).Select(node => node.Address).TakeWhile(range.Contains)))
+        .Distinct();
+
+    /// <summary>Returns why a group cannot get an address that is not assigned; null if it can.</summary>
+    public string? FindObstacle(IpKey address, string group) =>
+        FindMachine(address) is { } machine ? $"{address.ToAddress()} is {machine}"
+        : Services[address].FirstOrDefault(service => service.Group != group) is { } other
+        ? $"{address.ToAddress()} is the address of service '{other.Name}', which is not of group '{group}'" : null;
+
+    /// <inheritdoc cref="FindMachine(IpKey)"/>
+    public string? FindMachine(IPAddress address) => FindMachine(IpKey.Of(address));
+
+    private IEnumerable<NodeAtAddress> NodesFrom(IpKey address)
+    {
+        // No node has an empty name, so the index is the complement of the first node's.
+        for (int i = ~state.AddressHolders.IndexOf(new NodeAtAddress(address, "")); i < state.AddressHolders.Count; i++)
+            yield return state.AddressHolders[i];
+    }
+}

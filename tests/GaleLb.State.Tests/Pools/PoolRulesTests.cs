@@ -1,0 +1,182 @@
+using GaleLb.State.Backups;
+using GaleLb.State.Commands;
+using GaleLb.State.Events;
+using GaleLb.State.History;
+using GaleLb.State.Log;
+using GaleLb.State.Settings;
+using GaleLb.State.Snapshots;
+using static GaleLb.State.Tests.Pools.PoolCluster;
+
+namespace GaleLb.State.Tests.Pools;
+
+public sealed class PoolRulesTests
+{
+    private readonly PoolCluster _pools = new();
+
+    private ClusterState State => _pools.State;
+
+    [Fact]
+    public void Bootstrap_WithPools_HasThemOnceTheVersionAllowsIt()
+    {
+        ClusterSettings file = State.Baseline;
+        Cluster cluster = new();
+        cluster.Apply(new CommandEnvelope(new Bootstrap(new ClusterId(1), 42, file.For(1))) { Origin = Bootstrap.PartialOrigin });
+        cluster.Apply(new RaiseStateVersion(6));
+        cluster.Apply(new Bootstrap(new ClusterId(1), 42, file)).IsOk.Should().BeFalse();
+        cluster.Apply(_pools.Plan("prod", "web").Command).IsOk.Should().BeFalse();
+        StateSnapshotCodec.Encode(cluster.State)[0].Should().Be(1);
+
+        cluster.Apply(new RaiseStateVersion(file.StateVersionMin));
+        cluster.Apply(new Bootstrap(new ClusterId(1), 42, file)).IsOk.Should().BeTrue();
+
+        cluster.State.Pools.Defined.Should().Equal(file.Pools);
+        cluster.State.NodeHealth.Should().Be(file.NodeHealth);
+    }
+
+    [Fact]
+    public void Staging_ChangesThePoolsAtTheSwitch()
+    {
+        _pools.Cluster.Apply(new StageSettings(State.Baseline with { Pools = [Pool("b", "192.0.2.0/24")] })).IsOk.Should().BeTrue();
+        State.Pools.Defined.Select(pool => pool.Name).Should().Equal("a");
+
+        _pools.Cluster.Apply(new SwitchSettings(State.Staged!.Index)).IsOk.Should().BeTrue();
+
+        State.Pools.Defined.Select(pool => pool.Name).Should().Equal("b");
+    }
+
+    [Fact]
+    public void Settings_WithPoolsThatOverlap_AreRefused()
+    {
+        CommandAnswer answer = _pools.Define(Pool("a", "198.51.100.1", "192.0.2.0/24"), Pool("b", "203.0.113.1", "192.0.2.77"));
+
+        (answer.Field, answer.Message).Should()
+            .Be(("pools.b.addresses", "192.0.2.77 overlaps 192.0.2.0/24 of pool 'a'; expected every address once"));
+    }
+
+    [Fact]
+    public void Digest_HasPoolsOnlyIfThereAreAny() =>
+        SettingsDigest.Differences(State.Baseline with { Pools = [] }, State.Baseline).Should()
+            .Equal(new SettingDifference("pools.a.addresses", null, "192.0.2.1-192.0.2.3"));
+
+    [Fact]
+    public void AssignedAddress_IsForTheServicesOfItsGroupOnly()
+    {
+        const string refusal = "192.0.2.1 is assigned to group 'prod', so only its services can have it";
+        _pools.Claim("prod", "web");
+        ClusterSettings file = State.Baseline with { Services = [Cluster.Service("file", 83, "192.0.2.1")] };
+
+        _pools.Put("prod", Cluster.Service("own", 80, "192.0.2.1")).Items.Should().BeEmpty();
+        _pools.Put("test", Cluster.Service("other", 81, "192.0.2.1")).Items.Single().Message.Should().Be(refusal);
+        Command[] others =
+        [
+            new AddService(Cluster.Service("plain", 82, "192.0.2.1")), new ReplaceService(Cluster.Service("web", 82, "192.0.2.1")),
+            new ApplySettings(file, [], Prune: false, Force: true), new StageSettings(file),
+        ];
+        others.Select(command => _pools.Cluster.Apply(command).Message).Should().AllBe(refusal);
+        _pools.Put("prod");
+        _pools.Cluster.Apply(new SetSourceAddresses(new MemberId(0x11), [Ip("192.0.2.1").ToAddress()])).Message.Should().Be(refusal);
+    }
+
+    [Theory]
+    [InlineData("group")]
+    [InlineData("same group")]
+    [InlineData("service")]
+    [InlineData("node")]
+    [InlineData("pool")]
+    public void Plan_OvertakenByAnotherEntry_IsStaleAndChangesNothing(string other)
+    {
+        _pools.Claim("prod", "old");
+        ChangeClaims planned = _pools.Plan("prod", "web").Command;
+        _ = other switch
+        {
+            "group" => _pools.Cluster.Apply(_pools.Plan("test", "web").Command),
+            "same group" => _pools.Cluster.Apply(_pools.Plan("prod", "old", "db=192.0.2.3").Command),
+            "service" => _pools.Cluster.Apply(new AddService(Cluster.Service("plain", 80, "192.0.2.2"))),
+            "node" => _pools.Cluster.Register("node-1", "192.0.2.2"),
+            _ => _pools.Define(),
+        };
+        ClusterState before = State;
+
+        _pools.Cluster.Apply(planned).Outcome.Should().Be(CommandOutcome.PreconditionFailed);
+
+        State.Pools.Should().BeSameAs(before.Pools);
+        State.Events.Should().BeSameAs(before.Events);
+    }
+
+    [Fact]
+    public void Release_OfAnotherGroupsAddress_IsRefused()
+    {
+        _pools.Claim("prod", "web");
+
+        _pools.Cluster.Apply(new ChangeClaims("test", LogIndex.Zero, 0, [Ip("192.0.2.1")], [])).Outcome.Should().Be(CommandOutcome.Invalid);
+    }
+
+    [Fact]
+    public void Group_KeepsItsTagThroughClaimsAndReleasesThemWhenItIsRemoved()
+    {
+        _pools.Put("prod", Cluster.Service("own", 80));
+        ClusterState before = State;
+        _pools.Claim("prod", "web");
+        _pools.Claim("test", "web");
+        State.Groups["prod"].LastChange.Should().Be(before.Groups["prod"].LastChange);
+        _pools.Put("prod");
+        State.Groups["prod"].AddressesChange.Should().Be(before.AppliedIndex.Next());
+
+        _pools.Cluster.Apply(new RemoveGroup("prod", Force: false)).IsOk.Should().BeTrue();
+
+        State.Events.Where(e => e.Subject == "192.0.2.1").Select(e => (e.Kind, e.Cause)).Should().Equal(
+            (EventKind.PoolAddressAssigned, "web of group prod, pool a"), (EventKind.PoolAddressReleased, "web of group prod, pool a"));
+        StateDifference.Between(before, State).Settings.Should()
+            .Equal(new FieldDifference("assigned.192.0.2.2", null, "web of group test"));
+    }
+
+    [Fact]
+    public void Snapshot_HasAssignmentsAndFreedAddressesAndOneEncoding()
+    {
+        _pools.Claim("prod", "web", "db");
+        _pools.Claim("prod", "db");
+        byte[] snapshot = StateSnapshotCodec.Encode(State with { Events = [] });
+
+        _pools.Cluster.Machine.Restore(State.AppliedIndex, snapshot);
+
+        _pools.Claim("prod", "new", "db", "web").Should().Equal("192.0.2.3", "192.0.2.2", "192.0.2.1");
+        int rejected = 0;
+        for (int at = 0; at < snapshot.Length; at++)
+        {
+            byte[] damaged = [.. snapshot];
+            damaged[at] ^= 1;
+            try
+            {
+                StateSnapshotCodec.Encode(StateSnapshotCodec.Decode(damaged)).Should().Equal(damaged);
+            }
+            catch (Exception error) when (error is InvalidDataException or UnsupportedStateVersionException)
+            {
+                rejected++;
+            }
+        }
+
+        rejected.Should().BePositive();
+    }
+
+    [Fact]
+    public void Restore_BringsPoolsAndAssignmentsWhichOnlyPruningOrAFileWithTheirNameChanges()
+    {
+        _pools.Claim("prod", "web");
+        _pools.Put("prod", Cluster.Service("own", 80, "192.0.2.1"));
+        PoolCluster next = new();
+        next.Define(Pool("b", "192.0.2.1"));
+        next.From = ["b"];
+        next.Claim("test", "x");
+
+        CommandAnswer answer = next.Cluster.Apply(RestoreState.Of(Backup.Decode(new Backup(State, 0).Encode()).State, force: true));
+
+        answer.Message.Should().EndWith("in the replicas' files: pools.b");
+        next.State.Pools.Assigned.Values.Should().Equal(State.Pools.Assigned.Values);
+        next.Define(Pool("b", "192.0.2.1")).Message.Should().Contain("overlaps");
+        next.Define(Pool("b", "198.51.100.1")).IsOk.Should().BeTrue();
+        SettingsInEffect.Of(next.State).Pools.Select(pool => pool.Name).Should().Equal("a", "b");
+        next.Cluster.Apply(new ApplySettings(next.State.Baseline, [], Prune: true, Force: false));
+        next.State.Pools.Defined.Select(pool => pool.Name).Should().Equal("b");
+        next.Claim("prod", "web").Should().Equal("192.0.2.1");
+    }
+}
