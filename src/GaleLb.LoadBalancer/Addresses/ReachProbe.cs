@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Runtime.InteropServices;
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Runtime;
@@ -79,7 +80,7 @@ internal sealed class ReachProbe(
     {
         Dictionary<NodeIndex, NodeRow> nodes = current.Nodes.ToDictionary(n => n.Index);
         Dictionary<RingId, NodeRow[]> rings = current.Rings.ToDictionary(
-            r => r.Id, r => r.Slots.Distinct().Where(nodes.ContainsKey).Take(NodesMax).Select(i => nodes[i]).ToArray());
+            r => r.Id, r => FirstNodes(r).Where(nodes.ContainsKey).Select(i => nodes[i]).ToArray());
         Dictionary<string, Target[]> targets = new(StringComparer.Ordinal);
         foreach (ServiceRow service in current.Services.DistinctBy(s => s.Name, StringComparer.Ordinal))
         {
@@ -90,6 +91,23 @@ internal sealed class ReachProbe(
         }
 
         return targets;
+    }
+
+    /// <summary>
+    /// Returns the first different nodes of a ring. One with fewer nodes is read to its end, and a table can have hundreds of them.
+    /// </summary>
+    private static List<NodeIndex> FirstNodes(RingRow ring)
+    {
+        ReadOnlySpan<ushort> slots = MemoryMarshal.Cast<NodeIndex, ushort>(ring.Slots.AsSpan());
+        List<NodeIndex> found = [];
+        while (found.Count < NodesMax
+            && slots.IndexOfAnyExcept(MemoryMarshal.Cast<NodeIndex, ushort>(CollectionsMarshal.AsSpan(found))) is >= 0 and int next)
+        {
+            found.Add(new NodeIndex(slots[next]));
+            slots = slots[next..];
+        }
+
+        return found;
     }
 
     private async Task<bool> AnswersAsync(Target target, CancellationToken stop)

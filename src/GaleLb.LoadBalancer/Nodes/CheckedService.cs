@@ -45,7 +45,17 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
 
     public bool IsRunning { get; set; }
 
-    public void Take(CheckResult result)
+    /// <summary>The weight of the node in the service; 0 for a backup node.</summary>
+    public ushort Weight { get; set; }
+
+    /// <summary>Until when the server may still be starting, because the service has just given the node weight.</summary>
+    public TimeSpan StartsUntil { get; set; }
+
+    /// <summary>Continues with the results of an equal check.</summary>
+    public void Join(CheckedService equal) => (State, Last, NextAt, _inRow) = (equal.State, equal.Last, equal.NextAt, equal._inRow);
+
+    /// <param name="isStarting">See <see cref="StartsUntil"/>. An earlier failure then says nothing about the server.</param>
+    public void Take(CheckResult result, bool isStarting = false)
     {
         CheckOutcome outcome = Counted(result);
         _inRow = Last is { } last && Counted(last) == outcome ? _inRow + 1 : 1;
@@ -54,7 +64,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         {
             CheckOutcome.Passed => Check.Rise,
             // A node that has failed may answer so while it starts.
-            CheckOutcome.Draining => State == CheckOutcome.Failed ? int.MaxValue : 1,
+            CheckOutcome.Draining => State == CheckOutcome.Failed && !isStarting ? int.MaxValue : 1,
             _ => State is null ? 1 : Check.Fall,
         };
         if (_inRow >= needed)

@@ -25,13 +25,20 @@ internal sealed class NodeChecker(
     Func<TimeSpan> lag, TimeProvider time, ILogger<NodeChecker> log)
     : PeriodicWork(RoundThread.Interval, time, log)
 {
-    /// <summary>The time between the passed checks that a new or changed service waits for.</summary>
+    /// <summary>The time between checks whose success somebody waits for.</summary>
     private static readonly TimeSpan AwaitedInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// For so long after a service has given a node weight, a check with a drain status is repeated quickly until it passes. The node may
+    /// learn of the change later than the replicas.
+    /// </summary>
+    private static readonly TimeSpan StartingTime = TimeSpan.FromSeconds(2);
 
     /// <summary>A check runs this much earlier if an equal one of another service is due. Then they stay together.</summary>
     private static readonly TimeSpan SharingTolerance = TimeSpan.FromMilliseconds(40);
 
     private readonly Lock _gate = new();
+    private readonly CheckSecrets _secrets = probe.Secrets;
     private readonly long _startedAt = time.GetTimestamp();
     private readonly Dictionary<string, CheckedNode> _nodes = new(StringComparer.Ordinal);
     private ClusterState _followed = ClusterState.Empty;
@@ -46,8 +53,11 @@ internal sealed class NodeChecker(
     /// <summary>Whether this replica is a witness, or has no packet programs.</summary>
     public bool ForwardsNothing { get; init; }
 
+    /// <summary>Runs one check.</summary>
+    internal Func<ProbeTarget, CancellationToken, Task<CheckResult>> Probe { get; set; } = probe.RunAsync;
+
     /// <summary>What keeps this replica from checking services.</summary>
-    public IEnumerable<string> Warnings => CheckWarnings.Find(Volatile.Read(ref _served), probe.Secrets);
+    public IEnumerable<string> Warnings => CheckWarnings.Find(Volatile.Read(ref _served), _secrets);
 
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
@@ -88,8 +98,13 @@ internal sealed class NodeChecker(
         {
             if (equal.All(service => service.NextAt > now))
                 continue;
-            foreach (CheckedService service in equal)
-                (service.IsRunning, service.NextAt) = (true, now + UntilNext(node.Record.Name, service));
+            foreach (IGrouping<long, CheckedService> together in equal.GroupBy(service => service.Check.IntervalMs))
+            {
+                TimeSpan next = now + UntilNext(node.Record.Name, together.Key);
+                foreach (CheckedService service in together)
+                    (service.IsRunning, service.NextAt) = (true, next);
+            }
+
             _ = CheckAsync(node, equal.Key, [.. equal], stop);
         }
     }
@@ -103,7 +118,7 @@ internal sealed class NodeChecker(
             if (isAllowed(target.EndPoint.Address))
             {
                 using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs), Time);
-                result = await probe.RunAsync(target, timeout.Token);
+                result = await Probe(target, timeout.Token);
             }
             lock (_gate)
             {
@@ -112,10 +127,10 @@ internal sealed class NodeChecker(
                 if (stop.IsCancellationRequested || (result.Outcome != CheckOutcome.Passed && lag() > PauseTolerantClock.LagMax))
                     return;
                 _reached = null;
-                bool hasChanged = false;
-                foreach (CheckedService service in services)
-                    hasChanged |= Take(node.Record.Name, service, result);
-                if (hasChanged)
+                CheckedService[] changed = Array.FindAll(services, service => Take(service, result));
+                foreach (IGrouping<CheckOutcome?, CheckedService> equal in changed.GroupBy(service => service.State))
+                    LogChange(node.Record.Name, [.. equal], result);
+                if (changed.Length > 0)
                     Report(node);
             }
         }
@@ -128,21 +143,28 @@ internal sealed class NodeChecker(
     }
 
     /// <summary>Counts a result. Returns whether it has changed the state of the service on this node.</summary>
-    private bool Take(string node, CheckedService service, CheckResult result)
+    private bool Take(CheckedService service, CheckResult result)
     {
         CheckOutcome? before = service.State;
-        service.Take(result);
-        if (service.IsAwaited)
+        bool isStarting = Now < service.StartsUntil;
+        service.Take(result, isStarting);
+        if (service.State == CheckOutcome.Passed)
+            service.StartsUntil = TimeSpan.Zero;
+        else if (service.IsAwaited || (isStarting && result.Outcome != CheckOutcome.Unreached))
             service.NextAt = Now + AwaitedInterval;
-        if (before == service.State)
-            return false;
-        if (service.State == CheckOutcome.Draining)
-            Log.LogInformation("Node {Node} asks to drain service {Service}: {Detail}", node, service.Service, result.Detail);
-        else if (service.State == CheckOutcome.Failed)
-            Log.LogInformation("The check of service {Service} on node {Node} fails here: {Detail}", service.Service, node, result.Detail);
+        return before != service.State;
+    }
+
+    /// <summary>Writes one line for the services that share a check and have the same new state.</summary>
+    private void LogChange(string node, CheckedService[] services, CheckResult result)
+    {
+        string service = services.Length == 1 ? services[0].Service : $"{services[0].Service} and {services.Length - 1} more";
+        if (services[0].State == CheckOutcome.Draining)
+            Log.LogInformation("Node {Node} asks to drain service {Service}: {Detail}", node, service, result.Detail);
+        else if (services[0].State == CheckOutcome.Failed)
+            Log.LogInformation("The check of service {Service} on node {Node} fails here: {Detail}", service, node, result.Detail);
         else
-            Log.LogInformation("The check of service {Service} on node {Node} passes here", service.Service, node);
-        return true;
+            Log.LogInformation("The check of service {Service} on node {Node} passes here", service, node);
     }
 
     /// <summary>
@@ -187,13 +209,14 @@ internal sealed class NodeChecker(
             return;
         bool hasSameChecks = HaveSameChecks(_followed, state);
         _followed = state;
+        ulong formerIndex = _checksIndex;
         _checksIndex = state.FindChecksIndex().Value;
         _reached = null;
-        (TimeSpan now, long started, int count) = (Now, 0, 0);
+        (long started, int count) = (0, 0);
         HashSet<string> served = new(StringComparer.Ordinal);
         foreach (NodeRecord record in state.Nodes.Values)
         {
-            if (record is not { IsDefined: true, Place: { } place })
+            if (record is not { IsDefined: true, Place: not null })
                 continue;
             CheckedNode? known = _nodes.GetValueOrDefault(record.Name);
             count++;
@@ -204,37 +227,16 @@ internal sealed class NodeChecker(
             }
             if (known?.Record.Instance != record.Instance)
                 known = null;
-            List<CheckedService> services = [];
-            Dictionary<string, CheckedService> former = (known?.Services ?? []).ToDictionary(s => s.Service, StringComparer.Ordinal);
-            Dictionary<IPEndPoint, long> delays = [];
-            ServiceDefinition[] withHeader = [.. state.ServicesOf(record).Select(s => s.Definition).Where(s => s.ProxyProtocol)];
-            foreach (ServiceRecord service in state.ServicesOf(record))
-            {
-                ServiceDefinition defined = service.Definition;
-                if (defined.EffectiveCheck is not { } check)
-                    continue;
-                IPEndPoint target = new(place.Address, check.Port != 0 ? check.Port : defined.PortOn(record.Port));
-                if (!former.TryGetValue(service.Name, out CheckedService? one) || one.Check != check || !one.Target.Equals(target))
-                {
-                    // A thousand new nodes are not checked at the same moment, but the services at one port are.
-                    if (delays.TryAdd(target, started))
-                        started++;
-                    one = new CheckedService(service.Name, check, target, service.Pending is null ? StateOf(record, service.Name) : null)
-                    {
-                        AwaitedBy = service.Pending is null ? 0 : service.CheckChange.Value,
-                        NextAt = now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs),
-                    };
-                }
-
-                one.IsTcp = defined.Protocol == Protocol.Tcp;
-                one.ExpectsHeader = withHeader.Any(s => s.ExpectsHeaderAt(target.Port, record.Port));
-                services.Add(one);
-            }
+            ServiceRecord[] own = [.. state.ServicesOf(record)];
+            List<CheckedService> services = FollowServices(record, own, known, ref started);
             if (record is { Phase: NodePhase.Down, DownReason: DownReason.Unanswered } && known?.Record.DownReason != DownReason.Unanswered)
                 services.ForEach(service => service.Fail());
             if (known is null)
                 _nodes[record.Name] = known = new CheckedNode();
-            (known.Record, known.Services, known.Served) = (record, [.. services], [.. state.ServicesOf(record).Select(s => s.Name)]);
+            (known.Record, known.Services, known.Served) = (record, [.. services], [.. own.Select(s => s.Name)]);
+            // The leader counts no result for a changed service until it has a report that knows of the change.
+            if (own.Any(service => service.CheckChange.Value > formerIndex))
+                known.ReportAt = TimeSpan.Zero;
             served.UnionWith(known.Served);
         }
 
@@ -245,9 +247,57 @@ internal sealed class NodeChecker(
         }
 
         ServiceDefinition[] definitions = [.. state.Services.Values.Select(s => s.Definition).Where(s => served.Contains(s.Name))];
-        foreach (string warning in CheckWarnings.Find(definitions.Except(_served), probe.Secrets))
+        foreach (string warning in CheckWarnings.Find(definitions.Except(_served), _secrets))
             Log.LogWarning("{Warning}", warning);
         Volatile.Write(ref _served, definitions);
+    }
+
+    /// <summary>Returns the checks of a node. Those that have not changed go on.</summary>
+    /// <param name="known">Null if the node is new.</param>
+    /// <param name="started">Counts the new targets of all nodes.</param>
+    private List<CheckedService> FollowServices(NodeRecord record, ServiceRecord[] own, CheckedNode? known, ref long started)
+    {
+        TimeSpan now = Now;
+        List<CheckedService> services = [];
+        Dictionary<string, CheckedService> former = (known?.Services ?? []).ToDictionary(s => s.Service, StringComparer.Ordinal);
+        ILookup<IPEndPoint, CheckedService>? byTarget = null;
+        Dictionary<IPEndPoint, long> delays = [];
+        ServiceDefinition[] withHeader = [.. own.Select(s => s.Definition).Where(s => s.ProxyProtocol)];
+        foreach (ServiceRecord service in own)
+        {
+            ServiceDefinition defined = service.Definition;
+            if (defined.EffectiveCheck is not { } check)
+                continue;
+            IPEndPoint target = new(record.Place!.Address, check.Port != 0 ? check.Port : defined.PortOn(record.Port));
+            if (!former.TryGetValue(service.Name, out CheckedService? one) || one.Check != check || !one.Target.Equals(target))
+            {
+                // A thousand new nodes are not checked at the same moment, but the services at one port are.
+                if (delays.TryAdd(target, started))
+                    started++;
+                one = new CheckedService(service.Name, check, target, service.Pending is null ? StateOf(record, service.Name) : null)
+                {
+                    AwaitedBy = service.Pending is null ? 0 : service.CheckChange.Value,
+                    NextAt = now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs),
+                };
+                // Services that share the port of their check need not wait for a node that is known to work, or to be dead.
+                byTarget ??= former.Values.Where(s => s is { Check.Port: not 0, State: not null, Last: not null }).ToLookup(s => s.Target);
+                if (withHeader.All(s => !s.ExpectsHeaderAt(target.Port, record.Port)) && check.Type != CheckType.Dns
+                    && byTarget[target].FirstOrDefault(s => s.Check == check && !s.ExpectsHeader) is { } equal)
+                {
+                    one.Join(equal);
+                }
+            }
+
+            ushort weight = defined.BackupIndexOf(record.Name) < 0 ? service.WeightOf(record) : (ushort)0;
+            if (known is not null && weight > one.Weight && check.DrainStatus != 0 && one.State != CheckOutcome.Passed)
+                (one.StartsUntil, one.NextAt) = (now + StartingTime, one.Last is null ? one.NextAt : now);
+            one.Weight = weight;
+            one.IsTcp = defined.Protocol == Protocol.Tcp;
+            one.ExpectsHeader = withHeader.Any(s => s.ExpectsHeaderAt(target.Port, record.Port));
+            services.Add(one);
+        }
+
+        return services;
     }
 
     /// <summary>Each change of a node changes the records of its services, but seldom what is checked.</summary>
@@ -268,9 +318,8 @@ internal sealed class NodeChecker(
         ((uint)XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(node)) + (long)(turn * interval)) % interval;
 
     /// <summary>The time until this replica's next turn. Replicated time is nearly the same on all replicas.</summary>
-    private TimeSpan UntilNext(string node, CheckedService service)
+    private TimeSpan UntilNext(string node, long interval)
     {
-        long interval = service.Check.IntervalMs;
         long left = (TurnOf(node, turn(), interval) - (machine.Clock.NowMs % interval) + interval) % interval;
         return TimeSpan.FromMilliseconds(left < interval / 2 ? left + interval : left);
     }

@@ -47,6 +47,9 @@ internal sealed class SynchronizedHealthEvaluator(
     {
         lock (_gate)
         {
+            // A check can be quicker than the next round. Its result would not count, and the next report takes a whole interval.
+            if (_leads && heartbeat.IsCheck)
+                _evaluator.NoteChanges(machine.State, _now.Time);
             _evaluator.Observe(heartbeat, _now.Time - age, time.GetElapsedTime(_startedAt) - age, via);
             return _evaluator.Verdict(heartbeat.Node, heartbeat.Description.Instance, _now.Time);
         }

@@ -35,7 +35,7 @@ internal sealed class CheckVotes
     }
 
     /// <summary>
-    /// Returns the heartbeat of the whole cluster; null if fewer than <paramref name="quorum"/> replicas have checked the node lately.
+    /// Returns the heartbeat of the whole cluster; null if fewer than <paramref name="quorum"/> replicas have results that decide.
     /// </summary>
     /// <param name="since">Earlier results do not count: their replica may be lost.</param>
     /// <param name="checksIndex">The result of <see cref="ClusterState.FindChecksIndex"/>.</param>
@@ -56,7 +56,7 @@ internal sealed class CheckVotes
             return combined;
         ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.Definition.EffectiveCheck is not null)];
         List<string> notServing = [], draining = [];
-        bool hasAnswered = false;
+        bool hasAnswered = false, isAwaited = false;
         _differences = [];
         foreach (ServiceRecord service in services)
         {
@@ -64,6 +64,7 @@ internal sealed class CheckVotes
             if (combined.ChecksIndex < service.CheckChange.Value)
             {
                 // Too few replicas have results of its present check, so nothing changes.
+                isAwaited = true;
                 if (!IsIn(node, name))
                     notServing.Add(name);
                 if (node.DrainRequests.Contains(name))
@@ -89,10 +90,21 @@ internal sealed class CheckVotes
             return combined;
         string detail = votes.OrderBy(vote => vote.Result.ForwardsNothing).Where(vote => notServing.Any(vote.Fails))
             .Select(vote => vote.Result.Detail).FirstOrDefault("");
-        return notServing.Count - draining.Count == services.Length
+        bool failsAll = notServing.Count - draining.Count == services.Length;
+        // A missing result is no failure, and no reason to route a node either.
+        if (failsAll && isAwaited && node.Phase == NodePhase.Probing)
+            return null;
+        return failsAll && !(node.Phase == NodePhase.Routable && (isAwaited || (hasAnswered && IsSpare(node, services))))
             ? combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail }
             : combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
     }
+
+    /// <summary>
+    /// Whether all services of a node list it by name, and none relies on it. The server of such a service starts and stops when the list
+    /// changes, a little earlier or later. That is no failure of the machine, which may still have connections of other lists.
+    /// </summary>
+    private static bool IsSpare(NodeRecord node, ServiceRecord[] services) => node.InRing && services.All(
+        service => service.Definition.Names(node.Name) && !service.HasAsRegular(node) && !service.HasAsBackup(node));
 
     /// <summary>
     /// A replica that reaches no node of the service has no vote, unless no replica does. Of the others, one that forwards nothing has none
@@ -136,6 +148,6 @@ internal sealed class CheckVotes
     {
         public ulong ChecksIndex => Result.ChecksIndex ?? 0;
 
-        public bool Fails(string service) => Result.NotServing.Contains(service);
+        public bool Fails(string service) => Result.NotServing.BinarySearch(service, StringComparer.Ordinal) >= 0;
     }
 }

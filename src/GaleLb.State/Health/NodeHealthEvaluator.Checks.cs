@@ -46,7 +46,7 @@ public sealed partial class NodeHealthEvaluator
         string[] frozen =
         [
             .. _state.ServicesOf(record)
-                .Where(s => s.Pending is { IsNew: false } || (last.ChecksIndex < s.CheckChange.Value && !IsUsed(s.Name)))
+                .Where(s => s.Pending is { IsNew: false } || (last.ChecksIndex < s.CheckChange.Value && !IsIn(s.Name)))
                 .Select(s => s.Name),
         ];
         bool isServing = last.Status == ServingStatus.Serving;
@@ -60,6 +60,8 @@ public sealed partial class NodeHealthEvaluator
                 [.. failing.Except(frozen), .. frozen.Where(service => !IsUsed(service) || !record.Serves(service))]),
             Draining = [.. last.Draining.Except(frozen), .. record.DrainRequests.Intersect(frozen)],
         };
+
+        bool IsIn(string service) => record.Phase == NodePhase.Routable && record.Serves(service);
 
         bool IsUsed(string service) =>
             record.Phase == NodePhase.Routable && (record.Serves(service) || record.DrainRequests.Contains(service));

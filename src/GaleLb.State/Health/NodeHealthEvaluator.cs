@@ -127,7 +127,8 @@ public sealed partial class NodeHealthEvaluator
 
     /// <summary>
     /// Records that no replica can connect to these nodes, although clients have tried. They leave the rings as if they had been silent for
-    /// checks_timeout, with the same guards. A node stays if one of its services would have no other node left.
+    /// checks_timeout, with the same guards. A node stays if one of its services would have no other node left, or if it has left all rings
+    /// meanwhile.
     /// </summary>
     /// <returns>The nodes that are to leave.</returns>
     public ImmutableArray<string> Unanswered(IEnumerable<string> nodes)
@@ -137,7 +138,7 @@ public sealed partial class NodeHealthEvaluator
         {
             if (_trackers.GetValueOrDefault(name) is not { Record: { InRing: true } record } tracker
                 || tracker.Find(record.Instance) is not { } process
-                || IsIndispensable(record))
+                || !_state.Services.Values.Any(service => service.HasInRing(record)) || IsIndispensable(record))
             {
                 continue;
             }
@@ -235,7 +236,8 @@ public sealed partial class NodeHealthEvaluator
             other => other.Name != record.Name && service.CanServe(other)
             && _trackers.GetValueOrDefault(other.Name)?.Find(other.Instance) is not { IsUnanswered: true }));
 
-    private void NoteChanges(ClusterState state, TimeSpan now)
+    /// <summary>Makes the leader evaluate further heartbeats by a newer state. <see cref="Decide"/> does that too.</summary>
+    public void NoteChanges(ClusterState state, TimeSpan now)
     {
         ImmutableSortedDictionary<string, NodeRecord> before = _state.Nodes;
         bool sameNodes = ReferenceEquals(before, state.Nodes);

@@ -3,6 +3,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Texts;
 
@@ -23,29 +24,43 @@ internal static class ServiceCheckRules
         NodeRecord[] nodes = [.. t.State.Nodes.Values.Where(after.Includes)];
         if (after.Definition.EffectiveCheck is null || nodes.Length == 0)
             return after with { Pending = null };
-        if (before is null)
+        // A service whose list gives it its first nodes is like a new one.
+        if (before is null || !t.State.Nodes.Values.Any(before.Includes))
             return after with { CheckChange = t.Index, Pending = PendingCheck.New };
         if (before.Pending is null && HasSameCheck(before.Definition, after.Definition, nodes))
             return after;
         ServiceDefinition former = before.Forwarded;
         PendingCheck kept = new(IsNew: false, former.TargetPort, former.TargetPortSet, former.ProxyProtocol);
         // If the former target does not fit the new definition, it is another service under the same name.
-        bool fits = former.Protocol == after.Definition.Protocol && kept.ApplyTo(after.Definition).Check() is null;
+        bool fits = former.Protocol == after.Definition.Protocol && kept.ApplyTo(after.Definition).Check() is null
+            && (former.Forwarding == after.Definition.Forwarding || former.TargetPort == after.Definition.TargetPort);
         return after with { CheckChange = t.Index, Pending = fits && before.Pending is not { IsNew: true } ? kept : PendingCheck.New };
     }
 
-    /// <summary>Keeps nodes that a changed list has added out of the ring until they are checked.</summary>
+    /// <summary>
+    /// Keeps nodes that a changed list has added out of the ring until they are checked. If the check knows drain requests, they count as
+    /// draining meanwhile, so that a list that replaces all nodes leaves no gap. The check of the scheduler first may tell a primary from
+    /// its standbys, so it is never skipped.
+    /// </summary>
     public static void AwaitListed(Transition t, ServiceRecord former)
     {
         ServiceRecord service = t.State.Services[former.Name];
-        if (service.Definition.EffectiveCheck is null || t.State.StateVersion < ServiceDefinition.PolicyVersionMin)
+        if (service.Definition.EffectiveCheck is not { } check || service.Pending is { IsNew: true }
+            || t.State.StateVersion < ServiceDefinition.PolicyVersionMin)
+        {
             return;
+        }
+
         NodeRecord[] added = [.. t.State.Nodes.Values.Where(node => service.Includes(node) && !former.Includes(node))];
         if (added.Length == 0)
             return;
         t.PutService(service with { CheckChange = t.Index });
+        bool standsIn = check.DrainStatus != 0 && service.Definition.Scheduler != Scheduler.First;
         foreach (NodeRecord node in added.Where(node => node.Phase is NodePhase.Routable or NodePhase.Probing))
-            t.PutNode(node, node with { NotServing = NodeDescription.Canonical(node.NotServing.Add(service.Name)) });
+        {
+            NodeRecord after = With(t, node, node.NotServing.Add(service.Name), standsIn ? service.Name : null);
+            t.PutNode(node, after with { IsDrainRequested = t.State.AsksForDrain(after) });
+        }
     }
 
     public static CommandAnswer Finish(Transition t, ServiceChecked command)
@@ -57,7 +72,7 @@ internal static class ServiceCheckRules
         HashSet<NodeIndex> passed = [.. command.Passed];
         ILookup<bool, NodeRecord> nodes = t.State.Nodes.Values.Where(service.Includes)
             .ToLookup(node => node.Place is { } place && passed.Contains(place.Index));
-        foreach (NodeRecord node in nodes[true].Where(node => !node.Serves(service.Name)))
+        foreach (NodeRecord node in nodes[true].Where(node => !node.Serves(service.Name) && !node.DrainRequests.Contains(service.Name)))
             SetHealth(t, node, node.NotServing.Remove(service.Name));
         // Nodes in other phases are checked before they return.
         foreach (NodeRecord node in nodes[false].Where(n => n.Serves(service.Name) && n.Phase is (NodePhase.Routable or NodePhase.Probing)))
@@ -68,11 +83,22 @@ internal static class ServiceCheckRules
         return t.Ok();
     }
 
-    /// <summary>Omits the names of removed services, so that the list cannot become too long.</summary>
     private static void SetHealth(Transition t, NodeRecord node, ImmutableArray<string> notServing)
     {
+        NodeRecord after = With(t, node, notServing, draining: null);
+        HealthRules.SetServiceHealth(t, node, after.NotServing, after.DrainRequests);
+    }
+
+    /// <summary>Omits the names of removed services, so that the lists cannot become too long.</summary>
+    /// <param name="draining">A further service that the node drains; null for none.</param>
+    private static NodeRecord With(Transition t, NodeRecord node, ImmutableArray<string> notServing, string? draining)
+    {
         notServing = NodeDescription.Canonical([.. notServing.Where(t.State.Services.ContainsKey)]);
-        HealthRules.SetServiceHealth(t, node, notServing, [.. node.DrainRequests.Where(notServing.Contains)]);
+        return node with
+        {
+            NotServing = notServing,
+            DrainRequests = [.. notServing.Where(s => s == draining || node.DrainRequests.BinarySearch(s, StringComparer.Ordinal) >= 0)],
+        };
     }
 
     /// <summary>Whether the results so far stay valid. How often and how patiently a check runs does not matter for that.</summary>

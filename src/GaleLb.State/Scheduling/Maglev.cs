@@ -60,6 +60,8 @@ public static class Maglev
         weighty = Array.FindAll(weighty, n => n.Weight > 0);
         if (weighty.Length == 0)
             return [];
+        if (weighty is [MaglevNode only])
+            return ImmutableCollectionsMarshal.AsImmutableArray(Enumerable.Repeat(only.Index, slots).ToArray());
         uint heaviest = 0;
         ulong total = 0;
         foreach (MaglevNode node in weighty)

@@ -71,6 +71,9 @@ public sealed partial record ServiceDefinition
     /// <summary>Whether the service uses a node of this name, if the node is for it.</summary>
     public bool Admits(string node) => Nodes.IsEmpty || Nodes.IndexOf(node) >= 0 || BackupIndexOf(node) >= 0;
 
+    /// <summary>Whether the service lists a node by its whole name, also as a backup node.</summary>
+    public bool Names(string node) => Nodes.Names(node) || (!Nodes.IsEmpty && BackupNodes.Contains(node));
+
     /// <summary>Whether a defined node belongs to the service.</summary>
     public bool Includes(NodeDefinition node) => node.IsFor(Name) && IsOpenTo(node.Group, node.Services) && Admits(node.Name);
 

@@ -18,6 +18,7 @@ public sealed record GroupRecord(string Name, ImmutableArray<NodeSource> Sources
 
     /// <summary>Returns why a text cannot be the name of a group; null if it can. Names of files begin with it and a dot.</summary>
     public static string? CheckName(string name) =>
-        name.Length <= NameRules.ShortNameMax && NameRules.CheckService(name) is null && !name.Contains('.', StringComparison.Ordinal) ? null
+        name.Length <= NameRules.ShortNameMax && NameRules.CheckService(name) is null && !name.Contains('.', StringComparison.Ordinal)
+        ? null
         : $"the name of a group has 1 to {NameRules.ShortNameMax} letters, digits, '_' and '-'";
 }
