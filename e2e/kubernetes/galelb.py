@@ -126,7 +126,8 @@ class Replicas(Program):
             "security": {"api_token_file": str(self.files / "api-tokens")},
         }
         tables = {**self.base, **{name: {**self.base.get(name, {}), **keys} for name, keys in own.items()}}
-        return toml_tables({**tables, "pools": [{"name": name, "addresses": addresses} for name, addresses in pools.items()]})
+        tables["pools"] = [{"name": name, "addresses": addresses} for name, addresses in pools.items()]
+        return ("" if "services" in tables else "services = []\n\n") + toml_tables(tables)
 
     def wait_until_ready(self) -> None:
         def statuses() -> list[int]:
