@@ -36,7 +36,8 @@ public sealed class ReconcilerTests : IDisposable
     {
         Cluster.Add("web", spec => spec.ExternalTrafficPolicy = "Local");
 
-        (await _test.RunAsync(1)).Should().Equal("group prod.default.web.80-tcp l2 (none)", "status web Pending 203.0.113.1 VIP");
+        (await _test.RunAsync(0.1)).Should().Equal("group prod.default.web.80-tcp l2 (none)", "status web Pending 203.0.113.1 VIP");
+        (await _test.RunAsync(1)).Should().BeEmpty();
         (await _test.RunAsync(0.5)).Should().Equal(
             "group prod.default.web.80-tcp l2 prod.ipv4.w1", "status web Served 203.0.113.1 VIP", "event web Served");
     }
