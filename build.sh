@@ -18,7 +18,8 @@ usage() {
 usage: ./build.sh VERB [arguments]
   deps [--build]                install what is missing (Debian 12 or newer, Ubuntu 24.04 or newer; needs root); --build: without what
                                 only tests and the demo need
-  build [--unoptimized]         the BPF programs, bin/gale-lb, bin/gale-node, bin/galectl; --unoptimized: sooner, as test uses them
+  build [--unoptimized]         the BPF programs, bin/gale-lb, bin/gale-node, bin/gale-kube, bin/galectl; --unoptimized: sooner, as
+                                test uses them
   package [--check] [--suffix S] [--rpm] [--image]
                                 Debian packages and a tarball in .build/packages; --check: as lintian and others see them;
                                 --rpm: RPM packages too; --image: an OCI image too, without a registry
@@ -410,6 +411,10 @@ build_all() { # KIND, as for publish
 	publish src/GaleLb.LoadBalancer gale-lb "$1"
 	publish src/GaleLb.Node gale-node "$1"
 	publish src/GaleLb.Cli galectl "$1"
+	case $1 in
+	release) publish src/GaleLb.Kube gale-kube release ;;
+	unoptimized) publish src/GaleLb.Kube gale-kube quick ;; # only the tests of packages run it, and the plain demo does not
+	esac
 	show "build" "up to date"
 }
 
@@ -769,6 +774,7 @@ verb_demo() {
 	need_root demo
 	install_deps demo
 	build_all quick
+	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then publish src/GaleLb.Kube gale-kube quick; fi
 	spawn "${demo[@]}" "${once[@]}"
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# build.sh [-s SUFFIX] [-z LEVEL] BIN OUT - the Debian packages gale-lb, gale-node and galectl and a tarball of all three,
+# build.sh [-s SUFFIX] [-z LEVEL] BIN OUT - the Debian packages gale-lb, gale-node, gale-kube and galectl and a tarball of all,
 # made from the executables in the directory BIN, in the directory OUT. Called by `./build.sh package`; needs no root.
 #
 #   -s SUFFIX   appended to the version, for packages of the same sources that must differ, and for sources without their repository
@@ -88,6 +88,19 @@ gale_node() {
 	awk -v program=gale-node -v file=/etc/gale-node/node.toml -f "$here/config-man.awk" "$root/docs/configuration.md" | manual man5/gale-node.toml.5
 }
 
+gale_kube() {
+	put 755 "$bin/gale-kube" usr/bin/gale-kube
+	put 644 "$root/configs/kube.toml" etc/gale-kube/example.toml
+	put 644 "$here/gale-kube/gale-kube@.service" usr/lib/systemd/system/gale-kube@.service
+	put 644 "$here/gale-kube/sysusers.conf" usr/lib/sysusers.d/gale-kube.conf
+	put 644 "$root/configs/kubernetes/rbac.yaml" usr/share/gale-kube/rbac.yaml
+	put 755 "$root/configs/kubernetes/kubeconfig.sh" usr/share/gale-kube/kubeconfig.sh
+	put 644 "$here/completion/services.bash" usr/share/bash-completion/completions/gale-kube
+	put 644 "$here/completion/_gale-kube" usr/share/zsh/vendor-completions/_gale-kube
+	manual man8/gale-kube.8 <"$root/docs/man/gale-kube.8"
+	awk -v program=gale-kube -v file=/etc/gale-kube/NAME.toml -f "$here/config-man.awk" "$root/docs/configuration.md" | manual man5/gale-kube.toml.5
+}
+
 galectl() {
 	put 755 "$bin/galectl" usr/bin/galectl
 	mkdir -p "$tree"/usr/share/{bash-completion/completions,zsh/vendor-completions}
@@ -102,16 +115,20 @@ libraries='libc6 (>= 2.36), libgcc-s1, libssl3 | libssl3t64, libstdc++6'
 declare -A depends=(
 	[gale-lb]="$libraries, libbpf1 (>= 1:1.1), libelf1 | libelf1t64, procps, systemd (>= 252), zlib1g"
 	[gale-node]="$libraries, libbpf1 (>= 1:1.1), libelf1 | libelf1t64, systemd (>= 252), zlib1g"
+	[gale-kube]="$libraries, systemd (>= 252)"
 	[galectl]="$libraries"
-) recommends=([gale-lb]='galectl, ethtool, iproute2' [gale-node]='' [galectl]='') summaries=(
+) recommends=([gale-lb]='galectl, ethtool, iproute2' [gale-node]='' [gale-kube]='' [galectl]='') summaries=(
 	[gale-lb]='clustered layer-4 load balancer: a replica'
 	[gale-node]='clustered layer-4 load balancer: heartbeats of a node'
+	[gale-kube]='clustered layer-4 load balancer: Services of Kubernetes'
 	[galectl]='clustered layer-4 load balancer: command line'
 ) descriptions=(
 	[gale-lb]=' Three or five replicas agree by Raft on which nodes may take traffic; each
  forwards in its own kernel with XDP and TC, also while this program restarts.'
 	[gale-node]=' Checks the services of this machine and reports them to one replica of
  gale-lb after the other.'
+	[gale-kube]=' Runs beside each replica of gale-lb, and serves the Services of type
+ LoadBalancer of Kubernetes clusters.'
 	[galectl]=' Shows the state of a cluster of gale-lb and gives it orders, through the REST
  interface of any replica.'
 )
@@ -162,7 +179,7 @@ CHANGELOG
 }
 
 mkdir -p "$work/all"
-for name in gale-lb gale-node galectl; do package "$name"; done
+for name in gale-lb gale-node gale-kube galectl; do package "$name"; done
 
 if ((level == 0)); then exit; fi
 # The tarball is unpacked over / (docs/operations/install.md), also over an older one: the configurations in it must not take the place of yours.

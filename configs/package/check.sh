@@ -26,7 +26,7 @@ say mandoc "$pages manual pages"
 for unit in "$work"/usr/lib/systemd/system/*.service; do
 	sed "s,ExecStart=/usr/bin/,ExecStart=$work/usr/bin/,; /^Documentation=/d" "$unit" >"$work/${unit##*/}"
 done
-for unit in gale-lb gale-lb-addresses gale-lb-backup gale-node; do
+for unit in gale-lb gale-lb-addresses gale-lb-backup gale-node gale-kube@; do
 	SYSTEMD_LOG_LEVEL=warning systemd-analyze verify "$work/$unit.service"
 	exposure=$(systemd-analyze security --offline=true --no-pager "$work/$unit.service" | sed -n 's/.*exposure level for [^:]*: //p')
 	say "$unit.service" "verified, exposure $exposure"

@@ -24,6 +24,10 @@ BEGIN {
 	print ".Sh DESCRIPTION\n.Xr " program " 8\nreads one file of TOML 1.0 or 1.1,\n.Pa " file "\nfor the packaged service."
 	print "An unknown key is an error that names the nearest known one."
 	print ".Ql " program " --config FILE --check-config\nchecks a file and reports every error with its line."
+	if (program != "gale-kube") common()
+}
+
+function common() { # gale-kube has no durations and no shared keys
 	print ".Pp\nA duration has whole numbers with the units d, h, m, s and ms, the largest first: \\(dq500ms\\(dq, \\(dq1m30s\\(dq, \\(dq24h\\(dq."
 	print ".Pp\nA changed key takes effect when the process restarts, unless its section calls it shared."
 	print "A shared key has one value for the whole cluster, which galectl apply, a reload or a command changes at once."
@@ -57,7 +61,7 @@ BEGIN {
 
 /^\|/ || /^$/ { next }
 
-section { print roff($0) }
+{ print (section ? "" : ".Pp\n") roff($0) }
 
 END {
 	if (keys) print ".El"

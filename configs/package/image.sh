@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# image.sh BIN OUT - an OCI image of gale-lb, gale-node and galectl in the directory OUT, for `podman load -i FILE`. It needs no registry: the image
+# image.sh BIN OUT - an OCI image of all programs in the directory OUT, for `podman load -i FILE`. It needs no registry: the image
 # has the executables of the directory BIN, and the libraries of this machine that they load. Called by `./build.sh package --image`.
 set -euo pipefail
 umask 022
@@ -12,14 +12,14 @@ created=$(date -u -d "@$time" +%Y-%m-%dT%H:%M:%SZ)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 tree=$work/tree blobs=$work/image/blobs/sha256
-mkdir -p "$blobs" "$tree"/{etc/gale-lb,etc/gale-node,proc,sys,dev,run,tmp,var/lib/gale-lb,usr/bin,usr/lib,usr/share/zoneinfo}
+mkdir -p "$blobs" "$tree"/{etc/gale-lb,etc/gale-node,etc/gale-kube,proc,sys,dev,run,tmp,var/lib/gale-lb,usr/bin,usr/lib,usr/share/zoneinfo}
 chmod 1777 "$tree/tmp"
 ln -s usr/lib "$tree/lib64"
 
 # The executables load those of the second line by name. Each library goes to a directory that the loader searches by itself.
 libraries() {
 	local file
-	for file in "$bin"/{gale-lb,gale-node,galectl} "$(library libbpf.so.1)" "$(library libssl.so.3)" "$(library libcrypto.so.3)"; do
+	for file in "$bin"/{gale-lb,gale-node,gale-kube,galectl} "$(library libbpf.so.1)" "$(library libssl.so.3)" "$(library libcrypto.so.3)"; do
 		echo "$file"
 		ldd "$file" | sed -n 's/.* => \(\/[^ ]*\) .*/\1/p; s/^\t\(\/[^ ]*\) .*/\1/p'
 	done | sort -u

@@ -11,10 +11,11 @@ trap 'rm -rf "$work"' EXIT
 field() { dpkg-deb -f "$1" "$2"; }
 
 scripts() { # NAME
-	local units=()
+	local units=() disable=
 	case $1 in
 	gale-lb) units=(gale-lb-backup.timer gale-lb-addresses.service gale-lb.service) ;;
 	gale-node) units=(gale-node.service) ;;
+	gale-kube) units=("'gale-kube@*.service'") disable="systemctl stop ${units[*]}; systemctl --quiet disable gale-kube@.service" ;;
 	*) return 0 ;;
 	esac
 	cat <<-SCRIPTS
@@ -30,7 +31,7 @@ scripts() { # NAME
 
 		%preun
 		[ "\$1" = 0 ] || exit 0
-		if [ -d /run/systemd/system ]; then systemctl --quiet disable --now ${units[*]}; fi
+		if [ -d /run/systemd/system ]; then ${disable:-systemctl --quiet disable --now ${units[*]}}; fi
 	SCRIPTS
 	# Without the package, nobody could remove the programs from the interfaces.
 	[[ $1 != gale-lb ]] || echo 'gale-lb --config /etc/gale-lb/lb.toml --detach || true'
@@ -50,7 +51,8 @@ for deb in "$directory"/*.deb; do
 			Summary: $(field "$deb" Description | head -1)
 			License: Apache-2.0
 			Requires: libssl.so.3()(64bit)
-			$([[ $name == galectl ]] || printf 'Requires: libbpf.so.1()(64bit)\nRequires: systemd')
+			$([[ $name == galectl ]] || echo 'Requires: systemd')
+			$([[ $name == galectl || $name == gale-kube ]] || echo 'Requires: libbpf.so.1()(64bit)')
 			$([[ $name != gale-lb ]] || printf 'Requires: procps-ng\nRecommends: galectl')
 
 			%description

@@ -35,7 +35,7 @@ public class PackageFixture : IAsyncLifetime
 /// <summary>Tests the content of the Debian packages and whether their parts fit together. Needs no root.</summary>
 public sealed partial class PackageTests(PackageFixture packages) : IClassFixture<PackageFixture>
 {
-    public static readonly string[] Names = ["gale-lb", "gale-node", "galectl"];
+    public static readonly string[] Names = ["gale-lb", "gale-node", "gale-kube", "galectl"];
 
     private static readonly Dictionary<string, string[]> Contents = new(StringComparer.Ordinal)
     {
@@ -57,6 +57,14 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
             "/usr/share/doc/gale-node/examples/l3.conf", "/usr/share/doc/gale-node/examples/service.conf",
             "/usr/share/lintian/overrides/gale-node", "/usr/share/man/man5/gale-node.toml.5.gz", "/usr/share/man/man8/gale-node.8.gz",
             "/usr/share/zsh/vendor-completions/_gale-node",
+        ],
+        ["gale-kube"] =
+        [
+            "/etc/gale-kube/example.toml", "/usr/bin/gale-kube", "/usr/lib/systemd/system/gale-kube@.service",
+            "/usr/lib/sysusers.d/gale-kube.conf", "/usr/share/bash-completion/completions/gale-kube",
+            "/usr/share/doc/gale-kube/changelog.gz", "/usr/share/doc/gale-kube/copyright", "/usr/share/gale-kube/kubeconfig.sh",
+            "/usr/share/gale-kube/rbac.yaml", "/usr/share/lintian/overrides/gale-kube", "/usr/share/man/man5/gale-kube.toml.5.gz",
+            "/usr/share/man/man8/gale-kube.8.gz", "/usr/share/zsh/vendor-completions/_gale-kube",
         ],
         ["galectl"] =
         [
@@ -94,6 +102,7 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
     [Theory]
     [InlineData("gale-lb", "/etc/gale-lb/lb.toml")]
     [InlineData("gale-node", "/etc/gale-node/node.toml")]
+    [InlineData("gale-kube", "/etc/gale-kube/example.toml")]
     public async Task Configuration_OfAPackage_IsAConfFileThatPasses(string name, string file)
     {
         (await Command.SucceedAsync("dpkg-deb", "-I", packages.Deb(name), "conffiles")).Should().Be($"{file}\n");
@@ -104,14 +113,15 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
     }
 
     [Theory]
-    [InlineData("gale-lb", "CAP_BPF CAP_NET_ADMIN CAP_NET_RAW CAP_PERFMON")]
-    [InlineData("gale-node", "")]
-    public async Task Unit_OfAService_StartsWhatIsPackagedAsItsOwnUser(string name, string capabilities)
+    [InlineData("gale-lb", "10", "CAP_BPF CAP_NET_ADMIN CAP_NET_RAW CAP_PERFMON")]
+    [InlineData("gale-node", "10", "")]
+    [InlineData("gale-kube@", null, "")]
+    public async Task Unit_OfAService_StartsWhatIsPackagedAsItsOwnUser(string file, string? watchdog, string capabilities)
     {
-        var unit = Unit(name);
+        var (unit, name) = (Unit(file), file.TrimEnd('@'));
 
         unit["Type"].Should().Equal("notify");
-        unit["WatchdogSec"].Should().Equal("10");
+        (unit.GetValueOrDefault("WatchdogSec")?.Single()).Should().Be(watchdog);
         unit["User"].Should().Equal(name);
         unit["AmbientCapabilities"].Should().Equal(capabilities);
         unit["CapabilityBoundingSet"].Should().Equal(capabilities);
@@ -121,7 +131,7 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
         File.ReadAllText(Path.Combine(packages.Tree, $"usr/lib/sysusers.d/{name}.conf")).Should().Contain($"u {name} ");
 
         // Run the command of the unit file from the unpacked tree, but only to check its configuration.
-        var words = unit["ExecStart"].Should().ContainSingle().Which.Split(' ');
+        var words = unit["ExecStart"].Should().ContainSingle().Which.Replace("%i", "example", StringComparison.Ordinal).Split(' ');
         words[0].Should().Be($"/usr/bin/{name}");
         var arguments = words[1..].Select(word => word[0] == '/' ? packages.Tree + word : word);
         var result = await Command.RunAsync(packages.Tree + words[0], [.. arguments, "--check-config"]);
@@ -156,6 +166,7 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
     [Theory]
     [InlineData("gale-lb", "checks_timeout", "pin_path", "udp_one_way")]
     [InlineData("gale-node", "service_port", "exec", "node_token_file")]
+    [InlineData("gale-kube", "kubeconfig", "pools", "ca_file")]
     public async Task Manual_OfAConfiguration_NamesItsKeys(string name, params string[] keys)
     {
         var page = await Command.SucceedAsync("zcat", Path.Combine(packages.Tree, $"usr/share/man/man5/{name}.toml.5.gz"));

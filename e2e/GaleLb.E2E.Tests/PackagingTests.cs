@@ -25,7 +25,7 @@ public sealed class PackagingTests : IAsyncLifetime
             cp -r --parents .gitignore Directory.Build.props LICENSE configs docs/man docs/configuration.md {_root}
             cd {_root}
             mkdir bin
-            for name in gale-lb gale-node galectl; do echo '#!/bin/sh' >bin/$name; done
+            for name in gale-lb gale-node gale-kube galectl; do echo '#!/bin/sh' >bin/$name; done
             chmod 755 bin/*
             git init -q
             git add .
@@ -73,6 +73,7 @@ public sealed class PackagingTests : IAsyncLifetime
         {
             entry.Mode.Should().Be(
                 entry.EntryType == TarEntryType.Directory || entry.Name.Contains("/bin/", StringComparison.Ordinal)
+                    || entry.Name.EndsWith(".sh", StringComparison.Ordinal)
                     ? Entered
                     : Everyone | UnixFileMode.UserWrite, entry.Name);
         }
@@ -85,7 +86,7 @@ public sealed class PackagingTests : IAsyncLifetime
 
         (await TarballAsync()).Select(entry => entry.Name[entry.Name.IndexOf('/', StringComparison.Ordinal)..])
             .Where(name => name.StartsWith("/etc/", StringComparison.Ordinal) && !name.EndsWith('/'))
-            .Should().BeEquivalentTo("/etc/gale-lb/lb.toml.sample", "/etc/gale-node/node.toml.sample");
+            .Should().BeEquivalentTo("/etc/gale-lb/lb.toml.sample", "/etc/gale-node/node.toml.sample", "/etc/gale-kube/example.toml.sample");
     }
 
     private Task<string> CommitAsync(string time) => Command.SucceedAsync(
