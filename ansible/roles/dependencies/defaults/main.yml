@@ -9,6 +9,7 @@ dependencies_generic_drivers: [e1000, e1000e, r8169, tg3, 8139cp, 8139too, bridg
 
 dependencies_packages_lb: [libbpf1, libelf1, zlib1g, "{{ dependencies_libssl }}", libstdc++6, procps, ethtool, iproute2]
 dependencies_packages_node: [libbpf1, libelf1, zlib1g, "{{ dependencies_libssl }}", libstdc++6]
+dependencies_packages_kube: ["{{ dependencies_libssl }}", libstdc++6]
 
 # Debian 13 and Ubuntu 24.04 renamed it.
 dependencies_libssl: >-

@@ -7,7 +7,11 @@
     lb_listing: "{{ node_config }}"
 
 - name: Install the package
-  ansible.builtin.include_tasks: packages.yml
+  ansible.builtin.include_role:
+    name: common
+    tasks_from: install.yml
+  vars:
+    common_package: gale-node
 
 - name: Install certificates and the token
   ansible.builtin.include_tasks: secrets.yml
@@ -53,7 +57,7 @@
     name: gale-node.service
     state: started
     enabled: true
-  when: node_present.stdout | length > 0 or not ansible_check_mode
+  when: common_present.stdout | length > 0 or not ansible_check_mode
 
 - name: Find the replicas that are ready
   ansible.builtin.include_role:

@@ -1,21 +1,19 @@
 ---
+# Installs the newest package named common_package. common_present.stdout is the version that was installed before.
+
 - name: Find the newest package
-  ansible.builtin.include_role:
-    name: common
-    tasks_from: newest.yml
-  vars:
-    common_package: gale-node
+  ansible.builtin.include_tasks: newest.yml
 
 - name: Read the installed version
-  ansible.builtin.command: dpkg-query -W -f ${Version} gale-node
-  register: node_present
+  ansible.builtin.command: dpkg-query -W -f ${Version} {{ common_package }}
+  register: common_present
   changed_when: false
   failed_when: false
   check_mode: false
 
 - name: Compare with the new files
   ansible.builtin.set_fact:
-    node_upgrades: "{{ common_version | length > 0 and node_present.stdout != common_version }}"
+    common_upgrades: "{{ common_version | length > 0 and common_present.stdout != common_version }}"
 
 - name: Create the directory for packages
   ansible.builtin.file:
@@ -29,11 +27,11 @@
     dest: /var/cache/gale/
     mode: "0644"
     remote_src: "{{ gale_install_from == 'source' }}"
-  when: node_upgrades
+  when: common_upgrades
 
-# An upgrade restarts gale-node: under L4 the node stays in the rings meanwhile. The configuration of the host is kept.
+# An upgrade restarts the service. Under L4, a node stays in the rings meanwhile. The configuration of the host is kept.
 - name: Install it
   ansible.builtin.apt:
     deb: /var/cache/gale/{{ common_deb | basename }}
     dpkg_options: force-confdef,force-confold
-  when: node_upgrades and not ansible_check_mode
+  when: common_upgrades and not ansible_check_mode
