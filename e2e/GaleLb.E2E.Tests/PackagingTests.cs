@@ -86,7 +86,8 @@ public sealed class PackagingTests : IAsyncLifetime
 
         (await TarballAsync()).Select(entry => entry.Name[entry.Name.IndexOf('/', StringComparison.Ordinal)..])
             .Where(name => name.StartsWith("/etc/", StringComparison.Ordinal) && !name.EndsWith('/'))
-            .Should().BeEquivalentTo("/etc/gale-lb/lb.toml.sample", "/etc/gale-node/node.toml.sample", "/etc/gale-kube/example.toml.sample");
+            .Should().BeEquivalentTo(
+                "/etc/gale-lb/lb.toml.sample", "/etc/gale-node/node.toml.sample", "/etc/gale-kube/example.toml.sample");
     }
 
     private Task<string> CommitAsync(string time) => Command.SucceedAsync(
