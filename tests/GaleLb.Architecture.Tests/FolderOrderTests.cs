@@ -2,11 +2,12 @@ using System.Text.RegularExpressions;
 
 namespace GaleLb.Architecture.Tests;
 
-/// <summary>Each folder of gale-lb and of the packet programs uses only those above it, in the table that describes them.</summary>
+/// <summary>Each folder of gale-lb, gale-kube and the packet programs uses only those above it, in the table that describes them.</summary>
 public sealed partial class FolderOrderTests
 {
     [Theory]
     [InlineData("src/GaleLb.LoadBalancer", "*.cs", "docs/ARCHITECTURE.md", "| Folder | Content |")]
+    [InlineData("src/GaleLb.Kube", "*.cs", "docs/ARCHITECTURE.md", "| Folder of gale-kube | Content |")]
     [InlineData("bpf", "*.h", "bpf/README.md", "| folder | content |")]
     public void Folders_InTheOrderOfTheirTable_UseOnlyThoseAbove(string top, string pattern, string page, string heading)
     {
@@ -28,6 +29,7 @@ public sealed partial class FolderOrderTests
 
     [Theory]
     [InlineData("using GaleLb.LoadBalancer.Hosting;", true)]
+    [InlineData("using GaleLb.Kube.Hosting;", true)]
     [InlineData("using static GaleLb.LoadBalancer.Hosting.Logging;", true)]
     [InlineData("    private readonly Hosting.ClusterModule _cluster;", true)]
     [InlineData("#include \"Hosting/modules.h\"", true)]
@@ -39,9 +41,9 @@ public sealed partial class FolderOrderTests
     private static IEnumerable<string> Later(List<string> order, string folder, string source) =>
         Use().Matches(source).Select(match => match.Groups["folder"].Value).Where(used => order.IndexOf(used) > order.IndexOf(folder));
 
-    /// <summary>A namespace of gale-lb, an include, or a declaration whose type is qualified with a folder.</summary>
+    /// <summary>A namespace of a program, an include, or a declaration whose type is qualified with a folder.</summary>
     [GeneratedRegex(
-        """GaleLb\.LoadBalancer\.(?<folder>\w+)|#include "(?<folder>\w+)/|[ (](?<folder>[A-Z]\w+)\.[A-Z]\w+\?? [_a-z]\w*[;,)]""",
+        """GaleLb\.(LoadBalancer|Kube)\.(?<folder>\w+)|#include "(?<folder>\w+)/|[ (](?<folder>[A-Z]\w+)\.[A-Z]\w+\?? [_a-z]\w*[;,)]""",
         RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Use();
 }
