@@ -24,6 +24,7 @@ internal static class ReferenceRules
         ["GaleLb.Checks"] = Pure,
         ["GaleLb.LoadBalancer"] = [.. Libraries, "GaleLb.Consensus", "GaleLb.OpenApi"],
         ["GaleLb.Node"] = Libraries,
+        ["GaleLb.Kube"] = ["GaleLb.Api", "GaleLb.Configuration"],
         ["GaleLb.Cli"] = Libraries,
     };
 
@@ -37,6 +38,7 @@ internal static class ReferenceRules
         ["Grpc.Net.Client"] = "GaleLb.Rpc",
         ["Grpc.Tools"] = "GaleLb.Rpc",
         ["Tomlyn"] = "GaleLb.Configuration",
+        ["YamlDotNet"] = "GaleLb.Kube",
         ["Microsoft.AspNetCore.OpenApi"] = "GaleLb.OpenApi",
     };
 
