@@ -27,6 +27,10 @@ tests:
       - { series: 'galelb_table_in_kernel{instance="a"}', values: 1x40 }
       - { series: 'galelb_data_plane_unresolved_nodes{instance="a"}', values: 0x40 }
       - { series: 'galelb_node_source_failing{instance="a",source="db"}', values: 0x40 }
+      - { series: 'galelb_pool_addresses{instance="a",pool="public",family="ipv4"}', values: 40x40 }
+      - { series: 'galelb_pool_addresses_free{instance="a",pool="public",family="ipv4"}', values: 4x40 }
+      - { series: 'galelb_pool_addresses{instance="a",pool="removed",family="ipv4"}', values: 0x40 }
+      - { series: 'galelb_pool_addresses_free{instance="a",pool="removed",family="ipv4"}', values: 0x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_no_nodes"}', values: 7x40 }
       - { series: 'galelb_packets_total{instance="a",reason="forwarded_l4"}', values: 0+100x40 }
       - { series: 'galelb_flows{instance="a"}', values: 790000x40 }
@@ -93,6 +97,8 @@ tests:
       - { series: 'galelb_table_in_kernel{instance="a"}', values: 0x40 }
       - { series: 'galelb_data_plane_unresolved_nodes{instance="a"}', values: 1x40 }
       - { series: 'galelb_node_source_failing{instance="a",source="db"}', values: 1x40 }
+      - { series: 'galelb_pool_addresses{instance="a",pool="public",family="ipv4"}', values: 40x40 }
+      - { series: 'galelb_pool_addresses_free{instance="a",pool="public",family="ipv4"}', values: 3x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_no_nodes"}', values: 0+1x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_table_full"}', values: 0+1x40 }
       - { series: 'galelb_packets_total{instance="a",reason="drop_ports"}', values: 0+1x40 }
@@ -134,6 +140,7 @@ tests:
           - { labels: '{alertname="GaleLbNodeSourceFailing"}', value: 1 }
           - { labels: '{alertname="GaleLbNotAttached"}', value: 1 }
           - { labels: '{alertname="GaleLbNotReady"}', value: 1 }
+          - { labels: '{alertname="GaleLbPoolRunsOut"}', value: 1 }
           - { labels: '{alertname="GaleLbPortsRunOut"}', value: 1 }
           - { labels: '{alertname="GaleLbRedirectErrors"}', value: 1 }
           - { labels: '{alertname="GaleLbRefusedCallers"}', value: 1 }

@@ -143,6 +143,13 @@ groups:
         annotations:
           summary: "The nodes of {{ $labels.source }} may be out of date"
           description: "Its name in DNS or its file cannot be used. galectl status on the leader says why."
+      - alert: GaleLbPoolRunsOut
+        expr: min by (pool, family) (galelb_pool_addresses_free / galelb_pool_addresses) < 0.1
+        for: 90s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the {{ $labels.family }} addresses of pool {{ $labels.pool }} are free"
+          description: "galectl pools {{ $labels.pool }} shows who has them. Add addresses to [[pools]] in lb.toml."
       - alert: GaleLbNoNodes
         expr: rate(galelb_packets_total{reason="drop_no_nodes"}[5m]) > 0
         labels: { severity: critical }

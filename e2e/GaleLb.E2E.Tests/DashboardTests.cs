@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
@@ -50,6 +51,29 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         }
 
         await page.ClickAsync("Stop", "button");
+    });
+
+    [BrowserFact]
+    [Trait("Category", "Long")]
+    public Task Pools_ShowTheirUseAndWhoHasTheirAddresses() => BrowseAsync(Cluster.AllReplicas, async page =>
+    {
+        var api = Cluster.Api(1);
+        var file = await api.GetTextAsync("/api/v1/config/export");
+        await page.GoAsync("Pools");
+        await page.SeesAsync("There is no pool", "p");
+
+        await api.WriteAsync(HttpMethod.Put, "/api/v1/config", Encoding.UTF8.GetBytes(
+            file + "[[pools]]\nname = 'public'\naddresses = ['10.98.9.1-10.98.9.2', 'fd98:9::/64']\n"));
+        await api.WriteAsync(HttpMethod.Put, "/api/v1/groups/prod/addresses", PoolTests.Claims(Hostile, "default/web"));
+        await page.SeesAsync("1.8e19", "td");
+        await page.SeesAsync("0", "td .badge.bad");
+        await page.ClickAsync("public", "td a");
+        await page.SeesAsync(Hostile, "td");
+        await page.TypeAsync("search", "nothing");
+        await page.SeesAsync("No assignment matches", "p");
+
+        await api.WriteAsync(HttpMethod.Delete, "/api/v1/groups/prod");
+        await api.WriteAsync(HttpMethod.Put, "/api/v1/config", Encoding.UTF8.GetBytes(file));
     });
 
     [BrowserFact]

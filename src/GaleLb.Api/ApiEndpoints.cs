@@ -292,7 +292,8 @@ public static class ApiEndpoints
 
     public static ApiEndpoint Pools { get; } = Read<PoolsDocument>("/api/v1/pools", "The pools of addresses and their use.", Consistency);
 
-    public static ApiEndpoint Pool { get; } = Read<PoolDocument>("/api/v1/pools/{name}", "One pool, with its assignments.", Consistency);
+    public static ApiEndpoint Pool { get; } = Read<PoolDocument>(
+        "/api/v1/pools/{name}", "One pool, with its assignments.", Consistency, Search("address, group or key"), Offset, Limit);
 
     public static ApiEndpoint StageConfig { get; } = Write(
         "PUT",

@@ -22,6 +22,9 @@ public sealed record PoolDocument : AnswerDocument
     /// <summary>Names the machines that have addresses of it.</summary>
     public string? Warning { get; set; }
 
+    /// <summary>The number of assignments that match the filters, also those outside of offset and limit.</summary>
+    public int Total { get; set; }
+
     /// <summary>In the order of the addresses. Absent in the list of all pools.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<AssignmentDocument>? Assignments { get; set; }

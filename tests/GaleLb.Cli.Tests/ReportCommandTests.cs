@@ -36,6 +36,8 @@ public sealed class ReportCommandTests : IDisposable
 
         first.Answer("GET /api/v1/nodes?consistency=local", """{"nodes":[{"check_failure":"/health?key=secret-4: status 503"}]}""")
             .Answer("GET /api/v1/services/db/nodes?consistency=local&limit=100", """{"service":"db"}""")
+            .Answer("GET /api/v1/pools?consistency=local", """{"pools":[{"name":"public"}]}""")
+            .Answer("GET /api/v1/pools/public?consistency=local&limit=1000", """{"assignments":[{"key":"default/web"}]}""")
             .Answer(
                 "GET /api/v1/events?consistency=local",
                 """{"events":[{"kind":"service_added","cause":"check secret-9"},{"kind":"node_down","cause":"timeout"}]}""");
@@ -48,7 +50,7 @@ public sealed class ReportCommandTests : IDisposable
         run.Error.Should().Contain($"not in the report: status of {third.Url}: connection refused");
         string text = await File.ReadAllTextAsync(Report);
         text.Should().NotContain("secret-").And.Contain("/health?(removed): status 503").And.Contain("\"services.db.port\": \"80\"")
-            .And.Contain("\"cause\": \"timeout\"").And.Contain("\"service\": \"db\"");
+            .And.Contain("\"cause\": \"timeout\"").And.Contain("\"service\": \"db\"").And.Contain("\"key\": \"default/web\"");
         JsonArray replicas = JsonNode.Parse(text)!["replicas"]!.AsArray();
         replicas.Select(replica => (string?)replica!["api"]).Should().Equal(first.Url, second.Url, third.Url);
         ((string?)replicas[1]!["ready"]).Should().Contain("no table yet");

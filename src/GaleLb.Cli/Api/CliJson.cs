@@ -17,6 +17,8 @@ namespace GaleLb.Cli.Api;
 [JsonSerializable(typeof(ServicesDocument))]
 [JsonSerializable(typeof(ConfigDocument))]
 [JsonSerializable(typeof(GroupsDocument))]
+[JsonSerializable(typeof(PoolsDocument))]
+[JsonSerializable(typeof(PoolDocument))]
 [JsonSerializable(typeof(RingDocument))]
 [JsonSerializable(typeof(EventsDocument))]
 [JsonSerializable(typeof(ServiceNodesDocument))]

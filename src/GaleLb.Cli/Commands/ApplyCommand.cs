@@ -4,7 +4,7 @@ using GaleLb.Configuration;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary><c>galectl apply</c>: makes the cluster's services, nodes and health settings those of a file.</summary>
+/// <summary><c>galectl apply</c>: makes the cluster's services, nodes, pools and health settings those of a file.</summary>
 internal static class ApplyCommand
 {
     /// <summary>How a replica calls the file in its messages.</summary>
@@ -15,7 +15,10 @@ internal static class ApplyCommand
         Argument<FileInfo> file = new("FILE") { Description = "An lb.toml, or only its [node_health], [[services]] and [[nodes]]" };
         Option<bool> prune = new("--prune") { Description = "Also remove the services and nodes that commands have added" };
         Option<string?> group = new("--group") { Description = "Replace the services and nodes of this group instead", HelpName = "NAME" };
-        Command command = new("apply", "Make the cluster's services, nodes and health settings those of a file") { file, prune, group };
+        Command command = new("apply", "Make the cluster's services, nodes, pools and health settings those of a file")
+        {
+            file, prune, group,
+        };
         WriteOptions write = new(globals.Environment);
         write.AddTo(command);
         return globals.Handle(command, async (call, parsed, cancellation) =>

@@ -23,7 +23,7 @@ internal static class CommandTree
             root,
             [
                 StatusCommand.Create(globals), NodesCommand.Create(globals, completions), cluster, BlacklistCommand.Create(globals),
-                services, ApplyCommand.Create(globals), GroupsCommand.Create(globals),
+                services, ApplyCommand.Create(globals), GroupsCommand.Create(globals), PoolsCommand.Create(globals, completions),
                 ConfigCommand.Create(globals), RingCommand.Create(globals, completions),
                 EventsCommand.Create(globals, completions), TopCommand.Create(globals), NodeCommand.Create(globals, completions),
                 .. BanCommands.Create(globals, completions), .. BlockCommands.Create(globals), AddressesCommand.Create(globals),

@@ -26,6 +26,12 @@ internal sealed class Completions(GlobalOptions globals)
 
     public IEnumerable<CompletionItem> ServiceNames(CompletionContext context) => Names(context, Services);
 
+    public IEnumerable<CompletionItem> PoolNames(CompletionContext context) => Names(context, Pools);
+
+    private static async Task<IEnumerable<string>> Pools(ApiClient api, CancellationToken cancellation) =>
+        ApiClient.Parse(await api.GetAsync("pools?consistency=local", cancellation), CliJson.Default.PoolsDocument).Pools
+            .Select(p => p.Name);
+
     private static async Task<IEnumerable<string>> Nodes(ApiClient api, CancellationToken cancellation) =>
         ApiClient.Parse(await api.GetAsync("nodes?consistency=local", cancellation), CliJson.Default.NodesDocument).Nodes.Select(n => n.Id);
 

@@ -22,6 +22,7 @@ internal sealed class ReportCollector(ApiClient api, CancellationToken cancellat
     [
         ("nodes", "nodes" + Local), ("blacklist", "blacklist" + Local), ("blocks", "blocks" + Local + "&limit=1000"),
         ("traffic", "traffic?top=100"), ("connections", "connections/top"), ("events", "events" + Local),
+        ("groups", "groups" + Local), ("pools", "pools" + Local),
     ];
 
     private readonly List<string> _failures = [];
@@ -66,6 +67,12 @@ internal sealed class ReportCollector(ApiClient api, CancellationToken cancellat
         await AddAsync(
             services, first, ServicesOf(own).Select(name => (name, $"services/{Uri.EscapeDataString(name)}/nodes{Local}&limit=100")));
         report["service_nodes"] = services;
+        JsonObject pools = [];
+        await AddAsync(
+            pools, first,
+            Parse(report["pools"]!, CliJson.Default.PoolsDocument).Pools
+                .Select(pool => (pool.Name, $"pools/{Uri.EscapeDataString(pool.Name)}{Local}&limit=1000")));
+        report["pool_assignments"] = pools;
         return report;
     }
 

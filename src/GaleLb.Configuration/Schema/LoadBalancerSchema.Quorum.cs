@@ -73,6 +73,7 @@ internal static partial class LoadBalancerSchema
             (o, v) => o with { ApiTokenFile = v },
             "File with the bearer tokens of the REST API, one per line. `read TOKEN` allows read requests, `order TOKEN` or `TOKEN` "
             + "alone also allows changes, and `group:NAME TOKEN` those of one group. "
+            + "`group:NAME pools:A,B TOKEN` also limits the group to addresses of these pools. "
             + "`#` starts a comment. Without this key, only callers on loopback can make changes.");
 
         public static readonly ConfigurationKey<string?> NodeTokenFile = Section.Key("node_token_file", TextKinds.OptionalFilePath, "none",

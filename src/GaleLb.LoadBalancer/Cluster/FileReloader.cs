@@ -114,7 +114,7 @@ internal sealed class FileReloader(
     {
         if (running.Started.Quorum.IsWitness)
         {
-            lines.Add("a witness applies no services, nodes or health settings, because its file need not have them");
+            lines.Add("a witness applies no services, nodes, pools or health settings, because its file need not have them");
             return null;
         }
 
@@ -125,7 +125,7 @@ internal sealed class FileReloader(
             FileComparison file = Compare(state);
             if (file.Edits.IsEmpty)
             {
-                lines.Add("its services, nodes and health settings have not changed since the cluster took them");
+                lines.Add("its services, nodes, pools and health settings have not changed since the cluster took them");
                 return null;
             }
 

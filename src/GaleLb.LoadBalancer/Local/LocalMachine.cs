@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
-using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Local;
 
@@ -12,38 +12,20 @@ internal sealed record MachineView(ImmutableArray<IPAddress> Own, ImmutableArray
     public static readonly MachineView None = new([], []);
 }
 
-/// <summary>Reads the <see cref="MachineView"/> of this replica, at most once in a few seconds.</summary>
+/// <summary>Keeps the <see cref="MachineView"/> of this replica up to date. Handshakes need it, and must not wait for the kernel.</summary>
 internal sealed class LocalMachine(DataPlaneOptions options, IDataPlane dataPlane, TimeProvider time, ILogger<LocalMachine> log)
+    : PeriodicWork(TimeSpan.FromSeconds(5), time, log)
 {
     private const int AddressesMax = 256;
 
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(5);
+    private volatile MachineView _view = MachineView.None;
 
-    private readonly Lock _gate = new();
-    private MachineView _view = MachineView.None;
-    private long? _readAt;
+    public MachineView View => _view;
 
-    public MachineView Read()
-    {
-        lock (_gate)
-        {
-            if (_readAt is { } readAt && time.GetElapsedTime(readAt) < Fresh)
-                return _view;
-            _readAt = time.GetTimestamp();
-            try
-            {
-                _view = ReadNow();
-            }
-            catch (BpfException error)
-            {
-                log.LogWarning("The addresses and gateways of this machine cannot be read; using the last ones: {Reason}", error.Message);
-            }
+    // The kernel can take longer than the thread of the rounds may wait.
+    protected override async ValueTask RoundAsync(CancellationToken stop) => _view = await Task.Run(Read, stop);
 
-            return _view;
-        }
-    }
-
-    private MachineView ReadNow()
+    private MachineView Read()
     {
         using NetlinkSocket netlink = NetlinkSocket.OpenForChanges();
         NetworkSnapshot network = NetworkSnapshot.Read(netlink);

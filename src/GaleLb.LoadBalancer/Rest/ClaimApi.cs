@@ -33,7 +33,7 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
         string[] pools = ReadPools(wanted, ApiAccess.GroupOf(request));
         AddressClaim[] claims = ReadClaims(wanted);
         await runner.RequireVersionAsync(AddressPool.VersionMin, request);
-        for (int attempt = 1; ; attempt++)
+        for (int attempt = 1; attempt <= AttemptsMax; attempt++)
         {
             await runner.CatchUpAsync(request);
             ClusterState state = states.State;
@@ -47,12 +47,14 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
                     new(command.Seen, CommandOutcome.Ok, "nothing to change", "", []), "unchanged", terms,
                     request.HttpContext.RequestAborted)
                 : await runner.CarryOutAsync(request, terms, _ => command with { Request = XxHash64.HashToUInt64(body) }, report: null);
-            if (result is not Problem { Status: StatusCodes.Status412PreconditionFailed } || attempt == AttemptsMax
-                || terms.Conditions.Check(command.Seen) is not null)
-            {
+            bool isStale = result is Problem { Status: StatusCodes.Status412PreconditionFailed };
+            if (!isStale || terms.Conditions.Check(command.Seen) is not null)
                 return WithAddresses(result, isRepeated ? AsTheyAre(results, state, group) : results, state.Pools);
-            }
         }
+
+        return new Problem(
+            StatusCodes.Status503ServiceUnavailable, "Busy", "Other requests have taken the chosen addresses each time; try again.",
+            retryAfter: TimeSpan.FromSeconds(1));
     }
 
     private static string[] ReadPools(ClaimsRequest wanted, GroupScope? scope)

@@ -13,7 +13,7 @@ internal sealed class PoolApi(StateReader states, MachineAddresses machines)
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Pools, request => states.ReadAsync(request, Pools));
-        routes.Map(ApiEndpoints.Pool, (request, name) => states.ReadAsync(request, () => Pool(name)));
+        routes.Map(ApiEndpoints.Pool, (request, name) => states.ReadAsync(request, () => Pool(request, name)));
         routes.Map(ApiEndpoints.GroupAddresses, (request, name) => states.ReadAsync(request, () => OfGroup(request.HttpContext, name)));
     }
 
@@ -25,6 +25,7 @@ internal sealed class PoolApi(StateReader states, MachineAddresses machines)
         Addresses = [.. use.Pool.Ranges.Select(range => range.ToString())],
         Families = [.. use.Families.Select(
             f => new PoolFamilyDocument { Family = Family(f.V6), Size = (double)f.Size, Assigned = f.Assigned, Free = (double)f.Free })],
+        Total = use.Assignments.Count,
         Warning = MachineAddresses.WarningOf(state, users, use.Pool),
     };
 
@@ -53,15 +54,20 @@ internal sealed class PoolApi(StateReader states, MachineAddresses machines)
         return Results.Json(states.Describe(state, all), RestJson.Answers.PoolsDocument);
     }
 
-    private IResult Pool(string name)
+    private IResult Pool(HttpRequest request, string name)
     {
         ClusterState state = states.State;
         AddressUsers users = machines.UsersIn(state);
-        return PoolUse.All(state.Pools, users).FirstOrDefault(use => use.Pool.Name == name) is { } found
-            ? Results.Json(
-                states.Describe(state, Describe(found, state, users) with { Assignments = Describe(found.Assignments, state) }),
-                RestJson.Answers.PoolDocument)
-            : Problem.NotFound("pool", name, state.Pools.Defined.Select(pool => pool.Name));
+        if (PoolUse.All(state.Pools, users).FirstOrDefault(one => one.Pool.Name == name) is not { } use)
+            return Problem.NotFound("pool", name, state.Pools.Defined.Select(pool => pool.Name));
+        PoolAssignment[] found =
+            [.. use.Assignments.Where(ListFilter.Search<PoolAssignment>(request, a => [$"{a.Address.ToAddress()}", a.Group, a.Key]))];
+        PoolDocument document = Describe(use, state, users) with
+        {
+            Total = found.Length,
+            Assignments = Describe(ListPage.Read(request).Of(found), state),
+        };
+        return Results.Json(states.Describe(state, document), RestJson.Answers.PoolDocument);
     }
 
     private IResult OfGroup(HttpContext context, string name)

@@ -79,8 +79,8 @@ public sealed class ClaimPlanner
 
     private ImmutableArray<ClaimResult> Serve(IReadOnlyList<AddressClaim> claims)
     {
-        foreach ((string, bool) missing in _held.Keys.Except(claims.Select(claim => claim.Id)).ToArray())
-            Release(_held[missing]);
+        foreach (PoolAssignment missing in _before.Of(_group).ExceptBy(claims.Select(claim => claim.Id), a => (a.Key, a.Address.V6)))
+            Release(missing);
         _wished.UnionWith(claims.Where(claim => !IsServed(claim))
             .SelectMany(claim => new[] { claim.Address, claim.Preferred, FormerOf(claim) }).OfType<IpKey>());
         string?[] refusals = new string?[claims.Count];

@@ -94,6 +94,10 @@ public sealed class PoolApiTests : IAsyncLifetime
 
         answers.Select(answer => Field(answer.Being(200), "address").Single()).Should()
             .BeEquivalentTo(Enumerable.Range(1, 8).Select(i => $"2001:db8::{i}"));
+        ApiAnswer page = (await _api.GetAsync("pools/public?search=db8&offset=6&limit=1")).Being(200);
+        (page["total"], page.Json.GetProperty("assignments").EnumerateArray().Single().GetProperty("address").GetString())
+            .Should().Be(("8", "2001:db8::7"));
+        (await _api.GetAsync("pools/public?search=g3")).Being(200)["total"].Should().Be("1");
     }
 
     [Theory]

@@ -13,6 +13,8 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public static readonly MemberId Id = new(0x11);
     public const string Address = "127.0.0.1:9090";
 
+    private readonly Lock _log = new();
+
     public MemberId Self => Id;
 
     public Membership Membership { get; set; } = new([new Member(Id, Address, MemberRole.Voter)]);
@@ -122,6 +124,10 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
         return Task.FromResult(isDone);
     }
 
-    private ReadOnlyMemory<byte> Commit(EntryKind kind, ReadOnlyMemory<byte> payload) =>
-        machine.Apply(new Entry(machine.AppliedIndex.Next(), new Term(1), kind, payload));
+    /// <summary>Applies one entry at a time, as a log does.</summary>
+    private ReadOnlyMemory<byte> Commit(EntryKind kind, ReadOnlyMemory<byte> payload)
+    {
+        lock (_log)
+            return machine.Apply(new Entry(machine.AppliedIndex.Next(), new Term(1), kind, payload));
+    }
 }

@@ -35,6 +35,9 @@ gale_security: {}
 # In place of the one service on gale_clients_port, a list of tables as under [[services]].
 gale_services: []
 
+# Addresses that groups can claim, as gale-kube does: a list of tables as under [[pools]].
+gale_pools: []
+
 # The REST API's tokens, one a line as docs/operations/security.md has them: a file on this machine, or the text itself.
 gale_api_tokens_file: ""
 gale_api_tokens: ""

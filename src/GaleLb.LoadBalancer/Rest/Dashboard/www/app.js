@@ -7,6 +7,7 @@ import { live, onRedraw, readWith, redraw, start } from "./live.js";
 import { nodes, readNodes } from "./nodes.js";
 import { overview, readOverview } from "./overview.js";
 import { packetsView, readTargets, stopTrace } from "./packets.js";
+import { poolsView, readPools } from "./pools.js";
 import { readService, serviceView } from "./service.js";
 import { readServices, servicesView } from "./services.js";
 
@@ -28,6 +29,7 @@ const views = {
     read: (name, state) => (name ? readService(name, state) : readServices()),
   },
   nodes: { title: "Nodes", draw: nodes, read: readNodes },
+  pools: { title: "Pools", draw: poolsView, read: readPools },
   connections: { title: "Connections", draw: connectionsView, read: readConnections },
   events: { title: "Events", draw: eventsView, follow: followEvents },
   packets: { title: "Packets", draw: packetsView, read: readTargets, leave: stopTrace },
