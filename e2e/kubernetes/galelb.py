@@ -22,6 +22,7 @@ POOLS = {
 }
 GROUPS = ("prod", "staging")
 ALLOWED_POOLS = ["public", "small"]
+NODE_NETWORKS = ["10.98.2.0/24", "fd98:2::/64", "10.98.4.0/24"]  # the last one is for a node on another segment
 
 
 def toml_value(value: Json) -> str:
@@ -123,7 +124,7 @@ class Replicas(Program):
                 "data_directory": f"/dev/shm/{PREFIX}data/lb-{n}",  # a disk that compilers use may take seconds for a sync
             },
             "data_plane": {"pin_path": f"/sys/fs/bpf/{PREFIX[:-1]}", "source_addresses": [f"10.98.2.{200 + n}", f"fd98:2::{200 + n}"]},
-            "security": {"api_token_file": str(self.files / "api-tokens")},
+            "security": {"api_token_file": str(self.files / "api-tokens"), "allowed_nodes": NODE_NETWORKS},
         }
         tables = {**self.base, **{name: {**self.base.get(name, {}), **keys} for name, keys in own.items()}}
         tables["pools"] = [{"name": name, "addresses": addresses} for name, addresses in pools.items()]
@@ -200,6 +201,13 @@ class Controllers(Program):
 
     def command(self, n: int) -> list[object]:
         return [ROOT / "bin/gale-kube", "--config", self.file]
+
+    def wait_for_writer(self) -> None:
+        def has_writer() -> bool:
+            self.require_running()
+            return any("writes the group" in self.log(n).read_text() for n in REPLICAS)
+
+        becomes(f"a writing instance of {self.name}", has_writer, True, seconds=120)
 
     def restart(self, **keys: Json) -> None:
         with self.stopped():
