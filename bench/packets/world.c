@@ -173,7 +173,7 @@ static void set_options(struct bpf_object *object)
 	bpf_object__for_each_map(map, object)
 		if (strstr(bpf_map__name(map), ".rodata.options")) {
 			bpf_map__initial_value(map, &size);
-			if (size == sizeof(options) && bpf_map__set_initial_value(map, &options, size))
+			if (size <= sizeof(options) && bpf_map__set_initial_value(map, &options, size))
 				fail("set the options");
 		}
 }

@@ -79,16 +79,18 @@ struct gale_config {
 
 /* Section .rodata.options: set once, after opening and before loading. */
 struct gale_options {
-	__u32 explain;		  /* only with tracing. 1: write only to trace_scratch, which contains the result */
-	__u32 coarse_clock;	  /* 1: the kernel supports bpf_ktime_get_coarse_ns (5.11), which is faster */
-	__u32 private_headerless; /* 1: packets on the private interface begin with their IP header (WireGuard, TUN) */
-	__u32 tc_behind;	  /* gale_xdp_public only. 1: gale_tc_public follows it and forwards the packets that XDP cannot */
-	__u32 copy_flows;	  /* 1: flow_changes tells which flows have changed. If not, the verifier removes that code */
+	__u32 explain;			/* only with tracing. 1: write only to trace_scratch, which contains the result */
+	__u32 coarse_clock;		/* 1: the kernel supports bpf_ktime_get_coarse_ns (5.11), which is faster */
+	__u32 private_headerless;	/* 1: packets on the private interface begin with their IP header (WireGuard, TUN) */
+	__u32 tc_behind;		/* gale_xdp_public only. 1: gale_tc_public follows it and forwards the packets that XDP cannot */
+	__u32 copy_flows;		/* 1: flow_changes tells which flows have changed. If not, the verifier removes that code */
+	struct gale_address private_v6; /* an address in the IPv6 subnet of the private interface */
+	struct gale_address private_v6_mask; /* of that subnet; 0 if there is none */
 };
 
 GALE_ASSERT_SIZE(gale_control_ports, 16384);
 GALE_ASSERT_SIZE(gale_source_ports, 8200);
 GALE_ASSERT_SIZE(gale_config, 364);
-GALE_ASSERT_SIZE(gale_options, 20);
+GALE_ASSERT_SIZE(gale_options, 52);
 
 #endif

@@ -81,6 +81,9 @@ public sealed record DataPlaneOptions : ForwardingOptions
     /// </summary>
     internal bool IsPrivateHeaderless { get; init; }
 
+    /// <summary>Read from the interfaces at the start, not configured.</summary>
+    internal Kernel.PrivateSubnet PrivateSubnet { get; init; }
+
     /// <summary>Service addresses (failover = "arp") or NAT source addresses move between replicas.</summary>
     public bool MovesAddresses { get; init; }
 

@@ -100,7 +100,12 @@ public sealed partial class KernelDataPlane : IDataPlane
             ? new ModeSelection(network, XdpAbility.Read)
                 .Choose(options.XdpMode, _publicLink, _privateLink, _redirectTargets.FindUnfit(_pins, network))
             : ModeChoice.Automatic(XdpMode.Tc, refusal);
-        _options = options = options with { XdpMode = _choice.Mode, IsPrivateHeaderless = _privateLink.IsHeaderless };
+        _options = options = options with
+        {
+            XdpMode = _choice.Mode,
+            IsPrivateHeaderless = _privateLink.IsHeaderless,
+            PrivateSubnet = PrivateSubnet.Of(network, _publicLink, _privateLink),
+        };
         bool changesXdp = options.PublicHook == PublicHook.Xdp
             && XdpHook.IsLeftInAnotherMode(_pins.XdpPublicLink, _publicLink, _choice.Mode);
         // The kernel takes long for this list on large machines. A new thread is in the network namespace of this one.

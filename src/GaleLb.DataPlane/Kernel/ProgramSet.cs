@@ -139,6 +139,8 @@ internal sealed class ProgramSet(
                 PrivateHeaderless = options.IsPrivateHeaderless ? 1u : 0u,
                 TcBehind = tcBehind ? 1u : 0u,
                 CopyFlows = options.CopyFlows ? 1u : 0u,
+                PrivateV6 = options.PrivateSubnet.Address,
+                PrivateV6Mask = options.PrivateSubnet.Mask,
             });
         return obj;
     }

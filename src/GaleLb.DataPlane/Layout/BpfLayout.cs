@@ -309,7 +309,7 @@ public partial record struct GaleNodePorts
 }
 
 /// <summary>Section .rodata.options: set once, after opening and before loading.</summary>
-[StructLayout(LayoutKind.Explicit, Size = 20)]
+[StructLayout(LayoutKind.Explicit, Size = 52)]
 public partial record struct GaleOptions
 {
     /// <summary>only with tracing. 1: write only to trace_scratch, which contains the result</summary>
@@ -322,6 +322,10 @@ public partial record struct GaleOptions
     [FieldOffset(12)] public uint TcBehind;
     /// <summary>1: flow_changes tells which flows have changed. If not, the verifier removes that code</summary>
     [FieldOffset(16)] public uint CopyFlows;
+    /// <summary>an address in the IPv6 subnet of the private interface</summary>
+    [FieldOffset(20)] public GaleAddress PrivateV6;
+    /// <summary>of that subnet; 0 if there is none</summary>
+    [FieldOffset(36)] public GaleAddress PrivateV6Mask;
 }
 
 /// <summary>What decides whether a client's segment may follow its PROXY protocol header. Replicas do not copy it.</summary>
