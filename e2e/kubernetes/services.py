@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 
 import clients
-from checks import becomes
+from checks import becomes, require
 from cluster import Cluster
 from galelb import Replicas
 from network import REPLICAS
@@ -157,6 +157,7 @@ class Service:
         """Waits for the condition and for an answer at each address, and returns the first address."""
         becomes(f"the condition of {self.name}", self.condition, ("True", reason))
         service = self.get()
+        require(f"{self.name} has an address when it is ready", addresses_in(service))
         port = service["spec"]["ports"][0]["port"]
         for address in addresses_in(service):
             # Each worker's kube-proxy learns of a Service at its own time.
