@@ -69,7 +69,8 @@ internal sealed class Readiness(Func<IReadOnlyList<IPEndPoint>, CancellationToke
             return new Publication(service, wanted, plan.Verdict);
         // A Service stays ready while GaleLB checks the node that a pod has moved to.
         bool isReady = isPublished && ServiceStatusPatch.FindCondition(service)?.Status == "True";
-        return new Publication(service, isPublished ? wanted : present, isReady || plan.Verdict.IsWarning ? plan.Verdict : Waiting);
+        bool isProblem = plan.Verdict is { IsWarning: true, IsReady: false };
+        return new Publication(service, isPublished ? wanted : present, isReady || isProblem ? plan.Verdict : Waiting);
     }
 
     private static Verdict NoAnswer(ServiceRequest service) => new(

@@ -32,6 +32,19 @@ public sealed class ReconcilerTests : IDisposable
     }
 
     [Fact]
+    public async Task Round_NewServiceThatFallsBackToL4_IsNotReadyBeforeItsAddress()
+    {
+        _test.NodePortsAnswer = false;
+        Cluster.AddNode("far", "10.9.0.1");
+        Cluster.Add("web", spec => spec.SessionAffinity = "ClientIP");
+        (await _test.RunAsync(1)).Should().Equal(Served, "status web Pending");
+
+        _test.NodePortsAnswer = true;
+
+        (await _test.RunAsync(0.2)).Should().Equal("status web ServedWithL4 203.0.113.1 Proxy", "warning web ServedWithL4");
+    }
+
+    [Fact]
     public async Task Round_NewServiceWithL2_WritesTheStatusBeforeTheNodes()
     {
         Cluster.Add("web", spec => spec.ExternalTrafficPolicy = "Local");
