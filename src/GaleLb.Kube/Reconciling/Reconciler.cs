@@ -180,7 +180,8 @@ internal sealed class Reconciler
             {
                 Role.BesideLeader => $"this instance writes the group {_options.Group}, because its replica leads",
                 Role.Substitute => $"this instance writes the group {_options.Group}, because no other one does",
-                Role.WithoutSegment => "this instance writes nothing, because its replica forwards on no private interface",
+                Role.WithoutSegment =>
+                    "this instance writes nothing: its replica forwards on no private interface, or needs an upgrade to tell of it",
                 _ => "this instance stands by",
             });
         }
