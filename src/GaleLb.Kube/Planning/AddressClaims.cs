@@ -11,6 +11,8 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
 {
     private readonly Dictionary<(string Key, string Family), ClaimDocument> _answers = answers.ToDictionary(a => (a.Key, a.Family));
 
+    public bool HasRefusals => _answers.Values.Any(answer => answer.Refusal is not null);
+
     /// <summary>
     /// A Service that cannot be served keeps the address that it has, but gets no new one. Of Services that share an address, the first
     /// one chooses it.

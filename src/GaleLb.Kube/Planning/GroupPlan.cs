@@ -6,18 +6,22 @@ using GaleLb.Kube.Model;
 
 namespace GaleLb.Kube.Planning;
 
+/// <summary>What the plan needs to know beside the cluster and its addresses.</summary>
+/// <param name="Segment">The networks that replicas reach without a router.</param>
+/// <param name="Nodes">The names of the nodes that GaleLB has in the group.</param>
+/// <param name="Unsettled">The Services whose status has got the ipMode VIP so recently that kube-proxy may not know it.</param>
+internal sealed record PlanFacts(
+    IReadOnlyList<IPNetwork> Segment, IReadOnlySet<string> Nodes, IReadOnlySet<ObjectKey> Unsettled, Rejections Rejections);
+
 /// <summary>What GaleLB is to have for a cluster. It is a pure function of the cluster and of the answers of GaleLB.</summary>
 internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan> Services)
 {
     /// <param name="wishes">The result of <see cref="Admission"/>.</param>
-    /// <param name="segment">As for <see cref="ServicePlanner"/>.</param>
-    /// <param name="unsettled">As for <see cref="ServicePlanner"/>.</param>
     public static GroupPlan Of(
-        KubeOptions options, ClusterSnapshot cluster, IEnumerable<ServiceWish> wishes, AddressClaims claims,
-        IReadOnlyList<IPNetwork> segment, IReadOnlySet<ObjectKey> unsettled, Rejections rejections)
+        KubeOptions options, ClusterSnapshot cluster, IEnumerable<ServiceWish> wishes, AddressClaims claims, PlanFacts facts)
     {
-        Workers workers = new(cluster.Nodes.Values, options, rejections);
-        ServicePlanner planner = new(options, workers, new Pods(cluster.Slices.Values), segment, unsettled, rejections);
+        Workers workers = new(cluster.Nodes.Values, options, facts.Nodes, facts.Rejections);
+        ServicePlanner planner = new(options, workers, new Pods(cluster.Slices.Values), facts);
         ImmutableArray<ServicePlan> plans = [.. wishes.Select(claims.Of).Select(wish => planner.Plan(wish.Wish, wish.Addresses))];
         // Nodes are defined before a Service needs them, so that the first one does not wait for them.
         return new GroupPlan(

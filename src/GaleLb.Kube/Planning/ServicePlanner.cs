@@ -10,11 +10,7 @@ using GaleLb.State.Services;
 namespace GaleLb.Kube.Planning;
 
 /// <summary>Converts a Service with its pods to services of GaleLB.</summary>
-/// <param name="segment">The networks that replicas reach without a router.</param>
-/// <param name="unsettled">The Services whose status has got the ipMode VIP so recently that kube-proxy may not know it.</param>
-internal sealed class ServicePlanner(
-    KubeOptions options, Workers workers, Pods pods, IReadOnlyList<IPNetwork> segment, IReadOnlySet<ObjectKey> unsettled,
-    Rejections rejections)
+internal sealed class ServicePlanner(KubeOptions options, Workers workers, Pods pods, PlanFacts facts)
 {
     /// <summary>Each node port that is tried opens a connection to a pod.</summary>
     private const int NodePortsMax = 32;
@@ -27,7 +23,7 @@ internal sealed class ServicePlanner(
     {
         AddressFamily[] families = [.. addresses.Select(address => address.AddressFamily)];
         Worker? distant = wish.WantsL2
-            ? families.SelectMany(workers.Usable).FirstOrDefault(worker => !segment.Any(network => network.Contains(worker.Address)))
+            ? families.SelectMany(workers.Usable).FirstOrDefault(worker => !facts.Segment.Any(network => network.Contains(worker.Address)))
             : null;
         bool wantsVip = wish.WantsL2 && distant is null;
         if (!wantsVip && !wish.HasNodePorts)
@@ -43,7 +39,7 @@ internal sealed class ServicePlanner(
         // Until kube-proxy knows the address, a node would route the packets back to the replica.
         IReadOnlyList<Ingress> ingress = wish.Service.Status.LoadBalancer.Ingress;
         bool awaitsStatus = wantsVip
-            && (unsettled.Contains(wish.Key) || !addresses.All(address => ingress.Contains(new Ingress(address.ToString(), "VIP"))));
+            && (facts.Unsettled.Contains(wish.Key) || !addresses.All(address => ingress.Contains(new Ingress(address.ToString(), "VIP"))));
         bool bridgesWithL4 = awaitsStatus && wish.HasNodePorts && ServiceStatusPatch.FindCondition(wish.Service)?.Status == "True";
         bool isL2 = wantsVip && !bridgesWithL4;
         List<ServiceRequest> services = [], withNodes = [];
@@ -55,7 +51,7 @@ internal sealed class ServicePlanner(
             bool hasNodes = choice.Usable.Length > 0 && !(awaitsStatus && isL2);
             ServiceRequest service = Define(wish, port, addresses, isL2);
             service = awaitsStatus && isL2 ? service : service with { Nodes = choice.Nodes, BackupNodes = choice.Backups };
-            if (rejections.Of(service) is { } why)
+            if (facts.Rejections.Of(service) is { } why)
             {
                 wish = wish.Without([port], new(Reason.Rejected, $"GaleLB refuses port {ServiceWish.Describe([port])}: {why}."));
                 continue;

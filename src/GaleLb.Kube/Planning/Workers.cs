@@ -25,7 +25,10 @@ internal sealed class Workers
     private readonly string? _firstRejection;
     private readonly bool _hasLabelled;
 
-    public Workers(IEnumerable<KubeNode> nodes, KubeOptions options, Rejections rejections)
+    /// <param name="defined">
+    /// The nodes that GaleLB has. Services use only these, so that one which it then refuses does not change them for a moment.
+    /// </param>
+    public Workers(IEnumerable<KubeNode> nodes, KubeOptions options, IReadOnlySet<string> defined, Rejections rejections)
     {
         GroupNames names = new(options.Group);
         // A machine that has joined again under another name leaves its former Node behind, with the same address.
@@ -36,8 +39,9 @@ internal sealed class Workers
                 names.Of(node.Metadata.Name, address.AddressFamily), node.Metadata.Name, address, IsExcluded(node, options))))
             .DistinctBy(worker => worker.Address).OrderBy(worker => worker.Name, StringComparer.Ordinal)];
         All = [.. all.Where(worker => rejections.Of(worker.Request) is null)];
-        _byNode = All.ToDictionary(worker => (worker.Node, worker.Address.AddressFamily));
-        _usable = All.Where(worker => !worker.IsExcluded).ToLookup(worker => worker.Address.AddressFamily);
+        _byNode = All.Where(worker => defined.Contains(worker.Name)).ToDictionary(worker => (worker.Node, worker.Address.AddressFamily));
+        _usable = All.Where(worker => defined.Contains(worker.Name) && !worker.IsExcluded)
+            .ToLookup(worker => worker.Address.AddressFamily);
         _firstRejection = all.Select(w => rejections.Of(w.Request) is { } why ? $"GaleLB refuses the node {w.Node}: {why}." : null)
             .FirstOrDefault(text => text is not null);
         _hasLabelled = !options.IgnoreExcludeLabel && newestFirst.Any(HasLabel);

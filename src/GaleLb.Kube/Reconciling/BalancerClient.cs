@@ -11,8 +11,10 @@ namespace GaleLb.Kube.Reconciling;
 /// <summary>What GaleLB has at one index of its log.</summary>
 /// <param name="GroupIndex">The ETag of the group; null if it does not exist.</param>
 /// <param name="Services">Those of the group.</param>
+/// <param name="Nodes">The names of those of the group.</param>
 /// <param name="Room">How many services the group can have beside those of others.</param>
-internal sealed record BalancerView(ulong Index, ulong? GroupIndex, IReadOnlyDictionary<string, ServiceDocument> Services, int Room);
+internal sealed record BalancerView(
+    ulong Index, ulong? GroupIndex, IReadOnlyDictionary<string, ServiceDocument> Services, IReadOnlySet<string> Nodes, int Room);
 
 /// <summary>The requests of gale-kube to the REST API of GaleLB. All failures are <see cref="HttpRequestException"/>s.</summary>
 internal sealed class BalancerClient(HttpClient http, string group, TimeProvider time)
@@ -39,7 +41,8 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
         HashSet<string> names = [.. own?.Services ?? []];
         ServicesDocument all = await SendAsync(new(HttpMethod.Get, "services"), BalancerJson.Default.ServicesDocument, cancellation);
         Dictionary<string, ServiceDocument> services = all.Services.Where(s => names.Contains(s.Name)).ToDictionary(s => s.Name);
-        return new BalancerView(index, own?.Index, services, ForwardingTable.ServicesMax - (all.Total - services.Count));
+        return new BalancerView(
+            index, own?.Index, services, (own?.Nodes ?? []).ToHashSet(), ForwardingTable.ServicesMax - (all.Total - services.Count));
     }
 
     public async Task<IReadOnlyList<ClaimDocument>> ClaimAsync(byte[] claims, bool isDryRun, CancellationToken cancellation)

@@ -12,16 +12,16 @@ namespace GaleLb.Kube.Reconciling;
 /// <summary>Gives GaleLB the claims and the group of the plan. It sends nothing while neither the plan nor the log has changed.</summary>
 internal sealed class GroupWriter(KubeOptions options, BalancerClient client, LineLog log, TimeProvider time)
 {
-    /// <summary>What GaleLB has rejected is tried again this often, if its log has changed.</summary>
+    /// <summary>What GaleLB has refused is tried again this often. That writes nothing to its log if it is refused again.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>A rejected node changes the services that list it, and a rejected service keeps its former definition.</summary>
-    private const int AttemptsMax = 3;
+    /// <summary>The answer to a write changes the plan if it has new nodes, or if something of it is rejected.</summary>
+    private const int AttemptsMax = 4;
 
     private (byte[] Body, ulong Index, AddressClaims Answers)? _claimed;
     private (byte[] Body, ulong? GroupIndex)? _written;
     private Rejections _rejections = Rejections.None;
-    private (long At, ulong Index) _rejected;
+    private long _retriedAt = time.GetTimestamp();
     private HashSet<string> _logged = [];
 
     /// <summary>The ETag that the group had after the last write; null before the first one.</summary>
@@ -31,17 +31,21 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, IReadOnlySet<ObjectKey> unsettled,
         CancellationToken cancellation)
     {
+        if (time.GetElapsedTime(_retriedAt) >= RetryInterval)
+        {
+            (_retriedAt, _rejections) = (time.GetTimestamp(), Rejections.None);
+            _claimed = _claimed?.Answers.HasRefusals == true ? null : _claimed;
+        }
+
         ImmutableArray<ServiceWish> wishes = Admit(cluster, view);
         byte[] claims = Serialize(wishes);
         if (_claimed is not { } claimed || claimed.Index != view.Index || !claims.AsSpan().SequenceEqual(claimed.Body))
             _claimed = claimed = (claims, view.Index, new AddressClaims(await client.ClaimAsync(claims, isDryRun: false, cancellation)));
-        if (view.Index > _rejected.Index && time.GetElapsedTime(_rejected.At) >= RetryInterval)
-            _rejections = Rejections.None;
 
-        ulong? seen = view.GroupIndex;
+        (ulong? seen, IReadOnlySet<string> nodes) = (view.GroupIndex, view.Nodes);
         for (int attempt = 1; ; attempt++)
         {
-            GroupPlan plan = GroupPlan.Of(options, cluster, wishes, claimed.Answers, segment, unsettled, _rejections);
+            GroupPlan plan = GroupPlan.Of(options, cluster, wishes, claimed.Answers, new PlanFacts(segment, nodes, unsettled, _rejections));
             byte[] body = JsonSerializer.SerializeToUtf8Bytes(plan.Group, BalancerJson.Default.GroupRequest);
             if (attempt > AttemptsMax || (_written is { } last && last.GroupIndex == seen && body.AsSpan().SequenceEqual(last.Body)))
                 return plan;
@@ -51,10 +55,9 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
                 seen = answer.Index;
             _written = (body, seen);
             Log(answer);
-            if (answer.Report?.Rejected is not { Count: > 0 } rejected)
-                return plan;
-            _rejections = _rejections.With(plan.Group, rejected);
-            _rejected = (time.GetTimestamp(), answer.Index);
+            if (answer.Report?.Rejected is { Count: > 0 } rejected)
+                _rejections = _rejections.With(plan.Group, rejected);
+            nodes = plan.Group.Nodes!.Select(node => node.Name!).ToHashSet();
         }
     }
 
@@ -69,16 +72,16 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     {
         ImmutableArray<ServiceWish> wishes = Admit(cluster, view);
         AddressClaims claims = new(await client.ClaimAsync(Serialize(wishes), isDryRun: true, cancellation));
-        Rejections rejections = Rejections.None;
+        PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None);
         for (int attempt = 1; ; attempt++)
         {
-            GroupRequest group = GroupPlan.Of(options, cluster, wishes, claims, segment, new HashSet<ObjectKey>(), rejections).Group;
+            GroupRequest group = GroupPlan.Of(options, cluster, wishes, claims, facts).Group;
             WriteDocument answer = await client.ReplaceAsync(
                 JsonSerializer.SerializeToUtf8Bytes(group, BalancerJson.Default.GroupRequest), view.GroupIndex, wait: null, isDryRun: true,
                 cancellation);
             if (attempt == AttemptsMax || answer.Report?.Rejected is not { Count: > 0 } rejected)
                 return answer.Report?.Changes is { Count: > 0 };
-            rejections = rejections.With(group, rejected);
+            facts = facts with { Rejections = facts.Rejections.With(group, rejected) };
         }
     }
 

@@ -31,7 +31,7 @@ internal sealed class Readiness(Func<IReadOnlyList<IPEndPoint>, CancellationToke
     /// <summary>Whether time alone can change a result soon.</summary>
     public bool IsWaiting => _vipSince.Values.Any(IsRecent) || _waits.Values.Any(wait => time.GetElapsedTime(wait.Since) < WaitMax);
 
-    /// <summary>As for <see cref="ServicePlanner"/>.</summary>
+    /// <summary>As in <see cref="PlanFacts"/>.</summary>
     public IReadOnlySet<ObjectKey> Unsettled => _vipSince.Where(vip => IsRecent(vip.Value)).Select(vip => vip.Key).ToHashSet();
 
     public IReadOnlyList<Publication> Of(IEnumerable<ServicePlan> plans, BalancerView view, CancellationToken cancellation)

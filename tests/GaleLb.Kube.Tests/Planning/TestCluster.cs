@@ -136,8 +136,14 @@ internal sealed class TestCluster
     public void Refuse(string name, string refusal, string family = "ipv4", string? kept = null) => Answers[($"default/{name}", family)] =
         new() { Key = $"default/{name}", Family = family, Refusal = refusal, Address = kept, Pool = kept is null ? null : "public" };
 
-    public GroupPlan Plan() =>
-        GroupPlan.Of(Options, Snapshot, Wishes, new AddressClaims([.. Claims.Select(Answer)]), Segment, Unsettled, Rejections);
+    /// <summary>Returns the plan after GaleLB has taken the nodes.</summary>
+    public GroupPlan Plan()
+    {
+        AddressClaims claims = new([.. Claims.Select(Answer)]);
+        PlanFacts facts = new(Segment, new HashSet<string>(), Unsettled, Rejections);
+        HashSet<string> nodes = [.. GroupPlan.Of(Options, Snapshot, Wishes, claims, facts).Group.Nodes!.Select(node => node.Name!)];
+        return GroupPlan.Of(Options, Snapshot, Wishes, claims, facts with { Nodes = nodes });
+    }
 
     public ServicePlan Plan(string name) => Plan().Services.Single(plan => plan.Service.Metadata.Name == name);
 

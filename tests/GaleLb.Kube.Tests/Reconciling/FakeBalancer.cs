@@ -22,7 +22,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
     /// <summary>The status of all writes; null if they work.</summary>
     public HttpStatusCode? Failure { get; set; }
 
-    /// <summary>The name of a service whose changes are rejected.</summary>
+    /// <summary>The name of a service or a new node whose changes are rejected.</summary>
     public string? Rejects { get; set; }
 
     public int Puts { get; private set; }
@@ -53,7 +53,12 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
                 },
             }),
             "GET /groups/prod" => _groupIndex is { } index
-                ? Ok(new GroupDocument { Index = index, Services = [.. Group.Services!.Select(service => service.Name!)] })
+                ? Ok(new GroupDocument
+                {
+                    Index = index,
+                    Services = [.. Group.Services!.Select(service => service.Name!)],
+                    Nodes = [.. Group.Nodes!.Select(node => node.Name!)],
+                })
                 : Problem(HttpStatusCode.NotFound),
             "GET /services" => Ok(new ServicesDocument { Total = Group.Services!.Count, Services = [.. Group.Services.Select(Describe)] }),
             "PUT /groups/prod/addresses" => Ok(new WriteDocument
@@ -88,6 +93,12 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
             {
                 Services = [.. wanted.Services!.Where(s => s.Name != Rejects), .. Group.Services!.Where(s => s.Name == Rejects)],
             };
+        }
+
+        if (wanted.Nodes!.Any(node => node.Name == Rejects))
+        {
+            report.Rejected = [new() { Field = $"nodes.{Rejects}.address", Detail = "it is not allowed" }];
+            wanted = wanted with { Nodes = [.. wanted.Nodes!.Where(node => node.Name != Rejects)] };
         }
 
         if (Text(wanted) != Text(Group))

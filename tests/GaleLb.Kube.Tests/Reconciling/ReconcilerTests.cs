@@ -36,6 +36,7 @@ public sealed class ReconcilerTests : IDisposable
     {
         _test.NodePortsAnswer = false;
         Cluster.AddNode("far", "10.9.0.1");
+        await _test.RunAsync(1);
         Cluster.Add("web", spec => spec.SessionAffinity = "ClientIP");
         (await _test.RunAsync(1)).Should().Equal(Served, "status web Pending");
 
@@ -162,8 +163,35 @@ public sealed class ReconcilerTests : IDisposable
         (await _test.RunAsync(60)).Should().Equal("group", "status web Rejected 203.0.113.1 Proxy", "warning web Rejected");
         _test.Log.Should().ContainSingle(line => line.EndsWith("GaleLB refuses services.prod.default.web.80-tcp.port: it is taken"));
 
-        (_test.Balancer.Rejects, _test.Balancer.Passes) = (null, true);
+        _test.Balancer.Rejects = null;
         (await _test.RunAsync(11)).Should().Equal(Served, "status web Served 203.0.113.1 Proxy", "event web Served");
+    }
+
+    [Fact]
+    public async Task Round_DistantNodeThatGaleLbRefuses_NeverChangesAServiceToL4()
+    {
+        Cluster.Add("web", spec => spec.ExternalTrafficPolicy = "Local");
+        await _test.RunAsync(2);
+        _test.Balancer.Rejects = "prod.ipv4.far";
+
+        Cluster.AddNode("far", "10.9.0.1");
+
+        (await _test.RunAsync(60)).Should().BeEmpty();
+        _test.Log.Should().ContainSingle(line => line.Contains("GaleLB refuses nodes.prod.ipv4.far"));
+        _test.Balancer.Rejects = null;
+        (await _test.RunAsync(11)).Should().EndWith("warning web ServedWithL4");
+    }
+
+    [Fact]
+    public async Task Round_AddressBecomesFreeWithoutALogEntry_IsClaimedAgain()
+    {
+        Cluster.Add("web");
+        Cluster.Refuse("web", "it is a gateway");
+        (await _test.RunAsync(2)).Should().EndWith("warning web AddressUnavailable");
+
+        Cluster.Answers.Clear();
+
+        (await _test.RunAsync(11)).Should().EndWith("event web Served");
     }
 
     [Theory]
