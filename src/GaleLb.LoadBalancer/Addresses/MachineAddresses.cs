@@ -37,14 +37,14 @@ internal sealed class MachineAddresses(
         return null;
     }
 
-    /// <summary>Returns why a service cannot get one of its new addresses; null if it can.</summary>
+    /// <summary>Returns why a service cannot get an address that no service has yet; null if it can.</summary>
     public string? FindObstacle(ClusterState state, ServiceDefinition service)
     {
-        IPAddress[] added = [.. service.Addresses.Except(state.FindService(service.Name)?.Definition.Addresses ?? [])];
-        if (!movesAddresses || added.Length == 0)
+        if (!movesAddresses || service.Addresses.IsEmpty)
             return null;
+        // A replica that has just given up a service address can still report it as its own.
         AddressUsers users = UsersIn(state);
-        return added.FirstOrDefault(address => users.FindMachine(address) is not null) is { } taken
+        return service.Addresses.FirstOrDefault(a => users.FindMachine(a) is not null && !users.Services.Contains(IpKey.Of(a))) is { } taken
             ? $"{taken} is {users.FindMachine(taken)}, and with failover a replica would answer for it; expected an address that no "
             + "machine has"
             : null;
