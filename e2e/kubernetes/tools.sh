@@ -19,7 +19,8 @@ die() {
 	exit 1
 }
 
-find_below() { find "$1/" -name "$2" -xtype f -executable -print -quit; } # DIRECTORY PROGRAM
+# find_below DIRECTORY PROGRAM : packages have init scripts with the names of their programs
+find_below() { find "$1/" -name init.d -prune -o -name "$2" -xtype f -executable -print -quit; }
 
 find_installed() { # PROGRAM
 	local path=''
