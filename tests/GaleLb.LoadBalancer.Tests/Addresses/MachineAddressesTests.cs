@@ -41,6 +41,7 @@ public sealed class MachineAddressesTests
         api.Replica.Apply(new AddService(service)).IsOk.Should().BeTrue();
 
         with.FindObstacle(api.State, service).Should().BeNull();
+        with.FindObstacle(api.State, service with { Name = "another", Port = 443 }).Should().BeNull();
         with.Warnings(api.State).Should().Equal(warning);
         without.Warnings(api.State).Should().Equal(isAlwaysWrong ? [warning] : []);
     }
