@@ -22,7 +22,7 @@ def observed(text: str) -> None:
 
 def kubectl(lab: Lab, *arguments: str) -> None:
     print(f"  $ kubectl {' '.join(arguments)}")
-    for line in lab.prod.kubectl(*arguments).splitlines()[-8:]:
+    for line in dict.fromkeys(lab.prod.kubectl(*arguments).splitlines()):
         print(f"    {line}")
 
 

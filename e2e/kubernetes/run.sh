@@ -40,6 +40,7 @@ test | demo | up)
 	[[ " $* " != *" --list "* && " $* " != *" --help "* ]] || exit 0
 	need_root
 	"$here/tools.sh" "$tools"
+	cd "$root"
 	# In an empty network namespace, the harness reaches only the machines that it enters.
 	exec unshare --net /usr/bin/python3 -B -u "$here/main.py" "$@"
 	;;
