@@ -72,14 +72,17 @@ def terminating_pods(run: Run) -> None:
 @case(21)
 def moving_pods(run: Run) -> None:
     """Pods that move a hundred times cause no failure, suspect or blacklisting of a node."""
+    def count_failures() -> dict[str, int]:
+        return {node["id"]: node["fails"] for node in run.gale.get("nodes")["nodes"]}
+
+    index, failures = run.gale.last_index(), count_failures()
     services = [run.service(f"web-{n}", LOCAL, pods=[run.pod(1)]) for n in range(5)]
     addresses = [service.wait_until_served() for service in services]
-    index = run.gale.last_index()
     for worker in [2, 1] * 10:
         for service in services:
             service.set_pods(run.pod(worker))
-        for service in services:
+        for service, address in zip(services, addresses):
             service.wait_for_workers(worker)
+            becomes(f"the pod of {service.name}", lambda: clients.get(address, timeout=0.2).pod, run.pod(worker).name)
     expect("the events of failed nodes", run.gale.events(index, "node_down,node_suspect,node_blacklisted"), [])
-    require("no node has counted a failure", not any(node["fails"] for node in run.gale.get("nodes")["nodes"]))
-    expect("the pods at the end", {clients.get(address).pod for address in addresses}, {run.pod(1).name})
+    require("no node has counted a failure", all(count <= failures[node] for node, count in count_failures().items()))
