@@ -31,7 +31,7 @@ class Cluster:
         self.name = name
         self.files = files / name
         self.controls = controls
-        self.workers = [Worker(f"worker-{n}", number, self.files, proxy_mode) for n, number in enumerate(workers, 1)]
+        self.workers = [Worker(n, number, self.files, proxy_mode) for n, number in enumerate(workers, 1)]
         self.admin_token = secrets.token_hex(16)
         self.api = self.api_at(self.control_address(1))
         self.api_servers: dict[int, subprocess.Popen[bytes]] = {}

@@ -202,12 +202,12 @@ class Controllers(Program):
     def command(self, n: int) -> list[object]:
         return [ROOT / "bin/gale-kube", "--config", self.file]
 
-    def wait_for_writer(self) -> None:
-        def has_writer() -> bool:
+    def wait_for_first_write(self) -> None:
+        def has_written() -> bool:
             self.require_running()
-            return any("writes the group" in self.log(n).read_text() for n in REPLICAS)
+            return any("added node" in self.log(n).read_text() for n in REPLICAS)
 
-        becomes(f"a writing instance of {self.name}", has_writer, True, seconds=120)
+        becomes(f"the first write of {self.name}", has_written, True, seconds=120)
 
     def restart(self, **keys: Json) -> None:
         with self.stopped():

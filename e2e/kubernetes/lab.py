@@ -58,7 +58,7 @@ class Lab:
         self.controllers = Controllers("prod", self.files, self.prod.create_account(server))
         if with_galelb:
             self.controllers.start()
-            self.controllers.wait_for_writer()
+            self.controllers.wait_for_first_write()
 
     def save_state(self, name: str) -> None:
         """Writes what GaleLB and the cluster have now, as far as they answer."""

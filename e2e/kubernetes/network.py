@@ -42,12 +42,14 @@ def forward(machine: str) -> None:
     on(machine, "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
 
 
-def start(machine: str, log: pathlib.Path, *command: object) -> subprocess.Popen[bytes]:
+def start(machine: str, log: pathlib.Path, *command: object, low_priority: bool = False) -> subprocess.Popen[bytes]:
     """Starts a program that outlives this one. down() ends it."""
+    # The kernel may divide the processors by sessions first, so programs of a low priority stay in this one.
+    nice = ["nice", "-n", "19"] if low_priority else []
     with open(log, "ab") as output:
         return subprocess.Popen(
-            ["nsenter", f"--net=/run/netns/{PREFIX}{machine}", *map(str, command)],
-            stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+            [*nice, "nsenter", f"--net=/run/netns/{PREFIX}{machine}", *map(str, command)], stdin=subprocess.DEVNULL, stdout=output,
+            stderr=output, start_new_session=not low_priority, process_group=0 if low_priority else None)
 
 
 def kill_processes(machine: str) -> None:

@@ -13,6 +13,8 @@ from network import HERE, PREFIX, TOOLS
 from rest import Api, Json
 
 IMAGE = "localhost/answer:1"
+# Each change of pods makes every kube-proxy work, here on the processors of the replicas. Those of further workers yield to the rest.
+PROMPT_WORKERS = 4
 MASQUERADE = """
 table inet pods {
     chain leaving {
@@ -68,8 +70,9 @@ class Pod:
 
 
 class Worker:
-    def __init__(self, name: str, number: int, files: pathlib.Path, proxy_mode: str) -> None:
-        self.name = name
+    def __init__(self, index: int, number: int, files: pathlib.Path, proxy_mode: str) -> None:
+        self.name = f"worker-{index}"
+        self.low_priority = index > PROMPT_WORKERS
         self.number = number
         self.files = files
         self.proxy_mode = proxy_mode
@@ -97,7 +100,8 @@ class Worker:
             self.machine, self.files / f"kube-proxy-{self.name}.log", "kube-proxy", f"--kubeconfig={kubeconfig}",
             f"--hostname-override={self.name}", f"--proxy-mode={self.proxy_mode}", "--cluster-cidr=10.100.0.0/16,fd98:100::/32",
             "--healthz-bind-address=[::]:10256", "--nodeport-addresses=primary", "--oom-score-adj=0",
-            "--conntrack-max-per-core=0", "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0")
+            "--conntrack-max-per-core=0", "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0",
+            low_priority=self.low_priority)
 
     def restart_proxy(self) -> None:
         if self.proxy:

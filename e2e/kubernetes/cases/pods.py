@@ -85,4 +85,4 @@ def moving_pods(run: Run) -> None:
             service.wait_for_workers(worker)
             becomes(f"the pod of {service.name}", lambda: clients.get(address, timeout=0.2).pod, run.pod(worker).name)
     expect("the events of failed nodes", run.gale.events(index, "node_down,node_suspect,node_blacklisted"), [])
-    require("no node has counted a failure", all(count <= failures[node] for node, count in count_failures().items()))
+    require("no node has counted a failure", all(count <= failures.get(node, 0) for node, count in count_failures().items()))

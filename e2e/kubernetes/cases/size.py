@@ -27,7 +27,7 @@ def time_to_kernels(service: Service, pods: list[Pod]) -> float:
     began = time.monotonic()
     service.set_pods(*pods)
     for n in REPLICAS:
-        becomes(f"the shares {expected} of {service.name} on lb-{n}", lambda: has_shares(n), True, pause=0.02)
+        becomes(f"the shares {expected} of {service.name} on lb-{n}", lambda: has_shares(n), True, pause=0.03)
     return time.monotonic() - began
 
 
@@ -54,7 +54,7 @@ def many_services(run: Run) -> None:
     services[0].wait_for_workers(*range(1, 21))
 
     times: dict[str, list[float]] = {"a node gets a further pod": [], "a node loses its pods": [], "a node gets its first pod": []}
-    for n in (1, 101, 199):
+    for n in (9, 111, 189):  # Local ones whose third worker is one of the PROMPT_WORKERS
         first, second, third = pods[n % 20], pods[(n + 7) % 20], pods[(n + 11) % 20]
         beside_first = run.pod(n % 20 + 1, 2)
         for samples, changed in zip(times.values(), ([first, beside_first, second], [first], [first, third])):
