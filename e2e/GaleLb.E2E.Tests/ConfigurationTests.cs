@@ -38,7 +38,7 @@ public sealed class ConfigurationTests : BareReplicaTests
     }
 
     [RootFact]
-    public async Task Bootstrap_AllFilesDiffer_NobodyBootstrapsAndEveryReplicaTellsTheKinds()
+    public async Task Bootstrap_AllFilesDiffer_NobodyBootstrapsAndEveryReplicaReportsTheKinds()
     {
         await StartAsync("1s", "2s", "3s");
 
@@ -123,7 +123,7 @@ public sealed class ConfigurationTests : BareReplicaTests
     }
 
     [RootFact]
-    public async Task Restart_AllFilesDiffer_NobodyLeadsUntilAMajorityIsOfTheLogsMind()
+    public async Task Restart_AllFilesDiffer_NoLeaderUntilAMajorityMatchesTheLog()
     {
         await StartAsync("1s", "1s", "1s");
         await AgreeAsync(1, 2, 3);

@@ -20,14 +20,14 @@ public sealed class ConsensusFaultTests(FaultyClusterFixture fixture, ITestOutpu
     [InlineData("the leader is heard but hears nobody")]
     [InlineData("one follower is not heard by the leader")]
     [InlineData("the leader's disk stalls")]
-    public Task Orders_DuringAFault_AreLinearizableAndNoneIsLost(string kind) =>
+    public Task Writes_DuringAFault_AreLinearizableAndNoneIsLost(string kind) =>
         RunAsync(_ => new ReplicaFaults(Cluster, new Random(5)).OfAsync(kind));
 
     [RootTheory]
     [InlineData("all are killed")]
     [InlineData("two are killed while the third lags, and one loses its disk")]
     [InlineData("a log is damaged")]
-    public Task Orders_DuringASevereFault_AreLinearizableAndNoneIsLost(string kind) =>
+    public Task Writes_DuringASevereFault_AreLinearizableAndNoneIsLost(string kind) =>
         RunAsync(clients => new SevereFaults(Cluster, clients, new Random(5)).Kinds[kind]());
 
     [RootFact]

@@ -8,7 +8,7 @@ namespace GaleLb.E2E.Tests;
 public abstract class FaultSearch(SearchFixture fixture, ITestOutputHelper output) : SearchTests(fixture, output)
 {
     [RootFact]
-    public Task Orders_DuringEachFault_AreLinearizableAndNoneIsLost() => SearchAsync(0, async (clients, random) =>
+    public Task Writes_DuringEachFault_AreLinearizableAndNoneIsLost() => SearchAsync(0, async (clients, random) =>
     {
         var kinds = new ReplicaFaults(Cluster, random).Kinds;
         foreach (var kind in kinds)
@@ -27,7 +27,7 @@ public abstract class FaultSearch(SearchFixture fixture, ITestOutputHelper outpu
     [InlineData("disks are full", 130)]
     [InlineData("a log is damaged", 160)]
     [InlineData("one misses 60 MB", 190)]
-    public async Task Orders_DuringSevereFaults_AreLinearizableAndNoneIsLost(string kind, int part)
+    public async Task Writes_DuringSevereFaults_AreLinearizableAndNoneIsLost(string kind, int part)
     {
         const int RoundsACheck = 20;
         foreach (var rounds in Enumerable.Range(0, (int)Campaign.Setting("GALE_E2E_FAULT_ROUNDS", 1)).Chunk(RoundsACheck))

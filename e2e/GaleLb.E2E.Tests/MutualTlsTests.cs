@@ -22,7 +22,7 @@ public sealed class MutualTlsTests(SecuredClusterFixture fixture) : ClusterTests
     private const string Next = "next";
 
     [RootFact]
-    public Task Stranger_OnAnyPort_GetsNowhereAndIsCountedAndLoggedOnceForEachReason() => ObserveAsync(async () =>
+    public Task UnknownCaller_OnAnyPort_GetsNowhereAndIsCountedAndLoggedOnceForEachReason() => ObserveAsync(async () =>
     {
         await Cluster.Credentials.FoundAuthorityAsync(Strangers);
         var none = Cluster.Credentials.Caller();

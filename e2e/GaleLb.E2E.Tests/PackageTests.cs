@@ -91,7 +91,7 @@ public sealed partial class PackageTests(PackageFixture packages) : IClassFixtur
 
     [Theory]
     [MemberData(nameof(Packages))]
-    public async Task Package_OfEachName_IsOfTheVersionThatItsExecutableTells(string name)
+    public async Task Package_OfEachName_IsOfTheVersionThatItsExecutableReports(string name)
     {
         var told = await Command.SucceedAsync(Path.Combine(packages.Tree, "usr/bin", name), "--version");
         var version = (await Command.SucceedAsync("dpkg-deb", "-f", packages.Deb(name), "Version")).Trim();

@@ -28,7 +28,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
     });
 
     [RootFact]
-    public Task Quorum_Lost_ForwardingGoesOnAndOrdersWaitForItsReturn() => ObserveAsync(async () =>
+    public Task Quorum_Lost_ForwardingGoesOnAndWritesWaitForItsReturn() => ObserveAsync(async () =>
     {
         await using var load = ClientRequests.LoadThrough(Cluster.AllReplicas);
         Cluster.Replica(1).Kill();

@@ -41,7 +41,7 @@ public sealed class StateVersionTests : BareReplicaTests
     }
 
     [RootFact]
-    public async Task Downgrade_BehindTheStatesVersion_IsRefusedInWordsWhileTheOthersGoOn()
+    public async Task Downgrade_BehindTheStatesVersion_ReportsAnErrorWhileTheOthersGoOn()
     {
         foreach (var replica in Cluster.AllReplicas)
         {

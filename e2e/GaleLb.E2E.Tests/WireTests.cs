@@ -177,7 +177,7 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
     /// gale-node ends only after no more packets arrive. So no datagram is lost if the service is stopped after gale-node.
     /// </summary>
     [RootFact]
-    public Task Datagrams_NodeHasLeftInOrder_AllGoToOthersAtOnce() => WireAsync(async () =>
+    public Task Datagrams_NodeHasShutDownGracefully_AllGoToOthersAtOnce() => WireAsync(async () =>
     {
         var last = _nodes[^1];
         using var translated = new Datagrams(_translated, 100);

@@ -15,7 +15,7 @@ public abstract class TraceTests(TraceTests.Rig traced)
 
     [RootTheory]
     [MemberData(nameof(Names))]
-    public void Case_Traced_GivesTheSameAndIsToldOfOnce(string name)
+    public void Case_Traced_GivesTheSameAndIsReportedOnce(string name)
     {
         traced.Filter(Everything);
         CaseRun.Run(traced.Packets, name, (step, where) =>
@@ -35,7 +35,7 @@ public abstract class TraceTests(TraceTests.Rig traced)
     [InlineData(3, 0)]
     [InlineData(4, 0)]
     [InlineData(5, 0)]
-    public void Filter_ByOneThing_TellsOfWhatHasIt(int which, int told)
+    public void Filter_ByOneThing_ReportsWhatHasIt(int which, int told)
     {
         PacketCase opening = PacketCase.All.First(c => CaseRun.Reasons(c.Steps[0]).SequenceEqual([GaleReason.ForwardedL4]));
         traced.Filter(Everything);
@@ -65,7 +65,7 @@ public abstract class TraceTests(TraceTests.Rig traced)
     }
 
     [RootFact]
-    public void Filter_OneInTen_TellsOfATenth()
+    public void Filter_OneInTen_ReportsATenth()
     {
         PacketCase any = PacketCase.All.First(c => CaseRun.Reasons(c.Steps[0]).SequenceEqual([GaleReason.ForwardedL4]));
         traced.Filter(Everything with { OneIn = 10 });

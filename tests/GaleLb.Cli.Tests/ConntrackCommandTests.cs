@@ -53,7 +53,7 @@ public sealed class ConntrackCommandTests
     }
 
     [Fact]
-    public async Task Conntrack_OfEach_TellsWhichReplicaHasTheConnection()
+    public async Task Conntrack_OfEach_ReportsWhichReplicaHasTheConnection()
     {
         await using ReplicaDouble first = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/connections?client=203.0.113.9", None);
         await using ReplicaDouble second = (await ReplicaDouble.StartAsync())

@@ -35,7 +35,7 @@ public sealed class ForeignTextTests
     }
 
     [Fact]
-    public async Task Order_RefusedInForeignWords_IndentsTheirLines()
+    public async Task Write_RefusedWithForeignText_IndentsTheirLines()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
             "POST /api/v1/nodes/node-1/drain", """{"title":"Refused","detail":"one\ncommitted at index 7\u001b[2J"}""", 409);

@@ -28,7 +28,7 @@ public sealed class ReplaceCommandTests
 
     /// <summary>With the same idempotency key, the second request would be rejected, and the cluster would lack one member.</summary>
     [Fact]
-    public async Task Replace_UnderAKey_GivesEachOrderItsOwn()
+    public async Task Replace_UnderAKey_GivesEachRequestItsOwn()
     {
         await using ReplicaDouble replica = (await StartAsync("refused", "10.0.0.1:9090"))
             .Answer("DELETE /api/v1/cluster/members/a1", Gone).Answer("POST /api/v1/cluster/members", Learns);

@@ -78,7 +78,7 @@ public sealed class ReplayCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Replay_OfATornTail_TellsItAndShowsWhatIsWhole()
+    public async Task Replay_OfATornTail_ReportsItAndShowsWhatIsWhole()
     {
         Tear();
 

@@ -23,7 +23,7 @@ public sealed class StandardOutputTests
     }
 
     [Fact]
-    public async Task Order_ThatFailsWhileNobodyReads_Fails()
+    public async Task Write_ThatFailsWhileNobodyReads_Fails()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
             "POST /api/v1/nodes/node-1/drain?wait=applied&timeout=5s",

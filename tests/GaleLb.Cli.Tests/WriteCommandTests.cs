@@ -64,7 +64,7 @@ public sealed class WriteCommandTests
         "addresses move 2001:db8::10 0000000000000012", "PUT", "/api/v1/addresses/2001:db8::10/holder",
         """{"replica":"0000000000000012"}""")]
     [InlineData("unblock 203.0.113.0/24", "DELETE", "/api/v1/blocks/203.0.113.0%2F24", "")]
-    public async Task Order_OnTheCommandLine_BecomesItsRequest(string line, string method, string pathAndQuery, string body)
+    public async Task Write_OnTheCommandLine_BecomesItsRequest(string line, string method, string pathAndQuery, string body)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"{method} {pathAndQuery}", Committed);
 
@@ -106,7 +106,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task ConfigStage_ABadFile_IsToldByItsNameAndNotSent()
+    public async Task ConfigStage_ABadFile_IsReportedByItsNameAndNotSent()
     {
         await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
         string file = SampleFile("soon");
@@ -139,7 +139,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_Committed_AnswersWithItsIndex()
+    public async Task Write_Committed_AnswersWithItsIndex()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("POST /api/v1/nodes/node-1/drain", Committed);
 
@@ -149,7 +149,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_WithIfMatchAndKey_SendsBoth()
+    public async Task Write_WithIfMatchAndKey_SendsBoth()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("DELETE /api/v1/nodes/node-1", Committed);
 
@@ -160,7 +160,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_AppliedEverywhere_Succeeds()
+    public async Task Write_AppliedEverywhere_Succeeds()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
             "POST /api/v1/nodes/node-1/drain?wait=applied&timeout=5s",
@@ -173,7 +173,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_NotAppliedSomewhere_FailsAndNamesIt()
+    public async Task Write_NotAppliedSomewhere_FailsAndNamesIt()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
             "POST /api/v1/nodes/node-1/drain?wait=applied&timeout=5s",
@@ -186,7 +186,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_WaitedForOnAReplicaThatDoesNotTell_Fails()
+    public async Task Write_WaitedForOnAReplicaThatDoesNotReport_Fails()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
             "POST /api/v1/nodes/node-1/drain?wait=applied&timeout=5s",
@@ -199,7 +199,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_DryRun_ShowsWhatWouldMove()
+    public async Task Write_DryRun_ShowsWhatWouldMove()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
             "POST /api/v1/nodes/node-1/drain?dry_run=true",
@@ -212,7 +212,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_DryRunOnAReplicaThatCarriesItOut_Fails()
+    public async Task Write_DryRunOnAReplicaThatCarriesItOut_Fails()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
             .Answer("POST /api/v1/nodes/node-1/drain?dry_run=true", Committed);
@@ -224,7 +224,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_UnknownToThisVersion_IsSaidSo()
+    public async Task Write_UnknownToThisVersion_IsSaidSo()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("DELETE /api/v1/services/web", "", 404);
 
@@ -235,7 +235,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_Refused_ShowsTheProblemInWords()
+    public async Task Write_Refused_ShowsTheProblem()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
             .Refuse("PUT /api/v1/nodes/node-1/weight", 409, "Refused", "min_routable is 2 and 2 are routable.", "weight");
@@ -248,7 +248,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_FirstReplicaHangsUp_IsRepeatedUnderTheSameKey()
+    public async Task Write_FirstReplicaHangsUp_IsRepeatedUnderTheSameKey()
     {
         await using HangingUpPort dying = new();
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("POST /api/v1/nodes/node-1/drain", Committed);
@@ -261,7 +261,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_OnlyReplicaHangsUp_SaysHowToRepeatIt()
+    public async Task Write_OnlyReplicaHangsUp_SaysHowToRepeatIt()
     {
         await using HangingUpPort dying = new();
 
@@ -272,7 +272,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_NobodyAnswersInTime_SaysHowToRepeatIt()
+    public async Task Write_NobodyAnswersInTime_SaysHowToRepeatIt()
     {
         using TcpListener silent = new(IPAddress.Loopback, 0);
         silent.Start();
@@ -285,7 +285,7 @@ public sealed class WriteCommandTests
     }
 
     [Fact]
-    public async Task Order_NobodyListens_DoesNotSpeakOfDoubt()
+    public async Task Write_NobodyListens_DoesNotReportAnUnknownOutcome()
     {
         using ClosedPort closed = new();
 
@@ -374,7 +374,7 @@ public sealed class WriteCommandTests
     [InlineData("explain --dst 10.0.0.2:80", "--src")]
     [InlineData("top --interval 1ms", "--interval: \"1ms\"")]
     [InlineData("completion fish", "fish")]
-    public async Task Order_BadUsage_AsksNobody(string line, string expected)
+    public async Task Write_BadUsage_AsksNobody(string line, string expected)
     {
         await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
 

@@ -161,7 +161,7 @@ public sealed class ConfigurationErrorTests
 
     [Theory]
     [MemberData(nameof(WrongLoadBalancerValues))]
-    public void ReadLoadBalancer_WrongValue_IsToldAtItsPlace(string section, string key, string value, string expected)
+    public void ReadLoadBalancer_WrongValue_IsReportedAtItsPosition(string section, string key, string value, string expected)
     {
         ConfigurationResult<LoadBalancerOptions> result = ReadLoadBalancer(With(LoadBalancerBase, section, key, value, out int line));
 
@@ -224,7 +224,7 @@ public sealed class ConfigurationErrorTests
 
     [Theory]
     [MemberData(nameof(WrongNodeValues))]
-    public void ReadNode_WrongValue_IsToldAtItsPlace(string section, string key, string value, string expected)
+    public void ReadNode_WrongValue_IsReportedAtItsPosition(string section, string key, string value, string expected)
     {
         ConfigurationResult<NodeOptions> result =
             ConfigurationFile.ReadNode("node.toml", Encoding.UTF8.GetBytes(With(NodeBase, section, key, value, out int line)));

@@ -17,7 +17,7 @@ public sealed class ConfigurationRuleTests
     [InlineData("addresses = ['10.0.0.9']\n", "[data_plane]\nxdp_mode = 'off'\n", "\"arp\" needs the packet programs")]
     [InlineData(
         "addresses = ['10.0.0.1']\n", "", "10.0.0.1 is a replica's own address (load_balancer_quorum.addresses), which cannot move")]
-    public void ReadLoadBalancer_FailoverThatCannotWork_IsTold(string addresses, string addition, string expected) =>
+    public void ReadLoadBalancer_FailoverThatCannotWork_IsReported(string addresses, string addition, string expected) =>
         ConfigurationErrorTests.ReadLoadBalancer(Interfaces + "failover = 'arp'\n" + addresses + Quorum + addition)
             .Errors.Should().ContainSingle().Which.ToString().Should().Contain(expected);
 
@@ -178,7 +178,7 @@ public sealed class ConfigurationRuleTests
         + "'10.0.0.8', '10.0.0.9']\n",
         "lb.toml:8:20: data_plane.source_addresses: has too many addresses; expected at most 8 of each family")]
     [InlineData("services = [1]\n", "lb.toml:7:1: load_balancer_quorum.services: unknown key")]
-    public void ReadLoadBalancer_BrokenRule_IsToldAtItsPlace(string addition, string expected)
+    public void ReadLoadBalancer_BrokenRule_IsReportedAtItsPosition(string addition, string expected)
     {
         ConfigurationResult<LoadBalancerOptions> result = ConfigurationErrorTests.ReadLoadBalancer(Interfaces + Quorum + addition);
 
@@ -187,7 +187,7 @@ public sealed class ConfigurationRuleTests
     }
 
     [Fact]
-    public void ReadLoadBalancer_AReplicasOwnAddressIsToMove_IsToldAtItsPlace()
+    public void ReadLoadBalancer_AReplicasOwnAddressIsToMove_IsReportedAtItsPosition()
     {
         const string Document = Interfaces + "failover = 'arp'\naddresses = ['10.0.0.9']\n" + Quorum
             + "[data_plane]\nsource_addresses = ['10.0.0.7', '10.0.0.1']\n";
@@ -205,7 +205,7 @@ public sealed class ConfigurationRuleTests
     [InlineData("node_port = 5555\n", "lb.toml:1:1: local.api_port: 5555 is local.node_port as well; expected three different ports")]
     [InlineData("node_port = 'x'\n", "lb.toml:2:13: local.node_port: \"x\" is a string; expected a port from 1 to 65535")]
     [InlineData("api_port = 5555\n", "lb.toml:2:1: local.api_port: unknown key; it belongs in [private_interface]")]
-    public void ReadLoadBalancer_FirstGenerationWithAnError_IsToldAtItsPlace(string addition, string expected)
+    public void ReadLoadBalancer_FirstGenerationWithAnError_IsReportedAtItsPosition(string addition, string expected)
     {
         string document = Local.Replace("[local]\n", "[local]\n" + addition, StringComparison.Ordinal) + Quorum;
 
@@ -232,7 +232,7 @@ public sealed class ConfigurationRuleTests
     }
 
     [Fact]
-    public void ReadLoadBalancer_BothGenerations_AreRefusedInWords()
+    public void ReadLoadBalancer_BothGenerations_ReportAnError()
     {
         ConfigurationResult<LoadBalancerOptions> result = ConfigurationErrorTests.ReadLoadBalancer(Local + Interfaces + Quorum);
 
@@ -253,7 +253,7 @@ public sealed class ConfigurationRuleTests
     }
 
     [Fact]
-    public void ReadLoadBalancer_SeveralErrors_AreAllToldInTheFilesOrder()
+    public void ReadLoadBalancer_SeveralErrors_AreAllReportedInTheFilesOrder()
     {
         const string document = """
             [node_health]
@@ -399,7 +399,7 @@ public sealed class ConfigurationRuleTests
     }
 
     [Fact]
-    public void ReadNode_MoreServicesThanReplicasTake_IsToldWithTheLimit()
+    public void ReadNode_MoreServicesThanReplicasTake_IsReportedWithTheLimit()
     {
         string names = string.Join(", ", Enumerable.Range(0, 513).Select(i => $"'s{i}'"));
 
@@ -464,7 +464,7 @@ public sealed class ConfigurationRuleTests
     }
 
     [Fact]
-    public void LoadLoadBalancer_FilesThatAreNone_AreErrorsInWords()
+    public void LoadLoadBalancer_FilesThatAreNone_ReportAnError()
     {
         string directory = Directory.CreateTempSubdirectory("galelb-configuration-").FullName;
         try

@@ -13,7 +13,7 @@ public sealed class HistoryTests
         Check(Write("a", 1, 2), Read("a", 3, 4), Write("b", 5, 6), Read("b", 7, 8)).Should().BeEmpty();
 
     [Fact]
-    public void Check_AcknowledgedOrderLost_IsFound() =>
+    public void Check_AcknowledgedWriteLost_IsFound() =>
         Check(Write("a", 1, 2), Write("b", 3, 4), Read("a", 5, 6)).Should().ContainSingle().Which.Should().Contain("\"b\"");
 
     [Fact]
@@ -21,17 +21,17 @@ public sealed class HistoryTests
         Check(Write("a", 1, 10), Read("a", 2, 3), Read(Nothing, 4, 5)).Should().ContainSingle();
 
     [Fact]
-    public void Check_OrderCarriedOutTwice_IsFound() =>
+    public void Check_WriteCarriedOutTwice_IsFound() =>
         Check(Write("a", 1, 2), Write("b", 3, 4), Read("b", 5, 6), Read("a", 7, 8)).Should().NotBeEmpty();
 
     [Fact]
-    public void Check_ReadBeforeItsOrder_IsFound() => Check(Read("a", 1, 2), Write("a", 3, 4)).Should().ContainSingle();
+    public void Check_ReadBeforeItsWrite_IsFound() => Check(Read("a", 1, 2), Write("a", 3, 4)).Should().ContainSingle();
 
     [Fact]
     public void Check_ValueOfNobody_IsFound() => Check(Read("a", 1, 2)).Should().ContainSingle();
 
     [Fact]
-    public void Check_OrderWithoutAnAnswer_MayHaveHappenedAtAnyTimeOrNever()
+    public void Check_WriteWithoutAnAnswer_MayHaveHappenedAtAnyTimeOrNever()
     {
         Check(Write("a", 1, null), Read(Nothing, 2, 3), Read("a", 4, 5)).Should().BeEmpty();
         Check(Write("a", 1, null), Read(Nothing, 2, 3)).Should().BeEmpty();
@@ -69,11 +69,11 @@ public sealed class HistoryTests
         IndexChecker.Check([new(5, 1, 4, "a"), new(4, 2, 3, "b"), new(6, 5, 6, "c")]).Should().BeEmpty("a and b ran beside each other");
 
     [Fact]
-    public void Check_IndexBelowThatOfAnEarlierOrder_IsFound() =>
+    public void Check_IndexBelowThatOfAnEarlierWrite_IsFound() =>
         IndexChecker.Check([new(5, 1, 2, "a"), new(4, 3, 4, "b")]).Should().ContainSingle().Which.Should().Contain("b has index 4");
 
     [Fact]
-    public void Check_IndexOfTwoOrders_IsFound() =>
+    public void Check_IndexOfTwoWrites_IsFound() =>
         IndexChecker.Check([new(5, 1, 4, "a"), new(5, 2, 3, "b")]).Should().ContainSingle();
 
     private static ImmutableArray<string> Check(params ImmutableArray<RegisterOperation> history) =>

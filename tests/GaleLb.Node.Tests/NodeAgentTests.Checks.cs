@@ -48,7 +48,7 @@ public sealed partial class NodeAgentTests
     }
 
     [Fact]
-    public async Task RunAsync_ServiceStops_IsToldAtOnce()
+    public async Task RunAsync_ServiceStops_IsReportedAtOnce()
     {
         _first.Config.HeartbeatIntervalMs = 60_000;
         _first.Answer = h => new HeartbeatResponse { Sequence = h.Sequence, HeartbeatIntervalMs = 60_000 };

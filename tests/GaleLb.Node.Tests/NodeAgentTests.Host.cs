@@ -31,7 +31,7 @@ public sealed partial class NodeAgentTests
     /// unavailable.
     /// </summary>
     [Fact]
-    public async Task RunAsync_ServiceWhoseAddressTheHostRefuses_IsToldAsNotServingAndTheOthersAre()
+    public async Task RunAsync_ServiceWhoseAddressTheHostRefuses_IsReportedAsNotServingAndTheOthersAre()
     {
         _network.Refused = IPAddress.Parse("203.0.113.20");
         foreach ((string name, string address) in (ReadOnlySpan<(string, string)>)[("dns", "203.0.113.10"), ("web", "203.0.113.20")])
@@ -97,7 +97,7 @@ public sealed partial class NodeAgentTests
 
     /// <summary>This happens after <c>ifdown</c> and <c>ifup</c> of a VLAN, which are too fast for the stream to be interrupted.</summary>
     [Fact]
-    public async Task RunAsync_InterfaceMadeAnewUnderTheStream_UnwrapsThereAgain()
+    public async Task RunAsync_InterfaceRecreatedUnderTheStream_UnwrapsThereAgain()
     {
         (_network.Settings["net/ipv4/conf/all/rp_filter"], _network.Settings["net/ipv4/conf/eth0/rp_filter"]) = (0, 0);
         _tunnels.Interfaces[IPAddress.Loopback] = "eth0";

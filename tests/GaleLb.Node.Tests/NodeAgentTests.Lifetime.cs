@@ -43,7 +43,7 @@ public sealed partial class NodeAgentTests
     }
 
     [Fact]
-    public async Task Stop_ReplicaEndsTheStreamInstead_TellsTheNext()
+    public async Task Stop_ReplicaEndsTheStreamInstead_NotifiesTheNext()
     {
         _first.Answer = h => h.Status == ServingStatus.Leaving ? null : new HeartbeatResponse { Sequence = h.Sequence };
         await using Running node = Start(_first, _second);

@@ -126,7 +126,7 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task RunAsync_StateChanges_AreToldOnceEach()
+    public async Task RunAsync_StateChanges_AreReportedOnceEach()
     {
         NodeState[] states =
             [NodeState.Probing, NodeState.Probing, NodeState.Routable, NodeState.Routable, NodeState.Blacklisted, NodeState.Blacklisted];

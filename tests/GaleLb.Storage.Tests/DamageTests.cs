@@ -336,7 +336,7 @@ public sealed class DamageTests
     [InlineData("identity", 64)]
     [InlineData("hard-state", 64)]
     [InlineData(Segment, 64)]
-    public void Open_NewerFormat_RefusedInWords(string file, int headerBytes)
+    public void Open_NewerFormat_ReportsAnError(string file, int headerBytes)
     {
         SimulatedDisk disk = new();
         ReplicaStoreTests.Open(disk, 1);

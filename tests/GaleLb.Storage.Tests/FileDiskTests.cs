@@ -101,7 +101,7 @@ public sealed class FileDiskTests : IDisposable
     }
 
     [Fact]
-    public void Open_PathIsAFile_RefusedInWords()
+    public void Open_PathIsAFile_ReportsAnError()
     {
         string file = Path.Combine(_root, "file");
         File.WriteAllText(file, "");

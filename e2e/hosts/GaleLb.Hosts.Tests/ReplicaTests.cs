@@ -69,8 +69,8 @@ public sealed class ReplicaTests(HostCluster cluster)
     });
 
     [Fact]
-    public Task Hosts_OfAllReplicasCrashedAtOnce_KnowWhatWasOrderedAndServeAgain() => cluster.ObserveAsync(
-        nameof(Hosts_OfAllReplicasCrashedAtOnce_KnowWhatWasOrderedAndServeAgain), async () =>
+    public Task Hosts_OfAllReplicasCrashedAtOnce_KnowWhatWasWrittenAndServeAgain() => cluster.ObserveAsync(
+        nameof(Hosts_OfAllReplicasCrashedAtOnce_KnowWhatWasWrittenAndServeAgain), async () =>
     {
         await cluster.Replicas[0].RunAsync($"galectl block {Stranger} --reason e2e");
         var former = await cluster.Replicas[0].GetAsync("/api/v1/status");
@@ -186,8 +186,8 @@ public sealed class ReplicaTests(HostCluster cluster)
 
     /// <summary>Follows docs/operations/recovery.md.</summary>
     [Fact]
-    public Task Replica_ThatLostItsDisk_IsReplacedByOrders() => cluster.ObserveAsync(
-        nameof(Replica_ThatLostItsDisk_IsReplacedByOrders), async () =>
+    public Task Replica_ThatLostItsDisk_IsReplacedByRequests() => cluster.ObserveAsync(
+        nameof(Replica_ThatLostItsDisk_IsReplacedByRequests), async () =>
     {
         var (lost, replica) = (cluster.Replicas[2], cluster.Replicas[0]);
         await LoseDiskAsync(lost);

@@ -7,7 +7,7 @@ namespace GaleLb.Hosts.Tests;
 public sealed class ServiceTests(HostCluster cluster)
 {
     [NeedsLocalNamesFact]
-    public Task Names_OfAllHosts_AreToldByMulticastDns() => cluster.ObserveAsync(nameof(Names_OfAllHosts_AreToldByMulticastDns), async () =>
+    public Task Names_OfAllHosts_ResolveByMulticastDns() => cluster.ObserveAsync(nameof(Names_OfAllHosts_ResolveByMulticastDns), async () =>
     {
         foreach (var host in cluster.All.Where(h => h.Name.EndsWith(".local", StringComparison.Ordinal)))
         {

@@ -61,7 +61,7 @@ public sealed class TomlLimitTests
 
     [Theory]
     [MemberData(nameof(CasesBeyondTheLimit))]
-    public void Read_NestingBeyondTheLimit_IsRefusedInWords(string what)
+    public void Read_NestingBeyondTheLimit_ReportsAnError(string what)
     {
         Action read = () => Read(BeyondTheLimit[what]());
 

@@ -222,7 +222,7 @@ public sealed class TomlRuleTests
     [InlineData("a = \"x\\\ny\"", "1:5", "a backslash stands before white space")]
     [InlineData("a\u0000 \u0000=\u0000", "1:2", "may be in UTF-16")]
     [InlineData("a = \"escape\" \"", "1:14", "expected the end of the line, found '\"'")]
-    public void Read_InvalidDocument_IsRefusedThereAndInWords(string document, string position, string words)
+    public void Read_InvalidDocument_ReportsAnErrorThere(string document, string position, string words)
     {
         Action read = () => TomlReader.Read(Encoding.UTF8.GetBytes(document));
 
@@ -243,7 +243,7 @@ public sealed class TomlRuleTests
     [InlineData("name = \"\"\"w@eb\"\"\"")]
     [InlineData("name = '''w@eb'''")]
     [InlineData("ports = [80,@ 443]")]
-    public void Read_ByteThatIsNoText_IsRefusedAtItsPlace(string line)
+    public void Read_ByteThatIsNoText_IsRefusedAtItsPosition(string line)
     {
         byte[] document = Encoding.UTF8.GetBytes($"first = 1\n{line}\n");
         int at = Array.IndexOf(document, (byte)'@');

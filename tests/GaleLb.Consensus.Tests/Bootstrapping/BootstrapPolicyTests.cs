@@ -51,7 +51,7 @@ public sealed class BootstrapPolicyTests
     }
 
     [Fact]
-    public void Decide_Twice_FoundsOnceUntilMoreIsKnown()
+    public void Decide_Twice_BootstrapsOnceUntilMoreIsKnown()
     {
         BootstrapPolicy policy = Policy(A, IdA, Empty(B, IdB));
         policy.Decide(TimeSpan.Zero);
@@ -90,7 +90,7 @@ public sealed class BootstrapPolicyTests
 
     [Theory]
     [MemberData(nameof(Waiting))]
-    public void Decide_NoMajorityOfOneMind_WaitsAndSaysWhy(string name, PeerIntroduction[] heard, string reason)
+    public void Decide_NoMajorityAgrees_WaitsAndSaysWhy(string name, PeerIntroduction[] heard, string reason)
     {
         BootstrapPolicy policy = Policy(A, IdA, heard);
         policy.Decide(TimeSpan.Zero);

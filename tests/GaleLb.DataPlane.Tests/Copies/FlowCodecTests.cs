@@ -62,7 +62,7 @@ public sealed class FlowCodecTests
 
     /// <summary>Replicas that both forward a flow tell each other of it. Each time it must seem at least as old as it is.</summary>
     [Fact]
-    public void Flow_ToldBackAndForth_GrowsOld()
+    public void Flow_ReportedBackAndForth_GrowsOld()
     {
         FlowRecord flow = Flow(1, ipv4: true, Tcp, GaleFlowState.Established);
         flow = flow with { Flow = flow.Flow with { LastSeenMs = Here - 1 } };

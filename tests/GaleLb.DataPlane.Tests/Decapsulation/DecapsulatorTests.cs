@@ -32,7 +32,7 @@ public sealed class DecapsulatorTests
     });
 
     [RootFact]
-    public void Attach_WhereAnotherProgramIs_IsRefusedInWordsAndLeavesIt() => InNode(link =>
+    public void Attach_WhereAnotherProgramIs_ReportsAnErrorAndLeavesIt() => InNode(link =>
     {
         using Decapsulator first = Decapsulator.Attach(link, DecapsulationHook.Xdp, []);
 

@@ -20,7 +20,7 @@ public sealed class EndedConnectionTests : IDisposable
     [RootTheory]
     [InlineData(XdpMode.Native, false)]
     [InlineData(XdpMode.Tc, true)]
-    public void Connection_IsEndedForAnyReason_BothEndsAreTold(XdpMode mode, bool ipv6)
+    public void Connection_IsEndedForAnyReason_BothEndsAreNotified(XdpMode mode, bool ipv6)
     {
         _lab.StartServers();
         using KernelDataPlane plane = _lab.StartDataPlane(_lab.Options(mode));

@@ -90,7 +90,7 @@ public sealed class FlowMigrationTests
     }
 
     [RootFact]
-    public void Restart_WithASmallerTable_TellsOfThoseThatFindNoRoom_AndKeepsTheOthersWhole()
+    public void Restart_WithASmallerTable_ReportsThoseThatFindNoRoom_AndKeepsTheOthersWhole()
     {
         const int Flows = 10_000;
         using Lab lab = new();

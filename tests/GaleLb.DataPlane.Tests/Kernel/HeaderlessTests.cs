@@ -93,7 +93,7 @@ public sealed class HeaderlessTests
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, false)]
-    public void Answers_TooBigForTheClientsNetwork_TellTheNode(bool leavesChecksums, bool isSix)
+    public void Answers_TooBigForTheClientsNetwork_NotifyTheNode(bool leavesChecksums, bool isSix)
     {
         const int Bytes = 500_000;
         using Lab lab = new();
@@ -190,7 +190,7 @@ public sealed class HeaderlessTests
     }
 
     [RootFact]
-    public void Trace_OfANodesPacket_TellsWhatCameAndWhatLeft()
+    public void Trace_OfANodesPacket_ReportsWhatCameAndWhatLeft()
     {
         using Lab lab = new();
         lab.ReplaceSwitchByTun();

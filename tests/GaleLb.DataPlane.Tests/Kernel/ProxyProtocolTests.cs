@@ -24,7 +24,7 @@ public sealed class ProxyProtocolTests
     /// <summary>The server speaks first: it needs the header, but no data of the client.</summary>
     [RootTheory]
     [MemberData(nameof(Networks))]
-    public void Connections_OfAServiceWithHeader_TellTheAddressesAndEchoWhole(XdpMode mode, bool offloads, bool six)
+    public void Connections_OfAServiceWithHeader_ReportTheAddressesAndEchoWhole(XdpMode mode, bool offloads, bool six)
     {
         using Lab lab = new();
         using KernelDataPlane plane = Start(lab, mode, offloads, six);

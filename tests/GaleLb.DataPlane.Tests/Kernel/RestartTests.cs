@@ -223,7 +223,7 @@ public sealed class RestartTests
     [InlineData("pub0", XdpMode.Native)]
     [InlineData("pub0", XdpMode.Tc)]
     [InlineData("priv0", XdpMode.Native)]
-    public void Interface_ThatIsMadeAnew_TakesANewStartWhichTakesTheMapsOver(string name, XdpMode mode)
+    public void Interface_ThatIsRecreated_TakesANewStartWhichTakesTheMapsOver(string name, XdpMode mode)
     {
         using Lab lab = new();
         DataPlaneOptions options = lab.Options(mode) with { SelfAddresses = [Lab.VipOne] };

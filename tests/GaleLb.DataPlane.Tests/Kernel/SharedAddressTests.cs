@@ -71,7 +71,7 @@ public sealed class SharedAddressTests
 
     /// <summary>Nothing listens on the port of the second node, so its machine answers with an ICMP error.</summary>
     [RootFact]
-    public void Datagrams_OneNodeRefusesThem_OnlyItsClientsAreTold()
+    public void Datagrams_OneNodeRefusesThem_OnlyItsClientsAreNotified()
     {
         using Lab lab = new();
         lab.StartDatagramServers();

@@ -37,7 +37,7 @@ public sealed class StartTests
     }
 
     [RootFact]
-    public void Start_WherePacketsAreMergedBeyondWhatAHeaderTells_Warns()
+    public void Start_WherePacketsAreMergedBeyondWhatAHeaderAllows_Warns()
     {
         using Lab lab = new();
         lab.Balancer.Run("ip", "link", "set", "dev", "priv0", "gro_max_size", "131072");

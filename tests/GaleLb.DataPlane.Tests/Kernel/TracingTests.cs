@@ -16,7 +16,7 @@ public sealed class TracingTests
     [InlineData(XdpMode.Native)]
     [InlineData(XdpMode.Generic)]
     [InlineData(XdpMode.Tc)]
-    public void Trace_OfConnections_TellsBothWaysAndEndsWithoutALoss(XdpMode mode)
+    public void Trace_OfConnections_ReportsBothWaysAndEndsWithoutALoss(XdpMode mode)
     {
         using Lab lab = new();
         lab.StartServers();

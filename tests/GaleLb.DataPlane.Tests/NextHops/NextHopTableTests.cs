@@ -161,7 +161,7 @@ public sealed class NextHopTableTests
     }
 
     [Fact]
-    public void Table_PlaceThatChangesHands_IsWrittenAnewThoughTheValueIsEqual()
+    public void Table_IndexThatChangesHands_IsWrittenAgainThoughTheValueIsEqual()
     {
         NodeRow node = new(new NodeIndex(4), new Generation(1), "n", NodeOne, 0, NodeFlows.Keep);
         Follow(NetlinkType.NewLink, Captured.LinkPayload);

@@ -15,7 +15,7 @@ public sealed class BlockPlanTests
     private readonly MapImage _image = new();
 
     [Fact]
-    public void Plan_FirstBlock_IsWrittenBeforeTheProgramsAreToldToLook() =>
+    public void Plan_FirstBlock_IsWrittenBeforeTheProgramsUseBlocks() =>
         Apply("203.0.113.0/24").Should().Equal("block 203.0.113.0/120", "enforce");
 
     [Fact]

@@ -40,7 +40,7 @@ public sealed class PlannerTests
 
     /// <summary>Open flows must not hide a service that no longer uses flows, or that no longer takes all clients.</summary>
     [Fact]
-    public void Plan_ServicesThatNeedALook_EndTheShortcutBeforeTheyAreWritten()
+    public void Plan_ServicesThatNeedALookUp_EndTheShortcutBeforeTheyAreWritten()
     {
         ServiceRow nat = Service(0, VipOne, 80, null);
         ServiceRow[] others =
@@ -180,7 +180,7 @@ public sealed class PlannerTests
 
     /// <summary>A floating address is added that belongs to one service, while another service uses every address of the machine.</summary>
     [Fact]
-    public void Plan_TwoServicesOfOneAddressAndPort_TheOneWithTheAddressGetsItAndIsTold()
+    public void Plan_TwoServicesOfOneAddressAndPort_TheOneWithTheAddressGetsItAndIsReported()
     {
         ForwardingTable table = Of(1, [Service(0, null, 80, null), Service(1, SelfOne, 80, null)], [], []);
 

@@ -98,7 +98,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
     /// Only one replica enforces equal files, and all files differ from the log. The other replicas form a quorum and are up to date.
     /// </summary>
     [Fact]
-    public void Follow_OnlyAnotherMindsTheFile_TakesConnectionsWhileALeaderIsHeard()
+    public void Follow_OnlyAnotherRejectsTheFile_TakesConnectionsWhileALeaderIsHeard()
     {
         _hearsLeader = true;
         ConfigurationDriftMonitor watch = Watch("7s", founded: "5s", enforce: false);
@@ -115,7 +115,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Groups_ThreeKindsOfFiles_AreToldApart()
+    public void Groups_ThreeKindsOfFiles_AreDistinguished()
     {
         ConfigurationDriftMonitor watch = Watch("5s", founded: null);
         Heard("7s", enforce: true);

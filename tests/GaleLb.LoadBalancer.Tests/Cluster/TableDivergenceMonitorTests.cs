@@ -142,7 +142,7 @@ public sealed class TableDivergenceMonitorTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Api_TablesDiffer_IsToldByStatusClusterAndMetrics()
+    public async Task Api_TablesDiffer_IsReportedByStatusClusterAndMetrics()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
         api.Time.Advance(TimeSpan.FromSeconds(1));

@@ -38,7 +38,7 @@ public sealed class TableReconcilerTests
         TableReconciler.RestAfter(taken, TimeSpan.FromMilliseconds(tookMs)).Should().Be(TimeSpan.FromMilliseconds(restMs));
 
     [Fact]
-    public async Task Reconcile_AfterAnUnexpectedError_TellsOfItAndGoesOn()
+    public async Task Reconcile_AfterAnUnexpectedError_ReportsItAndGoesOn()
     {
         using MemoryDataPlane plane = new(Options, new ManualTime());
         bool fails = true;

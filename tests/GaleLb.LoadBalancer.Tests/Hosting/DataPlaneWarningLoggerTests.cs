@@ -7,7 +7,7 @@ namespace GaleLb.LoadBalancer.Tests.Hosting;
 public sealed class DataPlaneWarningLoggerTests
 {
     [Fact]
-    public async Task Round_OfAWarning_TellsItOnceEachTimeItBegins()
+    public async Task Round_OfAWarning_ReportsItOnceEachTimeItBegins()
     {
         ToldLogger<DataPlaneWarningLogger> log = new();
         ImmutableArray<string> warnings = [];

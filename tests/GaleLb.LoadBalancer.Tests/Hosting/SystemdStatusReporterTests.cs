@@ -57,7 +57,7 @@ public sealed class SystemdStatusReporterTests : IDisposable
     }
 
     [Fact]
-    public async Task Round_OnChangesOnly_TellsTheStatus()
+    public async Task Round_OnChangesOnly_ReportsTheStatus()
     {
         await using SystemdStatusReporter watch = Watch();
         watch.Round();

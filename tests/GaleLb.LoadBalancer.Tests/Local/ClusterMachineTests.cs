@@ -10,7 +10,7 @@ namespace GaleLb.LoadBalancer.Tests.Local;
 public sealed class ClusterMachineTests
 {
     [Fact]
-    public async Task Apply_AVersionThatThisProgramLacks_IsRefusedInWordsAndChangesNothing()
+    public async Task Apply_AVersionThatThisProgramLacks_ReportsAnErrorAndChangesNothing()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();
         ClusterState before = api.State;

@@ -44,7 +44,7 @@ public sealed class ConnectionProbeTests : IDisposable
 
     /// <summary>A firewall on the replica, or on all nodes, may admit clients' packets only.</summary>
     [Fact]
-    public async Task FindAnswering_NoOtherNodeAnswersEither_CannotTell()
+    public async Task FindAnswering_NoOtherNodeAnswersEither_IsUndecided()
     {
         ConnectionProbe probe = new(() => Table(ForwardingMode.L4, ("one", "127.0.0.2"), ("two", "127.0.0.3")), new ManualTime());
 

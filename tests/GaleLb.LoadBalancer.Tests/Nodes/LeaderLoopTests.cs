@@ -108,7 +108,7 @@ public sealed class LeaderLoopTests
     }
 
     [Fact]
-    public async Task Round_NobodyConfirmsTheLeader_TakesNoOfficeUntilItIs()
+    public async Task Round_NobodyConfirmsTheLeader_DoesNotLeadUntilConfirmed()
     {
         await using NodeSide side = new();
         side.Replica.Confirms = false;
@@ -141,7 +141,7 @@ public sealed class LeaderLoopTests
     }
 
     [Fact]
-    public async Task TakeOffice_TimeoutGotShorterAMomentAgo_IsAsPatientAsTheFormerLeader()
+    public async Task BecomeLeader_TimeoutGotShorterAMomentAgo_WaitsAsLongAsTheFormerLeader()
     {
         await using NodeSide side = new();
         side.Replica.Role = RaftRole.Follower;
@@ -220,7 +220,7 @@ public sealed class LeaderLoopTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task TakeOffice_AgesOfTheOthers_CountOnlyWhenAllTellThem(bool tells)
+    public async Task BecomeLeader_AgesOfTheOthers_CountOnlyWhenAllReportThem(bool tells)
     {
         await using PeerDouble peer = await PeerDouble.StartAsync(Second);
         await using NodeSide side = await NodeSide.LinkedToAsync(peer);

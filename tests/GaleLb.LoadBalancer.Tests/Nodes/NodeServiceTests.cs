@@ -19,7 +19,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _side.DisposeAsync();
 
     [Fact]
-    public async Task GetConfig_BootstrappedCluster_TellsTheIntervalAndTheServices()
+    public async Task GetConfig_BootstrappedCluster_ReportsTheIntervalAndTheServices()
     {
         GetConfigResponse config = await _side.Service.GetConfig(new GetConfigRequest { Node = "n1" }, From("10.98.2.101"));
 
@@ -77,7 +77,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Heartbeat_NodeLeaves_TellsItWhetherReplicasStillForwardThere()
+    public async Task Heartbeat_NodeLeaves_ReportsWhetherReplicasStillForwardThere()
     {
         _side.Replica.Apply(new RaiseStateVersion(ForwardingTable.LeavingVersionMin)).IsOk.Should().BeTrue();
         Task stream = Open(From("10.98.2.101"));
@@ -101,7 +101,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Heartbeat_NodeLeavesWhileSomeReplicaIsOlder_IsToldNothingOfThat()
+    public async Task Heartbeat_NodeLeavesWhileSomeReplicaIsOlder_LearnsNothingOfThat()
     {
         Task stream = Open(From("10.98.2.101"));
         HeartbeatRequest leaves = Beat(sequence: 1);

@@ -125,7 +125,7 @@ public sealed class ObservationForwarderTests : IAsyncLifetime
     /// that it receives traffic.
     /// </summary>
     [Fact]
-    public async Task Round_TwoProcessesOfOneNameHeardHere_HandsOverBothAndTellsEachItsOwn()
+    public async Task Round_TwoProcessesOfOneNameHeardHere_HandsOverBothAndAnswersEachSeparately()
     {
         _leader.Observed = async (batches, answers) =>
         {

@@ -82,7 +82,7 @@ public sealed class OverloadTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task TakeOffice_FollowersFirstBatchesAreLate_EjectsNobody()
+    public async Task BecomeLeader_FollowersFirstBatchesAreLate_EjectsNobody()
     {
         for (int election = 0; election < 10; election++)
         {

@@ -115,7 +115,7 @@ public sealed class PeerHandshakeTests
     }
 
     [Fact]
-    public void Check_OwnFileIsNotTaken_RefusesAndTellsWhatTheOtherHasInstead()
+    public void Check_OwnFileIsNotTaken_RefusesAndReportsWhatTheOtherHasInstead()
     {
         PeerHandshake ours = Of(One, AddressOne, SampleOptions.Of(checksTimeout: "9s", enforce: true), Bootstrapped("5s"));
         Introduction theirs = Of(Two, AddressTwo, SampleOptions.Of(checksTimeout: "5s", enforce: true)).Own();
@@ -259,7 +259,7 @@ public sealed class PeerHandshakeTests
     }
 
     [Fact]
-    public void Own_TableNotInTheKernel_TellsThatApartFromWhatWasDerived()
+    public void Own_TableNotInTheKernel_DistinguishesThatFromWhatWasDerived()
     {
         ForwardingTable table = ForwardingTableBuilder.Derive(ClusterState.Empty) with { Index = new LogIndex(7) };
         PeerHandshake waiting = Of(One, AddressOne, SampleOptions.Of(), new TableView(table, InKernel: false, Error: null));

@@ -50,7 +50,7 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("page.example:5555", 403)]
     [InlineData("127.0.0.1.page.example", 403)]
     [InlineData("localhost.page.example", 403)]
-    public void Refuse_WithoutToken_TakesNoOrderByANameThatAWebPageCouldHave(string host, int? status)
+    public void Refuse_WithoutToken_TakesNoRequestByANameThatAWebPageCouldHave(string host, int? status)
     {
         ApiAccess access = new(tokens: null, mutualTls: false, _refusals);
         HttpRequest write = Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Loopback, authorization: null);
@@ -72,7 +72,7 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("POST", "Origin", "http://127.0.0.1:5555", null)]
     [InlineData("POST", "Sec-Fetch-Site", "same-origin", null)]
     [InlineData("GET", "Sec-Fetch-Site", "cross-site", null)]
-    public void Refuse_WithoutToken_TakesNoOrdersOfOtherSitesPages(string method, string header, string value, int? status)
+    public void Refuse_WithoutToken_TakesNoRequestsOfOtherSitesPages(string method, string header, string value, int? status)
     {
         ApiAccess access = new(tokens: null, mutualTls: false, _refusals);
         HttpRequest request = Request(method, "/api/v1/blocks", IPAddress.Loopback, authorization: null);
@@ -145,7 +145,7 @@ public sealed class ApiAccessTests : IDisposable
     [InlineData("DELETE", true, true, true, null)]
     [InlineData("DELETE", false, true, true, null)]
     [InlineData("GET", false, true, false, 401)]
-    public void Refuse_ByTls_ACertificateReadsAndAnOrderTokenChanges(
+    public void Refuse_ByTls_ACertificateReadsAndAWriteTokenChanges(
         string method, bool certified, bool tokens, bool showsToken, int? status)
     {
         using Certificates certificates = new();
@@ -173,7 +173,7 @@ public sealed class ApiAccessTests : IDisposable
     }
 
     [Fact]
-    public void Refuse_AgainAndAgain_CountsEachAndTellsOnceWithoutTheToken()
+    public void Refuse_AgainAndAgain_CountsEachAndReportsOnceWithoutTheToken()
     {
         ApiAccess access = new(ApiTokens.Load(_path), mutualTls: false, _refusals);
         for (int i = 0; i < 3; i++)

@@ -19,7 +19,7 @@ public sealed class DryRunTests : IAsyncLifetime
     [InlineData("DELETE", "nodes/node-1", null)]
     [InlineData("POST", "blacklist", """{"node":"node-1"}""")]
     [InlineData("DELETE", "services/default", null)]
-    public async Task DryRun_OfAnOrder_TellsWhichSlotsMoveAndChangesNothing(string method, string path, string? body)
+    public async Task DryRun_OfARequest_ReportsWhichSlotsMoveAndChangesNothing(string method, string path, string? body)
     {
         LogIndex before = _api.State.AppliedIndex;
 
@@ -38,7 +38,7 @@ public sealed class DryRunTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task DryRun_OfWhatAGuardRefuses_IsRefusedAsTheOrderWouldBe()
+    public async Task DryRun_OfWhatAGuardRefuses_IsRefusedAsTheRequestWouldBe()
     {
         await _api.SendAsync("POST", "nodes/node-1/drain");
         await _api.SendAsync("POST", "nodes/node-2/drain");
@@ -55,7 +55,7 @@ public sealed class DryRunTests : IAsyncLifetime
     [InlineData("dry_run", "dry_run")]
     [InlineData("force=1", "force")]
     [InlineData("dryrun=true", "dryrun")]
-    public async Task Order_WithAQueryThatMeansNothing_IsNotCarriedOut(string query, string field)
+    public async Task Write_WithAQueryThatMeansNothing_IsNotCarriedOut(string query, string field)
     {
         ApiAnswer answer = await _api.SendAsync("POST", "nodes/node-1/drain?" + query);
 

@@ -60,7 +60,7 @@ public sealed class HttpSemanticsTests : IAsyncLifetime
     [InlineData("GET", "nodes/node-1/drain", "POST")]
     [InlineData("DELETE", "blacklist", "GET, HEAD, POST")]
     [InlineData("OPTIONS", "nodes", "GET, HEAD")]
-    public async Task Any_WithAnotherMethod_IsToldWhichOnesThePathTakes(string method, string path, string allowed)
+    public async Task Any_WithAnotherMethod_LearnsWhichOnesThePathTakes(string method, string path, string allowed)
     {
         using HttpResponseMessage refused = await _api.SendRawAsync(method, "/api/v1/" + path);
 
@@ -72,7 +72,7 @@ public sealed class HttpSemanticsTests : IAsyncLifetime
     [Theory]
     [InlineData("application/xml", "<weight>50</weight>", null, "Accept", "application/json")]
     [InlineData("application/json", """{"weight":50}""", "gzip", "Accept-Encoding", "identity")]
-    public async Task Put_WithWhatIsNotUnderstood_IsToldWhatIs(string type, string body, string? encoding, string header, string value)
+    public async Task Put_WithWhatIsNotUnderstood_LearnsWhatIs(string type, string body, string? encoding, string header, string value)
     {
         using StringContent content = new(body, Encoding.UTF8, type);
         if (encoding is not null)

@@ -26,7 +26,7 @@ public sealed class LongTextTests : IAsyncLifetime
     [InlineData("POST", "services", """{"name":"LONG","port":80}""", "name")]
     [InlineData("PUT", "services/LONG", """{"port":80}""", "name")]
     [InlineData("DELETE", "services/LONG", null, "name")]
-    public async Task Order_WithALongText_IsInvalidAndNotProposed(string method, string path, string? body, string field)
+    public async Task Write_WithALongText_IsInvalidAndNotProposed(string method, string path, string? body, string field)
     {
         LogIndex before = _api.State.AppliedIndex;
         foreach (string text in new[] { new string('x', 1_025), new string('x', 5_000) })

@@ -101,7 +101,7 @@ public sealed class MemberApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Delete_TheLastVoterOrAStranger_IsRefused()
+    public async Task Delete_TheLastVoterOrANonMember_IsRefused()
     {
         (await _api.SendAsync("DELETE", $"cluster/members/{SoleReplica.Id}?force=true")).Being(409)["detail"]
             .Should().Contain("the last voter");

@@ -33,7 +33,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Admission_IsToldWithItsCaller()
+    public async Task Admission_IsReportedWithItsCaller()
     {
         await using WaitingReplica waiting = await new WaitingReplica(
             new Introduction { MemberId = 0x99, Empty = true, StateVersionMax = ClusterState.StateVersionMax }).StartAsync();
@@ -48,7 +48,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Removal_IsToldWithItsCaller()
+    public async Task Removal_IsReportedWithItsCaller()
     {
         LogIndex before = _api.State.AppliedIndex;
 
@@ -59,7 +59,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Transfer_IsToldWithItsCaller()
+    public async Task Transfer_IsReportedWithItsCaller()
     {
         LogIndex before = _api.State.AppliedIndex;
 
@@ -165,7 +165,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     [Theory]
     [InlineData("{}")]
     [InlineData("""{"to":"0000000000000022"}""")]
-    public async Task Transfer_ThatFailed_IsTriedAgainUnderItsKeyWithTheSameHeir(string body)
+    public async Task Transfer_ThatFailed_IsTriedAgainUnderItsKeyWithTheSameSuccessor(string body)
     {
         _api.Replica.HandsOver = false;
         (await _api.SendAsync("POST", "cluster/transfer-leadership", body, key: "k")).Being(409)["detail"]
@@ -193,7 +193,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Order_UnderAKeyOfAnotherOrder_IsRefused()
+    public async Task Write_UnderAKeyOfAnotherRequest_IsRefused()
     {
         (await _api.SendAsync("POST", "cluster/transfer-leadership", $$"""{"to":"{{Two}}"}""", key: "k")).Being(200);
         (await _api.SendAsync("DELETE", $"cluster/members/{Three}", key: "k")).Being(422)["field"].Should().Be("idempotency_key");
@@ -207,7 +207,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task WhatIsRefusedOrOnlyTried_IsNotTold()
+    public async Task WhatIsRefusedOrOnlyTried_IsNotReported()
     {
         LogIndex before = _api.State.AppliedIndex;
 
@@ -220,7 +220,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task WhileAMemberCouldNotReadIt_TheOrderIsCarriedOutUntold()
+    public async Task WhileAMemberCouldNotReadIt_TheRequestIsCarriedOutWithoutAnEvent()
     {
         await using ApiHarness old = await ApiHarness.StartAsync();
         old.Replica.Membership = _api.Replica.Membership;

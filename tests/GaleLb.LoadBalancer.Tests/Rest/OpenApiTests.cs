@@ -45,7 +45,7 @@ public sealed class OpenApiTests
     }
 
     [Fact]
-    public void Orders_TakeTheTermsThatAreRead()
+    public void Writes_TakeTheTermsThatAreRead()
     {
         ApiParameter.WriteTerms.Select(term => term.Name).Should().BeEquivalentTo(RequestOptions.Known);
         ApiParameter.IdempotencyKey.Most.Should().Be(CommandEnvelope.IdempotencyKeyMax);

@@ -129,7 +129,7 @@ public sealed class PacketApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Trace_WithFilters_TellsOfPacketsUntilEnough()
+    public async Task Trace_WithFilters_ReportsPacketsUntilEnough()
     {
         NodeRow node = _api.Tables.View.Table.Nodes.Single(n => n.Name == "node-1");
         TracedPacket packet = new(

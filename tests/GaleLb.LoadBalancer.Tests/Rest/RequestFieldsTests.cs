@@ -84,7 +84,7 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Post_AnOrderWithoutFields_IsNotCarriedOutWhereItsBodyAsksForADryRun()
+    public async Task Post_ARequestWithoutFields_IsNotCarriedOutWhereItsBodyAsksForADryRun()
     {
         (await _api.SendAsync("POST", "nodes/node-1/drain", """{"dry_run":true}""")).Being(400)["detail"].Should().Contain("?dry_run=");
         _api.State.FindNode("node-1")!.Draining.Should().BeFalse();
@@ -106,7 +106,7 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
     /// For any body, the error message must use the terms of the API. Type names of .NET and stack traces do not help a caller.
     /// </summary>
     [Fact]
-    public async Task Any_OrderWithWrongTypes_IsAnsweredInTheTermsOfTheApi()
+    public async Task Any_RequestWithWrongTypes_IsAnsweredInTheTermsOfTheApi()
     {
         int refused = 0;
         foreach ((HttpMethod method, string path, string[] fields) in Writes())

@@ -50,7 +50,7 @@ public sealed class RestTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Get_WithAStrangersCertificate_IsRefusedInTheHandshakeAndCounted()
+    public async Task Get_WithAForeignCertificate_IsRefusedInTheHandshakeAndCounted()
     {
         await using ApiHarness api = await StartAsync();
         using HttpClient http = Client(_strangers, "stranger");
@@ -76,7 +76,7 @@ public sealed class RestTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Delete_WithACertificate_NeedsAnOrderTokenToo()
+    public async Task Delete_WithACertificate_NeedsAWriteTokenToo()
     {
         await File.WriteAllTextAsync(_tokens, "read watcher\norder operator\n");
         await using ApiHarness api = await StartAsync(ApiTokens.Load(_tokens));

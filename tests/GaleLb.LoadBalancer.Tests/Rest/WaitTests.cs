@@ -16,7 +16,7 @@ public sealed class WaitTests : IAsyncLifetime
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Order_WaitedFor_NamesWhoseKernelsHaveItAndWhoseNot()
+    public async Task Write_WaitedFor_NamesWhoseKernelsHaveItAndWhoseNot()
     {
         SetPeer(new MemberId(0x22), AddressTwo, kernelIndex: 1_000);
         SetPeer(new MemberId(0x33), AddressThree, kernelIndex: 1);
@@ -31,7 +31,7 @@ public sealed class WaitTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Order_NotWaitedFor_DoesNotTellWhereItIs()
+    public async Task Write_NotWaitedFor_DoesNotReportWhereItIs()
     {
         ApiAnswer answer = await _api.SendAsync("POST", "nodes/node-1/drain");
 
@@ -44,7 +44,7 @@ public sealed class WaitTests : IAsyncLifetime
     [InlineData("wait=applied&timeout=0s", "timeout")]
     [InlineData("wait=applied&timeout=2h", "timeout")]
     [InlineData("timeout=5s", "timeout")]
-    public async Task Order_WithABadWait_IsNotCarriedOut(string query, string field)
+    public async Task Write_WithABadWait_IsNotCarriedOut(string query, string field)
     {
         (await _api.SendAsync("POST", "nodes/node-1/drain?" + query)).Being(422)["field"].Should().Be(field);
 

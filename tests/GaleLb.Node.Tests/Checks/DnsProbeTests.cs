@@ -22,7 +22,7 @@ public sealed class DnsProbeTests : IDisposable
     [InlineData("8180 0001 0000 0001 0000" + Question, "answered without a record for a.test. SOA")]
     [InlineData("8182 0001 0000 0000 0000" + Question, "answered SERVFAIL for a.test. SOA")]
     [InlineData("8105 0000 0000 0000 0000", "answered REFUSED for a.test. SOA")]
-    public async Task Run_ByUdp_JudgesOnlyTheAnswerToItsQuestion(string answer, string detail)
+    public async Task Run_ByUdp_EvaluatesOnlyTheAnswerToItsQuestion(string answer, string detail)
     {
         using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
         IPEndPoint target = (IPEndPoint)server.Client.LocalEndPoint!;

@@ -11,7 +11,7 @@ public sealed class ServiceMonitorTests
     private static readonly ServiceReport Failing = new(ServingStatus.NotServing, [], "port closed");
 
     [Fact]
-    public async Task RunAsync_SameResultAgain_IsToldOnce()
+    public async Task RunAsync_SameResultAgain_IsReportedOnce()
     {
         Fixture fixture = new();
         fixture.Results.Enqueue(ServiceReport.Serving);
@@ -43,7 +43,7 @@ public sealed class ServiceMonitorTests
     }
 
     [Fact]
-    public async Task RunAsync_CheckFailsByItself_IsToldAndCheckedAgain()
+    public async Task RunAsync_CheckFailsByItself_IsReportedAndCheckedAgain()
     {
         Fixture fixture = new() { Failure = new IOException("Too many open files") };
         fixture.Results.Enqueue(ServiceReport.Serving);

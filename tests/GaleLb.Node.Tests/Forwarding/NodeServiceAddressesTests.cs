@@ -127,7 +127,7 @@ public sealed class NodeServiceAddressesTests
     }
 
     [Fact]
-    public void Hold_RefusedOne_IsTriedAnewAndToldOnce()
+    public void Hold_RefusedOne_IsTriedAgainAndReportedOnce()
     {
         using NodeServiceAddresses held = Create();
         _network.Refused = VipOne;

@@ -24,7 +24,7 @@ public sealed class SystemdWatchdogTests : IDisposable
     public void Dispose() => _systemd.Dispose();
 
     [Fact]
-    public void Timer_WhileTheLoopWaitsAsLongAsItSaid_TellsAliveEachSecond()
+    public void Timer_WhileTheLoopWaitsAsLongAsItSaid_ReportsAliveEachSecond()
     {
         using SystemdNotifier notifier = Notifier("10000000");
         using SystemdWatchdog watch = Watch(notifier);
@@ -55,7 +55,7 @@ public sealed class SystemdWatchdogTests : IDisposable
     }
 
     [Fact]
-    public void Timer_WhenTheLoopGoesOn_TellsAliveAgain()
+    public void Timer_WhenTheLoopGoesOn_ReportsAliveAgain()
     {
         using SystemdNotifier notifier = Notifier("10000000");
         using SystemdWatchdog watch = Watch(notifier);
@@ -69,7 +69,7 @@ public sealed class SystemdWatchdogTests : IDisposable
     }
 
     [Fact]
-    public void Timer_OfAShortWatchdog_TellsAliveThreeTimesInItsTime()
+    public void Timer_OfAShortWatchdog_ReportsAliveThreeTimesInItsTime()
     {
         using SystemdNotifier notifier = Notifier("600000");
         using SystemdWatchdog watch = Watch(notifier);

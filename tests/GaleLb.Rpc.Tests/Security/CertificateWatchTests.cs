@@ -31,7 +31,7 @@ public sealed class CertificateWatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Look_RenewedFiles_TheNextConnectionShowsTheNewCertificate()
+    public async Task Poll_RenewedFiles_TheNextConnectionShowsTheNewCertificate()
     {
         string? shown = null;
         TlsIdentity peer = _certificates.Issue("peer");
@@ -57,7 +57,7 @@ public sealed class CertificateWatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Look_SameFiles_TellsNothing()
+    public void Poll_SameFiles_ReportsNothing()
     {
         string before = _replica.Certificate.Thumbprint;
 
@@ -68,7 +68,7 @@ public sealed class CertificateWatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Look_CertificateThatOthersReject_IsReportedWhenThatBegins()
+    public void Poll_CertificateThatOthersReject_IsReportedWhenThatBegins()
     {
         TimeSpan now = DateTimeOffset.UtcNow - _time.GetUtcNow();
         _time.SetWrong(now);
@@ -84,7 +84,7 @@ public sealed class CertificateWatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Look_BrokenFile_IsToldOnceAndTheOldCertificateStays()
+    public void Poll_BrokenFile_IsReportedOnceAndTheOldCertificateStays()
     {
         string before = _replica.Certificate.Thumbprint;
         string path = Path.Combine(_certificates.Folder, "replica.key");
@@ -98,7 +98,7 @@ public sealed class CertificateWatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Look_KeyOfAnotherCertificate_ChangesNothingUntilItsOwnArrives()
+    public void Poll_KeyOfAnotherCertificate_ChangesNothingUntilItsOwnArrives()
     {
         string before = _replica.Certificate.Thumbprint;
         string path = Path.Combine(_certificates.Folder, "replica.key");
@@ -118,7 +118,7 @@ public sealed class CertificateWatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Look_MissingFile_IsToldAndItsReturnIsNoticed()
+    public void Poll_MissingFile_IsReportedAndItsReturnIsNoticed()
     {
         string path = Path.Combine(_certificates.Folder, "ca.pem");
         string ca = File.ReadAllText(path);

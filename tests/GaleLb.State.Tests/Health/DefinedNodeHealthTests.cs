@@ -116,7 +116,7 @@ public sealed class DefinedNodeHealthTests
     }
 
     [Fact]
-    public void Decide_ServiceDrainsAndAnotherFails_AreToldApart()
+    public void Decide_ServiceDrainsAndAnotherFails_AreDistinguished()
     {
         Run(1);
         Fail(3, new Vote(Both, Draining: Web));

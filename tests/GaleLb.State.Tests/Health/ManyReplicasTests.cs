@@ -30,7 +30,7 @@ public sealed class ManyReplicasTests
     }
 
     [Fact]
-    public void Observe_TwoNewProcessesOfOneNameAtOnce_OneRegistersAndTheOtherIsTold()
+    public void Observe_TwoNewProcessesOfOneNameAtOnce_OneRegistersAndTheOtherIsNotified()
     {
         HealthSimulation simulation = new();
         simulation.Add("n1", "10.0.0.1");

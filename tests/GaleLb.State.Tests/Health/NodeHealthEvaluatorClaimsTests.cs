@@ -9,7 +9,7 @@ namespace GaleLb.State.Tests.Health;
 public sealed class NodeHealthEvaluatorClaimsTests
 {
     [Fact]
-    public void Decide_AddressOfALivingNode_IsRefusedAndBothAreTold()
+    public void Decide_AddressOfALivingNode_IsRefusedAndBothAreNotified()
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
         simulation.Add("thief", "10.0.0.1");
@@ -94,7 +94,7 @@ public sealed class NodeHealthEvaluatorClaimsTests
     }
 
     [Fact]
-    public void Answer_BlacklistedNodeRestarts_IsToldThatItIsBlacklisted()
+    public void Answer_BlacklistedNodeRestarts_LearnsThatItIsBlacklisted()
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
         simulation.Apply(new BanNode("n1", 30_000, "noisy", Force: false));
@@ -178,7 +178,7 @@ public sealed class NodeHealthEvaluatorClaimsTests
     }
 
     [Fact]
-    public void Decide_RemovedNodeThatStillSpeaks_RegistersAnew()
+    public void Decide_RemovedNodeThatStillSpeaks_RegistersAgain()
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
         uint before = simulation.Record("n1").Place!.Generation.Value;
@@ -196,7 +196,7 @@ public sealed class NodeHealthEvaluatorClaimsTests
     [InlineData("n1", "0.0.0.0", "not the address of one host")]
     [InlineData("n1", "224.0.0.1", "not the address of one host")]
     [InlineData("n1", "::ffff:10.0.0.1", "give it as IPv4")]
-    public void Answer_UnacceptableHeartbeat_IsRefusedInWords(string name, string address, string reason)
+    public void Answer_UnacceptableHeartbeat_ReportsAnError(string name, string address, string reason)
     {
         HealthSimulation simulation = new();
         simulation.Add(name, address);

@@ -13,7 +13,7 @@ public sealed class NodeHealthEvaluatorExpiryTests
     private static readonly NodeHealthSettings Quick = new() { BlackListAfterFails = 2, BlackListExpiryMs = 20_000 };
 
     [Fact]
-    public void Decide_FailsReachTheLimit_BlacklistsTellsAndStartsOver()
+    public void Decide_FailsReachTheLimit_BlacklistsReportsAndStartsOver()
     {
         HealthSimulation simulation = new HealthSimulation(Quick).AddRoutable(3);
         for (int fail = 1; fail <= 2; fail++)

@@ -77,7 +77,7 @@ public sealed class NodeHealthEvaluatorTests
     }
 
     [Fact]
-    public void Decide_TimeoutGetsShorter_IsPatientUntilEveryNodeHasHeardOfIt()
+    public void Decide_TimeoutGetsShorter_KeepsTheOldOneUntilEveryNodeHasHeardOfIt()
     {
         HealthSimulation simulation = new HealthSimulation().AddRoutable(10);
         for (int i = 1; i <= 10; i++)

@@ -162,7 +162,7 @@ public sealed class PendingCheckTests
     }
 
     [Fact]
-    public void Order_NothingNewToCheck_TakesEffectAtOnce()
+    public void Write_NothingNewToCheck_TakesEffectAtOnce()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
         Command[] commands =

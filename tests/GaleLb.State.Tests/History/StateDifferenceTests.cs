@@ -20,7 +20,7 @@ public sealed class StateDifferenceTests
     }
 
     [Fact]
-    public void Between_AnOrderAndItsOpposite_IsNothing()
+    public void Between_ARequestAndItsOpposite_IsNothing()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(2);
         ClusterState before = cluster.State;
@@ -105,7 +105,7 @@ public sealed class StateDifferenceTests
     }
 
     [Fact]
-    public void Between_ARingsNumberThatCameBackForOthers_StillTellsTheSlots()
+    public void Between_ARingsNumberThatCameBackForOthers_StillReportsTheSlots()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
         ClusterState before = cluster.State;

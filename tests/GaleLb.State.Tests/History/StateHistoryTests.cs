@@ -75,7 +75,7 @@ public sealed class StateHistoryTests
     [InlineData(40)]
     [InlineData(8)]
     [InlineData(3)]
-    public void With_AStateThatLeavesAGap_BeginsAnew(ulong restored)
+    public void With_AStateThatLeavesAGap_BeginsAgain(ulong restored)
     {
         StateHistory history = StateHistory.Empty.With(At(7)).With(At(8)).With(At(restored));
 

@@ -24,7 +24,7 @@ public sealed class CommandPreviewTests
     }
 
     [Fact]
-    public void Of_Order_SaysWhatThenHappens()
+    public void Of_Request_SaysWhatThenHappens()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
         SetNodeWeight command = new("node-1", 10, Force: false);
@@ -52,7 +52,7 @@ public sealed class CommandPreviewTests
     }
 
     [Fact]
-    public void Of_OrderThatAGuardRefuses_SaysSoAndMovesNothing()
+    public void Of_RequestThatAGuardRefuses_SaysSoAndMovesNothing()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
 

@@ -9,7 +9,7 @@ public sealed class MemberCommandTests
     private static readonly RecordMemberCommand Removal = new("0000000000000011", "remove 10.98.2.1:9090");
 
     [Fact]
-    public void Record_AnOrder_TellsWhoseItWasAndChangesNothingElse()
+    public void Record_ARequest_ReportsWhoseItWasAndChangesNothingElse()
     {
         Cluster cluster = Cluster.BootstrappedAt(1);
         cluster.Apply(new RaiseStateVersion(2)).IsOk.Should().BeTrue();
@@ -24,7 +24,7 @@ public sealed class MemberCommandTests
     }
 
     [Fact]
-    public void Record_BeforeTheStateIsOfItsVersion_IsRefusedAndTellsNothing()
+    public void Record_BeforeTheStateIsOfItsVersion_IsRefusedAndReportsNothing()
     {
         Cluster cluster = Cluster.BootstrappedAt(1);
         int told = cluster.State.Events.Count;

@@ -29,7 +29,7 @@ public sealed class NodeCommandTests
     /// </summary>
     [Theory]
     [MemberData(nameof(NodeCommands))]
-    public void Check_NameAsLongAsFits_IsAnsweredAndTold(string command)
+    public void Check_NameAsLongAsFits_IsAnsweredAndReported(string command)
     {
         Cluster cluster = Cluster.Bootstrapped();
         string name = new('n', 4096);
@@ -90,7 +90,7 @@ public sealed class NodeCommandTests
     }
 
     [Fact]
-    public void SetWeight_Ordered_OverridesWhatTheNodeSaysUntilLifted()
+    public void SetWeight_ByAnOperator_OverridesWhatTheNodeSaysUntilLifted()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(2);
         cluster.Apply(new SetNodeWeight("node-1", 300, Force: false)).IsOk.Should().BeTrue();
@@ -140,7 +140,7 @@ public sealed class NodeCommandTests
     }
 
     [Fact]
-    public void IfMatch_WhatWasSeenHasGone_IsNotMadeAnew()
+    public void IfMatch_WhatWasSeenHasGone_IsNotRecreated()
     {
         Cluster cluster = Cluster.Bootstrapped();
 
@@ -169,7 +169,7 @@ public sealed class NodeCommandTests
     }
 
     [Fact]
-    public void IdempotencyKey_SameOrderAgain_GetsTheFirstAnswerAndChangesNothing()
+    public void IdempotencyKey_SameRequestAgain_GetsTheFirstAnswerAndChangesNothing()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
         CommandEnvelope remove = new(new RemoveNode("node-1", Force: false)) { IdempotencyKey = "key-1" };
@@ -183,7 +183,7 @@ public sealed class NodeCommandTests
     }
 
     [Fact]
-    public void IdempotencyKey_OtherOrder_IsInvalid()
+    public void IdempotencyKey_OtherRequest_IsInvalid()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
         cluster.Apply(new CommandEnvelope(new DrainNode("node-1", Force: false)) { IdempotencyKey = "key-1" });
@@ -195,7 +195,7 @@ public sealed class NodeCommandTests
     }
 
     [Fact]
-    public void IdempotencyKey_OrderWasRefused_IsCheckedAfresh()
+    public void IdempotencyKey_RequestWasRefused_IsCheckedAgain()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
         CommandEnvelope drain = new(new DrainNode("node-1", Force: false)) { IdempotencyKey = "key-1" };
@@ -206,7 +206,7 @@ public sealed class NodeCommandTests
     }
 
     [Fact]
-    public void IdempotencyKey_TenThousandOrdersLater_IsForgotten()
+    public void IdempotencyKey_TenThousandRequestsLater_IsForgotten()
     {
         Cluster cluster = Cluster.Bootstrapped().WithRoutable(1);
         for (int i = 0; i <= ClusterState.AnswersMax; i++)

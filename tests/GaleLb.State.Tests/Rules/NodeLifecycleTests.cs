@@ -345,7 +345,7 @@ public sealed class NodeLifecycleTests
     }
 
     [Fact]
-    public void Decision_AnyTransition_IsToldAsAnEventWithItsCause()
+    public void Decision_AnyTransition_IsReportedAsAnEventWithItsCause()
     {
         Cluster cluster = Cluster.Bootstrapped(TwoFails).WithRoutable(3);
         cluster.Flap("node-1");

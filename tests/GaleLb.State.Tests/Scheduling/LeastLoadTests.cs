@@ -28,7 +28,7 @@ public sealed class LeastLoadTests
 
     /// <summary>A changed load must not invalidate requests and decisions about a node that were made at the same time.</summary>
     [Fact]
-    public void SetLoadShare_Node_KeepsItsIndexAndTellsNoEvent()
+    public void SetLoadShare_Node_KeepsItsIndexAndReportsNoEvent()
     {
         Cluster cluster = WithBalanced();
         LogIndex seen = cluster.Seen("node-1");

@@ -131,7 +131,7 @@ public sealed class SettingsTests
     }
 
     [Fact]
-    public void Stage_CollidesWithWhatAnOrderMadeOfAService_IsRefused()
+    public void Stage_CollidesWithWhatARequestMadeOfAService_IsRefused()
     {
         ServiceDefinition moved = Cluster.Service("moved", 1);
         Cluster cluster = Cluster.Bootstrapped(null, moved);

@@ -8,7 +8,7 @@ namespace GaleLb.LoadBalancer.Tests.Nodes.Discovery;
 public sealed class NodeUseSurveyorTests
 {
     [Fact]
-    public async Task Survey_ReplicasOfTwoReleasesAndAMissingOne_TellsThemApart()
+    public async Task Survey_ReplicasOfTwoReleasesAndAMissingOne_DistinguishesThem()
     {
         await using PeerDouble present = await PeerDouble.StartAsync(new MemberId(0x22));
         await using PeerDouble earlier = await PeerDouble.StartAsync(new MemberId(0x33));

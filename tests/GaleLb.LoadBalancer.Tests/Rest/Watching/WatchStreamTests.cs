@@ -13,7 +13,7 @@ public sealed class WatchStreamTests
     private readonly WatchHub _hub = new(new WatchOptions());
 
     [Fact]
-    public async Task Execute_PatienceEndsAWriteAndTheServerBreaksTheConnection_IsCountedAsDropped()
+    public async Task Execute_TimeoutEndsAWriteAndTheServerBreaksTheConnection_IsCountedAsDropped()
     {
         using CancellationTokenSource left = new();
         DefaultHttpContext context = Reader(token =>

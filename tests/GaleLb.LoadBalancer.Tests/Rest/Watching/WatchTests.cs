@@ -24,7 +24,7 @@ public sealed class WatchTests : IAsyncLifetime
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Events_FromTheBeginning_TellsEachEntryOnceAndThenWhatComes()
+    public async Task Events_FromTheBeginning_ReportsEachEntryOnceAndThenWhatComes()
     {
         using EventReader events = await _api.WatchAsync("events?watch=true");
         ulong[] entries = [.. _api.State.Events.Select(e => e.Index.Value).Distinct()];
@@ -109,7 +109,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nodes_Resumed_TellsWhatChangedMeanwhileAndWhoIsGone()
+    public async Task Nodes_Resumed_ReportsWhatChangedMeanwhileAndWhoIsGone()
     {
         LogIndex seen = _api.State.AppliedIndex;
         await _api.SendAsync("POST", "nodes/node-1/drain");
