@@ -72,7 +72,7 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
     /// </summary>
     private async Task WriteAsync(int writes)
     {
-        Say($"{writes} orders, each until all kernels go by it");
+        Say($"{writes} writes, each until all kernels go by it");
         List<double> acknowledged = [], inKernels = [];
         for (int write = 0; write < writes; write++)
         {
@@ -91,8 +91,8 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
             await Task.Delay(250);
         }
 
-        report.Add("an order, until it is committed and answered", "ms", acknowledged);
-        report.Add("the same order, from its answer until all three kernels go by it", "ms", inKernels);
+        report.Add("a write, until it is committed and answered", "ms", acknowledged);
+        report.Add("the same write, from its answer until all three kernels go by it", "ms", inKernels);
         report.Add("the same, p99", "ms", inKernels.Order().ElementAt((int)((writes - 1) * 0.99)));
     }
 
@@ -267,7 +267,7 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
         await AddCostOfAsync("a drain", async write =>
         {
             await replicas.WriteAsync(leader, $"nodes/{Fleet.NameOf(write / 2)}/{(write % 2 == 0 ? "drain" : "undrain")}");
-            // Replicas would make one table of several orders that come at once.
+            // Replicas would make one table of several writes that come at once.
             await Task.Delay(150);
         });
         await AddCostOfAsync("a status", _ => Task.WhenAll(Replicas.All.Select(replicas.StateAsync)));

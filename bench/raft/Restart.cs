@@ -24,7 +24,7 @@ internal static class Restart
                     await Load.RunAsync(contender, leader, Clients, Slice);
                 int follower = leader % Site.Replicas + 1;
                 for (int time = 0; time < Times; time++)
-                    report.Add($"restart after {entries:N0} orders", "ms", contender.Name, await RunAsync(contender, leader, follower));
+                    report.Add($"restart after {entries:N0} writes", "ms", contender.Name, await RunAsync(contender, leader, follower));
             }
         }
     }

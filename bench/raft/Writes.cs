@@ -29,13 +29,13 @@ internal static class Writes
         {
             LoadResult result = await Load.RunAsync(contender, leader, clients, duration);
             string name = clients == 1 ? "1 client" : $"{clients} clients";
-            report.Add($"{name}, orders", "1/s", contender.Name, result.PerSecond);
+            report.Add($"{name}, writes", "1/s", contender.Name, result.PerSecond);
             report.Add($"{name}, p50", "us", contender.Name, result.P50);
             report.Add($"{name}, p99", "us", contender.Name, result.P99);
             report.Add($"{name}, processor time each", "us", contender.Name, result.ProcessorEach);
             Console.Error.WriteLine($"{contender.Name}: {name}: {result}");
             if (result.Failures > 0)
-                throw new InvalidOperationException($"{contender.Name}: {result.Failures} orders of {name} failed.");
+                throw new InvalidOperationException($"{contender.Name}: {result.Failures} writes of {name} failed.");
         }
 
         for (int replica = 1; replica <= Site.Replicas; replica++)

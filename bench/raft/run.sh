@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# run.sh [--quick] [--json FILE] [--rounds N] [--seconds N] [--kills N] [--entries N] [--only orders,failover,memory,restart] - gale-lb's replicated log
-# beside etcd's.
+# run.sh [--quick] [--json FILE] [--rounds N] [--seconds N] [--kills N] [--entries N] [--only orders,failover,memory,restart] - gale-lb's
+# replicated log beside etcd's.
 #
-# Three processes each on one disk, in the network namespaces of e2e/topology.sh, with the same orders by HTTP and JSON on
+# Three processes each on one disk, in the network namespaces of e2e/topology.sh, with the same writes by HTTP and JSON on
 # both sides, and fsync on both. Needs root and Debian's etcd-server, which it installs if it can. ./build.sh bench raft.
 # --quick: gale-lb without etcd for a few seconds, to see that the benchmark works. These figures are no measurement.
 set -euo pipefail

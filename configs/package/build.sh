@@ -129,7 +129,7 @@ declare -A depends=(
  gale-lb after the other.'
 	[gale-kube]=' Runs beside each replica of gale-lb, and serves the Services of type
  LoadBalancer of Kubernetes clusters.'
-	[galectl]=' Shows the state of a cluster of gale-lb and gives it orders, through the REST
+	[galectl]=' Shows the state of a cluster of gale-lb and changes it, through the REST
  interface of any replica.'
 )
 
@@ -182,7 +182,8 @@ mkdir -p "$work/all"
 for name in gale-lb gale-node gale-kube galectl; do package "$name"; done
 
 if ((level == 0)); then exit; fi
-# The tarball is unpacked over / (docs/operations/install.md), also over an older one: the configurations in it must not take the place of yours.
+# The tarball is unpacked over / (docs/operations/install.md), also over an older one: the configurations in it must not take the place of
+# yours.
 top=gale-lb-$version-linux-x64
 install -D -m 644 "$root/LICENSE" "$work/all/usr/share/doc/gale-lb/LICENSE"
 tar -C "$work/all" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" --transform "s,^\./,$top/,;s,\.toml$,.toml.sample," \

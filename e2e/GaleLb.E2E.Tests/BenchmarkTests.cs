@@ -8,7 +8,7 @@ namespace GaleLb.E2E.Tests;
 public sealed class BenchmarkTests
 {
     [RootFact]
-    public Task Raft_Quick_MeasuresCommittedWrites() => MeasuresAsync("raft", "16 clients, orders", "1/s");
+    public Task Raft_Quick_MeasuresCommittedWrites() => MeasuresAsync("raft", "16 clients, writes", "1/s");
 
     [RootFact]
     public Task Cluster_Quick_MeasuresHeartbeats() => MeasuresAsync("cluster", "heartbeats answered", "1/s");

@@ -47,7 +47,7 @@ public sealed class ConsensusFaultTests(FaultyClusterFixture fixture, ITestOutpu
         Said("The disk is full").Should().BeTrue("a segment is full and there is no space for another");
         var leader = await Cluster.WaitForLeaderAsync(others);
         others.Should().Contain(leader);
-        await ProgressAsync(clients, "the others take orders");
+        await ProgressAsync(clients, "the others take writes");
         Cluster.Replica(full).IsRunning.Should().BeTrue("a full disk is no reason to stop forwarding");
         (await Cluster.Api(full).StatusAsync()).IsLeader.Should().BeFalse("it could not write what it is told");
 
@@ -88,7 +88,7 @@ public sealed class ConsensusFaultTests(FaultyClusterFixture fixture, ITestOutpu
             async () =>
             {
                 await using var clients = await WritingClients.StartAsync(Cluster, seed: 5, Clients);
-                await ProgressAsync(clients, "orders are acknowledged before the fault");
+                await ProgressAsync(clients, "writes are acknowledged before the fault");
                 await SufferAsync(await fault(clients), TimeSpan.Zero, clients);
                 await EndAsync(clients);
             },

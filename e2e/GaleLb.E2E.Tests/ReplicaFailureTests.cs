@@ -51,7 +51,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
 
         await Cluster.MendAsync();
         (await Cluster.Api(3).NodeAsync("node-2"))!.State
-            .Should().Be("routable", "an order that was answered with 503 is not carried out later");
+            .Should().Be("routable", "a write that was answered with 503 is not carried out later");
         foreach (var write in new[] { "drain", "undrain" })
         {
             using var taken = await Cluster.Api(3).SendWithLeaderAsync(HttpMethod.Post, $"/api/v1/nodes/node-2/{write}");
@@ -137,7 +137,7 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
     {
         await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
         await Cluster.WaitForSameTableAsync(Cluster.AllReplicas);
-        await Eventually.HoldsAsync("the state is of the version that tells of such orders", async () =>
+        await Eventually.HoldsAsync("the state is of the version that tells of such writes", async () =>
             (await Cluster.Api(1).GetTextAsync("/api/v1/events")).Contains("state_version_raised", StringComparison.Ordinal));
         var successor = Cluster.AllReplicas.Remove(await Cluster.WaitForLeaderAsync(Cluster.AllReplicas))[^1];
         var id = await Cluster.Api(successor).IdAsync();

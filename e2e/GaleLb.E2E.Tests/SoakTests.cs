@@ -165,7 +165,7 @@ public sealed class SoakTests(SoakedClusterFixture fixture) : ClusterTests(fixtu
     /// <summary>
     /// Sends a write request to all replicas in turn until one accepts it, because a replica may be down or the cluster without a leader.
     /// Deleting something that an earlier attempt has deleted counts as success. An attempt may arrive seconds later, when its opposite has
-    /// been ordered, so all have the same key.
+    /// been requested, so all have the same key.
     /// </summary>
     private Task<TimeSpan> WriteAsync(HttpMethod method, string path, object? body = null)
     {

@@ -10,7 +10,7 @@ namespace GaleLb.DataPlane;
 
 /// <summary>
 /// Forwards packets on this replica. All members are thread-safe; calls of <see cref="Apply"/> run one after the other.
-/// Disposing releases this process's handles, and forwarding continues as after a crash. <see cref="Stop"/> ends it in order.
+/// Disposing releases this process's handles, and forwarding continues as after a crash. <see cref="Stop"/> ends it gracefully.
 /// </summary>
 public interface IDataPlane : IDisposable
 {
@@ -134,7 +134,7 @@ public interface IDataPlane : IDisposable
     /// <summary>Other machines that have lately answered for addresses for which this replica has a lease.</summary>
     ImmutableArray<AddressConflict> AddressConflicts => [];
 
-    /// <summary>Stops in order. The kernel continues to forward for <see cref="ForwardingOptions.ForwardAfterStop"/>.</summary>
+    /// <summary>Stops gracefully. The kernel continues to forward for <see cref="ForwardingOptions.ForwardAfterStop"/>.</summary>
     void Stop();
 }
 

@@ -13,7 +13,7 @@ internal static class DocumentDescription
         {
             Title = "GaleLB",
             Version = "1",
-            Summary = "The REST API of a gale-lb replica. Any replica takes any call; orders go to the leader by themselves.",
+            Summary = "The REST API of a gale-lb replica. Any replica takes any call; write requests are passed to the leader.",
             Description = "Whatever answers GET answers HEAD as well. Bodies may be forms instead of JSON.",
             License = new OpenApiLicense { Name = "Apache-2.0", Identifier = "Apache-2.0" },
         };

@@ -37,7 +37,7 @@ public sealed partial class Daemon : IDisposable
         return new(Process.Start(start)!, log);
     }
 
-    /// <summary>Sends SIGKILL, so that the process cannot stop in order.</summary>
+    /// <summary>Sends SIGKILL, so that the process cannot shut down gracefully.</summary>
     public void Kill()
     {
         if (IsRunning)

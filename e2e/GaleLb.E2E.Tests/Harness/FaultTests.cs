@@ -26,10 +26,10 @@ public abstract class FaultTests(ClusterFixture fixture, ITestOutputHelper outpu
         try
         {
             await Task.Delay(time);
-            Output.WriteLine($"{fault.Name}: {clients.Acknowledged - before} orders acknowledged meanwhile");
+            Output.WriteLine($"{fault.Name}: {clients.Acknowledged - before} writes acknowledged meanwhile");
             if (fault.HasMajority)
             {
-                await ProgressAsync(clients, $"orders are acknowledged while {fault.Name}");
+                await ProgressAsync(clients, $"writes are acknowledged while {fault.Name}");
             }
         }
         finally
@@ -37,7 +37,7 @@ public abstract class FaultTests(ClusterFixture fixture, ITestOutputHelper outpu
             await fault.End();
         }
 
-        await ProgressAsync(clients, $"orders are acknowledged after {fault.Name}");
+        await ProgressAsync(clients, $"writes are acknowledged after {fault.Name}");
         await Eventually.HoldsAsync($"every replica is ready after {fault.Name}", async () =>
             (await Task.WhenAll(Cluster.AllReplicas.Select(replica => Cluster.Api(replica).IsReadyAsync()))).All(ready => ready));
     }
@@ -53,7 +53,7 @@ public abstract class FaultTests(ClusterFixture fixture, ITestOutputHelper outpu
     protected async Task EndAsync(WritingClients clients)
     {
         await Cluster.MendAsync();
-        await ProgressAsync(clients, "orders are acknowledged at the end");
+        await ProgressAsync(clients, "writes are acknowledged at the end");
         var faults = await clients.CheckAsync();
         Output.WriteLine(clients.Summary());
         faults.Should().BeEmpty();

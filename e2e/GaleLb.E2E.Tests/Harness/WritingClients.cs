@@ -90,7 +90,7 @@ public sealed class WritingClients : IAsyncDisposable
 
     /// <summary>Returns the numbers of requests as text.</summary>
     public string Summary() =>
-        $"{_acknowledged.Count} orders acknowledged, {_history.Count(o => o is { IsWrite: true, Answered: null })} unknown, "
+        $"{_acknowledged.Count} writes acknowledged, {_history.Count(o => o is { IsWrite: true, Answered: null })} unknown, "
         + $"{_history.Count(o => !o.IsWrite)} values read";
 
     /// <summary>

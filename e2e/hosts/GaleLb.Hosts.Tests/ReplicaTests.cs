@@ -218,7 +218,7 @@ public sealed class ReplicaTests(HostCluster cluster)
             await survivor.RunAsync("systemctl stop gale-lb");
 
             await Task.WhenAll(lost.Select(replica => replica.RunAsync("systemctl start gale-lb")));
-            await Eventually.HoldsAsync("the others have founded a cluster that serves", TimeSpan.FromSeconds(60), async () =>
+            await Eventually.HoldsAsync("the others have bootstrapped a cluster that serves", TimeSpan.FromSeconds(60), async () =>
                 (await Task.WhenAll(lost.Select(r => r.IsReadyAsync()))).All(r => r));
             await HostCluster.WaitForRoutableAsync(cluster.Nodes.Length, TimeSpan.FromSeconds(60), lost);
         });

@@ -36,7 +36,7 @@ internal sealed class SourceAddresses(
 
     /// <summary>
     /// Whether the log has them, so that the leader assigns them before any service address. Called while this replica is ready to take
-    /// addresses. Orders what is missing, one change at a time.
+    /// addresses. Proposes what is missing, one change at a time.
     /// </summary>
     public bool AreNamed(ClusterState state)
     {

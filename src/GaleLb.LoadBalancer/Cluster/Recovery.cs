@@ -11,7 +11,7 @@ using GaleLb.Storage;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
-/// <summary>Founds a new cluster in a data directory, from the log there or from a backup. This replica is its only voter.</summary>
+/// <summary>Creates a new cluster in a data directory, from the log there or from a backup. This replica is its only voter.</summary>
 internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeProvider time)
 {
     /// <summary>The beginning of the name of the subdirectory that keeps the former files.</summary>
@@ -65,7 +65,7 @@ internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeP
         using FileDisk disk = FileDisk.Open(directory);
         if (disk.List().Count > 0)
             throw new StorageException(StorageFault.Mismatch, $"{disk.Location} is not empty; move its files away first");
-        ClusterState state = Refounding.ForFile(Continue(saved, saved.LogTime, $"from a backup of cluster {saved.ClusterId}"), file);
+        ClusterState state = RecoveredCluster.ForFile(Continue(saved, saved.LogTime, $"from a backup of cluster {saved.ClusterId}"), file);
         Write(disk, state);
         return state;
     }
@@ -73,9 +73,10 @@ internal sealed class Recovery(string directory, ReplicaIdentity identity, TimeP
     private ClusterState Continue(ClusterState last, LogTime now, string cause)
     {
         ClusterId id = new(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1);
-        return Refounding.Continue(last, id, now, time.GetUtcNow().ToUnixTimeMilliseconds(), cause);
+        return RecoveredCluster.Continue(last, id, now, time.GetUtcNow().ToUnixTimeMilliseconds(), cause);
     }
 
     private void Write(FileDisk disk, ClusterState state) => Refounder.Write(
-        disk, state, self => Refounding.Members(self, identity.Address, identity.Peers, _randomness.NewMemberId), _randomness.NewMemberId);
+        disk, state, self => RecoveredCluster.Members(self, identity.Address, identity.Peers, _randomness.NewMemberId),
+            _randomness.NewMemberId);
 }

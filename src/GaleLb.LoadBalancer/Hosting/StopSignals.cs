@@ -3,7 +3,7 @@ using System.Threading.Channels;
 
 namespace GaleLb.LoadBalancer.Hosting;
 
-/// <summary>Catches SIGTERM and SIGINT, so that gale-lb can stop in order, and SIGHUP, which asks for a reload.</summary>
+/// <summary>Catches SIGTERM and SIGINT, so that gale-lb can shut down gracefully, and SIGHUP, which asks for a reload.</summary>
 internal sealed class StopSignals : IDisposable
 {
     private readonly TaskCompletionSource<string> _received = new(TaskCreationOptions.RunContinuationsAsynchronously);

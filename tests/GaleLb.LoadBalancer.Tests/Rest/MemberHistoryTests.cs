@@ -83,7 +83,7 @@ public sealed class MemberHistoryTests : IAsyncLifetime
         again["detail"].Should().Contain("already carried out");
         again["index"].Should().Be($"{first}");
         (await _api.SendAsync("POST", "cluster/transfer-leadership", "{}", key: "hand-over-2")).Being(200);
-        _api.Replica.Transfers.Should().ContainSingle("another key is another order");
+        _api.Replica.Transfers.Should().ContainSingle("another key is another request");
     }
 
     [Fact]

@@ -219,7 +219,7 @@ public sealed class PendingCheckTests
         CommandPreview.Of(Cluster.Bootstrapped().WithRoutable(2).State, new CommandEnvelope(new AddService(Write)))
             .Impacts.Should().ContainSingle().Which.Moves.Select(move => move.To).Should().BeEquivalentTo("node-1", "node-2");
 
-    /// <summary>Applies an order, and returns each way in which its service forwards before it, if at all, and in the next 15 s.</summary>
+    /// <summary>Applies a command, and returns each way in which its service forwards before it, if at all, and in the next 15 s.</summary>
     private static List<string> Watch(HealthSimulation simulation, ServiceCommand requested, Action<double>? run = null)
     {
         List<string> seen = requested is AddService ? [] : [Forwarding(simulation, requested.Service)];

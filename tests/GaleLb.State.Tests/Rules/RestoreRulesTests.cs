@@ -152,7 +152,7 @@ public sealed class RestoreRulesTests
     {
         ClusterState last = TextHistory.At(6);
 
-        ClusterState next = Refounding.Continue(last, new ClusterId(0xD1), default, 5, "from a log");
+        ClusterState next = RecoveredCluster.Continue(last, new ClusterId(0xD1), default, 5, "from a log");
 
         (next.ClusterId, next.AppliedIndex, next.IsBootstrapIncomplete).Should().Be((new ClusterId(0xD1), last.AppliedIndex.Next(), false));
         StateSnapshotCodec.Encode(next with { ClusterId = last.ClusterId, AppliedIndex = last.AppliedIndex, Events = last.Events })

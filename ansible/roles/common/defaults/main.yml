@@ -26,7 +26,7 @@ gale_key: ""
 gale_node_token_file: ""
 gale_node_token: ""
 
-# The token that the playbooks show where replicas have API tokens; it has to order, and belongs into a vault.
+# The token that the playbooks show where replicas have API tokens; it needs the role "order", and belongs into a vault.
 gale_api_token: ""
 gale_api_headers: "{{ {'Authorization': 'Bearer ' ~ gale_api_token} if gale_api_token | length > 0 else {} }}"
 

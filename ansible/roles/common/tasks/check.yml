@@ -32,6 +32,6 @@
 - name: Check that the playbooks have an API token
   ansible.builtin.assert:
     that: gale_api_token | length > 0
-    fail_msg: "{{ inventory_hostname }} is to have API tokens: set gale_api_token to one that orders, for the playbooks. Nothing was changed."
+    fail_msg: "{{ inventory_hostname }} is to have API tokens: set gale_api_token to one that may write, for the playbooks. Nothing was changed."
     quiet: true
   when: "'api_token_file' in common_security"

@@ -76,7 +76,7 @@ internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
     /// <summary>The last good answer stays.</summary>
     public void Fail(string problem, TimeSpan now) => (_problem, NextAt) = (problem, now + Retry);
 
-    /// <summary>Records the cluster's answer to an order. A refused one is repeated later, or when the source has changed.</summary>
+    /// <summary>Records the cluster's answer to a command. A refused one is repeated later, or when the source has changed.</summary>
     public void Record(NodeCommand command, CommandAnswer answer, TimeSpan now)
     {
         if (answer.IsOk)
@@ -86,7 +86,7 @@ internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
         _refusal = _refused.Values.Select(refused => refused.Reason).FirstOrDefault();
     }
 
-    /// <summary>Returns the orders that make the cluster agree with the answer, except for removals.</summary>
+    /// <summary>Returns the commands that make the cluster agree with the answer, except for removals.</summary>
     public NodeCommand[] Decide(ClusterState state, TimeSpan now) =>
     [
         .. Differences(state).Where(

@@ -184,18 +184,18 @@ function open(action) {
   tryOut();
 }
 
-/** @param {Schemas["Order"]} order */
-function receiptOf(order) {
-  const unreachable = new Set(order.unreachable);
+/** @param {Schemas["Order"]} answer */
+function receiptOf(answer) {
+  const unreachable = new Set(answer.unreachable);
   return h(
     "div",
     { role: "status" },
-    h("p.finding.good", null, `Committed at log index ${count(order.index)}.`),
+    h("p.finding.good", null, `Committed at log index ${count(answer.index)}.`),
     h(
       "ul.receipt",
       null,
-      order.applied_on?.map((address) => h("li", null, h("span.badge.good", null, "in use"), ` ${address}`)),
-      order.missing?.map((address) => h("li", null, h("span.badge.warn", null, unreachable.has(address) ? "no answer" : "not yet"), ` ${address}`)),
+      answer.applied_on?.map((address) => h("li", null, h("span.badge.good", null, "in use"), ` ${address}`)),
+      answer.missing?.map((address) => h("li", null, h("span.badge.warn", null, unreachable.has(address) ? "no answer" : "not yet"), ` ${address}`)),
     ),
   );
 }

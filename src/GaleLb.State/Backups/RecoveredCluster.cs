@@ -10,7 +10,7 @@ namespace GaleLb.State.Backups;
 /// The first state and the first members of a cluster that continues the state of a lost one. They are written as a snapshot, not as log
 /// entries, and keep the state version: the release that could read the lost cluster can read this one.
 /// </summary>
-public static class Refounding
+public static class RecoveredCluster
 {
     /// <summary>Returns the state at the next index, with an id by which the members of the lost cluster are refused.</summary>
     /// <param name="now">The replicated time, if it is later than that of the state.</param>
