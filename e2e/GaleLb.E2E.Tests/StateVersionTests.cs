@@ -3,7 +3,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>
-/// Tests replicas of two releases in one cluster. The older one is this release with GALE_STATE_VERSION_MAX=1: it supports and advertises
+/// Tests replicas of two releases in one cluster. The older one is the same build with GALE_STATE_VERSION_MAX=1: it supports and advertises
 /// only state version 1.
 /// </summary>
 public sealed class StateVersionTests : BareReplicaTests

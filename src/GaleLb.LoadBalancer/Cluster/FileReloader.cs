@@ -130,7 +130,7 @@ internal sealed class FileReloader(
             }
 
             if (state.StateVersion < MemberFile.VersionMin || state.IsBootstrapIncomplete)
-                return $"a reload needs this release on all replicas. Until then: galectl config stage {path}";
+                return $"a reload needs state version {MemberFile.VersionMin}. Until then: galectl config stage {path}";
             (CommandResult result, string? obstacle) = await ProposeAsync(file, state, stop);
             if (result.Answer is { IsOk: true } answer)
             {

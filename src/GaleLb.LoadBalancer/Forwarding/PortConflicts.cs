@@ -85,7 +85,7 @@ internal sealed class PortConflicts
     /// <summary>Whether set target ports take precedence. For that, all replicas must run a release that supports them.</summary>
     private bool IsInForce => _state.StateVersion >= ServiceDefinition.TargetPortSetVersionMin;
 
-    private string Condition => IsInForce ? "" : " once all replicas run this release";
+    private string Condition => IsInForce ? "" : $" from state version {ServiceDefinition.TargetPortSetVersionMin} on";
 
     private static bool IsConflict(NodeRecord node, ServiceDefinition service) =>
         node.Port != 0 && node.Port != service.TargetPort && node.BelongsTo(service.Name) && service.Admits(node.Name)

@@ -27,7 +27,7 @@ internal sealed class ClusterMachine(LogClock clock, uint versionMax = ClusterSt
 
     public uint VersionMax => versionMax;
 
-    /// <summary>This release supports a higher version than it may use (GALE_STATE_VERSION_MAX).</summary>
+    /// <summary>This program supports a higher version than it may use (GALE_STATE_VERSION_MAX).</summary>
     public bool IsRehearsal => versionMax < ClusterState.StateVersionMax;
 
     public LogIndex AppliedIndex => _machine.AppliedIndex;

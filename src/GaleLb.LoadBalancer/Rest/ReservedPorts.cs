@@ -24,7 +24,9 @@ internal sealed class ReservedPorts(
         if (service.Addresses.IsEmpty) return $"{taken}; expected another port, or addresses that are no replica's own";
         if (service.Addresses.FirstOrDefault(address => isOwnAddress(address) || IsOfMember(address)) is { } own)
             return $"{taken}, and {own} is a replica's own address; expected another port or address";
-        return stateVersion >= ServiceAddressesVersionMin ? null : $"{taken}; a service can have it once all replicas run this release";
+        return stateVersion >= ServiceAddressesVersionMin
+            ? null
+            : $"{taken}; a service can have it from state version {ServiceAddressesVersionMin} on";
 
         bool Has(ushort port) => port >= service.Port && port <= service.LastPort;
 

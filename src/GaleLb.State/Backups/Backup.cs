@@ -61,5 +61,5 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
     }
 
     private static InvalidDataException Later(string found, uint known) =>
-        new($"the backup has {found}, and this release reads up to {known}; use the release that wrote it, or a later one");
+        new($"the backup has {found}, and this program reads up to {known}; use the release that wrote it, or a later one");
 }

@@ -33,7 +33,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     public async Task Post_AProtectedPortAtAServiceAddress_IsServedOnceAllReplicasCan()
     {
         const string Git = """{"name":"git","port":22,"addresses":["203.0.113.10"]}""";
-        (await _api.SendAsync("POST", "services", Git)).Being(409)["detail"].Should().EndWith("once all replicas run this release");
+        (await _api.SendAsync("POST", "services", Git)).Being(409)["detail"].Should().EndWith("from state version 7 on");
         _api.Replica.Apply(new RaiseStateVersion(ReservedPorts.ServiceAddressesVersionMin));
 
         (await _api.SendAsync("POST", "services", Git)).Being(200)["outcome"].Should().Be("committed");

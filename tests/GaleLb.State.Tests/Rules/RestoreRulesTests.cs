@@ -145,7 +145,7 @@ public sealed class RestoreRulesTests
     [Fact]
     public void Backup_OfALaterRelease_SaysSo() =>
         FluentActions.Invoking(() => Backup.Decode(new Backup(Old().State with { StateVersion = 99 }, 5).Encode()))
-            .Should().Throw<InvalidDataException>().WithMessage("the backup has state version 99, and this release reads up to*");
+            .Should().Throw<InvalidDataException>().WithMessage("the backup has state version 99, and this program reads up to*");
 
     [Fact]
     public void Continue_AtStateVersion6_ChangesOnlyIdIndexAndHistory()

@@ -94,7 +94,7 @@ public sealed class TargetPortTests
     }
 
     /// <summary>
-    /// With enforce_single_configuration, replicas of this release are compared with those of the last one, which have the same file.
+    /// With enforce_single_configuration, replicas are compared with those of an earlier release, which have the same file.
     /// </summary>
     [Fact]
     public void Digest_SetTargetPort_IsThatOfTheDefault() =>
