@@ -55,7 +55,8 @@ internal static class FlowTableWriting
         (int number, ushort tag) = FlowTable.Position(key, table.Sets, table.Seed);
         ref GaleFlowSet set = ref table.At(number);
         int index = ((ReadOnlySpan<ushort>)set.Tag)[..GaleLimit.FlowSlots].IndexOf((ushort)0);
-        if (index < 0) throw new InvalidOperationException($"bucket {number} is full");
+        if (index < 0)
+            throw new InvalidOperationException($"bucket {number} is full");
         ref GaleFlowSlot slot = ref set.Slot[index];
         slot.PortIndex = table.TakePort(flow, key.Protocol, (uint)((number << SlotBits) | index));
         Write(ref slot, key, flow);
@@ -82,7 +83,8 @@ internal static class FlowTableWriting
             }
 
             ref GaleFlowSlot slot = ref set.Slot[index];
-            if ((uint)table.Port(slot.PortIndex) == (uint)((number << SlotBits) | index)) table.Port(slot.PortIndex) = 0;
+            if ((uint)table.Port(slot.PortIndex) == (uint)((number << SlotBits) | index))
+                table.Port(slot.PortIndex) = 0;
             set.Tag[index] = 0;
             slot.Protocol = 0;
             slot.Version += 2;
@@ -99,7 +101,8 @@ internal static class FlowTableWriting
     {
         foreach ((uint index, ulong tag) in table.CandidatesOf(key))
         {
-            if (table.Port(index) == 0 || TagOf(table.Port(index)) != tag) continue;
+            if (table.Port(index) == 0 || TagOf(table.Port(index)) != tag)
+                continue;
             table.Port(index) = 0;
             return true;
         }
@@ -158,7 +161,8 @@ internal static class FlowTableWriting
             : GalePortMark.Held;
         foreach ((uint index, ulong tag) in table.CandidatesOf(flow.OtherDirection(protocol)))
         {
-            if (table.Port(index) != 0) continue;
+            if (table.Port(index) != 0)
+                continue;
             table.Port(index) = slot | (tag << PortTagShift) | ((ulong)mark << PortMarkShift);
             return index;
         }

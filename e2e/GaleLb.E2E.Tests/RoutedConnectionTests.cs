@@ -135,7 +135,8 @@ public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : Clu
         Task<long>[] downloads = [.. sockets.Select(socket => DownloadAsync(socket, stop.Token))];
         ImmutableArray<Socket> datagrams = [.. Services.SelectMany(service => Topology.Client.OpenDatagrams(service, Flows))];
         var senders = await WhenceAsync(datagrams);
-        for (var n = 0; n < 3; n++) await WhenceAsync(datagrams); // Brief exchanges are not copied.
+        for (var n = 0; n < 3; n++)
+            await WhenceAsync(datagrams); // Brief exchanges are not copied.
         await Cluster.WaitForCopiesAsync(() => [.. names, .. datagrams.Select(HeldConnections.NameOf)], Cluster.AllReplicas);
 
         await test(connections);

@@ -31,18 +31,32 @@ internal sealed class TestReport : LongLivedMarshalByRefObject, IMessageSink, ID
     {
         switch (message)
         {
-            case ITestStarting test: Write("started", test); break;
-            case ITestPassed test: Write("passed", test); break;
-            case ITestSkipped test: Write("skipped", test, test.Reason); break;
-            case ITestFailed test: Write("failed", test, Text(test)); break;
+            case ITestStarting test:
+                Write("started", test);
+                break;
+            case ITestPassed test:
+                Write("passed", test);
+                break;
+            case ITestSkipped test:
+                Write("skipped", test, test.Reason);
+                break;
+            case ITestFailed test:
+                Write("failed", test, Text(test));
+                break;
 
             // These belong to no single test, but the run has failed.
-            case ITestClassCleanupFailure cleanup: Write("failed", $"{cleanup.TestClass.Class.Name} (cleanup)", text: Text(cleanup)); break;
+            case ITestClassCleanupFailure cleanup:
+                Write("failed", $"{cleanup.TestClass.Class.Name} (cleanup)", text: Text(cleanup));
+                break;
             case ITestCollectionCleanupFailure cleanup:
                 Write("failed", $"{cleanup.TestCollection.DisplayName} (cleanup)", text: Text(cleanup));
                 break;
-            case ITestAssemblyCleanupFailure cleanup: Write("failed", "cleanup of the assembly", text: Text(cleanup)); break;
-            case IErrorMessage error: Write("failed", "the test runner", text: Text(error)); break;
+            case ITestAssemblyCleanupFailure cleanup:
+                Write("failed", "cleanup of the assembly", text: Text(cleanup));
+                break;
+            case IErrorMessage error:
+                Write("failed", "the test runner", text: Text(error));
+                break;
         }
 
         return _next.OnMessage(message);

@@ -124,7 +124,8 @@ internal sealed class AddressLeader(
     private async Task AssignAsync(ImmutableArray<AssignAddress> decided)
     {
         await ProposeAsync([.. decided]);
-        lock (_gate) _isProposing = false;
+        lock (_gate)
+            _isProposing = false;
     }
 
     /// <summary>Logs failures, and never throws.</summary>

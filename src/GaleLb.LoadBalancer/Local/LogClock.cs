@@ -37,7 +37,8 @@ internal sealed class LogClock(TimeProvider time)
     {
         get
         {
-            lock (_gate) return Read();
+            lock (_gate)
+                return Read();
         }
     }
 

@@ -138,7 +138,8 @@ internal sealed class NodeChecker(
         {
             // For instance, there are no file descriptors left. That says nothing about the node.
             Log.LogWarning(error, "The check of service {Service} at {Target} could not run", services[0].Service, target.EndPoint);
-            lock (_gate) Array.ForEach(services, service => service.IsRunning = false);
+            lock (_gate)
+                Array.ForEach(services, service => service.IsRunning = false);
         }
     }
 

@@ -147,7 +147,8 @@ internal sealed class SynchronizedHealthEvaluator(
     /// <summary>Reports commands that were not committed. They are decided again.</summary>
     public void Lost(IEnumerable<Command> commands)
     {
-        lock (_gate) _evaluator.Lost(commands);
+        lock (_gate)
+            _evaluator.Lost(commands);
     }
 
     /// <summary>Null while this replica does not lead.</summary>

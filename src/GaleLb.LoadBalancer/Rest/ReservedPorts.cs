@@ -20,8 +20,10 @@ internal sealed class ReservedPorts(
     {
         string? taken = controlPorts.Where(Has).Select(port => $"gale-lb itself listens on port {port}")
             .Concat(protectedPorts.Where(Has).Select(port => $"port {port} is protected (data_plane.protected_ports)")).FirstOrDefault();
-        if (taken is null) return null;
-        if (service.Addresses.IsEmpty) return $"{taken}; expected another port, or addresses that are no replica's own";
+        if (taken is null)
+            return null;
+        if (service.Addresses.IsEmpty)
+            return $"{taken}; expected another port, or addresses that are no replica's own";
         if (service.Addresses.FirstOrDefault(address => isOwnAddress(address) || IsOfMember(address)) is { } own)
             return $"{taken}, and {own} is a replica's own address; expected another port or address";
         return stateVersion >= ServiceAddressesVersionMin

@@ -130,7 +130,8 @@ public sealed class NodeHealthEvaluatorExpiryTests
             for (int machine = 0; machine < machines; machine++)
             {
                 string name = $"m{machine}-{night}", before = $"m{machine}-{night - 1}";
-                if (night > 1) cluster.Apply(new NodeDown(before, cluster.Seen(before), DownReason.Timeout));
+                if (night > 1)
+                    cluster.Apply(new NodeDown(before, cluster.Seen(before), DownReason.Timeout));
                 cluster.Register(name, $"10.0.{machine / 250}.{(machine % 250) + 1}").IsOk.Should().BeTrue();
             }
         }
