@@ -25,6 +25,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>The index of the change of the service that waits for this check; 0 if none did when the check began.</summary>
     public ulong AwaitedBy { get; init; }
 
+    /// <summary>Whether the service had another check, whose results count until this one has some.</summary>
+    public bool ReplacesCheck { get; init; }
+
     /// <summary>Whether a new or changed service waits for the result.</summary>
     public bool IsAwaited => AwaitedBy > 0 && State is null;
 
@@ -65,7 +68,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
             CheckOutcome.Passed => Check.Rise,
             // A node that has failed may answer so while it starts.
             CheckOutcome.Draining => State == CheckOutcome.Failed && !isStarting ? int.MaxValue : 1,
-            _ => State is null ? 1 : Check.Fall,
+            // The port of the new check may open later. Until then, the service forwards as before.
+            _ when State is null => isStarting && ReplacesCheck && result.Outcome == CheckOutcome.Failed ? int.MaxValue : 1,
+            _ => Check.Fall,
         };
         if (_inRow >= needed)
             State = outcome;

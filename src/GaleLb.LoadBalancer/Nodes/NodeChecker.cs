@@ -278,6 +278,7 @@ internal sealed class NodeChecker(
                 one = new CheckedService(service.Name, check, target, service.Pending is null ? StateOf(record, service.Name) : null)
                 {
                     AwaitedBy = service.Pending is null ? 0 : service.CheckChange.Value,
+                    ReplacesCheck = service.Pending is { IsNew: false },
                     NextAt = now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs),
                 };
                 // Services that share the port of their check need not wait for a node that is known to work, or to be dead.

@@ -219,6 +219,24 @@ public sealed class ChangingListTests : IAsyncLifetime
         _group.Ring(1).Should().Be("w1 w2 w3");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Check_MovesToAPortThatIsStillClosed_KeepsTheNodesForTwoSeconds(bool opens)
+    {
+        _group.Put(Everywhere(1));
+        await _group.RunAsync(1.5);
+        _group.Answers = (_, _) => Refused;
+
+        _group.Put(Listing(1, "w1", "w2"));
+        await _group.RunAsync(1.5, () => _group.Ring(1).Should().Be("w1 w2"));
+        _group.Answers = (_, _) => opens ? CheckResult.Passed : Refused;
+        await _group.RunAsync(1, opens ? NoHarm : null);
+
+        _group.State.Services["s1"].Pending.Should().BeNull();
+        _group.Ring(1).Should().Be(opens ? "w1 w2" : "");
+    }
+
     [Fact]
     public async Task Services_TwoHundredOnTwentyIdleNodes_ShareTheirChecksAndWriteNothing()
     {
