@@ -67,7 +67,7 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, Pods 
 
         return new ServicePlan(
             wish.Service, services.Count > 0 ? addresses : [.. addresses.Intersect(wish.Published)],
-            wish.Fault ?? lack ?? Served(wish, wantsVip, distant))
+            wish.Fault ?? lack ?? Served(wish, isL2, distant))
         {
             Services = [.. services],
             WithNodes = [.. withNodes],

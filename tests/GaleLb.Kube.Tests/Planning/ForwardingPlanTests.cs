@@ -92,6 +92,7 @@ public sealed class ForwardingPlanTests
 
         plan.Ingress.Should().Equal(new Ingress("203.0.113.9", "VIP"));
         plan.WithNodes.Single().Forwarding.Should().Be("l4");
+        plan.Verdict.Message.Should().EndWith("with L4.");
     }
 
     [Fact]
