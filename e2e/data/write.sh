@@ -5,8 +5,8 @@
 # One replica in a network namespace gets services, nodes, writes of each kind and enough entries for a snapshot. PORTS='"10000-10999"' gives one
 # service a range of ports, which state version 4 brought, and SCHEDULER=least_load another one that scheduler, of version 5. FAILOVER=arp
 # assigns service addresses to the replica, also of version 5. CHECKS=1 adds what version 7 brought: in the snapshot, a node has left UDP
-# services, and a new and a changed service wait for their checks; one has a policy and a dialogue, and one a group. The log after it has
-# their results and a confirmed failure.
+# services, and a new and a changed service wait for their checks; one has a policy and a dialogue, and one a group, which has
+# addresses of a pool. The log after it has their results, a confirmed failure and another claim.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -24,6 +24,7 @@ routable() { (in_ns lb-1 "$bin/galectl" status -o json) 2>/dev/null | grep -q "\
 shows() { # RESOURCE CONDITION
 	(in_ns lb-1 "$bin/galectl" "$1" -o json) | jq -e "$2" >/dev/null
 }
+claim() { api groups/team/addresses -X PUT --json '{"pools":["public"],"claims":['"$1"']}'; } # CLAIMS
 left() { # MEMBER
 	local members
 	members=$( (in_ns lb-1 "$bin/galectl" cluster -o json) 2>/dev/null) && ! grep -q "$1" <<<"$members"
@@ -48,6 +49,7 @@ name = "rtp"
 protocol = "udp"
 port = ${PORTS:-10000}
 TOML
+[[ -z ${CHECKS:-} ]] || printf '[[pools]]\nname = "public"\naddresses = ["198.51.100.16/28", "2001:db8:1::/64"]\n' >>"$work/lb.toml"
 sed -i '/^clients_port/d' "$work/lb.toml"
 [[ -z ${FAILOVER:-} ]] || sed -i "/^\[public_interface\]/a failover = \"$FAILOVER\"" "$work/lb.toml"
 [[ -z ${CHECKS:-} ]] || sed -i '/^\[node_health\]/a min_routable = 1' "$work/lb.toml"
@@ -74,6 +76,8 @@ if [[ -n ${CHECKS:-} ]]; then
 	api services --json '{"name":"sql","port":3306,"scheduler":"first","nodes":["sql-*"],"failback":false,"flow_grace":"0s","idle_timeout":"1h",
 		"client_limits":{"connections":9},"check":{"steps":[{"send_hex":"00"},{"expect":"{"}]}}'
 	api groups/team -X PUT --json '{"services":[{"name":"shop","port":8443,"scheduler":"least_connections"}]}'
+	claim '{"key":"freed","family":"ipv4"},{"key":"kept","family":"ipv6"}'
+	claim '{"key":"kept","family":"ipv6"}'
 	# min_routable keeps the silent node, so the services wait for its results.
 	kill -STOP "${nodes[1]}"
 	api services --json '{"name":"mail","port":25}'
@@ -98,6 +102,7 @@ with concurrent.futures.ThreadPoolExecutor(32) as clients:
 PY
 )
 if [[ -n ${CHECKS:-} ]]; then
+	claim '{"key":"kept","family":"ipv6"},{"key":"late","family":"ipv4"}'
 	kill -CONT "${nodes[1]}"
 	within 30 shows services '[.services[].checking] | any | not'
 	touch "$work/broken"
