@@ -23,7 +23,7 @@ usage: ./build.sh VERB [arguments]
   package [--check] [--suffix S] [--rpm] [--image]
                                 Debian packages and a tarball in .build/packages; --check: as lintian and others see them;
                                 --rpm: RPM packages too; --image: an OCI image too, without a registry
-  check                         before a commit: build, formatting, shell scripts, and the unit tests that need no root
+  check                         before a commit: build, formatting, linters, and the unit tests that need no root
   test [NAME...] [--filter F]   every test and check, or the tests of the projects whose name contains a NAME; e2e needs root.
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
   paused [NAME...]              the tests that need no root, while their processes are stopped for 3 s at random moments
@@ -233,7 +233,7 @@ missing_packages() { # build|demo|test : each needs what the one before needs, a
 	[[ $1 == build ]] || wanted+=("${test_packages[@]}")
 	for package in "${wanted[@]}"; do is_installed "$package" || echo "$package"; done
 	if [[ $1 == test ]]; then
-		for package in shellcheck yamllint ansible-lint; do is_installed "$package" || echo "$package"; done
+		for package in shellcheck yamllint ansible-lint flake8 mypy; do is_installed "$package" || echo "$package"; done
 		command -v npm >/dev/null || echo npm
 		# Where a distribution lacks this version, `test` skips the formatting of C.
 		is_installed "$clang_format" || ! has_candidate "$clang_format" || echo "$clang_format"
@@ -512,11 +512,12 @@ verb_test() { # [NAME...] [--filter FILTER]
 	totals
 }
 
-# check_sources : formatting and shell scripts, each counted as a test
+# check_sources : formatting and linters, each counted as a test
 check_sources() {
 	check_files "$clang_format" "formatting of C" .clang-format check_c source_files '*.c' '*.h'
 	check_files dotnet "formatting of C#" .editorconfig check_cs source_files '*.cs'
 	check_files shellcheck "shell scripts" .shellcheckrc shellcheck shell_scripts
+	check_files mypy "Python" e2e/setup.cfg check_python python_suites
 	check_files ansible-playbook "playbooks" ansible/.yamllint check_playbooks playbooks
 }
 # check_files TOOL LABEL RULES CHECK LIST... : CHECK gets the files that LIST prints, if they have changed since they last passed
@@ -537,6 +538,14 @@ check_files() {
 	else
 		failed=$((failed + 1))
 	fi
+}
+python_suites() { find e2e/guides e2e/kubernetes -name '*.py'; }
+check_python() { # each suite as a whole, since its modules import each other
+	local suite
+	for suite in e2e/guides e2e/kubernetes; do
+		flake8 --config e2e/setup.cfg "$suite" || return
+		MYPYPATH=$suite:e2e mypy --config-file e2e/setup.cfg --cache-dir ".build/mypy/$suite" "$suite" || return
+	done
 }
 check_playbooks() { ansible/lint.sh; } # as a whole, since roles include each other
 playbooks() { find ansible -type f; }

@@ -116,7 +116,7 @@ class Replicas(Program):
             (self.files / f"lb-{n}.toml").write_text(self.configuration(n, POOLS))
 
     def configuration(self, n: int, pools: Mapping[str, list[str]]) -> str:
-        own = {
+        own: dict[str, Json] = {
             "private_interface": {"net_interface_private": "priv"},
             "public_interface": {"net_interface_public": "pub", "failover": "arp"},
             "load_balancer_quorum": {

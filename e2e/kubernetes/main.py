@@ -2,6 +2,7 @@
 
 import argparse
 import importlib
+import operator
 import signal
 import sys
 
@@ -30,7 +31,7 @@ def parse_arguments() -> argparse.Namespace:
             if not any(name in (case.name, str(case.number)) for case in CASES):
                 test.error(f"there is no case {name}; --list shows the names and numbers")
         chosen = [case for case in CASES if not options.names or {case.name, str(case.number)} & set(options.names)]
-        options.cases = sorted(chosen, key=lambda case: case.number)
+        options.cases = sorted(chosen, key=operator.attrgetter("number"))
     return options
 
 

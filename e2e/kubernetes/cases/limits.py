@@ -4,6 +4,7 @@ import clients
 from checks import becomes, expect, require, stays
 from galelb import Controllers
 from network import CLIENTS
+from rest import Json
 from services import DUAL_STACK, ports
 from suite import Run, case
 
@@ -78,13 +79,14 @@ def two_clusters(run: Run) -> None:
 
     before = ours.definitions()["80-tcp"]["index"]
     api = run.gale.api(caller="staging")
-    for method, path, body in (
-            ("PUT", "groups/prod", {"services": []}),
-            ("DELETE", "groups/prod", None),
-            ("PUT", "groups/prod/addresses", {"pools": ["public"], "claims": []}),
-            ("PUT", f"services/{ours.prefix}80-tcp", {"addresses": [address], "port": 80}),
-            ("DELETE", f"services/{ours.prefix}80-tcp", None),
-            ("POST", "nodes/prod.ipv4.worker-1/drain", None)):
+    requests: tuple[tuple[str, str, Json | None], ...] = (
+        ("PUT", "groups/prod", {"services": []}),
+        ("DELETE", "groups/prod", None),
+        ("PUT", "groups/prod/addresses", {"pools": ["public"], "claims": []}),
+        ("PUT", f"services/{ours.prefix}80-tcp", {"addresses": [address], "port": 80}),
+        ("DELETE", f"services/{ours.prefix}80-tcp", None),
+        ("POST", "nodes/prod.ipv4.worker-1/drain", None))
+    for method, path, body in requests:
         expect(f"{method} {path} with the token of staging", api.status_of(method, f"/api/v1/{path}?force=true", body), 403)
     intruder = {"services": [{"name": "staging.intruder", "addresses": [address], "port": 81}]}
     answer = api.send("PUT", "/api/v1/groups/staging?force=true&dry_run=true", intruder)
