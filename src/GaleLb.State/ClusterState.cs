@@ -58,7 +58,11 @@ public sealed record ClusterState
     public PoolState Pools { get; init; } = PoolState.Empty;
 
     /// <summary>The sources of nodes: those of the files, and those of groups.</summary>
-    public IEnumerable<NodeSource> Sources => Baseline.Sources.Concat(Groups.Values.SelectMany(group => group.Sources));
+    public IEnumerable<NodeSource> Sources => OwnedSources.Select(owned => owned.Source);
+
+    /// <summary>Each source with its group, which is empty for the files.</summary>
+    public IEnumerable<(string Group, NodeSource Source)> OwnedSources =>
+        Groups.Keys.Prepend("").SelectMany(group => SourcesOf(group).Select(source => (group, source)));
 
     public ImmutableSortedDictionary<string, ServiceRecord> Services { get; init; } =
         ImmutableSortedDictionary.Create<string, ServiceRecord>(StringComparer.Ordinal);
@@ -119,6 +123,14 @@ public sealed record ClusterState
     public bool IsBootstrapIncomplete => IsBootstrapped
         && EventsAfter(SettingsLastChange.Previous())
             .FirstOrDefault() is { Kind: EventKind.ClusterFounded, Origin: Bootstrap.PartialOrigin };
+
+    /// <summary>Returns the sources of a group, or those of the files if the name is empty.</summary>
+    public ImmutableArray<NodeSource> SourcesOf(string group) =>
+        group.Length == 0 ? Baseline.Sources : Groups.GetValueOrDefault(group)?.Sources ?? [];
+
+    /// <summary>Returns the ETag of a group, or that of the settings if the name is empty; zero if there is no such group.</summary>
+    public LogIndex LastChangeOfOwner(string group) =>
+        group.Length == 0 ? SettingsLastChange : Groups.GetValueOrDefault(group)?.LastChange ?? LogIndex.Zero;
 
     public NodeRecord? FindNode(string name) => Nodes.GetValueOrDefault(name);
 

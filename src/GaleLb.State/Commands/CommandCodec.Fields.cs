@@ -44,6 +44,7 @@ public static partial class CommandCodec
         CommandKind.UnbanNode => new UnbanNode(codec.Text(((UnbanNode?)value)?.Node)),
         CommandKind.DefineNode when codec.StateVersion >= NodeDefinition.VersionMin =>
             new DefineNode(codec.Definition(((DefineNode?)value)?.Definition)),
+        CommandKind.ChangeSourceNode when codec.StateVersion >= ChangeSourceNode.VersionMin => Fields(ref codec, (ChangeSourceNode?)value),
         CommandKind.AddService => new AddService(codec.Service(((AddService?)value)?.Definition)),
         CommandKind.ReplaceService => new ReplaceService(codec.Service(((ReplaceService?)value)?.Definition)),
         CommandKind.RemoveService => new RemoveService(codec.Text(((RemoveService?)value)?.Name)),
@@ -122,6 +123,20 @@ public static partial class CommandCodec
 
     private static RemoveNode Fields(scoped ref FieldCodec codec, RemoveNode? value) =>
         new(codec.Text(value?.Node), codec.Bool(value?.Force));
+
+    private static ChangeSourceNode Fields(scoped ref FieldCodec codec, ChangeSourceNode? value) => new(
+        codec.Text(value?.Group), codec.Text(value?.Source), codec.Index(value?.Seen), codec.Bool(value?.IsAtMember),
+        ChangeOfSource(ref codec, value?.Change));
+
+    private static NodeCommand ChangeOfSource(scoped ref FieldCodec codec, NodeCommand? value)
+    {
+        CommandKind kind = (CommandKind)codec.U8((byte?)value?.Kind);
+        if (kind is CommandKind.DefineNode or CommandKind.SetNodeWeight or CommandKind.RemoveNode)
+            return (NodeCommand)Single(ref codec, kind, value);
+        if (codec.IsWriting)
+            throw new ArgumentException($"{kind} is no command of a source.", nameof(value));
+        throw codec.Bad(new(TextCode.UnknownCommand, (byte)kind));
+    }
 
     private static BanNode Fields(scoped ref FieldCodec codec, BanNode? value) =>
         new(codec.Text(value?.Node), codec.OptionalI64(value?.DurationMs), codec.Text(value?.Reason), codec.Bool(value?.Force));

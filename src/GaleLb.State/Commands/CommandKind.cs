@@ -54,6 +54,9 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 6.</summary>
     DefineNode = 36,
+
+    /// <summary>Requires state version 8.</summary>
+    ChangeSourceNode = 37,
     AddService = 40,
     ReplaceService = 41,
     RemoveService = 42,

@@ -35,6 +35,7 @@ public static class CommandTexts
         Batch batch => batch.Commands.SelectMany(Of),
         BanNode ban => [Node(ban.Node), Reason(ban.Reason)],
         DefineNode define => [Node(define.Node), .. Services("services", define.Definition.Services)],
+        ChangeSourceNode change => [Service("name", change.Group), Node(change.Source), .. Of(change.Change)],
         NodeCommand requested => [Node(requested.Node)],
         NodeRegister register => [Node(register.Node), .. Services("services", register.Description.Services)],
         NodeServiceHealth health => [Node(health.Node), .. Services("not_serving", health.NotServing)],

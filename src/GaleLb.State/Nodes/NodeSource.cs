@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Net;
 
 namespace GaleLb.State.Nodes;
@@ -69,6 +70,16 @@ public sealed record NodeSource(
 
     /// <summary>Whether a node comes from this source. Its name says so, because it contains the node's own address and port.</summary>
     public bool Owns(NodeDefinition node) => node.Name == NameOf(node.Address, node.Port);
+
+    /// <summary>Whether this source would give a name to the node at some address and port.</summary>
+    public bool CouldName(string node)
+    {
+        if (!node.StartsWith($"{Name}-", StringComparison.Ordinal))
+            return false;
+        string[] parts = node[(Name.Length + 1)..].Split('_');
+        ushort port = parts is [_, var text] && ushort.TryParse(text, CultureInfo.InvariantCulture, out ushort number) ? number : (ushort)0;
+        return IPAddress.TryParse(parts[0].Replace('-', ':'), out IPAddress? address) && node == NameOf(address, port);
+    }
 
     /// <summary>Compares by value.</summary>
     public bool Equals(NodeSource? other) =>

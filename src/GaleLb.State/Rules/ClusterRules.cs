@@ -157,9 +157,10 @@ internal static class ClusterRules
     {
         HashSet<string> gone = [.. old.Nodes.Select(n => n.Name).Except(settings.Nodes.Select(n => n.Name))];
         NodeSource[] sources = [.. old.Sources.ExceptBy(settings.Sources.Select(s => s.Name), s => s.Name)];
+        bool sparesGroups = t.State.StateVersion >= ChangeSourceNode.VersionMin;
         return
         [
-            .. t.State.Nodes.Values.Where(
+            .. t.State.Nodes.Values.Where(n => !sparesGroups || n.Group.Length == 0).Where(
                 n => n.IsDefined && (gone.Contains(n.Name) || (n.Definition is { } defined && sources.Any(s => s.Owns(defined)))))
                 .Select(n => n.Name),
         ];

@@ -67,6 +67,7 @@ public static class CommandRules
             NodeDecision decision => HealthRules.Apply(transition, decision),
             GroupCommand requested => GroupRules.Apply(transition, requested),
             NodeCommand requested => GroupRules.Follow(transition, requested, () => NodeCommandRules.Apply(transition, requested)),
+            ChangeSourceNode change => SourceRules.Apply(transition, change),
             ServiceCommand requested => GroupRules.Follow(transition, requested, () => ServiceRules.Apply(transition, requested)),
             BlockCommand or BlockExpired => BlockRules.Apply(transition, command),
             AssignAddress or MoveAddress or SetSourceAddresses => AddressRules.Apply(transition, command),

@@ -11,13 +11,18 @@ namespace GaleLb.State.Rules;
 /// <summary>Defines nodes that the replicas check themselves.</summary>
 internal static class DefinitionRules
 {
+    /// <summary>Defines a node for a command that names no owner. An existing node keeps its own.</summary>
     public static CommandAnswer Define(Transition t, NodeDefinition definition)
     {
-        definition = definition with
-        {
-            Group = t.State.FindNode(definition.Name)?.Group
-                ?? t.State.Groups.Values.FirstOrDefault(group => group.Sources.AnyOwns(definition))?.Name ?? "",
-        };
+        string? group = t.State.FindNode(definition.Name)?.Group;
+        if (t.State.StateVersion < ChangeSourceNode.VersionMin)
+            group ??= t.State.Groups.Values.FirstOrDefault(other => other.Sources.AnyOwns(definition))?.Name;
+        return Define(t, definition, group ?? "");
+    }
+
+    public static CommandAnswer Define(Transition t, NodeDefinition definition, string group)
+    {
+        definition = definition with { Group = group };
         if (Check(t, definition) is { } refusal)
             return refusal;
         IEnumerable<NodeDefinition> neighbours = t.State.NodesAt(definition.Address).Where(n => n.Name != definition.Name)

@@ -25,9 +25,17 @@ internal static class GroupRules
         ClusterState before = t.State;
         CommandAnswer answer = rule();
         if (before.GroupChangedBy(command) is { } group && (before.Services != t.State.Services || before.Nodes != t.State.Nodes))
-            t.State = t.State with { Groups = t.State.Groups.SetItem(group.Name, group with { LastChange = t.Index }) };
+            Outdate(t, group);
         return answer;
     }
+
+    /// <summary>Gives a group a new ETag, so that commands which are based on the former one are refused.</summary>
+    public static void Outdate(Transition t, GroupRecord group) =>
+        t.State = t.State with { Groups = t.State.Groups.SetItem(group.Name, group with { LastChange = t.Index }) };
+
+    /// <summary>Refuses a service or node whose name another owner has.</summary>
+    public static CommandAnswer Taken(Transition t, string kind, string name, string owner) => t.Conflict(
+        $"{kind} '{name}' {(owner.Length > 0 ? $"belongs to group '{owner}'" : "exists outside of groups")}", $"{kind}s.{name}.name");
 
     /// <inheritdoc cref="ChangeGroup.AnswerIfUnchanged"/>
     public static CommandAnswer? AnswerIfUnchanged(ClusterState state, ChangeGroup command) =>
@@ -141,14 +149,26 @@ internal static class GroupRules
                 yield return (service, refusal);
         }
 
+        NodeSource[] foreignSources = owner.Length == 0 ? [] : [.. state.OwnedSources.Where(s => s.Group != owner).Select(s => s.Source)];
         (object, string)[] named = [.. settings.Nodes.Select(n => (n, n.Name)), .. settings.Sources.Select(s => (s, s.Name))];
         foreach ((object node, string name) in named)
         {
-            if (Refuse("node", name, nodes.GetValueOrDefault(name) ?? state.FindNode(name)?.Group) is { } refusal)
+            CommandAnswer? refusal = Refuse("node", name, nodes.GetValueOrDefault(name) ?? state.FindNode(name)?.Group);
+            if (node is NodeDefinition && state.StateVersion >= ChangeSourceNode.VersionMin)
+                refusal ??= state.FindNode(name) is { } present ? Refuse("node", name, present.Group) : RefuseReserved(name);
+            if (refusal is not null)
                 yield return (node, refusal);
         }
 
-        CommandAnswer? Refuse(string kind, string name, string? other) => other is null || other == owner ? null : t.Conflict(
-            $"{kind} '{name}' {(other.Length > 0 ? $"belongs to group '{other}'" : "exists outside of groups")}", $"{kind}s.{name}.name");
+        CommandAnswer? Refuse(string kind, string name, string? other) =>
+            other is null || other == owner ? null : Taken(t, kind, name, other);
+
+        // A group's node must not keep another owner's source from defining its own.
+        CommandAnswer? RefuseReserved(string name)
+        {
+            NodeSource? source = foreignSources.FirstOrDefault(source => source.CouldName(name));
+            return source is null ? null
+                : t.Conflict($"the name '{name}' is reserved for the nodes of source '{source.Name}'", $"nodes.{name}.name");
+        }
     }
 }

@@ -12,8 +12,7 @@ public static class SettingsInEffect
     /// <summary>Returns the same for a group.</summary>
     public static ClusterSettings Of(ClusterState state, string group)
     {
-        ImmutableArray<NodeSource> sources =
-            group.Length == 0 ? state.Baseline.Sources : state.Groups.GetValueOrDefault(group)?.Sources ?? [];
+        ImmutableArray<NodeSource> sources = state.SourcesOf(group);
         HashSet<string> listed = [.. state.Baseline.Nodes.Select(node => node.Name)];
         return new ClusterSettings(state.NodeHealth, [.. state.Services.Values.Select(s => s.Definition).Where(s => s.Group == group)])
         {

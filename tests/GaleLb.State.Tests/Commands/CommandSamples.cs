@@ -73,6 +73,10 @@ internal static class CommandSamples
         new UnbanNode("node-1"),
         new DefineNode(new NodeDefinition("db-1", IPAddress.Parse("10.0.0.21"), 5433, 50, ["a", "b"])),
         new DefineNode(new NodeDefinition("db-1", IPAddress.Parse("10.0.0.21"), 0, 50, []) { MaxConnections = 500 }),
+        new ChangeSourceNode(
+            "shop", "db", new LogIndex(7), IsAtMember: true, new DefineNode(new("db-10.0.0.21", IPAddress.Parse("10.0.0.21"), 0, 50, []))),
+        new ChangeSourceNode("", "db", new LogIndex(7), IsAtMember: false, new SetNodeWeight("db-10.0.0.21", null, Force: true)),
+        new ChangeSourceNode("", "db", new LogIndex(7), IsAtMember: false, new RemoveNode("db-10.0.0.21", Force: true)),
         new AddService(Settings.Services[1]),
         new AddService(Cluster.Web with { TargetPortSet = true }),
         new AddService(Cluster.Web with { ProxyProtocol = true }),

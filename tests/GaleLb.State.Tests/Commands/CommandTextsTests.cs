@@ -62,7 +62,7 @@ public sealed class CommandTextsTests
                     services.SelectMany((service, i) => Lengthened(service).Select(s => (object)services.SetItem(i, (ServiceDefinition)s))),
                 ImmutableArray<Command> commands =>
                     commands.SelectMany((command, i) => Lengthened(command).Select(c => (object)commands.SetItem(i, (Command)c))),
-                NodeDescription or ClusterSettings or ServiceDefinition => Lengthened(value),
+                NodeDescription or ClusterSettings or ServiceDefinition or NodeCommand => Lengthened(value),
                 _ => [],
             };
             foreach (object one in changed)

@@ -111,7 +111,9 @@ public sealed class GroupTests
         ClusterSettings wanted = new(new NodeHealthSettings(), [Shop]) { Nodes = [Node("a-1")], Sources = [source] };
         _cluster.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _cluster.State, "a", 0, force: false)).IsOk.Should().BeTrue();
 
-        _cluster.Apply(new DefineNode(source.Define(IPAddress.Parse("10.0.5.9"), 0, 100))).IsOk.Should().BeTrue();
+        DefineNode define = new(source.Define(IPAddress.Parse("10.0.5.9"), 0, 100));
+        _cluster.Apply(new ChangeSourceNode("a", "pool", _cluster.State.LastChangeOfOwner("a"), IsAtMember: false, define))
+            .IsOk.Should().BeTrue();
         _cluster.Machine.Restore(_cluster.State.AppliedIndex, StateSnapshotCodec.Encode(_cluster.State));
         _cluster.State.Sources.Should().Equal(source);
         _cluster.Node("pool-10.0.5.9").Group.Should().Be("a");
