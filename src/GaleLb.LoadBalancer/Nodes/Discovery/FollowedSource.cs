@@ -8,7 +8,8 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 /// <summary>
 /// A source of nodes with its last good answer, which stays while there is no other. Only <see cref="Problem"/> is thread-safe.
 /// </summary>
-internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
+/// <param name="group">The owner of the source; empty for the configuration files.</param>
+internal sealed class FollowedSource(string group, NodeSource source, ISourceReader reader)
 {
     /// <summary>How long to wait after a failure.</summary>
     private static readonly TimeSpan Retry = TimeSpan.FromSeconds(5);
@@ -26,6 +27,8 @@ internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
     private TimeSpan _answeredAt;
     private volatile string? _problem;
     private volatile string? _refusal;
+
+    public string Group => group;
 
     public NodeSource Source => source;
 
@@ -79,6 +82,8 @@ internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
     /// <summary>Records the cluster's answer to a command. A refused one is repeated later, or when the source has changed.</summary>
     public void Record(NodeCommand command, CommandAnswer answer, TimeSpan now)
     {
+        if (answer.Outcome == CommandOutcome.PreconditionFailed)
+            return; // The next round decides again.
         if (answer.IsOk)
             _refused.Remove(command);
         else if (command is DefineNode) // The others fail only if the node is gone.
@@ -101,11 +106,11 @@ internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
     {
         foreach (NodeDefinition node in _nodes.Values)
         {
-            if (!node.Equals(state.FindNode(node.Name)?.Definition))
+            if (!node.Equals(FindOfOwner(state, node.Name)?.Definition))
                 yield return new DefineNode(node);
         }
 
-        bool isReplaced = _nodes.Keys.Any(name => state.FindNode(name) is { InRing: true });
+        bool isReplaced = _nodes.Keys.Any(name => FindOfOwner(state, name) is { InRing: true });
         foreach (NodeRecord node in Gone(state).Where(node => isReplaced || node.Phase == NodePhase.Down))
         {
             if (node.Weight == 0)
@@ -123,6 +128,10 @@ internal sealed class FollowedSource(NodeSource source, ISourceReader reader)
     private IEnumerable<NodeRecord> Gone(ClusterState state) =>
         _nodes.Count == 0 ? [] : Owned(state).Where(node => !_nodes.ContainsKey(node.Name));
 
-    private IEnumerable<NodeRecord> Owned(ClusterState state) => state.Nodes.Values.Where(
-        node => node.Name.StartsWith(source.Name, StringComparison.Ordinal) && node.Definition is { } defined && source.Owns(defined));
+    private NodeRecord? FindOfOwner(ClusterState state, string name) =>
+        state.FindNode(name) is { } node && node.Group == group ? node : null;
+
+    private IEnumerable<NodeRecord> Owned(ClusterState state) => state.Nodes.Values
+        .Where(node => node.Group == group && node.Name.StartsWith(source.Name, StringComparison.Ordinal))
+        .Where(node => node.Definition is { } defined && source.Owns(defined));
 }

@@ -3,6 +3,7 @@ using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 
@@ -18,6 +19,9 @@ internal sealed class SourceFollower(
     Func<NodeDefinition, string?> findObstacle, TimeProvider time, ILogger<SourceFollower> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
+    /// <summary>The origin of a command is this text and the name of its source.</summary>
+    public const string OriginPrefix = "source ";
+
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
 
     private readonly long _startedAt = time.GetTimestamp();
@@ -26,8 +30,9 @@ internal sealed class SourceFollower(
     /// <summary>The rounds that may still run, also of sources that are no longer followed.</summary>
     private volatile Task[] _running = [];
 
-    /// <summary>What is wrong with the sources, if this replica leads.</summary>
-    public IEnumerable<string> Warnings => Problems.Where(source => source.Problem is not null).Select(Describe);
+    /// <summary>What is wrong with the sources, if this replica leads, and which nodes have lost their source.</summary>
+    public IEnumerable<string> Warnings =>
+        Problems.Where(source => source.Problem is not null).Select(Describe).Concat(OwnerlessNodes.Warnings(machine.State));
 
     /// <summary>Each source with what is wrong with it, if this replica leads.</summary>
     public IEnumerable<(string Name, string? Problem)> Problems => _followed.Select(followed => (followed.Source.Name, followed.Problem));
@@ -52,8 +57,9 @@ internal sealed class SourceFollower(
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         FollowedSource[] before = _followed;
-        _followed = !replica.IsLeading ? [] : [.. machine.State.Sources.Select(
-            source => before.FirstOrDefault(f => f.Source.Equals(source)) ?? new FollowedSource(source, ReaderOf(source)))];
+        _followed = !replica.IsLeading ? [] : [.. machine.State.OwnedSources.Select(
+            owned => before.FirstOrDefault(f => (f.Group, f.Source) == owned)
+                ?? new FollowedSource(owned.Group, owned.Source, ReaderOf(owned.Source)))];
         foreach (FollowedSource followed in _followed.Where(f => f.Work.IsCompleted))
             followed.Work = Task.Run(() => FollowAsync(followed, stop), stop);
         _running = [.. _running.Where(work => !work.IsCompleted).Union(_followed.Select(followed => followed.Work))];
@@ -106,16 +112,29 @@ internal sealed class SourceFollower(
     {
         foreach (NodeCommand command in due)
         {
+            ClusterState state = machine.State;
             // Another leader has its own answers, and new settings remove the nodes of a source that they do not have.
-            if (!replica.IsLeading || !_followed.Contains(followed) || !machine.State.Sources.Contains(followed.Source))
+            if (!replica.IsLeading || !_followed.Contains(followed) || !state.SourcesOf(followed.Group).Contains(followed.Source))
                 return;
-            using TimeLimit timeout = new(ProposalTimeout, Time, stop);
-            CommandResult result = await proposer.SubmitAsync(
-                new CommandEnvelope(command) { Origin = $"source {followed.Source.Name}" }, timeout.Token);
-            if (result.Answer is not { } answer)
+            if (await ProposeAsync(followed, command, state, stop) is not { } answer)
                 return; // The next round tries again.
             followed.Record(command, answer, Now);
         }
+    }
+
+    /// <summary>Returns null if the command was not committed in time.</summary>
+    private async Task<CommandAnswer?> ProposeAsync(FollowedSource followed, NodeCommand change, ClusterState state, CancellationToken stop)
+    {
+        ChangeSourceNode command = new(
+            followed.Group, followed.Source.Name, state.LastChangeOfOwner(followed.Group), IsAtMember: false, change);
+        bool isEarlier = state.StateVersion < ChangeSourceNode.VersionMin;
+        if (isEarlier && EarlierSourceCommands.FindRefusal(state, command) is { } refusal)
+            return refusal;
+        CommandEnvelope envelope = isEarlier ? EarlierSourceCommands.Translate(state, command) : new CommandEnvelope(command);
+        using TimeLimit timeout = new(ProposalTimeout, Time, stop);
+        CommandResult result = await proposer.SubmitAsync(envelope with { Origin = OriginPrefix + followed.Source.Name }, timeout.Token);
+        // The change of a group reports a refused node as an item.
+        return result.Answer?.Items.FirstOrDefault() ?? result.Answer;
     }
 
     private static string Describe((string Name, string? Problem) source) => $"nodes {source.Name}: {source.Problem}";
