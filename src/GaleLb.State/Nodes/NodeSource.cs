@@ -45,9 +45,12 @@ public sealed record NodeSource(
     /// <summary>How long an address still counts after answers from DNS have begun to leave it out.</summary>
     public long HoldMs { get; init; }
 
+    /// <summary>The limits of the caller that gave a group this source. They apply to the addresses that DNS returns later.</summary>
+    public TargetLimits Limits { get; init; } = TargetLimits.Default;
+
     public bool IsFile => NameServers.IsEmpty && !UsesMachineServers;
 
-    /// <summary>The first state version that can store this source.</summary>
+    /// <summary>The first state version that can store this source in a file's settings, where it has no limits.</summary>
     public uint StateVersionMin => HasDnsOptions ? DnsOptionsVersionMin : NodeDefinition.VersionMin;
 
     internal bool HasDnsOptions => UsesMachineServers || Family != SourceFamily.Both || HoldMs != 0;
@@ -62,6 +65,7 @@ public sealed record NodeSource(
         : UsesMachineServers && !NameServers.IsEmpty ? ("name_servers", "either a list or the name servers of the machine expected")
         : IsFile && HasDnsOptions ? (HoldMs != 0 ? "hold" : "family", "is only for dns")
         : HoldMs is < 0 or > HoldMsMax ? ("hold", $"0 to {HoldMsMax} ms expected, not {HoldMs}")
+        : Limits.Check() is { } limits ? ("dns", limits)
         : Define(IPAddress.Loopback, Port, Weight).Check();
 
     /// <summary>Returns the node at an address of this source.</summary>
@@ -74,7 +78,7 @@ public sealed record NodeSource(
     /// <summary>Whether this source would give a name to the node at some address and port.</summary>
     public bool CouldName(string node)
     {
-        if (!node.StartsWith($"{Name}-", StringComparison.Ordinal))
+        if (node.Length <= Name.Length || !node.StartsWith(Name, StringComparison.Ordinal))
             return false;
         string[] parts = node[(Name.Length + 1)..].Split('_');
         ushort port = parts is [_, var text] && ushort.TryParse(text, CultureInfo.InvariantCulture, out ushort number) ? number : (ushort)0;
@@ -85,7 +89,7 @@ public sealed record NodeSource(
     public bool Equals(NodeSource? other) =>
         other is not null
         && (Name, Location, Port, Weight, MaxConnections) == (other.Name, other.Location, other.Port, other.Weight, other.MaxConnections)
-        && (UsesMachineServers, Family, HoldMs) == (other.UsesMachineServers, other.Family, other.HoldMs)
+        && (UsesMachineServers, Family, HoldMs, Limits) == (other.UsesMachineServers, other.Family, other.HoldMs, other.Limits)
         && NameServers.SequenceEqual(other.NameServers) && Services.SequenceEqual(other.Services);
 
     public override int GetHashCode() => HashCode.Combine(Name, Location);

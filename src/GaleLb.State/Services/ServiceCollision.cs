@@ -4,7 +4,7 @@ namespace GaleLb.State.Services;
 /// Finds addresses and ports that two services would share for the same protocol. A range must not overlap with the ports of another
 /// service.
 /// </summary>
-internal static class ServiceCollision
+public static class ServiceCollision
 {
     /// <summary>
     /// Returns a description of the shared endpoint; null if there is none. <em>Self</em> only conflicts with <em>self</em>, because it
@@ -12,7 +12,7 @@ internal static class ServiceCollision
     /// </summary>
     public static string? Find(ServiceDefinition a, ServiceDefinition b)
     {
-        if (a.Port > b.LastPort || b.Port > a.LastPort || a.Protocol != b.Protocol)
+        if (!SharePort(a, b))
             return null;
         ushort port = Math.Max(a.Port, b.Port);
         string protocol = a.Protocol == Forwarding.Protocol.Tcp ? "tcp" : "udp";
@@ -26,4 +26,8 @@ internal static class ServiceCollision
 
         return null;
     }
+
+    /// <summary>Whether two services have a port and its protocol in common, at whatever addresses.</summary>
+    public static bool SharePort(ServiceDefinition a, ServiceDefinition b) =>
+        a.Protocol == b.Protocol && a.Port <= b.LastPort && b.Port <= a.LastPort;
 }

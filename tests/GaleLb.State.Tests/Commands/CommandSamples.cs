@@ -77,6 +77,17 @@ internal static class CommandSamples
             "shop", "db", new LogIndex(7), IsAtMember: true, new DefineNode(new("db-10.0.0.21", IPAddress.Parse("10.0.0.21"), 0, 50, []))),
         new ChangeSourceNode("", "db", new LogIndex(7), IsAtMember: false, new SetNodeWeight("db-10.0.0.21", null, Force: true)),
         new ChangeSourceNode("", "db", new LogIndex(7), IsAtMember: false, new RemoveNode("db-10.0.0.21", Force: true)),
+        new ChangeGroup("shop", Force: false, new LogIndex(7), 1, new(new NodeHealthSettings(), [])
+        {
+            Sources =
+            [
+                new NodeSource("db", "db.example", [], 0, 100, [])
+                {
+                    UsesMachineServers = true,
+                    Limits = new(AllowsLocal: true, AllowsOwnPorts: false, [new(IPAddress.Parse("10.0.0.0"), 8)]),
+                },
+            ],
+        }, [], []),
         new AddService(Settings.Services[1]),
         new AddService(Cluster.Web with { TargetPortSet = true }),
         new AddService(Cluster.Web with { ProxyProtocol = true }),

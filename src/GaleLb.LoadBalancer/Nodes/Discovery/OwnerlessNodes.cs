@@ -20,17 +20,17 @@ internal static class OwnerlessNodes
         if (names.Length > 0)
         {
             yield return "a source that no longer exists has left nodes outside of groups, where they can serve your services: "
-                + $"{string.Join(", ", names)}; remove them with galectl nodes remove";
+                + $"{string.Join(", ", names)}; remove them with galectl node remove";
         }
     }
 
     private static bool IsOwnerless(ClusterState state, NodeRecord node)
     {
-        if (node.Definition is not { } definition || state.Baseline.Sources.Any(source => source.Owns(definition)))
-            return false;
         StateEvent? first = state.EventsAfter(node.RegisteredIndex.Previous()).FirstOrDefault();
         bool isFromSource =
             first?.Index == node.RegisteredIndex && first.Origin.StartsWith(SourceFollower.OriginPrefix, StringComparison.Ordinal);
-        return isFromSource && !state.Baseline.Nodes.Any(listed => listed.Name == node.Name);
+        if (!isFromSource || state.Baseline.Sources.Any(source => source.CouldName(node.Name)))
+            return false;
+        return !state.Baseline.Nodes.Any(listed => listed.Name == node.Name);
     }
 }
