@@ -30,6 +30,5 @@ internal static class ClientToken
     public static bool IsValid(string token) => token.All(c => c is > ' ' and < '\x7F');
 
     private static bool IsRole(string word) =>
-        word is "read" or "order"
-        || word.StartsWith("group:", StringComparison.Ordinal) || word.StartsWith("pools:", StringComparison.Ordinal);
+        word is "read" or "order" || word.Split(':', 2) is ["group" or "pools" or "nodes" or "allow", _];
 }

@@ -9,14 +9,16 @@ public sealed class TlsTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Fact]
-    public async Task Status_ByHttps_ShowsItsCertificateAndTheToken()
+    [Theory]
+    [InlineData("order")]
+    [InlineData("group:shop pools:public nodes:10.0.5.0/24,fd00::/64 allow:local")]
+    public async Task Status_ByHttps_ShowsItsCertificateAndTheToken(string role)
     {
         string ca = await AuthorityAsync("own");
         await using ReplicaDouble replica = await ReplicaAsync(ca, "--ip", "127.0.0.1");
         await RunAsync("certs", "issue", ca, "operator");
         string token = Path.Combine(_folder, "token");
-        await File.WriteAllTextAsync(token, "order secret\n");
+        await File.WriteAllTextAsync(token, $"{role} secret\n");
 
         GalectlRun run = await GalectlRun.OfAsync(
             "--api", replica.Url, "--ca", $"{ca}/ca.pem", "--cert", $"{ca}/operator.pem", "--key", $"{ca}/operator-key.pem", "--token-file",

@@ -73,7 +73,8 @@ internal static partial class LoadBalancerSchema
             (o, v) => o with { ApiTokenFile = v },
             "File with the bearer tokens of the REST API, one per line. `read TOKEN` allows read requests, `order TOKEN` or `TOKEN` "
             + "alone also allows changes, and `group:NAME TOKEN` those of one group. "
-            + "`group:NAME pools:A,B TOKEN` also limits the group to addresses of these pools. "
+            + "Before such a token, `pools:A,B` limits the group to addresses of these pools, `nodes:NETWORK,NETWORK` to nodes in these "
+            + "networks, and `allow:local` allows loopback and link-local targets. "
             + "`#` starts a comment. Without this key, only callers on loopback can make changes.");
 
         public static readonly ConfigurationKey<string?> NodeTokenFile = Section.Key("node_token_file", TextKinds.OptionalFilePath, "none",

@@ -20,6 +20,18 @@ internal sealed class MachineAddresses(
 
     public AddressUsers UsersIn(ClusterState state) => new(state, Describe(withReplicas: true));
 
+    /// <summary>Returns the known addresses of members and of listed replicas. Each replica reports its own in the handshake.</summary>
+    public HashSet<IpKey> OfReplicas() =>
+    [
+        .. Listeners().Select(at => at.Address).Concat(local().Own)
+            .Concat(peers.All.SelectMany(peer => Read(peer.Introduction?.OwnAddresses ?? []))).Select(IpKey.Of),
+    ];
+
+    /// <summary>Returns the endpoints at which the replicas are known to take calls of replicas and REST requests.</summary>
+    public IEnumerable<IPEndPoint> Listeners() => membership().Members.Select(member => member.Address).Concat(identity.Peers)
+        .Concat(peers.All.Select(peer => peer.Introduction?.ApiAddress)).Append(identity.ApiAddress)
+        .Select(text => IPEndPoint.TryParse(text ?? "", out IPEndPoint? at) ? at : null).OfType<IPEndPoint>();
+
     /// <summary>Returns the pool that settings would give a machine's address, and the reason; null if there is none.</summary>
     /// <remarks>An address that is already in a pool does not count, so that a node that came later blocks no other change.</remarks>
     public (string Pool, string Reason)? FindObstacle(ClusterState state, ClusterSettings settings)
@@ -102,8 +114,8 @@ internal sealed class MachineAddresses(
             foreach (IPAddress address in gateways)
                 known.TryAdd(IpKey.Of(address), $"a gateway of replica {replica}");
         }
-
-        static IEnumerable<IPAddress> Read(IEnumerable<ByteString> addresses) =>
-            addresses.Where(bytes => bytes.Length is 4 or 16).Select(bytes => new IPAddress(bytes.Span));
     }
+
+    private static IEnumerable<IPAddress> Read(IEnumerable<ByteString> addresses) =>
+        addresses.Where(bytes => bytes.Length is 4 or 16).Select(bytes => new IPAddress(bytes.Span));
 }

@@ -1,4 +1,3 @@
-using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
@@ -19,14 +18,14 @@ internal sealed class RestModule : IAsyncDisposable
         StateReader states = new(
             cluster.Replica, cluster.Machine, new ForwardingTableCache(() => plane.Tables.View), cluster.Contact, time);
         CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, time);
-        MachineAddresses machines = new(
-            cluster.Identity, () => cluster.Replica.Status.Membership, () => cluster.PeerHandshake.LocalMachine(),
-            cluster.Network.Directory, cluster.File.Started.PublicInterface.Failover != AddressFailover.None);
+        MachineAddresses machines = nodes.Machines;
+        SelfPorts selfPorts = new(machines, () => plane.DataPlane.SelfAddresses);
         ServiceRequestParser services = new(
             new ReservedPorts(plane.Options.ControlPorts, plane.Options.ProtectedPorts, plane.DataPlane.IsOwnAddress), machines,
             plane.DataPlane.L2Obstacle, () => cluster.Replica.Status.Membership, () => cluster.Machine.State);
         NodeRequestParser definitions = new(nodes.Access, nodes.Observations, () => cluster.Machine.State);
-        Obstacles = new DefinitionObstacles(services, definitions, machines, () => cluster.Machine.State);
+        Obstacles = new DefinitionObstacles(services, definitions, machines, selfPorts, () => cluster.Machine.State);
+        GroupGuard guard = new(selfPorts, nodes.OwnPortsIn, nodes.Sources.MachineServers);
         SlowReads slow = new();
         ReplicaParts parts = new(
             cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
@@ -34,7 +33,10 @@ internal sealed class RestModule : IAsyncDisposable
         RestOptions status = options with
         {
             Sources = () => nodes.Sources.Problems,
-            Warnings = () => [.. options.Warnings(), .. machines.Warnings(cluster.Machine.State)],
+            Warnings = () =>
+            [
+                .. options.Warnings(), .. machines.Warnings(cluster.Machine.State), .. nodes.OwnPortsIn(cluster.Machine.State).Warnings,
+            ],
             AddressUsers = machines.UsersIn,
         };
         Server = ApiServer.Build(
@@ -47,11 +49,11 @@ internal sealed class RestModule : IAsyncDisposable
                 new RecoveryApi(parts, options.Recovery, slow).Map,
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(parts, states, cluster.Files, Obstacles, runner).Map,
-                new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), runner).Map,
+                new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), guard, runner).Map,
                 new PoolApi(states, machines).Map,
                 new ClaimApi(states, machines, runner).Map,
                 new NodeApi(cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, runner, cluster.Traffic).Map,
-                new ServiceApi(services, plane.DataPlane, states, runner).Map,
+                new ServiceApi(services, selfPorts, plane.DataPlane, states, runner).Map,
                 new ServiceNodeApi(states, cluster.Connections, nodes.Checks, nodes.Heartbeats).Map,
                 new ClusterConnectionApi(states, cluster.Connections).Map,
                 new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, runner, options.Fitness).Map,

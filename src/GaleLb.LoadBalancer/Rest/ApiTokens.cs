@@ -3,8 +3,6 @@ using System.Security.Cryptography;
 using System.Text;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Runtime;
-using GaleLb.State.Pools;
-using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Rest;
 
@@ -15,19 +13,12 @@ internal enum ApiRole
     Write,
 }
 
-/// <summary>The one group that a token may change.</summary>
-/// <param name="Pools">The only pools whose addresses the group may claim and use; null for no limit.</param>
-internal sealed record GroupScope(string Name, IReadOnlyList<string>? Pools);
-
 /// <summary>
 /// The tokens of api_token_file. Each line has a token, optionally after its role: <c>read</c>, <c>order</c> (the default), or
-/// <c>group:NAME</c>, which may read, and change that group. <c>pools:A,B</c> can follow that role.
+/// <c>group:NAME</c>, which may read, and change that group. The options of a <see cref="GroupScope"/> can follow that role.
 /// </summary>
 internal sealed class ApiTokens(string path, ImmutableArray<(byte[] Token, ApiRole Role, GroupScope? Group)> tokens)
 {
-    private const string GroupRole = "group:";
-    private const string PoolsLimit = "pools:";
-
     public string Path { get; } = path;
 
     /// <exception cref="StartException">The file cannot be read, a line is not as expected, or there is no token.</exception>
@@ -39,7 +30,7 @@ internal sealed class ApiTokens(string path, ImmutableArray<(byte[] Token, ApiRo
         {
             // Do not show the line, as it may contain a token.
             string[] words = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-            GroupScope? group = ReadScope(words, $"{path}:{number}");
+            GroupScope? group = GroupScope.Read(words, $"{path}:{number}");
             (string token, ApiRole role) = words switch
             {
                 ["read" or "order"] => throw new StartException($"{path}:{number}: a role without a token"),
@@ -48,8 +39,7 @@ internal sealed class ApiTokens(string path, ImmutableArray<(byte[] Token, ApiRo
                 ["read", var named] => (named, ApiRole.Read),
                 [.., var named] when group is not null => (named, ApiRole.Read),
                 _ => throw new StartException(
-                    $"{path}:{number}: expected TOKEN, \"read TOKEN\", \"order TOKEN\", \"group:NAME TOKEN\" or "
-                    + "\"group:NAME pools:A,B TOKEN\""),
+                    $"{path}:{number}: expected TOKEN, \"read TOKEN\", \"order TOKEN\" or \"{GroupScope.Syntax}\""),
             };
             if (!token.All(c => c is > ' ' and < '\x7F'))
                 throw new StartException($"{path}:{number}: the token contains characters other than printable ASCII");
@@ -65,22 +55,6 @@ internal sealed class ApiTokens(string path, ImmutableArray<(byte[] Token, ApiRo
 
     /// <summary>The group that a token with the role read may change; null if there is none.</summary>
     public GroupScope? GroupOf(string token) => Find(token)?.Group;
-
-    /// <summary>Returns null if the words are not those of a group's token.</summary>
-    private static GroupScope? ReadScope(string[] words, string where)
-    {
-        if (!words[0].StartsWith(GroupRole, StringComparison.Ordinal))
-            return null;
-        // Otherwise, a line that lacks its token would make the words before it one that everybody can guess.
-        if (words.Length == 1 || words[^1].StartsWith(PoolsLimit, StringComparison.Ordinal))
-            throw new StartException($"{where}: a role without a token; expected the token at the end of the line");
-        string name = words[0][GroupRole.Length..];
-        string[]? pools = words is [_, var limit, _] && limit.StartsWith(PoolsLimit, StringComparison.Ordinal)
-            ? limit[PoolsLimit.Length..].Split(',') : null;
-        if ((GroupRecord.CheckName(name) ?? pools?.Select(AddressPool.CheckName).OfType<string>().FirstOrDefault()) is { } wrong)
-            throw new StartException($"{where}: {wrong}");
-        return words.Length == 2 || pools is not null ? new GroupScope(name, pools) : null;
-    }
 
     private (ApiRole Role, GroupScope? Group)? Find(string token)
     {

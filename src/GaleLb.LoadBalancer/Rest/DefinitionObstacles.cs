@@ -8,12 +8,17 @@ namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Checks the definitions of a file against this machine, as those of single requests are checked.</summary>
 internal sealed class DefinitionObstacles(
-    ServiceRequestParser services, NodeRequestParser nodes, MachineAddresses machines, Func<ClusterState> state)
+    ServiceRequestParser services, NodeRequestParser nodes, MachineAddresses machines, SelfPorts selfPorts, Func<ClusterState> state)
 {
     /// <summary>Returns the first obstacle; null if there is none.</summary>
     public Problem? Find(ClusterSettings settings) =>
         settings.Services.Select(Find).Concat(settings.Nodes.Select(Find)).FirstOrDefault(problem => problem is not null)
-        ?? FindInPools(settings);
+        ?? FindTakenPort(settings) ?? FindInPools(settings);
+
+    /// <summary>Returns the first service of a file that takes a group's port at a replica's own address; null if none does.</summary>
+    public Problem? FindTakenPort(ClusterSettings settings) => settings.Services
+        .Select(service => selfPorts.FindTaken(state(), service, owner: "")?.At($"services.{service.Name}"))
+        .FirstOrDefault(problem => problem is not null);
 
     /// <inheritdoc cref="Find(ClusterSettings)"/>
     public Problem? FindInPools(ClusterSettings settings) => machines.FindObstacle(state(), settings) is { } obstacle

@@ -9,7 +9,7 @@ using GaleLb.State.Settings;
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Groups: the services and nodes of one owner, which one request replaces.</summary>
-internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequestParser requests, CommandRunner runner)
+internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequestParser requests, GroupGuard guard, CommandRunner runner)
 {
     /// <summary>How often a request without conditions is compared again with a group that has changed meanwhile.</summary>
     private const int AttemptsMax = 5;
@@ -66,12 +66,14 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         // The addresses of the services may just have been assigned through another replica.
         if (ApiAccess.GroupOf(request)?.Pools is not null)
             await runner.CatchUpAsync(request);
-        GroupContent content = requests.Read(name, body, request.ContentType, ApiAccess.GroupOf(request), states.State.Pools);
-        ChangeReport report = Report(name, content);
+        GroupContent wanted = requests.Read(name, body, request.ContentType, ApiAccess.GroupOf(request), states.State.Pools);
         for (int attempt = 1; ; attempt++)
         {
             await runner.CatchUpAsync(request);
             ClusterState state = states.State;
+            GroupContent content =
+                await guard.AdmitAsync(wanted, name, ApiAccess.GroupOf(request), state, request.HttpContext.RequestAborted);
+            ChangeReport report = Report(name, content);
             ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, XxHash64.HashToUInt64(body), terms.Force);
             if (!terms.DryRun && !(terms.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key))
                 && command.AnswerIfUnchanged(state) is { } unchanged)

@@ -13,19 +13,6 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Rest;
 
-/// <summary>What a request wants a group to have.</summary>
-internal sealed class GroupContent
-{
-    public ClusterSettings Settings { get; set; } = new(new NodeHealthSettings(), []);
-
-    public IReadOnlyList<string> Warnings { get; set; } = [];
-
-    public List<RejectionDocument> Rejected { get; } = [];
-
-    /// <summary>The services and nodes that were rejected, as "services.web". They stay as they are.</summary>
-    public HashSet<string> Kept { get; } = new(StringComparer.Ordinal);
-}
-
 /// <summary>Reads the body of a request for a group, in JSON or TOML. A wrong service or node does not keep the others out.</summary>
 internal sealed class GroupRequestParser(
     ServiceRequestParser services, NodeRequestParser nodes, DefinitionObstacles obstacles, FileSettings own)
@@ -93,10 +80,7 @@ internal sealed class GroupRequestParser(
             }
             catch (Problem problem)
             {
-                string path = $"{section}.{name}";
-                Problem located = problem.Document.Field?.StartsWith(path, StringComparison.Ordinal) == true ? problem : problem.At(path);
-                content.Rejected.Add(new RejectionDocument { Field = located.Document.Field!, Detail = located.Message });
-                content.Kept.Add(path);
+                content.Reject($"{section}.{name}", problem);
             }
         }
 

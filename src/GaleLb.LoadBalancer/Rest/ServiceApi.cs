@@ -6,13 +6,15 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Scheduling;
+using GaleLb.State.Log;
 using GaleLb.State.Services;
 using static GaleLb.LoadBalancer.Rest.StateDocuments;
 
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Services and their rings.</summary>
-internal sealed class ServiceApi(ServiceRequestParser requests, IDataPlane dataPlane, StateReader states, CommandRunner runner)
+internal sealed class ServiceApi(
+    ServiceRequestParser requests, SelfPorts selfPorts, IDataPlane dataPlane, StateReader states, CommandRunner runner)
 {
     public void Map(ApiRoutes routes)
     {
@@ -23,7 +25,7 @@ internal sealed class ServiceApi(ServiceRequestParser requests, IDataPlane dataP
             request, RestJson.Default.ServiceRequest, (body, _) => AddService(body)));
         routes.Map(ApiEndpoints.ReplaceService, (request, name) => runner.RunAsync(
             request, RestJson.Default.ServiceRequest,
-            (body, terms) => new ReplaceService(requests.Define(name, body, terms.Conditions.Index))));
+            (body, terms) => new ReplaceService(Define(name, body, terms.Conditions.Index))));
         routes.Map(ApiEndpoints.RemoveService, (request, name) => runner.RunAsync(request, _ => new RemoveService(name)));
     }
 
@@ -113,5 +115,13 @@ internal sealed class ServiceApi(ServiceRequestParser requests, IDataPlane dataP
 
     private AddService AddService(ServiceRequest body) => string.IsNullOrEmpty(body.Name)
         ? throw Problem.Invalid("name", "the new service's name expected")
-        : new AddService(requests.Define(body.Name, body));
+        : new AddService(Define(body.Name, body));
+
+    /// <summary>A changed service keeps its owner, and a new one has no group.</summary>
+    private ServiceDefinition Define(string name, ServiceRequest body, LogIndex? ifMatch = null)
+    {
+        ServiceDefinition service = requests.Define(name, body, ifMatch);
+        ClusterState state = states.State;
+        return selfPorts.FindTaken(state, service, state.FindService(name)?.Definition.Group ?? "") is { } taken ? throw taken : service;
+    }
 }

@@ -26,12 +26,34 @@ public sealed class ApiTokensTests : IDisposable
         tokens.RoleOf("read watcher-1").Should().BeNull();
     }
 
+    [Fact]
+    public void Load_OptionsOfAGroup_CanHaveAnyOrder()
+    {
+        ApiTokens tokens = Load("group:a allow:local nodes:10.0.0.0/8,fd00::/64 pools:p,q all\ngroup:a nodes:a-token");
+
+        GroupScope scope = tokens.GroupOf("all")!;
+        (scope.Name, scope.Targets.AllowsLocal, string.Join(' ', scope.Pools!), string.Join(' ', scope.Targets.Networks))
+            .Should().Be(("a", true, "p q", "10.0.0.0/8 fd00::/64"));
+        tokens.GroupOf("nodes:a-token").Should().Be(new GroupScope("a"));
+    }
+
     [Theory]
     [InlineData("good\nwrite secret", 2)]
     [InlineData("read secret more", 1)]
     [InlineData("# x\n\nread", 3)]
     [InlineData("secr\u00e9t", 1)]
     [InlineData("secret\nread secret", 2)]
+    [InlineData("group:a allow:local", 1)]
+    [InlineData("group:a nodes:10.0.0.0/8", 1)]
+    [InlineData("group:a nodes: secret", 1)]
+    [InlineData("group:a nodes:secret more", 1)]
+    [InlineData("group:a nodes:10.0.0.1/8 secret", 1)]
+    [InlineData("group:a nodes:10.0.0.0/33 secret", 1)]
+    [InlineData("group:a nodes:10.0.0.0/8,10.1/16 secret", 1)]
+    [InlineData("group:a nodes:10.0.0.0/8 nodes:11.0.0.0/8 secret", 1)]
+    [InlineData("group:a pools:a pools:b secret", 1)]
+    [InlineData("group:a allow:all secret", 1)]
+    [InlineData("order allow:local secret", 1)]
     public void Load_BadLine_NamesFileAndLineAndNeverTheToken(string content, int line)
     {
         Action load = () => Load(content);

@@ -32,6 +32,9 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
 
     public NodeSource Source => source;
 
+    /// <summary>Only DNS sources of groups have limits, because only the operator adds other ones.</summary>
+    public TargetLimits Limits { get; } = group.Length == 0 || source.IsFile ? TargetLimits.None : source.Limits;
+
     public ISourceReader Reader => reader;
 
     public LeavingNodes Leaving { get; } = new();
@@ -97,6 +100,16 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
         .. Differences(state).Where(
             command => !_refused.TryGetValue(command, out (string Reason, TimeSpan RetryAt) refused) || now >= refused.RetryAt),
     ];
+
+    /// <summary>Returns why the limits of the source do not allow a node; null if they do. A present node keeps its address.</summary>
+    public string? FindBeyondLimits(NodeDefinition node, ClusterState state, OwnPorts ownPorts) =>
+        (FindOfOwner(state, node.Name)?.Definition?.Address.Equals(node.Address) == true ? null : Limits.FindObstacle(node.Address))
+        ?? (Limits.AllowsOwnPorts ? null : ownPorts.FindObstacle(node with { Group = group }));
+
+    /// <summary>Returns the present nodes that the limits do not allow, for instance because a member has got the address.</summary>
+    public string[] Forbidden(ClusterState state, OwnPorts ownPorts) => Limits.AllowsOwnPorts
+        ? []
+        : [.. Owned(state).Where(node => ownPorts.FindObstacle(node.Definition!) is not null).Select(node => node.Name)];
 
     /// <summary>Returns the nodes that have left the source and get no new connections.</summary>
     public NodeRecord[] Drained(ClusterState state) => [.. Gone(state).Where(node => node is { Weight: 0, EffectiveWeight: 0 })];

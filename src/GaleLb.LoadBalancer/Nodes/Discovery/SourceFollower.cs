@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 /// </summary>
 /// <param name="findObstacle">Returns why a node cannot be used; null if it can.</param>
 internal sealed class SourceFollower(
-    IReplica replica, ClusterMachine machine, CommandProposer proposer, NodeUseSurveyor surveyor,
+    IReplica replica, ClusterMachine machine, CommandProposer proposer, NodeUseSurveyor surveyor, Func<ClusterState, OwnPorts> ownPortsIn,
     Func<NodeDefinition, string?> findObstacle, TimeProvider time, ILogger<SourceFollower> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
@@ -48,6 +48,9 @@ internal sealed class SourceFollower(
     /// <summary>Completes when the round that a source has begun last is over.</summary>
     public Task RoundOf(string source) => _followed.Single(followed => followed.Source.Name == source).Work;
 
+    /// <summary>Returns a reader of <see cref="ResolverFile"/>, for one caller.</summary>
+    public MachineNameServers MachineServers() => new(ResolverFile, Time);
+
     public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
@@ -68,21 +71,20 @@ internal sealed class SourceFollower(
 
     private ISourceReader ReaderOf(NodeSource source) => source.IsFile
         ? new FileReader(source, Time)
-        : new DnsReader(source, new MachineNameServers(ResolverFile, Time), DnsTimeout);
+        : new DnsReader(source, MachineServers(), DnsTimeout);
 
     private async Task FollowAsync(FollowedSource followed, CancellationToken stop)
     {
         string? before = followed.Problem;
         try
         {
+            ClusterState state = machine.State;
+            await RemoveAsync(followed, followed.Forbidden(state, ownPortsIn(state)), stop);
             if (Now >= followed.NextAt)
                 await ReadAsync(followed, stop);
             await SubmitAsync(followed, followed.Decide(machine.State, Now), stop);
             if (followed.Leaving.Watch(followed.Drained(machine.State), Now))
-            {
-                string[] over = followed.Leaving.Take(await surveyor.SurveyAsync(stop), machine.State, Now);
-                await SubmitAsync(followed, over.Select(node => new RemoveNode(node, Force: true)), stop);
-            }
+                await RemoveAsync(followed, followed.Leaving.Take(await surveyor.SurveyAsync(stop), machine.State, Now), stop);
         }
         catch (Exception error) when (!stop.IsCancellationRequested)
         {
@@ -99,14 +101,20 @@ internal sealed class SourceFollower(
     {
         try
         {
-            if (await followed.Reader.ReadAsync(followed.Present(machine.State), stop) is { } answer)
-                followed.Take(answer, findObstacle, machine.State, Now);
+            if (await followed.Reader.ReadAsync(followed.Present(machine.State), stop) is not { } answer)
+                return;
+            ClusterState state = machine.State;
+            OwnPorts ownPorts = ownPortsIn(state);
+            followed.Take(answer, node => findObstacle(node) ?? followed.FindBeyondLimits(node, state, ownPorts), state, Now);
         }
         catch (SourceException error)
         {
             followed.Fail(error.Message, Now);
         }
     }
+
+    private Task RemoveAsync(FollowedSource followed, string[] nodes, CancellationToken stop) =>
+        SubmitAsync(followed, nodes.Select(node => new RemoveNode(node, Force: true)), stop);
 
     private async Task SubmitAsync(FollowedSource followed, IEnumerable<NodeCommand> due, CancellationToken stop)
     {
@@ -125,8 +133,17 @@ internal sealed class SourceFollower(
     /// <summary>Returns null if the command was not committed in time.</summary>
     private async Task<CommandAnswer?> ProposeAsync(FollowedSource followed, NodeCommand change, ClusterState state, CancellationToken stop)
     {
-        ChangeSourceNode command = new(
-            followed.Group, followed.Source.Name, state.LastChangeOfOwner(followed.Group), IsAtMember: false, change);
+        bool isAtMember = false;
+        if (change is DefineNode { Definition: var node })
+        {
+            // The services of the group may have changed since the source was read.
+            OwnPorts ownPorts = ownPortsIn(state);
+            if (followed.FindBeyondLimits(node, state, ownPorts) is { } obstacle)
+                return new CommandAnswer(state.AppliedIndex, CommandOutcome.Conflict, obstacle, "", []);
+            isAtMember = ownPorts.IsOfMember(node.Address);
+        }
+
+        ChangeSourceNode command = new(followed.Group, followed.Source.Name, state.LastChangeOfOwner(followed.Group), isAtMember, change);
         bool isEarlier = state.StateVersion < ChangeSourceNode.VersionMin;
         if (isEarlier && EarlierSourceCommands.FindRefusal(state, command) is { } refusal)
             return refusal;
