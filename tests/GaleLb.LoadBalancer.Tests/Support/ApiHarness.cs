@@ -57,6 +57,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             XdpMode = XdpMode.Off,
             MovesAddresses = true,
             ControlPorts = [ControlPort],
+            ProtectedPorts = [22],
         };
         DataPlane = new ScriptedDataPlane(new MemoryDataPlane(options, Time));
         _plane = new DataPlaneModule(DataPlane, options, Machine, Time, NullLoggerFactory.Instance);
@@ -116,6 +117,8 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     /// <summary>This component is not started. Tests run its rounds explicitly.</summary>
     public SourceFollower Sources => _nodes.Sources;
+
+    public NodeAccess Access => _nodes.Access;
 
     public Readiness Readiness => _plane.Readiness;
 

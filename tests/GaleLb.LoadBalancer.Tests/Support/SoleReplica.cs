@@ -28,6 +28,11 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public ProposalOutcome? Refuses { get; set; }
 
     /// <summary>
+    /// Returns true for a proposal that is not committed now; its outcome is then unknown. A test can apply it later.
+    /// </summary>
+    public Func<CommandEnvelope, bool> Delays { get; set; } = _ => false;
+
+    /// <summary>
     /// Whether a leader confirms that this replica is up to date. If not, waiting for the confirmation ends with a timeout.
     /// </summary>
     public bool Confirms { get; set; } = true;
@@ -88,14 +93,17 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    public CommandAnswer Apply(Command command)
+    public CommandAnswer Apply(Command command) => Apply(new CommandEnvelope(command));
+
+    public CommandAnswer Apply(CommandEnvelope envelope)
     {
         ReadOnlyMemory<byte> answer = Commit(
-            EntryKind.Command, CommandCodec.Encode(new CommandEnvelope(command) { LogTime = new LogTime(machine.LogTimeMs) }));
+            EntryKind.Command, CommandCodec.Encode(envelope with { LogTime = new LogTime(machine.LogTimeMs) }));
         return CommandAnswerCodec.Decode(answer.Span);
     }
 
-    public Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) => Refuses is { } outcome
+    public Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
+        (Delays(CommandCodec.Decode(command.Span)) ? ProposalOutcome.Unknown : Refuses) is { } outcome
         ? Task.FromResult(new ProposalResult(outcome, LogIndex.Zero, MemberId.None, default))
         : Role == RaftRole.Leader
         ? Task.FromResult(new ProposalResult(ProposalOutcome.Committed, machine.AppliedIndex, Id, Commit(EntryKind.Command, command)))
