@@ -7,6 +7,7 @@
 # assigns service addresses to the replica, also of version 5. CHECKS=1 adds what version 7 brought: in the snapshot, a node has left UDP
 # services, and a new and a changed service wait for their checks; one has a policy and a dialogue, and one a group, which has
 # addresses of a pool. The log after it has their results, a confirmed failure and another claim.
+# SOURCES=1 adds what version 8 brought: in the log, a group's source defines a node from a file.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -109,6 +110,12 @@ if [[ -n ${CHECKS:-} ]]; then
 	within 30 shows nodes '.nodes[0].suspect'
 	rm "$work/broken"
 	within 30 shows nodes '.nodes[0].suspect | not'
+fi
+if [[ -n ${SOURCES:-} ]]; then
+	echo 10.98.2.77 >"$work/nodes"
+	printf 'services = []\n[[nodes]]\nname = "listed"\nfile = "%s"\n' "$work/nodes" >"$work/group.toml"
+	api groups/found -X PUT -H 'Content-Type: application/toml' --data-binary "@$work/group.toml"
+	within 30 shows nodes 'any(.nodes[]; .id == "listed-10.98.2.77")'
 fi
 # Another replica comes and goes.
 GALE_XDP_MODE=off topology -l 2 lb-config 2 "$work" | sed '/^clients_port/d' >"$work/lb-2.toml"
