@@ -57,6 +57,32 @@ public sealed class ReportCommandTests : IDisposable
         replicas[1]!["metrics"]!.ToJsonString().Should().Be("""["galelb_ready 0"]""");
     }
 
+    [Theory]
+    [InlineData("a:1 answered \"-ERR args: 'pw\"; \"pw'\"; \"+OK\" was expected", "a:1 answered (removed)")]
+    [InlineData("a:1 answered the bytes 7077; \"00\" (hexadecimal) was expected", "a:1 answered (removed)")]
+    [InlineData("a:1 answered with error 1064, \"near 'pw'\"", "a:1 answered with error 1064, (removed)")]
+    [InlineData("a:1 answered the query with NULL, \"pw\"; \"1\" was expected", "a:1 answered the query with NULL, (removed)")]
+    [InlineData("http://a:1/ answered 200 with the body \"pw\"", "http://a:1/ answered 200 with the body (removed)")]
+    [InlineData("sending to a:1: no answer in time; \"pw\" was expected", "sending to a:1: no answer in time; (removed)")]
+    [InlineData("https://a:1/up?former=pw answered 503; 200 was expected", "https://a:1/up?(removed) answered 503; 200 was expected")]
+    [InlineData("http://me:pw@a/: Name or service not known", "http://(removed)@a/: Name or service not known")]
+    [InlineData("a:1 answered NXDOMAIN for example.com A", null)]
+    [InlineData("a:1 asks for the login method \"client_ed25519\"", null)]
+    public async Task Report_ReasonOfACheck_HasNothingThatAServerCanRepeatAndIsForItsOwnerOnly(string reason, string? shown)
+    {
+        string json = JsonValue.Create(reason).ToJsonString();
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("GET /api/v1/status", $$"""{"replica":{"id":"0"},"warnings":[{{json}}]}""")
+            .Answer("GET /api/v1/nodes?consistency=local", $$"""{"nodes":[{"check_failure":{{json}}}]}""");
+
+        await GalectlRun.OfAsync("--api", replica.Url, "report", Report);
+
+        JsonNode report = JsonNode.Parse(await File.ReadAllTextAsync(Report))!;
+        ((string?)report["nodes"]!["nodes"]![0]!["check_failure"]).Should().Be(shown ?? reason);
+        ((string?)report["replicas"]![0]!["status"]!["warnings"]![0]).Should().Be(shown ?? reason);
+        new FileInfo(Report).UnixFileMode.Should().Be(UnixFileMode.UserRead | UnixFileMode.UserWrite);
+    }
+
     [Fact]
     public async Task Report_ThroughLoopbackOfAClusterWithTls_SendsNothingInPlainTextToOthers()
     {

@@ -36,7 +36,14 @@ internal static class ReportCommand
     {
         try
         {
-            using FileStream stream = new(path, FileMode.CreateNew, FileAccess.Write);
+            FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+            // The condition is only for the analyzer, because galectl runs only on Linux.
+            if (!OperatingSystem.IsWindows())
+            {
+                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+            }
+
+            using FileStream stream = new(path, options);
             using (Utf8JsonWriter writer = new(stream, new() { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
             {
                 report.WriteTo(writer);

@@ -1,13 +1,14 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 
 namespace GaleLb.Cli.Report;
 
 /// <summary>
-/// Removes from a report what health checks send. The API shows no token, key or password file, but operators can write a password into a
-/// check itself.
+/// Removes from a report what health checks send, and what servers answer to it. The API shows no token, key or password file, but
+/// operators can write a password into a check itself, and servers repeat any part of what they get.
 /// </summary>
-internal static class ReportSecrets
+internal static partial class ReportSecrets
 {
     private const string Removed = "(removed)";
 
@@ -49,6 +50,9 @@ internal static class ReportSecrets
         foreach (JsonNode node in Descendants(report).Where(node => TextOf(node) is not null).ToList())
         {
             string text = secrets.Aggregate(TextOf(node)!, (rest, secret) => rest.Replace(secret, Removed, StringComparison.Ordinal));
+            text = AnswerOfServer().Replace(text, "${before}" + Removed);
+            text = QueryOfUrl().Replace(text, "${before}" + Removed);
+            text = UserOfUrl().Replace(text, Removed);
             if (text.IndexOf(Setting + ":", StringComparison.Ordinal) is >= 0 and var at)
             {
                 text = $"{text[..(at + Setting.Length)]}: {Removed}";
@@ -60,6 +64,21 @@ internal static class ReportSecrets
             }
         }
     }
+
+    /// <summary>
+    /// Finds the first quotation in the reason of a failed check, and all that follows: an answer can have quotation marks, so its end is
+    /// unknown. The reason can be that of a former check, or of one that only gale-node knows.
+    /// </summary>
+    [GeneratedRegex(
+        "(?<before> answered [^\"]*?| answer in time; )(\"|the bytes ).*", RegexOptions.Singleline | RegexOptions.ExplicitCapture,
+        Timeout.Infinite)]
+    private static partial Regex AnswerOfServer();
+
+    [GeneratedRegex(@"(?<before>https?://[^\s?]*\?)\S+", RegexOptions.None, Timeout.Infinite)]
+    private static partial Regex QueryOfUrl();
+
+    [GeneratedRegex(@"(?<=https?://)[^\s/]+(?=@)", RegexOptions.None, Timeout.Infinite)]
+    private static partial Regex UserOfUrl();
 
     /// <summary>Returns the texts that it has removed, as far as they are sent to nodes.</summary>
     private static List<string> RemoveFrom(JsonObject check)

@@ -44,7 +44,8 @@ internal sealed class HttpServiceCheck(Uri target, ServiceProbe probe, Immutable
         }
         catch (SocketException e)
         {
-            failures.Add($"{target}: {e.Message}");
+            // The rest of the URL can have a password.
+            failures.Add($"{target.Scheme}://{target.Authority}{target.AbsolutePath}: {e.Message}");
         }
 
         return new ServiceReport(ServingStatus.NotServing, [], string.Join("; ", failures));
