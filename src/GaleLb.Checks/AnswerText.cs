@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 
 namespace GaleLb.Checks;
@@ -8,19 +9,23 @@ internal sealed class AnswerText
     private const int CharactersMax = 100;
     private const int HexBytesMax = 32;
 
-    /// <summary>Parts of a secret with this many bytes are hidden too, because servers cut and split what they repeat.</summary>
-    private const int PartBytes = 4;
-
-    private readonly List<byte[]> _secrets = [];
+    private readonly List<SecretEcho> _secrets = [];
 
     public static string Quote(string text) => text.Length == 0 ? "nothing" : $"\"{Shorten(text)}\"";
 
-    public void Hide(string secret) => Hide(Encoding.UTF8.GetBytes(secret));
+    /// <summary>Hides a secret that the server gets as a text, also if it is cut, split, or escaped as in a URL or in HTML.</summary>
+    public void Hide(string secret)
+    {
+        string[] forms = [secret, Uri.EscapeDataString(secret), WebUtility.HtmlEncode(secret)];
+        _secrets.AddRange(forms.Where(form => form.Length > 0).Distinct(StringComparer.Ordinal)
+            .Select(form => new SecretEcho(Encoding.UTF8.GetBytes(form), findsPieces: true)));
+    }
 
-    public void Hide(byte[] secret)
+    /// <summary>Hides a secret only where all of it occurs.</summary>
+    public void HideWhole(byte[] secret)
     {
         if (secret.Length > 0)
-            _secrets.Add(secret);
+            _secrets.Add(new SecretEcho(secret, findsPieces: false));
     }
 
     public string Quote(ReadOnlySpan<byte> answer) =>
@@ -42,19 +47,8 @@ internal sealed class AnswerText
     {
         count = Math.Min(count, answer.Length);
         bool[] isSecret = new bool[count];
-        foreach (byte[] secret in _secrets)
-        {
-            int part = Math.Min(PartBytes, secret.Length);
-            for (int at = 0; at < count && at + part <= answer.Length; at++)
-            {
-                ReadOnlySpan<byte> rest = answer[at..];
-                // Some servers change the case of a command. A short word would match their own texts too often.
-                bool isWhole = secret.Length > PartBytes + 1 && rest.Length >= secret.Length
-                    && Ascii.EqualsIgnoreCase(rest[..secret.Length], secret);
-                int length = isWhole ? secret.Length : secret.AsSpan().IndexOf(rest[..part]) >= 0 ? part : 0;
-                isSecret.AsSpan(at, Math.Min(length, count - at)).Fill(true);
-            }
-        }
+        foreach (SecretEcho secret in _secrets)
+            secret.Mark(answer, isSecret);
 
         List<byte> masked = [];
         for (int at = 0; at < count; at++)

@@ -5,8 +5,8 @@ namespace GaleLb.Checks;
 /// <summary>Creates the sockets of checks.</summary>
 public static class ProbeSocket
 {
-    /// <summary>TCP_QUICKACK of Linux.</summary>
-    private const int QuickAck = 12;
+    /// <summary>TCP_QUICKACK and TCP_USER_TIMEOUT of Linux.</summary>
+    private const int QuickAck = 12, UserTimeout = 18;
 
     internal static Socket Create(AddressFamily family, bool isUdp) =>
         isUdp ? new(family, SocketType.Dgram, ProtocolType.Udp) : new(family, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -25,5 +25,15 @@ public static class ProbeSocket
         socket.LingerState = new LingerOption(true, 0);
         socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, QuickAck, BitConverter.GetBytes(0));
         return socket;
+    }
+
+    /// <summary>Makes a connection that waits for a server fail within 8 s after that server's machine has fallen silent.</summary>
+    internal static void KeepAlive(Socket socket)
+    {
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 5);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
+        socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, UserTimeout, BitConverter.GetBytes(8_000));
     }
 }

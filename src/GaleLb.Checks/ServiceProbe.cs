@@ -10,7 +10,7 @@ namespace GaleLb.Checks;
 /// <summary>Runs the check of a service at one address.</summary>
 public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
 {
-    private static readonly TimeSpan LoginGrace = TimeSpan.FromSeconds(5);
+    private readonly MySqlLogins _logins = new(time);
 
     public CheckSecrets Secrets { get; } = secrets;
 
@@ -45,15 +45,18 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
             return new CheckResult(CheckOutcome.Unreached, error.Message);
         }
 
+        bool isMySql = target.Check.Type == CheckType.MySql;
+        if (isMySql && _logins.FindWithheld(target, credentials) is { } withheld)
+            return withheld;
         Socket? socket = ProbeSocket.Create(target.EndPoint.AddressFamily, target.UsesUdp);
         try
         {
             if (await ConnectAsync(socket, target.EndPoint, Own, timeout) is { Outcome: not CheckOutcome.Passed } failure)
                 return failure;
             (Socket connected, socket) = (socket, null);
-            return await (target.Check.Type == CheckType.MySql
-                ? TalkBeyondTimeoutAsync(target, credentials, connected, timeout)
-                : TalkAsync(target, credentials, connected, timeout));
+            return await (isMySql
+                ? _logins.RunAsync(target, credentials, connected, (p, end) => TalkAsync(target, credentials, connected, p, end), timeout)
+                : TalkAsync(target, credentials, connected, login: null, timeout));
         }
         finally
         {
@@ -61,41 +64,12 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         }
     }
 
-    /// <summary>Fails at the timeout, but lets the login go on for a while. A slow server would count an aborted one.</summary>
-    private async Task<CheckResult> TalkBeyondTimeoutAsync(
-        ProbeTarget target, Credentials credentials, Socket socket, CancellationToken timeout)
-    {
-        CancellationTokenSource end = new();
-        Task<CheckResult> talk = TalkAsync(target, credentials, socket, end.Token);
-        try
-        {
-            return await talk.WaitAsync(timeout);
-        }
-        catch (OperationCanceledException)
-        {
-            return CheckResult.Late(target.EndPoint, isUdp: false);
-        }
-        finally
-        {
-            _ = EndAsync();
-        }
-
-        async Task EndAsync()
-        {
-            using (end)
-            {
-                if (!talk.IsCompleted)
-                    await Task.WhenAny(talk, Task.Delay(LoginGrace, time, end.Token));
-                await end.CancelAsync();
-            }
-        }
-    }
-
     /// <summary>Closes the socket in the end.</summary>
-    private async Task<CheckResult> TalkAsync(ProbeTarget target, Credentials credentials, Socket socket, CancellationToken timeout)
+    /// <param name="login">Only for MySQL.</param>
+    private async Task<CheckResult> TalkAsync(
+        ProbeTarget target, Credentials credentials, Socket socket, MySqlProgress? login, CancellationToken timeout)
     {
         ProbeConnection connection = new(socket, timeout);
-        connection.Text.Hide(credentials.Password);
         try
         {
             if (target.ExpectsHeader && !connection.IsUdp)
@@ -106,7 +80,7 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
             {
                 CheckType.Http or CheckType.Https => HttpProbe.RunAsync(target, credentials, connection),
                 CheckType.Dns => DnsProbe.RunAsync(target, connection),
-                CheckType.MySql => new MySqlProbe(target, credentials, connection).RunAsync(),
+                CheckType.MySql => new MySqlProbe(target, credentials, connection, login!).RunAsync(),
                 _ => DialogueProbe.RunAsync(target, credentials, connection),
             });
         }

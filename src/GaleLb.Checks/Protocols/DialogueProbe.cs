@@ -10,6 +10,9 @@ internal static class DialogueProbe
     public static async Task<CheckResult> RunAsync(ProbeTarget target, Credentials credentials, ProbeConnection connection)
     {
         ImmutableArray<CheckStep> steps = StepsOf(target.Check);
+        connection.Text.Hide(credentials.Password);
+        foreach (string secret in steps.Where(step => step.Kind == CheckStepKind.Send).SelectMany(s => InlineSecrets.InCommands(s.Text)))
+            connection.Text.Hide(secret);
         // A server cannot answer before it knows of this socket.
         if (connection.IsUdp && steps is not [{ Sends: true }, ..])
             await connection.SendAsync(ReadOnlyMemory<byte>.Empty);

@@ -12,7 +12,9 @@ internal static class HttpProbe
     public static async Task<CheckResult> RunAsync(ProbeTarget target, Credentials credentials, ProbeConnection connection)
     {
         ServiceCheck check = target.Check;
-        string url = $"{check.TypeName}://{target.EndPoint}{check.Path}";
+        string url = $"{check.TypeName}://{target.EndPoint}{InlineSecrets.Mask(check.Path)}";
+        foreach (string secret in InlineSecrets.InRequest(check).Append(credentials.Password))
+            connection.Text.Hide(secret);
         await connection.SendAsync(Encoding.UTF8.GetBytes(Request(target, credentials, connection.Text)));
         connection.ServerCloses = true;
         ushort? status;

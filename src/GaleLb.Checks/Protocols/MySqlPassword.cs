@@ -8,6 +8,14 @@ internal static class MySqlPassword
 {
     public const string Native = "mysql_native_password";
     public const string CachingSha2 = "caching_sha2_password";
+    public const string Old = "mysql_old_password";
+
+    /// <summary>
+    /// Returns an answer without the password that makes a server refuse the login, or try the user's next method. An answer of the wrong
+    /// length, like none at all, is an error of the handshake for two methods, and the server counts those. parsec goes on after an empty
+    /// answer, and then counts a wrong signature.
+    /// </summary>
+    public static byte[] Decline(string method) => new byte[method switch { "client_ed25519" => 64, Old => 9, _ => 1 }];
 
     /// <summary>Returns what shows a server that the client knows the password.</summary>
     public static byte[] Prove(string method, string password, byte[] nonce)
@@ -22,8 +30,8 @@ internal static class MySqlPassword
     }
 
     /// <summary>Encrypts the password for a server that does not have it in its cache.</summary>
-    /// <exception cref="InvalidDataException">The key cannot be used.</exception>
-    public static byte[] Encrypt(string password, byte[] nonce, string publicKeyPem)
+    /// <returns>Null if the key cannot be used, or is too short for the password.</returns>
+    public static byte[]? Encrypt(string password, byte[] nonce, string publicKeyPem)
     {
         try
         {
@@ -33,7 +41,7 @@ internal static class MySqlPassword
         }
         catch (Exception error) when (error is CryptographicException or ArgumentException)
         {
-            throw new InvalidDataException("sent no public key that can encrypt the password", error);
+            return null;
         }
     }
 

@@ -8,7 +8,7 @@ namespace GaleLb.Checks.Protocols;
 /// Logs in at MySQL or MariaDB, runs a query if the check has one, and logs out. These servers count connections that end otherwise, and
 /// block the address after some of them.
 /// </summary>
-internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, ProbeConnection connection)
+internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, ProbeConnection connection, MySqlProgress progress)
 {
     /// <summary>CLIENT_LONG_PASSWORD, CLIENT_PROTOCOL_41, CLIENT_SECURE_CONNECTION and CLIENT_PLUGIN_AUTH.</summary>
     private const uint Capabilities = 0x1 | 0x200 | 0x8000 | 0x80000;
@@ -21,13 +21,25 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
 
     private const int NonceBytes = 20;
 
+    /// <summary>A user of MariaDB can have several login methods, and each of them can ask several times.</summary>
+    private const int LoginStepsMax = 32;
+
+    /// <summary>
+    /// The errors with which MariaDB ends the handshake itself, which it counts whatever the client does: a bad handshake, a PROXY header
+    /// that it does not accept, packets out of order, a login method that is too old (two), a lack of TLS, and max_password_errors.
+    /// </summary>
+    private static readonly int[] CountedErrors = [1043, 1130, 1156, 1251, 1275, 3159, 4150];
+
     private byte _sequence;
 
     public async Task<CheckResult> RunAsync()
     {
+        // The server never gets the password as a text. What looks like a piece of it is a word of the server.
+        connection.Text.HideWhole(Encoding.UTF8.GetBytes(credentials.Password));
         try
         {
             await LogInAsync();
+            (progress.IsLoggedIn, progress.IsCounted, progress.Obstacle) = (true, false, null);
             try
             {
                 if (target.Check.Query.Length > 0)
@@ -43,7 +55,7 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
         }
         catch (InvalidDataException error)
         {
-            return CheckResult.Failed($"{target.EndPoint} {error.Message}");
+            return CheckResult.Failed($"{target.EndPoint} {progress.Obstacle ?? error.Message}");
         }
     }
 
@@ -54,6 +66,7 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
         int at = Array.IndexOf(greeting, (byte)0) + 1;
         if (greeting[0] != ProtocolVersion || at == 0 || greeting.Length < at + 44)
             throw Unexpected(greeting);
+        progress.IsCounted = true;
         byte[] nonce = [.. greeting.AsSpan(at + 4, 8), .. greeting.AsSpan(at + 31, NonceBytes - 8)];
         string method = TextAt(greeting, at + 44) == MySqlPassword.CachingSha2 ? MySqlPassword.CachingSha2 : MySqlPassword.Native;
         byte[] proof = Prove(method, nonce), head = new byte[32];
@@ -62,41 +75,58 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
         head[8] = Utf8Mb4;
         byte[] user = Encoding.UTF8.GetBytes(target.Check.User);
         await SendAsync([.. head, .. user, 0, (byte)proof.Length, .. proof, .. Encoding.ASCII.GetBytes(method), 0]);
-        byte[] answer = await ReadAsync();
-        if (answer[0] == EndOrSwitch)
+        byte[] answer;
+        for (int step = 1; (answer = await ReadAsync())[0] != Ok; step++)
         {
-            method = TextAt(answer, 1);
-            if (method is not (MySqlPassword.Native or MySqlPassword.CachingSha2) || answer.Length < method.Length + 2 + NonceBytes)
-            {
-                throw new InvalidDataException(
-                    $"asks for the login method {connection.Text.Quote(Encoding.Latin1.GetBytes(method))}; {MySqlPassword.Native} or "
-                    + $"{MySqlPassword.CachingSha2} was expected");
-            }
+            if (answer[0] == EndOrSwitch)
+                (method, nonce) = ReadSwitch(answer);
+            if (step == LoginStepsMax || !await ReplyAsync(answer, method, nonce))
+                throw Unexpected(answer);
+        }
+    }
 
-            nonce = answer.AsSpan(method.Length + 2, NonceBytes).ToArray();
-            await SendAsync(Prove(method, nonce));
-            answer = await ReadAsync();
+    /// <summary>A request without a name is one for the method before MySQL 4.1.</summary>
+    private static (string Method, byte[] Nonce) ReadSwitch(byte[] request)
+    {
+        string method = request.Length == 1 ? MySqlPassword.Old : TextAt(request, 1);
+        return (method, [.. request.Skip(method.Length + 2).Take(NonceBytes)]);
+    }
+
+    /// <summary>Answers a packet of the login. Returns false if it has no place there.</summary>
+    private async Task<bool> ReplyAsync(byte[] packet, string method, byte[] nonce)
+    {
+        if (method is not (MySqlPassword.Native or MySqlPassword.CachingSha2))
+        {
+            progress.Obstacle = $"asks for the login method {connection.Text.Quote(Encoding.Latin1.GetBytes(method))}; "
+                + $"{MySqlPassword.Native} or {MySqlPassword.CachingSha2} was expected";
+            await SendAsync(MySqlPassword.Decline(method));
+            return true;
         }
 
-        if (answer is [MoreData, PasswordIsNeeded])
+        switch (packet)
         {
-            await SendAsync([AskForKey]);
-            await SendAsync(MySqlPassword.Encrypt(credentials.Password, nonce, Encoding.ASCII.GetString((await ReadAsync()).AsSpan(1))));
-            answer = await ReadAsync();
+            case [EndOrSwitch, ..] when nonce.Length == NonceBytes:
+                progress.Obstacle = null;
+                await SendAsync(Prove(method, nonce));
+                return true;
+            case [MoreData, PasswordIsCached]:
+                return true;
+            case [MoreData, PasswordIsNeeded]:
+                await SendAsync([AskForKey]);
+                string key = Encoding.ASCII.GetString((await ReadAsync()).AsSpan(1));
+                byte[]? encrypted = MySqlPassword.Encrypt(credentials.Password, nonce, key);
+                progress.Obstacle = encrypted is null ? "sent no public key that can encrypt the password" : null;
+                await SendAsync(encrypted ?? MySqlPassword.Decline(method));
+                return true;
+            default:
+                return false;
         }
-        else if (answer is [MoreData, PasswordIsCached])
-        {
-            answer = await ReadAsync();
-        }
-
-        if (answer[0] != Ok)
-            throw Unexpected(answer);
     }
 
     private byte[] Prove(string method, byte[] nonce)
     {
         byte[] proof = MySqlPassword.Prove(method, credentials.Password, nonce);
-        connection.Text.Hide(proof);
+        connection.Text.HideWhole(proof);
         return proof;
     }
 
@@ -180,7 +210,9 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
             return payload;
         // '#' and an SQL state of five characters may precede the text.
         byte[] text = message is [(byte)'#', _, _, _, _, _, .. var rest] ? rest : message;
-        throw new InvalidDataException($"answered with error {low | (high << 8)}, {connection.Text.Quote(text)}");
+        int code = low | (high << 8);
+        progress.IsCounted &= CountedErrors.Contains(code);
+        throw new InvalidDataException($"answered with error {code}, {connection.Text.Quote(text)}");
     }
 
     private InvalidDataException Unexpected(ReadOnlySpan<byte> bytes) =>

@@ -77,6 +77,47 @@ public sealed class DialogueProbeTests : IDisposable
     }
 
     [Theory]
+    [InlineData("mypassword123", "-WRONGPASS invalid username-password pair or user is disabled.", null)]
+    [InlineData("password123", "Access denied (using password: YES)", null)]
+    [InlineData("my-password-1", "invalid username-password pair", null)]
+    [InlineData("wrong", "-WRONGPASS", null)]
+    [InlineData("locked", "the host is blocked", null)]
+    [InlineData("unbolted door", "deadbolt, outdoors, ted", null)]
+    [InlineData("xmaintain", "main", null)]
+    [InlineData("wrong", "-ERR 'wrong'", "-ERR '***'")]
+    [InlineData("password123", "-ERR 'password' is unknown", "-ERR '***' is unknown")]
+    [InlineData("password123", "-ERR password... is unknown", "-ERR ***... is unknown")]
+    [InlineData("admin-password-1", "-ERR admin-pass is unknown", "-ERR *** is unknown")]
+    [InlineData("supersecret", "-ERR supers is unknown", "-ERR *** is unknown")]
+    [InlineData("supersecret", "-ERR supe", "-ERR ***")]
+    [InlineData("hunter", "-ERR AUTHhunter", "-ERR AUTH***")]
+    [InlineData("supersecret", "-ERR %20supersec", "-ERR %20***")]
+    [InlineData("correct horse battery", "-ERR 'battery'", "-ERR '***'")]
+    [InlineData("Xq7Zr2wK9aa", "-ERR ...r2wK9", "-ERR ...***")]
+    [InlineData("a<b c&d", "a%3Cb%20c%26d, a&lt;b c&amp;d", "***, ***")]
+    public async Task Run_AnswerHasPiecesOfThePassword_HidesEchoesButNotTheServersWords(string password, string answer, string? shown)
+    {
+        _server.WriteSecret("other", password);
+        await _server.BeginAsync(Redis with { PasswordFile = "other" });
+        await _server.ReadAsync("\n");
+
+        (await _server.EndAsync(answer)).Detail.Should().Contain($"answered \"{shown ?? answer}\";");
+    }
+
+    [Theory]
+    [InlineData("AUTH s3cret\n", "-ERR AUTH 's3cret'", "-ERR AUTH '***'")]
+    [InlineData("a1 LOGIN me \"s3cret\"\n", "a1 BAD s3cr", "a1 BAD ***")]
+    [InlineData("AUTH TLS\n", "500 AUTH TLS is unknown", null)]
+    [InlineData("INFO replication\n", "# Replication", null)]
+    public async Task Run_ServerRepeatsAnArgument_HidesThatOfALogin(string send, string answer, string? shown)
+    {
+        await _server.BeginAsync(new ServiceCheck { Send = send, Expect = "+OK" });
+        await _server.ReadAsync("\n");
+
+        (await _server.EndAsync(answer)).Detail.Should().Contain($"answered \"{shown ?? answer}\";");
+    }
+
+    [Theory]
     [InlineData("\u0000\u00fe\u0080", "")]
     [InlineData("\u00fe" + Password, "answered the bytes fe2a2a2a; \"FE 80\" (hexadecimal) was expected in step 3")]
     public async Task Run_Bytes_AreSentAndCompared(string answer, string detail)

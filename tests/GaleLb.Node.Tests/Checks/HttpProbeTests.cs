@@ -54,6 +54,21 @@ public sealed class HttpProbeTests : IDisposable
     }
 
     [Fact]
+    public async Task Run_SecretsInThePathAndInHeaders_AreNotInTheReason()
+    {
+        await _server.BeginAsync(Http with
+        {
+            Path = "/up?full=deep&api_key=s3cret",
+            Headers = [new("Authorization", "Bearer t0ken"), new("X-Zone", "north")],
+            Expect = "fine",
+        });
+        await _server.ReadAsync("\r\n\r\n");
+
+        (await _server.EndAsync(Ok + "\r\ndeep s3cret Bearer t0ken north")).Detail.Should()
+            .Contain("/up?full=deep&api_key=*** answered 200 with the body \"deep *** Bearer *** north\"");
+    }
+
+    [Fact]
     public async Task Run_User_LogsInAndHidesTheHeaderIfItComesBack()
     {
         // The example of RFC 7617.

@@ -1,8 +1,10 @@
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using GaleLb.Checks;
 using GaleLb.Node.Tests.Support;
 using GaleLb.State.Services;
+using GaleLb.Testing;
 
 namespace GaleLb.Node.Tests.Checks;
 
@@ -14,10 +16,16 @@ public sealed class MySqlProbeTests : IDisposable
 
     private static readonly ServiceCheck Login = new() { Type = CheckType.MySql, User = "check", PasswordFile = "db" };
 
-    private readonly ProbedServer _server = new();
+    private readonly ManualTime _time = new();
+    private readonly ProbedServer _server;
     private byte _sequence;
+    private int _logins;
 
-    public MySqlProbeTests() => _server.WriteSecret("db", "mypass");
+    public MySqlProbeTests()
+    {
+        _server = new ProbedServer(_time);
+        _server.WriteSecret("db", "mypass");
+    }
 
     public void Dispose() => _server.Dispose();
 
@@ -55,15 +63,122 @@ public sealed class MySqlProbeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("\u00ff\u0015\u0004#28000Access denied for mypass", "answered with error 1045, \"Access denied for ***\"")]
-    [InlineData("\u00femysql_clear_password\0", "asks for the login method \"mysql_clear_*\"; *")]
-    public async Task Run_LoginRefused_ShowsWhy(string answer, string detail)
+    [InlineData("Access denied for mypass", "Access denied for ***")]
+    [InlineData("Access denied for 'mypa' (using password: YES)", null)]
+    public async Task Run_LoginRefused_ShowsWhy(string message, string? shown)
     {
         await GreetAsync(Login, Native);
-        await SendAsync(answer);
+        await SendAsync(Error(1045, message));
 
-        (await _server.Result).Detail.Should().Match($"{_server.EndPoint} {detail}").And.NotContain("mypass");
+        (await _server.Result).Detail.Should().Be($"{_server.EndPoint} answered with error 1045, \"{shown ?? message}\"");
         (await _server.ReadAsync()).Should().BeEmpty();
+    }
+
+    /// <summary>The lengths are those with which MariaDB counts a wrong password, and no error of the handshake.</summary>
+    [Theory]
+    [InlineData($"client_ed25519\0{Nonce}123456789012", "client_ed25519", 64)]
+    [InlineData("", "mysql_old_password", 9)]
+    [InlineData("mysql_clear_password\0", "mysql_clear_password", 1)]
+    [InlineData($"parsec\0{Nonce}123456789012", "parsec", 1)]
+    public async Task Run_UnknownMethod_LetsTheServerRefuseTheLogin(string request, string method, int bytes)
+    {
+        await GreetAsync(Login, Native);
+        await SendAsync("\u00fe" + request);
+
+        (await ReceiveAsync()).Should().Be(new string('\0', bytes));
+        await SendAsync(Error(1045));
+        (await _server.Result).Detail.Should().EndWith($"asks for the login method \"{method}\"; {Native} or {Sha2} was expected");
+    }
+
+    [Fact]
+    public async Task Run_UnknownMethodThatAsksAgainAndThenAKnownOne_LogsIn()
+    {
+        await GreetAsync(Login, Native);
+        foreach (string request in (string[])["\u00fedialog\0\u0004Password:", "\u0004Code:"])
+        {
+            await SendAsync(request);
+            (await ReceiveAsync()).Should().Be("\0");
+        }
+
+        await SendAsync($"\u00fe{Native}\0{Nonce}\0");
+        (await ReceiveAsync()).Should().HaveLength(20);
+        await SendAsync(Ok);
+
+        (await _server.Result).Should().Be(CheckResult.Passed);
+    }
+
+    [Fact]
+    public async Task Run_UnknownMethodWhoseRefusalTakesLong_NamesItAtTheTimeout()
+    {
+        await GreetAsync(Login, Native);
+        await SendAsync("\u00fedialog\0");
+        await ReceiveAsync();
+
+        (await _server.TimeOutAsync()).Detail.Should().Contain("asks for the login method \"dialog\"");
+    }
+
+    [Fact]
+    public async Task Run_UnusableKey_LetsTheServerRefuseTheLogin()
+    {
+        await GreetAsync(Login, Sha2);
+        await SendAsync("\u0001\u0004");
+        await ReceiveAsync();
+        await SendAsync("\u0001no key");
+
+        (await ReceiveAsync()).Should().Be("\0");
+        await SendAsync(Error(1045));
+        (await _server.Result).Detail.Should().EndWith("sent no public key that can encrypt the password");
+    }
+
+    [Theory]
+    [InlineData(4150, true)]
+    [InlineData(0, true)]
+    [InlineData(1045, false)]
+    [InlineData(1040, false)]
+    public async Task Run_LoginFailsAgainAndAgain_PausesLongerAndLongerIfTheServerCountsIt(int code, bool isCounted)
+    {
+        foreach (double seconds in (double[])[0, 0, 0, 1, 1.5])
+        {
+            _time.Advance(TimeSpan.FromSeconds(seconds));
+            await GreetAsync(Login, Native);
+            await SendAsync(code == 0 ? "?" : Error(code));
+            (await _server.Result).Detail.Contains("max_connect_errors", StringComparison.Ordinal).Should().Be(isCounted && _logins >= 3);
+        }
+
+        _time.Advance(TimeSpan.FromSeconds(2));
+        (await ConnectsAsync(Login with { User = "other" })).Should().BeTrue();
+        (await ConnectsAsync(Login)).Should().Be(!isCounted);
+        _time.Advance(TimeSpan.FromSeconds(0.25));
+        (await ConnectsAsync(Login)).Should().BeTrue();
+    }
+
+    [Fact]
+    public async Task Run_StoppedServer_GetsFourLoginsThatWaitForIt()
+    {
+        List<Socket> waiting = [];
+        for (int i = 0; i < 4; i++)
+        {
+            using CancellationTokenSource timeout = new();
+            (Task<CheckResult> result, Socket? accepted) = await _server.TryAsync(Login, timeout.Token);
+            waiting.Add(accepted!);
+            // The answer shows that the check is connected.
+            await accepted!.SendAsync(Bytes(Packet(Greeting(Native), 0)));
+            await accepted.ReceiveAsync(new byte[1024]);
+            await timeout.CancelAsync();
+            await result;
+        }
+
+        _time.Advance(TimeSpan.FromMinutes(1));
+
+        (await ConnectsAsync(Login)).Should().BeFalse();
+        foreach (Socket socket in waiting)
+        {
+            using NetworkStream stream = new(socket, ownsSocket: true);
+            await stream.WriteAsync(Bytes(Packet(Ok, 2)));
+            byte[] quit = new byte[5];
+            await stream.ReadExactlyAsync(quit);
+            quit.Should().Equal(1, 0, 0, 0, 1);
+        }
     }
 
     [Theory]
@@ -105,17 +220,33 @@ public sealed class MySqlProbeTests : IDisposable
 
     private static byte[] Bytes(string text) => Encoding.Latin1.GetBytes(text);
 
+    private static string Error(int code, string message = "No") => $"\u00ff{(char)(code & 0xFF)}{(char)(code >> 8)}#28000{message}";
+
+    private static string Greeting(string method) =>
+        $"\n8.0\0\u0001\0\0\0{Nonce[..8]}\0\u00ff\u00f7-\u0002\0\u00ff\u0081\u0015{new string('\0', 10)}{Nonce[8..]}\0{method}\0";
+
+    private static string Packet(string payload, byte sequence) =>
+        $"{(char)(payload.Length & 0xFF)}{(char)(payload.Length >> 8)}\0{(char)sequence}{payload}";
+
     /// <summary>Returns the client's answer from its user name on.</summary>
     private async Task<string> GreetAsync(ServiceCheck check, string method)
     {
         await _server.BeginAsync(check);
-        await SendAsync(
-            $"\n8.0\0\u0001\0\0\0{Nonce[..8]}\0\u00ff\u00f7-\u0002\0\u00ff\u0081\u0015{new string('\0', 10)}{Nonce[8..]}\0{method}\0");
+        (_sequence, _logins) = (0, _logins + 1);
+        await SendAsync(Greeting(method));
         return (await ReceiveAsync())[32..];
     }
 
-    private Task SendAsync(params string[] packets) =>
-        _server.WriteAsync(string.Concat(packets.Select(p => $"{(char)(p.Length & 0xFF)}{(char)(p.Length >> 8)}\0{(char)_sequence++}{p}")));
+    /// <summary>Runs a check, which fails. Returns whether it has opened a connection.</summary>
+    private async Task<bool> ConnectsAsync(ServiceCheck check)
+    {
+        (Task<CheckResult> result, Socket? accepted) = await _server.TryAsync(check, CancellationToken.None);
+        accepted?.Dispose();
+        (await result).Outcome.Should().Be(CheckOutcome.Failed);
+        return accepted is not null;
+    }
+
+    private Task SendAsync(params string[] packets) => _server.WriteAsync(string.Concat(packets.Select(p => Packet(p, _sequence++))));
 
     private async Task<string> ReceiveAsync(bool isCommand = false)
     {

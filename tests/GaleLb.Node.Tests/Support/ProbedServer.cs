@@ -14,10 +14,10 @@ internal sealed class ProbedServer : IDisposable
     private readonly DirectoryInfo _secrets = Directory.CreateTempSubdirectory("gale-secrets-");
     private NetworkStream? _accepted;
 
-    public ProbedServer()
+    public ProbedServer(TimeProvider? time = null)
     {
         _listener.Start();
-        Probe = new ServiceProbe(new CheckSecrets(_secrets.FullName), new StoppedTime());
+        Probe = new ServiceProbe(new CheckSecrets(_secrets.FullName), time ?? new StoppedTime());
     }
 
     public ServiceProbe Probe { get; }
@@ -39,6 +39,13 @@ internal sealed class ProbedServer : IDisposable
         Result = Probe.RunAsync(new ProbeTarget(check, EndPoint) { AsksByTcp = true }, _timeout.Token);
         _accepted?.Dispose();
         _accepted = new NetworkStream(await _listener.AcceptSocketAsync(), ownsSocket: true);
+    }
+
+    /// <summary>Starts a check, and returns it with its connection; null if it has ended without one.</summary>
+    public async Task<(Task<CheckResult> Result, Socket? Accepted)> TryAsync(ServiceCheck check, CancellationToken timeout)
+    {
+        Task<CheckResult> result = Probe.RunAsync(new ProbeTarget(check, EndPoint) { AsksByTcp = true }, timeout);
+        return (result, result.IsCompleted ? null : await _listener.AcceptSocketAsync(CancellationToken.None));
     }
 
     /// <summary>Reads up to this text, or up to the end of the connection. Each character stands for a byte.</summary>

@@ -1,0 +1,139 @@
+using System.Net.Sockets;
+
+namespace GaleLb.Checks.Protocols;
+
+/// <summary>How far a login has come. The probe writes it while others read it.</summary>
+internal sealed class MySqlProgress
+{
+    public bool IsLoggedIn { get; set; }
+
+    /// <summary>Whether the server counts an error towards max_connect_errors if the connection ends now.</summary>
+    public bool IsCounted { get; set; }
+
+    /// <summary>Why the login will fail, if that is known before the server says so.</summary>
+    public string? Obstacle { get; set; }
+}
+
+/// <summary>
+/// Keeps checks from reaching max_connect_errors of MySQL and MariaDB, at which the server blocks this machine's address, and with it all
+/// clients of L4. Thread-safe.
+/// </summary>
+internal sealed class MySqlLogins(TimeProvider time)
+{
+    /// <summary>A stopped server counts each connection that was closed in its queue. So a few wait, and no more are opened.</summary>
+    private const int OverdueMax = 4;
+
+    /// <summary>The pauses begin with a second and grow by half, so a year has 45 errors. The default limit is 100.</summary>
+    private const int ErrorsBeforePause = 3;
+    private const double PauseGrowth = 1.5;
+
+    private const string Advice = "; the server counts that towards max_connect_errors, so the check logs in less and less often";
+
+    private static readonly TimeSpan QueryGrace = TimeSpan.FromSeconds(5), LoginGrace = TimeSpan.FromHours(1);
+
+    /// <summary>More than the longest interval of a check.</summary>
+    private static readonly TimeSpan ForgetAfter = TimeSpan.FromHours(2);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<ProbeTarget, (int Count, CheckResult Result)> _overdue = [];
+    private readonly Dictionary<(ProbeTarget Target, string Password), Streak> _streaks = [];
+
+    /// <summary>Returns the result of a check that must not log in now; null if it may.</summary>
+    public CheckResult? FindWithheld(ProbeTarget target, Credentials credentials)
+    {
+        lock (_lock)
+        {
+            if (_overdue.GetValueOrDefault(target) is ( >= OverdueMax, var late))
+                return late;
+            if (!_streaks.TryGetValue((target, credentials.Password), out Streak? streak) || streak.Errors < ErrorsBeforePause)
+                return null;
+            streak.AskedAt = time.GetTimestamp();
+            double pause = Math.Pow(PauseGrowth, streak.Errors - ErrorsBeforePause);
+            return time.GetElapsedTime(streak.LastAt).TotalSeconds < pause ? streak.Result : null;
+        }
+    }
+
+    /// <summary>Fails at the timeout, but lets the login go on.</summary>
+    /// <param name="talk">Logs in, and closes the socket.</param>
+    public async Task<CheckResult> RunAsync(
+        ProbeTarget target, Credentials credentials, Socket socket, Func<MySqlProgress, CancellationToken, Task<CheckResult>> talk,
+        CancellationToken timeout)
+    {
+        ProbeSocket.KeepAlive(socket);
+        MySqlProgress progress = new();
+        CancellationTokenSource end = new();
+        Task<CheckResult> running = TalkAsync();
+        await ((Task)running).WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (running.IsCompleted)
+        {
+            end.Dispose();
+            return await running;
+        }
+
+        CheckResult result = progress.Obstacle is { } obstacle
+            ? CheckResult.Failed($"{target.EndPoint} {obstacle}")
+            : CheckResult.Late(target.EndPoint, isUdp: false);
+        _ = FinishAsync();
+        return result;
+
+        async Task<CheckResult> TalkAsync() => Record((target, credentials.Password), await talk(progress, end.Token), progress);
+
+        async Task FinishAsync()
+        {
+            using (end)
+            {
+                CountOverdue(target, 1, result);
+                for (TimeSpan waited = TimeSpan.Zero; waited < LoginGrace; waited += QueryGrace)
+                {
+                    if (await Task.WhenAny(running, Task.Delay(QueryGrace, time, end.Token)) == running || progress.IsLoggedIn)
+                        break;
+                }
+
+                CountOverdue(target, -1, result);
+                await end.CancelAsync();
+            }
+        }
+    }
+
+    private void CountOverdue(ProbeTarget target, int change, CheckResult result)
+    {
+        lock (_lock)
+        {
+            int count = _overdue.GetValueOrDefault(target).Count + change;
+            if (count == 0)
+                _overdue.Remove(target);
+            else
+                _overdue[target] = (count, result);
+        }
+    }
+
+    private CheckResult Record((ProbeTarget, string) key, CheckResult result, MySqlProgress progress)
+    {
+        lock (_lock)
+        {
+            if (!progress.IsCounted)
+            {
+                _streaks.Remove(key);
+                return result;
+            }
+
+            int errors = (_streaks.GetValueOrDefault(key)?.Errors ?? 0) + 1;
+            foreach (((ProbeTarget, string) other, Streak streak) in _streaks)
+            {
+                if (time.GetElapsedTime(streak.AskedAt) > ForgetAfter)
+                    _streaks.Remove(other);
+            }
+
+            if (errors >= ErrorsBeforePause)
+                result = result with { Detail = result.Detail + Advice };
+            _streaks[key] = new Streak(errors, time.GetTimestamp(), result);
+            return result;
+        }
+    }
+
+    /// <summary>Counted errors in a row.</summary>
+    private sealed record Streak(int Errors, long LastAt, CheckResult Result)
+    {
+        public long AskedAt { get; set; } = LastAt;
+    }
+}
