@@ -50,6 +50,7 @@ public sealed class KubeConfigurationTests
     [Theory]
     [InlineData("pools = [\"a\"]", "1:1: kubeconfig: is missing; expected a path to a file")]
     [InlineData("kubeconfig = \"k\"\npools = []", "2:9: pools: *expected a list of pools*")]
+    [InlineData("kubeconfig = \"k\"\npools = [\"-a\"]", "2:*: pools*expected the name of a pool*")]
     [InlineData(Least + "pool = 1", "3:1: pool: unknown key; did you mean pools?")]
     [InlineData(Least + "group = \"a b\"", "3:9: group: *expected a name*")]
     [InlineData(Least + "class = \"a/b/c\"", "3:9: class: *expected a class*")]

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using GaleLb.Configuration.Options;
-using GaleLb.State;
+using GaleLb.State.Pools;
 using GaleLb.State.Settings;
 
 namespace GaleLb.Configuration.Schema;
@@ -21,7 +21,7 @@ internal static class KubeSchema
 
     public static readonly ConfigurationKey<ImmutableArray<string>> Pools = Section.Key("pools",
         ValueKinds.ListOf(
-            TextKinds.Text("the name of a pool", t => NameRules.CheckService(t) is null), "a list of pools such as [\"public\"]",
+            TextKinds.Text("the name of a pool", t => AddressPool.CheckName(t) is null), "a list of pools such as [\"public\"]",
             mayBeEmpty: false),
         null, (o, v) => o with { Pools = v }, "Pools that the addresses of Services come from, in this order.");
 
