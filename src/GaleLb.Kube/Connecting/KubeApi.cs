@@ -19,8 +19,8 @@ internal sealed class KubeApi(HttpClient http, TimeProvider time)
     /// <summary>The time limit of a page of a list. API servers have the same.</summary>
     public static readonly TimeSpan PageLimit = TimeSpan.FromSeconds(60);
 
-    /// <summary>The API server stores objects of 3 MB at most.</summary>
-    private const int LineBytesMax = 16 * 1024 * 1024;
+    /// <summary>The API server stores objects of 3 MB at most, and JSON has up to six bytes for each of theirs.</summary>
+    private const int LineBytesMax = 32 * 1024 * 1024;
 
     /// <summary>Reads a page while it arrives.</summary>
     public Task<T> GetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellation) =>
@@ -85,16 +85,17 @@ internal sealed class KubeApi(HttpClient http, TimeProvider time)
         PipeReader pipe = PipeReader.Create(body, new StreamPipeReaderOptions(bufferSize: 16 * 1024, leaveOpen: true));
         try
         {
-            while (true)
+            for (long searched = 0; ;)
             {
                 ReadResult result = await pipe.ReadAsync(cancellation);
                 ReadOnlySequence<byte> rest = result.Buffer;
-                while (rest.PositionOf((byte)'\n') is { } end)
+                while (rest.Slice(searched).PositionOf((byte)'\n') is { } end)
                 {
                     receive(rest.Slice(0, end));
-                    rest = rest.Slice(rest.GetPosition(1, end));
+                    (rest, searched) = (rest.Slice(rest.GetPosition(1, end)), 0);
                 }
 
+                searched = rest.Length;
                 if (result.IsCompleted && rest.IsEmpty)
                     return;
                 if (result.IsCompleted)

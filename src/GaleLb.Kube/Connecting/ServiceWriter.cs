@@ -13,9 +13,10 @@ internal sealed class ServiceWriter(KubeApi api, string host, TimeProvider time)
     {
         try
         {
-            return await api.SendAsync(
+            Received<Service> patched = await api.SendAsync(
                 HttpMethod.Patch, $"api/v1/namespaces/{service.Namespace}/services/{service.Name}/status",
-                Content(patch, "application/strategic-merge-patch+json"), KubeJson.Default.Service, cancellation);
+                Content(patch, "application/strategic-merge-patch+json"), WireJson.Default.ReceivedService, cancellation);
+            return patched.Object;
         }
         catch (KubeApiException e) when (e is { Status.Kind: "Status", StatusCode: HttpStatusCode.NotFound or HttpStatusCode.Conflict })
         {

@@ -14,14 +14,16 @@ internal sealed class ListPage<T>
 {
     public string? Kind { get; set; }
     public ListMeta? Metadata { get; set; }
-    public List<T>? Items { get; set; }
+    public List<Received<T>>? Items { get; set; }
 }
 
 /// <param name="Continue">Requests the next page; null or empty on the last one.</param>
 internal sealed record ListMeta(string? ResourceVersion = null, string? Continue = null);
 
 /// <summary>The documents around the objects of <see cref="KubeJson"/>.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, GenerationMode = JsonSourceGenerationMode.Metadata, MaxDepth = int.MaxValue,
+    Converters = [typeof(ServiceReader), typeof(SliceReader), typeof(NodeReader)])]
 [JsonSerializable(typeof(ApiStatus))]
 [JsonSerializable(typeof(ListPage<Service>))]
 [JsonSerializable(typeof(ListPage<EndpointSlice>))]

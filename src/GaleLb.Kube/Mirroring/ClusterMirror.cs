@@ -19,9 +19,9 @@ internal sealed class ClusterMirror : IClusterMirror, IDisposable
 
     public ClusterMirror(KubeApi api, LineLog log, TimeProvider time)
     {
-        _services = new(ResourceKinds.Services, api, Combine, log, time);
-        _slices = new(ResourceKinds.Slices, api, Combine, log, time);
-        _nodes = new(ResourceKinds.Nodes, api, Combine, log, time);
+        _services = new(ResourceKinds.Services, api, _ => Combine(), log, time);
+        _slices = new(ResourceKinds.Slices, api, CombineSlice, log, time);
+        _nodes = new(ResourceKinds.Nodes, api, _ => Combine(), log, time);
     }
 
     public ClusterSnapshot? Current => _current;
@@ -58,6 +58,23 @@ internal sealed class ClusterMirror : IClusterMirror, IDisposable
         _services.Dispose();
         _slices.Dispose();
         _nodes.Dispose();
+    }
+
+    /// <summary>The pods of other Services wake nobody. Their slices enter the snapshot with the next change that matters.</summary>
+    private void CombineSlice(ObjectKey? key)
+    {
+        lock (_lock)
+        {
+            if (key is not { } slice || _current is not { } seen)
+            {
+                Combine();
+                return;
+            }
+
+            EndpointSlice?[] versions = [seen.Slices.GetValueOrDefault(slice), _slices.Current?.GetValueOrDefault(slice)];
+            if (versions.Any(version => version is not null && seen.Services.ContainsKey(version.Owner)))
+                Combine();
+        }
     }
 
     private void Combine()

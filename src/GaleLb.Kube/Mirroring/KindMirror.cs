@@ -13,12 +13,14 @@ namespace GaleLb.Kube.Mirroring;
 /// A watch that ends in order is resumed. After a failure the objects are listed again: a resumed watch would pass through outdated
 /// states, and would stay silent if etcd was restored to an earlier version.
 /// </remarks>
-/// <param name="changed">Called after <see cref="Current"/> may have changed.</param>
-internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action changed, LineLog log, TimeProvider time) : IDisposable
+/// <param name="changed">Called after <see cref="Current"/> may have changed, with the object's key if only one has.</param>
+internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<ObjectKey?> changed, LineLog log, TimeProvider time)
+    : IDisposable
     where T : class, IKubeObject
 {
     private const int PageSize = 500;
     private const int WatchSeconds = 300;
+    private const int LogLineMax = 1024;
     private readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(250), _pauseMax = TimeSpan.FromSeconds(4);
 
     private readonly Lock _lock = new();
@@ -26,6 +28,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
     private volatile ImmutableDictionary<ObjectKey, T>? _current;
 
     // Only RunAsync uses these.
+    private readonly HashSet<ObjectKey> _reported = [];
     private ImmutableDictionary<ObjectKey, T> _objects = ImmutableDictionary<ObjectKey, T>.Empty;
     private string _version = "";
     private string? _logged;
@@ -33,6 +36,8 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
 
     /// <summary>Null unless the objects are listed and watched.</summary>
     public ImmutableDictionary<ObjectKey, T>? Current => _current;
+
+    private static JsonReaderOptions AnyDepth => new() { MaxDepth = int.MaxValue };
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -69,7 +74,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
             _ = _round.CancelAsync();
         }
 
-        changed();
+        changed(null);
     }
 
     public void Dispose() => _round.Dispose();
@@ -95,7 +100,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
         finally
         {
             _current = null;
-            changed();
+            changed(null);
         }
     }
 
@@ -103,7 +108,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
     {
         // Unchanged objects keep their instance, so that an unchanged list is the same dictionary.
         ImmutableDictionary<ObjectKey, T>.Builder objects = _objects.ToBuilder();
-        HashSet<ObjectKey> missing = [.. _objects.Keys];
+        HashSet<ObjectKey> missing = [.. _objects.Keys, .. _reported];
         ListPage<T> page;
         string next = "";
         do
@@ -112,12 +117,14 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
             page = await api.GetAsync($"{kind.Path}limit={PageSize}{next}", kind.Page, round);
             if (page.Kind != $"{kind.Name}List" || page.Metadata?.ResourceVersion is not { Length: > 0 })
                 throw new HttpRequestException($"the answer is no {kind.Name}List");
-            foreach (T item in page.Items ?? [])
+            foreach (T item in (page.Items ?? []).Select(received => received.Object))
             {
                 ObjectKey key = item.Metadata.Key;
-                T? old = objects.GetValueOrDefault(key);
-                if (!ReferenceEquals(kind.Merge(old, item), old))
-                    objects[key] = item;
+                T? old = objects.GetValueOrDefault(key), now = Take(old, item);
+                if (now is null)
+                    objects.Remove(key);
+                else if (!ReferenceEquals(now, old))
+                    objects[key] = now;
                 missing.Remove(key);
             }
 
@@ -126,6 +133,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
         while (next.Length > 0);
 
         objects.RemoveRange(missing);
+        _reported.ExceptWith(missing);
         (_objects, _version) = (objects.ToImmutable(), page.Metadata.ResourceVersion);
     }
 
@@ -142,7 +150,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
                 () =>
                 {
                     LogOnce($"watching {kind.Name}s");
-                    Publish(round);
+                    Publish(null, round);
                 },
                 line => Receive(line, round), round);
             if (!hasEnded)
@@ -160,28 +168,55 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
     private void Receive(ReadOnlySequence<byte> line, CancellationToken round)
     {
         (string type, ReadOnlySequence<byte> content) = Split(line);
-        Utf8JsonReader reader = new(content);
+        Utf8JsonReader reader = new(content, AnyDepth);
         if (type == "ERROR")
             throw new KubeApiException(JsonSerializer.Deserialize(ref reader, WireJson.Default.ApiStatus)!);
-        T item = JsonSerializer.Deserialize(ref reader, kind.Type)!;
+        T item = JsonSerializer.Deserialize(ref reader, kind.Type)!.Object;
         ObjectKey key = item.Metadata.Key;
         ImmutableDictionary<ObjectKey, T> before = _objects;
         _objects = type switch
         {
-            "ADDED" or "MODIFIED" => before.SetItem(key, kind.Merge(before.GetValueOrDefault(key), item)),
+            "ADDED" or "MODIFIED" => Take(before.GetValueOrDefault(key), item) is { } now ? before.SetItem(key, now) : before.Remove(key),
             "DELETED" => before.Remove(key),
             "BOOKMARK" => before,
             _ => throw new JsonException($"An event has the type {type}."),
         };
-        _version = item.Metadata.ResourceVersion is { Length: > 0 } version ? version : throw new JsonException("An event has no version.");
+        if (type == "DELETED")
+            _reported.Remove(key);
+        // Without a version, a resumed watch only repeats this event.
+        if (item.Metadata.ResourceVersion.Length > 0)
+            _version = item.Metadata.ResourceVersion;
         if (_objects != before)
-            Publish(round);
+            Publish(key, round);
+    }
+
+    /// <summary>Returns what the mirror is to have for an object; null for nothing. Logs once that an object cannot be read.</summary>
+    private T? Take(T? old, T item)
+    {
+        ObjectKey key = item.Metadata.Key;
+        if (!kind.IsKey(key))
+        {
+            Report(key, $"{kind.Name} {ShortText.Quote(key.ToString())} is ignored: it has no valid name");
+            return null;
+        }
+
+        if (item.Fault is not null)
+            Report(key, $"{kind.Name} {key} cannot be read, and keeps its last known state: {item.Fault}");
+        else if (_reported.Remove(key))
+            log.Write($"{kind.Name} {key} can be read again");
+        return kind.Merge(old, item);
+    }
+
+    private void Report(ObjectKey key, string line)
+    {
+        if (_reported.Add(key))
+            log.Write(ShortText.Of(line, LogLineMax));
     }
 
     /// <summary>Finds the type and the object of an event. The type decides how the object is read.</summary>
     private static (string Type, ReadOnlySequence<byte> Content) Split(ReadOnlySequence<byte> line)
     {
-        Utf8JsonReader reader = new(line);
+        Utf8JsonReader reader = new(line, AnyDepth);
         string? type = null;
         ReadOnlySequence<byte> content = default;
         reader.Read();
@@ -199,7 +234,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
         return type is null || content.IsEmpty ? throw new JsonException("An event has no type or no object.") : (type, content);
     }
 
-    private void Publish(CancellationToken round)
+    private void Publish(ObjectKey? key, CancellationToken round)
     {
         lock (_lock)
         {
@@ -207,7 +242,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action ch
             _current = _objects;
         }
 
-        changed();
+        changed(key);
     }
 
     private void LogOnce(string line)

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Kube.Model;
 
 internal sealed record EndpointSlice : IKubeObject
@@ -10,6 +12,13 @@ internal sealed record EndpointSlice : IKubeObject
     /// <summary>The API server writes null for an empty list here, and for the ports.</summary>
     public IReadOnlyList<Endpoint>? Endpoints { get; set; }
     public IReadOnlyList<EndpointPort>? Ports { get; set; }
+
+    [JsonIgnore]
+    public string? Fault { get; set; }
+
+    /// <summary>The Service that has these endpoints.</summary>
+    [JsonIgnore]
+    public ObjectKey Owner => new(Metadata.Namespace, Metadata.Labels.GetValueOrDefault(KnownKeys.ServiceName, ""));
 }
 
 internal sealed record Endpoint

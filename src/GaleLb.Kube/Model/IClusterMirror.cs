@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace GaleLb.Kube.Model;
 
-/// <summary>All Services, EndpointSlices and Nodes of a cluster. An object that has not changed keeps its instance.</summary>
+/// <summary>
+/// The Services of a cluster that have or had a load balancer, at least their EndpointSlices, and all Nodes. An object that has not changed
+/// keeps its instance.
+/// </summary>
 internal sealed record ClusterSnapshot(
     ImmutableDictionary<ObjectKey, Service> Services, ImmutableDictionary<ObjectKey, EndpointSlice> Slices,
     ImmutableDictionary<ObjectKey, KubeNode> Nodes);

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Kube.Model;
 
 /// <summary>A Node of Kubernetes. Its conditions are left out, because health checks decide whether it works.</summary>
@@ -6,6 +8,9 @@ internal sealed record KubeNode : IKubeObject
     public ObjectMeta Metadata { get; set; } = new();
     public NodeSpec Spec { get; set; } = new();
     public NodeStatus Status { get; set; } = new();
+
+    [JsonIgnore]
+    public string? Fault { get; set; }
 }
 
 internal sealed record NodeSpec

@@ -9,6 +9,9 @@ namespace GaleLb.Kube.Model;
 internal interface IKubeObject
 {
     ObjectMeta Metadata { get; }
+
+    /// <summary>Why the object cannot be read; null if it can. With a fault, it has only the fields that identify it.</summary>
+    string? Fault { get; }
 }
 
 /// <summary>Identifies an object among those of its kind. Nodes have no namespace.</summary>

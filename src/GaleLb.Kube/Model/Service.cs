@@ -7,6 +7,9 @@ internal sealed record Service : IKubeObject
     public ObjectMeta Metadata { get; set; } = new();
     public ServiceSpec Spec { get; set; } = new();
     public ServiceStatus Status { get; set; } = new();
+
+    [JsonIgnore]
+    public string? Fault { get; set; }
 }
 
 internal sealed record ServiceSpec
@@ -51,9 +54,12 @@ internal sealed record Ingress(string? Ip = null, string? IpMode = null);
 
 internal sealed record Condition
 {
+    /// <summary>The type of the condition that gale-kube writes.</summary>
+    public const string Ready = "galelb.io/Ready";
+
     public string Type { get; set; } = "";
     public string Status { get; set; } = "";
     public string Reason { get; set; } = "";
     public string Message { get; set; } = "";
-    public string LastTransitionTime { get; set; } = "";
+    public string? LastTransitionTime { get; set; }
 }

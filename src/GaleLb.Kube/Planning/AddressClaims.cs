@@ -17,14 +17,15 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
     /// A Service that cannot be served keeps the address that it has, but gets no new one. Of Services that share an address, the first
     /// one chooses it.
     /// </summary>
-    public static ClaimsRequest Request(IEnumerable<ServiceWish> wishes, KubeOptions options) => new(
+    public static ClaimsRequest Request(IEnumerable<ServiceWish> wishes, KeptState kept, KubeOptions options) => new(
         options.Pools,
         [
+            .. kept.Claims,
             .. wishes.Where(wish => !wish.Ports.IsEmpty || !wish.Published.IsEmpty)
                 .SelectMany(wish => wish.Families.Select(family => new ClaimRequest(
                     wish.ClaimKey, GroupNames.WordOf(family), wish.Annotations.Pool, wish.Annotations.AddressOf(family)?.ToString(),
                     wish.Published.FirstOrDefault(address => address.AddressFamily == family)?.ToString())))
-                .DistinctBy(claim => (claim.Key, claim.Family))
+                .ExceptBy(kept.Claims.Select(claim => (claim.Key, claim.Family)), claim => (claim.Key, claim.Family))
                 // An address in a status is adopted before a new Service can get it.
                 .OrderBy(claim => claim.Preferred is null).ThenBy(claim => claim.Address is null),
         ]);

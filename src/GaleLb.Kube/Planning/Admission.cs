@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using GaleLb.Configuration.Options;
 using GaleLb.Kube.Model;
 using GaleLb.State.Forwarding;
@@ -6,53 +7,62 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.Kube.Planning;
 
 /// <summary>Decides which ports are served if Services compete. What is served stays; after that, older Services come first.</summary>
-internal static class Admission
+internal sealed class Admission(KubeOptions options)
 {
+    private readonly GroupNames _names = new(options.Group);
+
+    /// <summary>A Service can have a megabyte of source ranges, so each version is read once.</summary>
+    private readonly ConditionalWeakTable<Service, ServiceWish> _read = [];
+
     /// <param name="present">The names of the group's services in GaleLB.</param>
-    /// <param name="room">How many services the group can have.</param>
+    /// <param name="room">How many services these Services can have.</param>
     /// <returns>The Services of gale-kube, in the order of their precedence.</returns>
-    public static ImmutableArray<ServiceWish> Of(IEnumerable<Service> services, KubeOptions options, IReadOnlySet<string> present, int room)
+    public ImmutableArray<ServiceWish> Of(IEnumerable<Service> services, IReadOnlySet<string> present, int room)
     {
-        GroupNames names = new(options.Group);
-        ServiceWish[] wishes =
+        HashSet<ObjectKey> served = [.. present.Select(_names.ServiceOf).OfType<ObjectKey>()];
+        (ServiceWish Wish, ILookup<bool, ServicePort> ByPresence)[] ordered =
         [
-            .. services.Where(service => ServiceWish.IsWanted(service, options)).Select(ServiceWish.Read)
-                .OrderBy(wish => !wish.Ports.Any(port => present.Contains(names.Of(wish.Key, port)))).ThenBy(wish => wish.Published.IsEmpty)
-                .ThenBy(wish => wish.Service.Metadata.CreationTimestamp).ThenBy(wish => wish.Key.ToString(), StringComparer.Ordinal),
+            .. services.Where(service => ServiceWish.IsWanted(service, options))
+                .Select(service => _read.GetValue(service, ServiceWish.Read))
+                .Select(wish => (Wish: wish, ByPresence: wish.Ports.ToLookup(port => IsPresent(wish, port))))
+                .OrderBy(one => !one.ByPresence.Contains(true)).ThenBy(one => one.Wish.Published.IsEmpty)
+                .ThenBy(one => one.Wish.Service.Metadata.CreationTimestamp).ThenBy(one => one.Wish.Key.ToString(), StringComparer.Ordinal),
         ];
         Dictionary<(string Claim, int Port, string Protocol), ObjectKey> owners = [];
         foreach (bool isPresent in (bool[])[true, false])
         {
-            for (int i = 0; i < wishes.Length; i++)
-            {
-                ServiceWish wish = wishes[i];
-                wishes[i] = Admit(wish, [.. wish.Ports.Where(port => present.Contains(names.Of(wish.Key, port)) == isPresent)]);
-            }
+            for (int i = 0; i < ordered.Length; i++)
+                ordered[i].Wish = Admit(ordered[i].Wish, ordered[i].ByPresence[isPresent], owners, room);
         }
 
-        return [.. wishes];
+        return [.. ordered.Select(one => one.Wish)];
 
-        ServiceWish Admit(ServiceWish wish, List<ServicePort> ports)
+        bool IsPresent(ServiceWish wish, ServicePort port) => served.Contains(wish.Key) && present.Contains(_names.Of(wish.Key, port));
+    }
+
+    private static ServiceWish Admit(
+        ServiceWish wish, IEnumerable<ServicePort> ports, Dictionary<(string Claim, int Port, string Protocol), ObjectKey> owners, int room)
+    {
+        string claim = wish.ClaimKey;
+        ILookup<bool, ServicePort> byUse = ports.ToLookup(port => owners.ContainsKey((claim, port.Port, port.Protocol)));
+        ServicePort[] taken = [.. byUse[true]], free = [.. byUse[false]];
+        if (taken is [var first, ..])
         {
-            foreach (ServicePort port in ports.ToArray())
-            {
-                if (!owners.TryGetValue((wish.ClaimKey, port.Port, port.Protocol), out ObjectKey owner))
-                    continue;
-                ports.Remove(port);
-                wish = wish.Without(
-                    [port], new(Reason.PortInUse, $"The Service {owner} has port {ServiceWish.Describe([port])} at the shared address."));
-            }
-
-            if (ports.Count > 0 && owners.Count + ports.Count > room)
-            {
-                return wish.Without(ports, new(
-                    Reason.LimitReached,
-                    $"GaleLB has at most {ForwardingTable.ServicesMax} services, one for each port of a Service. "
-                    + $"There is no room for {ServiceWish.Describe(ports)}."));
-            }
-
-            ports.ForEach(port => owners.Add((wish.ClaimKey, port.Port, port.Protocol), wish.Key));
-            return wish;
+            ObjectKey owner = owners[(claim, first.Port, first.Protocol)];
+            wish = wish.Without(
+                taken, new(Reason.PortInUse, $"The Service {owner} has port {ServiceWish.Describe([first])} at the shared address."));
         }
+
+        if (free.Length > 0 && owners.Count + free.Length > room)
+        {
+            return wish.Without(free, new(
+                Reason.LimitReached,
+                $"GaleLB has at most {ForwardingTable.ServicesMax} services, one for each port of a Service. "
+                + $"There is no room for {ServiceWish.Describe(free)}."));
+        }
+
+        foreach (ServicePort port in free)
+            owners.Add((claim, port.Port, port.Protocol), wish.Key);
+        return wish;
     }
 }

@@ -11,7 +11,8 @@ namespace GaleLb.Kube.Planning;
 /// <param name="Nodes">The names of the nodes that GaleLB has in the group.</param>
 /// <param name="Unsettled">The Services whose status has got the ipMode VIP so recently that kube-proxy may not know it.</param>
 internal sealed record PlanFacts(
-    IReadOnlyList<IPNetwork> Segment, IReadOnlySet<string> Nodes, IReadOnlySet<ObjectKey> Unsettled, Rejections Rejections);
+    IReadOnlyList<IPNetwork> Segment, IReadOnlySet<string> Nodes, IReadOnlySet<ObjectKey> Unsettled, Rejections Rejections,
+    KeptState Kept);
 
 /// <summary>What GaleLB is to have for a cluster. It is a pure function of the cluster and of the answers of GaleLB.</summary>
 internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan> Services)
@@ -20,14 +21,24 @@ internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan>
     public static GroupPlan Of(
         KubeOptions options, ClusterSnapshot cluster, IEnumerable<ServiceWish> wishes, AddressClaims claims, PlanFacts facts)
     {
-        Workers workers = new(cluster.Nodes.Values, options, facts.Nodes, facts.Rejections);
-        ServicePlanner planner = new(options, workers, new Pods(cluster.Slices.Values), facts);
-        ImmutableArray<ServicePlan> plans = [.. wishes.Select(claims.Of).Select(wish => planner.Plan(wish.Wish, wish.Addresses))];
+        Workers workers = new(cluster.Nodes.Values, options, facts);
+        ServicePlanner planner = new(options, workers, cluster.Slices.Values.ToLookup(slice => slice.Owner), facts);
+        (ServiceWish Wish, ImmutableArray<IPAddress> Addresses)[] claimed = [.. wishes.Select(claims.Of)];
+        ServicePlan[] plans = [.. claimed.Select(one => planner.Plan(one.Wish, one.Addresses, long.MaxValue))];
+        long[] costs = [.. plans.Select(plan => plan.Services.Sum(ListBudget.CostOf))];
+        long share = ListBudget.FindShare(costs);
+        for (int i = 0; i < plans.Length; i++)
+        {
+            if (costs[i] > share)
+                plans[i] = planner.Plan(claimed[i].Wish, claimed[i].Addresses, share / plans[i].Services.Length);
+        }
+
+        IEnumerable<ServiceRequest> kept = facts.Kept.Services.SelectMany(services => services);
         // Nodes are defined before a Service needs them, so that the first one does not wait for them.
         return new GroupPlan(
             new GroupRequest(
-                [.. plans.SelectMany(plan => plan.Services).OrderBy(service => service.Name, StringComparer.Ordinal)],
+                [.. plans.SelectMany(plan => plan.Services).Concat(kept).OrderBy(service => service.Name, StringComparer.Ordinal)],
                 [.. workers.All.Select(worker => worker.Request)]),
-            plans);
+            [.. plans]);
     }
 }

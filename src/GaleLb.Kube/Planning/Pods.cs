@@ -7,24 +7,44 @@ namespace GaleLb.Kube.Planning;
 /// <param name="Node">Null for an endpoint outside of the cluster.</param>
 internal readonly record struct Pod(string? Node, AddressFamily Family, bool IsReady);
 
-/// <summary>The endpoints of a cluster's Services.</summary>
-internal sealed class Pods(IEnumerable<EndpointSlice> slices)
+/// <summary>The endpoints of one Service.</summary>
+internal sealed class Pods
 {
-    private readonly ILookup<ObjectKey, EndpointSlice> _slices = slices.Where(slice => slice.AddressType is "IPv4" or "IPv6").ToLookup(
-        slice => new ObjectKey(slice.Metadata.Namespace, slice.Metadata.Labels.GetValueOrDefault(KnownKeys.ServiceName, "")));
+    private readonly EndpointSlice[] _slices;
+    private readonly ILookup<string, int> _slicesByPort;
+    private readonly Dictionary<string, Pod[]> _bySlices = [];
 
-    /// <summary>Returns each endpoint of a port once, although it can be in two slices for a moment.</summary>
-    public Pod[] Of(ObjectKey service, ServicePort port) =>
+    public Pods(IEnumerable<EndpointSlice> slices, AddressFamily[] families)
+    {
+        _slices = [.. slices.Where(slice => families.Contains(FamilyOf(slice)))];
+        _slicesByPort = _slices.SelectMany((slice, i) => (slice.Ports ?? []).Select(port => (Name: port.Name ?? "", Slice: i))).Distinct()
+            .ToLookup(port => port.Name, port => port.Slice);
+    }
+
+    /// <summary>Ports that are in the same slices get the same array, so that the work does not grow with ports times endpoints.</summary>
+    public Pod[] Of(ServicePort port)
+    {
+        string key = string.Join(',', _slicesByPort[port.Name]);
+        if (!_bySlices.TryGetValue(key, out Pod[]? pods))
+            _bySlices[key] = pods = Collect(_slicesByPort[port.Name].Select(i => _slices[i]));
+        return pods;
+    }
+
+    /// <summary>Returns each endpoint once, although it can be in two slices for a moment.</summary>
+    private static Pod[] Collect(IEnumerable<EndpointSlice> slices) =>
     [
-        .. _slices[service].Where(slice => slice.Ports?.Any(own => (own.Name ?? "") == port.Name) == true)
-            .SelectMany(slice => (slice.Endpoints ?? []).Where(IsUsable).Select(endpoint => (
-                Address: endpoint.Addresses![0],
-                Pod: new Pod(
-                    endpoint.NodeName, slice.AddressType == "IPv4" ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6,
-                    endpoint.Conditions.Ready ?? true))))
+        .. slices.SelectMany(slice => (slice.Endpoints ?? []).Where(IsUsable).Select(endpoint => (
+                Address: endpoint.Addresses![0], Pod: new Pod(endpoint.NodeName, FamilyOf(slice), endpoint.Conditions.Ready ?? true))))
             .OrderByDescending(endpoint => endpoint.Pod.IsReady).DistinctBy(endpoint => (endpoint.Address, endpoint.Pod.Node))
             .Select(endpoint => endpoint.Pod),
     ];
+
+    private static AddressFamily FamilyOf(EndpointSlice slice) => slice.AddressType switch
+    {
+        "IPv4" => AddressFamily.InterNetwork,
+        "IPv6" => AddressFamily.InterNetworkV6,
+        _ => AddressFamily.Unknown,
+    };
 
     private static bool IsUsable(Endpoint endpoint) =>
         endpoint is { Addresses.Count: > 0, Conditions: { Ready: not false } or { Terminating: true, Serving: not false } };

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Kube.Model;
 using GaleLb.State;
+using GaleLb.State.Pools;
 
 namespace GaleLb.Kube.Planning;
 
@@ -10,7 +11,6 @@ namespace GaleLb.Kube.Planning;
 internal sealed class ServiceAnnotations
 {
     private const int ShareKeyMax = 63;
-    private const int QuoteMax = 100;
 
     public ServiceAnnotations(Service service, ImmutableArray<AddressFamily> families)
     {
@@ -52,7 +52,7 @@ internal sealed class ServiceAnnotations
     {
         switch (name, text.ToLowerInvariant())
         {
-            case ("pool", _) when text.Length <= ShareKeyMax && NameRules.CheckNode(text) is null:
+            case ("pool", _) when AddressPool.CheckName(text) is null:
                 Pool = text;
                 return null;
             case ("pool", _):
@@ -94,6 +94,6 @@ internal sealed class ServiceAnnotations
         : AddressText.Parse(text) is { } address && Addresses.Contains(address) ? null
         : $"an address of the annotation {KnownKeys.Prefix}addresses, or nothing";
 
-    private void Refuse(string where, string text, string expected) => Fault ??= new Verdict(
-        Reason.InvalidAnnotation, $"{where} is \"{(text.Length > QuoteMax ? $"{text[..QuoteMax]}..." : text)}\"; expected {expected}.");
+    private void Refuse(string where, string text, string expected) =>
+        Fault ??= new Verdict(Reason.InvalidAnnotation, $"{where} is {ShortText.Quote(text)}; expected {expected}.");
 }

@@ -10,7 +10,7 @@ using GaleLb.State.Services;
 namespace GaleLb.Kube.Planning;
 
 /// <summary>Converts a Service with its pods to services of GaleLB.</summary>
-internal sealed class ServicePlanner(KubeOptions options, Workers workers, Pods pods, PlanFacts facts)
+internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILookup<ObjectKey, EndpointSlice> slices, PlanFacts facts)
 {
     /// <summary>Each node port that is tried opens a connection to a pod.</summary>
     private const int NodePortsMax = 32;
@@ -19,7 +19,8 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, Pods 
 
     private readonly GroupNames _names = new(options.Group);
 
-    public ServicePlan Plan(ServiceWish wish, ImmutableArray<IPAddress> addresses)
+    /// <param name="listCostMax">What the list of nodes of each port may cost in the <see cref="ListBudget"/>.</param>
+    public ServicePlan Plan(ServiceWish wish, ImmutableArray<IPAddress> addresses, long listCostMax)
     {
         AddressFamily[] families = [.. addresses.Select(address => address.AddressFamily)];
         Worker? distant = wish.WantsL2
@@ -45,9 +46,14 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, Pods 
         List<ServiceRequest> services = [], withNodes = [];
         ImmutableArray<IPEndPoint> nodePorts = [];
         Verdict? lack = null;
+        Pods pods = new(slices[wish.Key], families);
+        Dictionary<Pod[], Choice> choices = [];
         foreach (ServicePort port in wish.Ports)
         {
-            Choice choice = Choose(wish, port, families, isL2);
+            Pod[] found = pods.Of(port);
+            if (!choices.TryGetValue(found, out Choice? choice))
+                choices[found] = choice = found.Length == 0 ? WithoutPods(port) : Choose(wish, found, families, isL2, listCostMax);
+            choice = KeepList(wish, port) ?? choice;
             bool hasNodes = choice.Usable.Length > 0 && !(awaitsStatus && isL2);
             ServiceRequest service = Define(wish, port, addresses, isL2);
             service = awaitsStatus && isL2 ? service : service with { Nodes = choice.Nodes, BackupNodes = choice.Backups };
@@ -110,16 +116,25 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, Pods 
             : check with { Type = "tcp", Path = null, DrainStatus = null };
     }
 
-    private Choice Choose(ServiceWish wish, ServicePort port, AddressFamily[] families, bool isL2)
-    {
-        Pod[] found = [.. pods.Of(wish.Key, port).Where(pod => families.Contains(pod.Family))];
-        if (found.Length == 0)
-        {
-            return new Choice(
-                NoNodes, [], [], new(Reason.NoPods, $"No pod is ready for port {ServiceWish.Describe([port])}, so clients are refused."));
-        }
+    private static Choice WithoutPods(ServicePort port) =>
+        new(NoNodes, [], [], new(Reason.NoPods, $"No pod is ready for port {ServiceWish.Describe([port])}, so clients are refused."));
 
-        Choice choice = wish.IsLocal ? ChooseLocal(found) : new Choice(
+    /// <summary>Returns the nodes that a port has in GaleLB if some of its pods are unknown; otherwise null.</summary>
+    private Choice? KeepList(ServiceWish wish, ServicePort port)
+    {
+        if (facts.Kept.NodeLists.GetValueOrDefault(_names.Of(wish.Key, port)) is not { } present)
+            return null;
+        ListedNodeFields[] nodes = [.. present.Nodes!];
+        string[] backups = [.. present.BackupNodes ?? []];
+        // The slices that can be read may do better than that.
+        bool isEmpty = backups.Length == 0 && nodes is [] or [{ Name: ListedNode.NoNode }];
+        return isEmpty ? null : new Choice(nodes, backups, [], new(
+            Reason.Unreadable, "gale-kube cannot read an EndpointSlice of the Service, which keeps its nodes. Its log names the slice."));
+    }
+
+    private Choice Choose(ServiceWish wish, Pod[] found, AddressFamily[] families, bool isL2, long listCostMax)
+    {
+        Choice choice = wish.IsLocal ? ChooseLocal(found, listCostMax) : new Choice(
             [.. families.Select(family => new ListedNodeFields(_names.AllNodes(family)))], [], [.. families.SelectMany(workers.Usable)]);
         // L4 keeps the family of a packet. L2 needs an address only to find the node's MAC address.
         AddressFamily[] missing = [.. families.Except(choice.Usable.Select(worker => worker.Address.AddressFamily))];
@@ -134,7 +149,7 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, Pods 
     /// The weight of a node is the number of its ready pods. A node with only terminating pods is a backup node: it keeps its flows, and
     /// gets new ones while no other node can, such as before the first check of the node with the new pod.
     /// </summary>
-    private Choice ChooseLocal(Pod[] found)
+    private Choice ChooseLocal(Pod[] found, long costMax)
     {
         (Worker Worker, int Ready)[] nodes =
         [
@@ -142,14 +157,30 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, Pods 
                 .Select(node => (Worker: node.Key!, Ready: Math.Min(node.Count(pod => pod.IsReady), NodeDescription.WeightMax)))
                 .OrderBy(node => node.Worker.Name, StringComparer.Ordinal),
         ];
-        Worker[] backups = [.. nodes.Where(node => node.Ready == 0).Select(node => node.Worker).Take(ServiceDefinition.BackupNodesMax)];
-        (Worker Worker, int Ready)[] listed = [.. nodes.Where(node => !backups.Contains(node.Worker)).Take(NodeList.ItemsMax)];
+        (Worker Worker, int Ready)[] affordable = TakeWithin(nodes, costMax);
+        Worker[] backups =
+            [.. affordable.Where(node => node.Ready == 0).Select(node => node.Worker).Take(ServiceDefinition.BackupNodesMax)];
+        (Worker Worker, int Ready)[] listed = [.. affordable.Where(node => !backups.Contains(node.Worker)).Take(NodeList.ItemsMax)];
+        string why = affordable.Length < nodes.Length ? " for each port, because the Service has so many ports" : "";
         return new Choice(
             listed.Length == 0 ? NoNodes : [.. listed.Select(node => new ListedNodeFields(node.Worker.Name, node.Ready))],
             [.. backups.Select(worker => worker.Name)],
             [.. listed.Where(node => node.Ready > 0).Select(node => node.Worker).Concat(backups).Where(worker => !worker.IsExcluded)],
-            nodes.Length - backups.Length <= NodeList.ItemsMax ? null : new(
-                Reason.LimitReached, $"With the policy Local, GaleLB uses the pods of at most {NodeList.ItemsMax} addresses of nodes."));
+            listed.Length + backups.Length == nodes.Length ? null : new(
+                Reason.LimitReached, $"With the policy Local, GaleLB uses the pods of at most {listed.Length} addresses of nodes{why}."));
+    }
+
+    /// <summary>Nodes with ready pods come first, and the families take turns.</summary>
+    private static (Worker Worker, int Ready)[] TakeWithin((Worker Worker, int Ready)[] nodes, long costMax)
+    {
+        if (nodes.Sum(node => ListBudget.CostOf(node.Worker.Name)) <= costMax)
+            return nodes;
+        long cost = 0;
+        return
+        [
+            .. nodes.OrderBy(node => node.Ready == 0).ThenBy(node => node.Worker.Node, StringComparer.Ordinal)
+                .TakeWhile(node => (cost += ListBudget.CostOf(node.Worker.Name)) <= costMax),
+        ];
     }
 
     /// <param name="Usable">The nodes that can get new connections if their checks pass.</param>

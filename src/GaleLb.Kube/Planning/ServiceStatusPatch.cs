@@ -10,7 +10,7 @@ namespace GaleLb.Kube.Planning;
 /// </summary>
 internal static class ServiceStatusPatch
 {
-    public const string ConditionType = "galelb.io/Ready";
+    public const string ConditionType = Condition.Ready;
     public const string Finalizer = "service.kubernetes.io/load-balancer-cleanup";
 
     public static Condition? FindCondition(Service service) => service.Status.Conditions.FirstOrDefault(c => c.Type == ConditionType);
@@ -28,21 +28,20 @@ internal static class ServiceStatusPatch
             return null;
         }
 
-        string status = verdict.IsReady ? "True" : "False";
-        JsonObject condition = new()
-        {
-            ["status"] = status,
-            ["reason"] = verdict.Reason.ToString(),
-            ["message"] = verdict.Message,
-            ["lastTransitionTime"] = FindCondition(service) is { } present && present.Status == status
-                ? present.LastTransitionTime : now.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'"),
-        };
-        return Create(service, "finalizers", ingress, condition);
+        return Create(service, "finalizers", ingress, ConditionOf(service, verdict, now));
     }
+
+    /// <summary>Changes only the condition, for a Service whose addresses are unknown.</summary>
+    /// <returns>Null if the Service has this condition.</returns>
+    public static JsonObject? Annotate(Service service, Verdict verdict, DateTimeOffset now) => Says(service, verdict) ? null : new()
+    {
+        ["metadata"] = new JsonObject { ["resourceVersion"] = service.Metadata.ResourceVersion },
+        ["status"] = new JsonObject { ["conditions"] = new JsonArray(ConditionOf(service, verdict, now)) },
+    };
 
     /// <summary>Removes all that gale-kube has written.</summary>
     public static JsonObject Release(Service service) =>
-        Create(service, "$deleteFromPrimitiveList/finalizers", [], new JsonObject { ["$patch"] = "delete" });
+        Create(service, "$deleteFromPrimitiveList/finalizers", [], new JsonObject { ["$patch"] = "delete", ["type"] = ConditionType });
 
     /// <summary>
     /// Whether a Service that is not to be served still has something of gale-kube. A change of the type clears the class. Another
@@ -50,14 +49,27 @@ internal static class ServiceStatusPatch
     /// </summary>
     /// <param name="wasInGroup">Whether this process has seen the Service in its group.</param>
     public static bool NeedsRelease(Service service, KubeOptions options, bool wasInGroup) =>
-        !ServiceWish.IsWanted(service, options) && (FindCondition(service) is null
+        !ServiceWish.IsWanted(service, options) && !KeptState.Keeps(service) && (FindCondition(service) is null
             ? service.Spec.Type == "LoadBalancer" && ServiceWish.HasClass(service, options)
                 && service.Metadata.Finalizers.Contains(Finalizer)
             : wasInGroup || service.Spec.Type != "LoadBalancer" || ServiceWish.HasClass(service, options));
 
+    private static JsonObject ConditionOf(Service service, Verdict verdict, DateTimeOffset now)
+    {
+        string status = verdict.IsReady ? "True" : "False";
+        return new JsonObject
+        {
+            ["status"] = status,
+            ["reason"] = verdict.Reason.ToString(),
+            ["message"] = verdict.Message,
+            ["lastTransitionTime"] = FindCondition(service) is { LastTransitionTime: { } since } present && present.Status == status
+                ? since : now.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'"),
+            ["type"] = ConditionType,
+        };
+    }
+
     private static JsonObject Create(Service service, string finalizersKey, IReadOnlyList<Ingress> ingress, JsonObject condition)
     {
-        condition["type"] = ConditionType;
         JsonNode[] addresses = [.. ingress.Select(one => new JsonObject { ["ip"] = one.Ip, ["ipMode"] = one.IpMode })];
         return new JsonObject
         {

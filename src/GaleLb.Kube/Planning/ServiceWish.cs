@@ -9,6 +9,11 @@ namespace GaleLb.Kube.Planning;
 /// <summary>What a Service of type LoadBalancer asks for, and what of it is possible. Each step of the plan can narrow it.</summary>
 internal sealed record ServiceWish
 {
+    /// <summary>Separates the namespace from the key of a shared address. The name of a Service has no colon.</summary>
+    public const string ShareMark = "/share:";
+
+    private const int DescribedPortsMax = 10;
+
     public required Service Service { get; init; }
     public required ImmutableArray<AddressFamily> Families { get; init; }
     public required ServiceAnnotations Annotations { get; init; }
@@ -32,14 +37,14 @@ internal sealed record ServiceWish
     /// <summary>L2 keeps the client's address, which the policy Local promises and affinity needs, and it uses no node port.</summary>
     public bool WantsL2 => Annotations.WantsL2 ?? (!Annotations.ProxyProtocol && (IsLocal || HasAffinity || !HasNodePorts));
 
-    /// <summary>Identifies the Service's addresses in the log of GaleLB. The name of a Service has no colon.</summary>
-    public string ClaimKey => Annotations.ShareKey is { } share ? $"{Key.Namespace}/share:{share}" : Key.ToString();
+    /// <summary>Identifies the Service's addresses in the log of GaleLB.</summary>
+    public string ClaimKey => Annotations.ShareKey is { } share ? $"{Key.Namespace}{ShareMark}{share}" : Key.ToString();
 
     public static bool HasClass(Service service, KubeOptions options) =>
         service.Spec.LoadBalancerClass is { } named ? named == options.Class : options.WithoutClass;
 
     public static bool IsWanted(Service service, KubeOptions options) =>
-        service is { Spec.Type: "LoadBalancer", Metadata.DeletionTimestamp: null } && HasClass(service, options);
+        service is { Fault: null, Spec.Type: "LoadBalancer", Metadata.DeletionTimestamp: null } && HasClass(service, options);
 
     public static ServiceWish Read(Service service)
     {
@@ -66,14 +71,18 @@ internal sealed record ServiceWish
             others, new(Reason.UnsupportedProtocol, $"GaleLB forwards only TCP and UDP, so it does not serve {Describe(others)}."));
     }
 
-    public static string Describe(IEnumerable<ServicePort> ports) => string.Join(", ", ports.Select(p => $"{p.Port}/{p.Protocol}"));
+    public static string Describe(IReadOnlyCollection<ServicePort> ports) =>
+        string.Join(", ", ports.Take(DescribedPortsMax).Select(port => $"{port.Port}/{port.Protocol}"))
+        + (ports.Count > DescribedPortsMax ? $" and {ports.Count - DescribedPortsMax} more" : "");
 
     /// <summary>Returns the wish with a fault. The first one counts.</summary>
     public ServiceWish Note(Verdict fault) => this with { Fault = Fault ?? fault };
 
     /// <summary>Returns the wish without some ports. If no port is left, this fault counts more than earlier ones.</summary>
-    public ServiceWish Without(IReadOnlyCollection<ServicePort> ports, Verdict fault) =>
-        Ports.RemoveAll(ports.Contains) is { IsEmpty: false } left ? Note(fault) with { Ports = left } : Refuse(fault);
+    /// <param name="ports">Some of <see cref="Ports"/>.</param>
+    public ServiceWish Without(IReadOnlyCollection<ServicePort> ports, Verdict fault) => ports.Count == Ports.Length
+        ? Refuse(fault)
+        : Note(fault) with { Ports = Ports.RemoveAll(new HashSet<ServicePort>(ports, ReferenceEqualityComparer.Instance).Contains) };
 
     public ServiceWish Refuse(Verdict fault) => Ports.IsEmpty ? Note(fault) : this with { Ports = [], Fault = fault };
 }

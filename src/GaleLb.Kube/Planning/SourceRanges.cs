@@ -19,7 +19,11 @@ internal static class SourceRanges
         foreach (string text in texts)
         {
             if (Parse(text.Trim()) is not { } network)
-                return ([], new(Reason.InvalidAnnotation, $"The source range \"{text}\" is no network; expected one like 10.0.0.0/24."));
+            {
+                return ([], new(
+                    Reason.InvalidAnnotation, $"The source range {ShortText.Quote(text)} is no network; expected one like 10.0.0.0/24."));
+            }
+
             networks.Add(network.ToString());
         }
 

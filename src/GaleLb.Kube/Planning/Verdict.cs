@@ -1,3 +1,5 @@
+using GaleLb.Kube.Model;
+
 namespace GaleLb.Kube.Planning;
 
 /// <summary>The reasons of the condition galelb.io/Ready and of events. Users and their scripts see these names.</summary>
@@ -16,11 +18,17 @@ internal enum Reason
     PortInUse,
     LimitReached,
     Rejected,
+    Unreadable,
 }
 
 /// <summary>What gale-kube says about a Service.</summary>
 internal sealed record Verdict(Reason Reason, string Message)
 {
+    /// <summary>What Kubernetes allows in an event of its newer API. A condition can be longer.</summary>
+    public const int MessageMax = 1024;
+
+    public string Message { get; } = ShortText.Of(Message, MessageMax);
+
     public bool IsReady => Reason is Reason.Served or Reason.ServedWithL4;
 
     /// <summary>Whether somebody should act.</summary>

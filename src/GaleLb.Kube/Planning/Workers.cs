@@ -25,11 +25,10 @@ internal sealed class Workers
     private readonly string? _firstRejection;
     private readonly bool _hasLabelled;
 
-    /// <param name="defined">
-    /// The nodes that GaleLB has. Services use only these, so that one which it then refuses does not change them for a moment.
-    /// </param>
-    public Workers(IEnumerable<KubeNode> nodes, KubeOptions options, IReadOnlySet<string> defined, Rejections rejections)
+    public Workers(IEnumerable<KubeNode> nodes, KubeOptions options, PlanFacts facts)
     {
+        // Services use only the nodes that GaleLB has, so that one which it then refuses does not change them for a moment.
+        (IReadOnlySet<string> defined, Rejections rejections) = (facts.Nodes, facts.Rejections);
         GroupNames names = new(options.Group);
         // A machine that has joined again under another name leaves its former Node behind, with the same address.
         KubeNode[] newestFirst = [.. nodes.OrderByDescending(node => node.Metadata.CreationTimestamp)
@@ -37,7 +36,7 @@ internal sealed class Workers
         Worker[] all = [.. newestFirst
             .SelectMany(node => AddressesOf(node).Select(address => new Worker(
                 names.Of(node.Metadata.Name, address.AddressFamily), node.Metadata.Name, address, IsExcluded(node, options))))
-            .DistinctBy(worker => worker.Address).OrderBy(worker => worker.Name, StringComparer.Ordinal)];
+            .Concat(facts.Kept.Nodes).DistinctBy(worker => worker.Address).OrderBy(worker => worker.Name, StringComparer.Ordinal)];
         All = [.. all.Where(worker => rejections.Of(worker.Request) is null)];
         _byNode = All.Where(worker => defined.Contains(worker.Name)).ToDictionary(worker => (worker.Node, worker.Address.AddressFamily));
         _usable = All.Where(worker => defined.Contains(worker.Name) && !worker.IsExcluded)
@@ -67,7 +66,8 @@ internal sealed class Workers
     private static IEnumerable<IPAddress> AddressesOf(KubeNode node) =>
         node.Status.Addresses.Where(address => address.Type is "InternalIP" or "ExternalIP")
             .OrderBy(address => address.Type != "InternalIP").Select(address => AddressText.Parse(address.Address))
-            .OfType<IPAddress>().DistinctBy(address => address.AddressFamily);
+            .OfType<IPAddress>().Select(address => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
+            .DistinctBy(address => address.AddressFamily);
 
     private static bool IsExcluded(KubeNode node, KubeOptions options) =>
         node.Metadata.DeletionTimestamp is not null || node.Spec.Taints.Any(taint => taint.Key == AutoscalerTaint)

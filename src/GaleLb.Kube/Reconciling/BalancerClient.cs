@@ -45,6 +45,14 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
             index, own?.Index, services, (own?.Nodes ?? []).ToHashSet(), ForwardingTable.ServicesMax - (all.Total - services.Count));
     }
 
+    /// <summary>Returns the addresses that are assigned to the group.</summary>
+    public async Task<IReadOnlyList<AssignmentDocument>> ReadAddressesAsync(CancellationToken cancellation) =>
+        (await SendAsync(new(HttpMethod.Get, $"groups/{group}/addresses"), BalancerJson.Default.AssignmentsDocument, cancellation))
+        .Addresses;
+
+    public Task<NodeDocument> ReadNodeAsync(string name, CancellationToken cancellation) =>
+        SendAsync(new(HttpMethod.Get, $"nodes/{name}"), BalancerJson.Default.NodeDocument, cancellation);
+
     public async Task<IReadOnlyList<ClaimDocument>> ClaimAsync(byte[] claims, bool isDryRun, CancellationToken cancellation)
     {
         HttpRequestMessage request = Put($"groups/{group}/addresses?dry_run={Word(isDryRun)}", claims);

@@ -8,6 +8,8 @@ namespace GaleLb.Kube.Reconciling;
 [JsonSerializable(typeof(StatusDocument))]
 [JsonSerializable(typeof(GroupDocument))]
 [JsonSerializable(typeof(ServicesDocument))]
+[JsonSerializable(typeof(NodeDocument))]
+[JsonSerializable(typeof(AssignmentsDocument))]
 [JsonSerializable(typeof(WriteDocument))]
 [JsonSerializable(typeof(ProblemDocument))]
 [JsonSerializable(typeof(GroupRequest))]

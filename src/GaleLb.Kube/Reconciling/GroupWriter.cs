@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
@@ -18,6 +19,10 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     /// <summary>The answer to a write changes the plan if it has new nodes, or if something of it is rejected.</summary>
     private const int AttemptsMax = 4;
 
+    private readonly Admission _admission = new(options);
+
+    /// <summary>The plan that GaleLB has, and what it was made of. An idle round costs nothing, however large the objects are.</summary>
+    private (ClusterSnapshot Cluster, BalancerView View, PlanFacts Facts, GroupPlan Plan)? _settled;
     private (byte[] Body, ulong Index, AddressClaims Answers)? _claimed;
     private (byte[] Body, ulong? GroupIndex)? _written;
     private Rejections _rejections = Rejections.None;
@@ -33,21 +38,30 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     {
         if (time.GetElapsedTime(_retriedAt) >= RetryInterval)
         {
+            if (!_rejections.IsEmpty || _claimed?.Answers.HasRefusals == true)
+                _settled = null;
             (_retriedAt, _rejections) = (time.GetTimestamp(), Rejections.None);
             _claimed = _claimed?.Answers.HasRefusals == true ? null : _claimed;
         }
 
-        ImmutableArray<ServiceWish> wishes = Admit(cluster, view);
-        byte[] claims = Serialize(wishes);
+        if (FindSettled(cluster, view, segment, unsettled) is { } settled)
+            return settled;
+        _settled = null;
+        KeptState kept = await ReadKeptAsync(cluster, view, cancellation);
+        ImmutableArray<ServiceWish> wishes = Admit(cluster, view, kept);
+        byte[] claims = Serialize(wishes, kept);
         if (_claimed is not { } claimed || claimed.Index != view.Index || !claims.AsSpan().SequenceEqual(claimed.Body))
             _claimed = claimed = (claims, view.Index, new AddressClaims(await client.ClaimAsync(claims, isDryRun: false, cancellation)));
 
         (ulong? seen, IReadOnlySet<string> nodes) = (view.GroupIndex, view.Nodes);
         for (int attempt = 1; ; attempt++)
         {
-            GroupPlan plan = GroupPlan.Of(options, cluster, wishes, claimed.Answers, new PlanFacts(segment, nodes, unsettled, _rejections));
+            PlanFacts facts = new(segment, nodes, unsettled, _rejections, kept);
+            GroupPlan plan = GroupPlan.Of(options, cluster, wishes, claimed.Answers, facts);
             byte[] body = JsonSerializer.SerializeToUtf8Bytes(plan.Group, BalancerJson.Default.GroupRequest);
-            if (attempt > AttemptsMax || (_written is { } last && last.GroupIndex == seen && body.AsSpan().SequenceEqual(last.Body)))
+            if (_written is { } last && last.GroupIndex == seen && body.AsSpan().SequenceEqual(last.Body))
+                _settled = (cluster, view, facts, plan);
+            if (attempt > AttemptsMax || _settled is not null)
                 return plan;
             WriteDocument answer = await client.ReplaceAsync(body, seen, wait: null, isDryRun: false, cancellation);
             // An entry that has only rejections leaves the ETag as it is.
@@ -70,9 +84,10 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     public async Task<bool> WouldChangeAsync(
         ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, CancellationToken cancellation)
     {
-        ImmutableArray<ServiceWish> wishes = Admit(cluster, view);
-        AddressClaims claims = new(await client.ClaimAsync(Serialize(wishes), isDryRun: true, cancellation));
-        PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None);
+        KeptState kept = await ReadKeptAsync(cluster, view, cancellation);
+        ImmutableArray<ServiceWish> wishes = Admit(cluster, view, kept);
+        AddressClaims claims = new(await client.ClaimAsync(Serialize(wishes, kept), isDryRun: true, cancellation));
+        PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept);
         for (int attempt = 1; ; attempt++)
         {
             GroupRequest group = GroupPlan.Of(options, cluster, wishes, claims, facts).Group;
@@ -85,11 +100,37 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         }
     }
 
-    private ImmutableArray<ServiceWish> Admit(ClusterSnapshot cluster, BalancerView view) =>
-        Admission.Of(cluster.Services.Values, options, view.Services.Keys.ToHashSet(), view.Room);
+    private GroupPlan? FindSettled(
+        ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, IReadOnlySet<ObjectKey> unsettled)
+    {
+        if (_settled is not { } last)
+            return null;
+        bool hasSameStates = ReferenceEquals(last.Cluster, cluster) && ReferenceEquals(last.View, view);
+        bool hasSameFacts = last.Facts.Segment.SequenceEqual(segment) && last.Facts.Unsettled.SetEquals(unsettled);
+        return hasSameStates && hasSameFacts ? last.Plan : null;
+    }
 
-    private byte[] Serialize(IEnumerable<ServiceWish> wishes) =>
-        JsonSerializer.SerializeToUtf8Bytes(AddressClaims.Request(wishes, options), BalancerJson.Default.ClaimsRequest);
+    private async Task<KeptState> ReadKeptAsync(ClusterSnapshot cluster, BalancerView view, CancellationToken cancellation)
+    {
+        if (view.GroupIndex is null || !KeptState.IsNeeded(cluster))
+            return KeptState.None;
+        GroupNames names = new(options.Group);
+        List<(string, NodeDocument)> nodes = [];
+        foreach (string node in cluster.Nodes.Values.Where(node => node.Fault is not null).Select(node => node.Metadata.Name))
+        {
+            string[] defined = [names.Of(node, AddressFamily.InterNetwork), names.Of(node, AddressFamily.InterNetworkV6)];
+            foreach (string name in defined.Where(view.Nodes.Contains))
+                nodes.Add((node, await client.ReadNodeAsync(name, cancellation)));
+        }
+
+        return KeptState.Of(cluster, names, view.Services.Values, await client.ReadAddressesAsync(cancellation), nodes);
+    }
+
+    private ImmutableArray<ServiceWish> Admit(ClusterSnapshot cluster, BalancerView view, KeptState kept) =>
+        _admission.Of(cluster.Services.Values, view.Services.Keys.ToHashSet(), view.Room - kept.Services.Sum(services => services.Count()));
+
+    private byte[] Serialize(IEnumerable<ServiceWish> wishes, KeptState kept) =>
+        JsonSerializer.SerializeToUtf8Bytes(AddressClaims.Request(wishes, kept, options), BalancerJson.Default.ClaimsRequest);
 
     private void Log(WriteDocument answer)
     {

@@ -28,19 +28,32 @@ internal sealed class Readiness(Func<IReadOnlyList<IPEndPoint>, CancellationToke
     private Dictionary<ObjectKey, Wait> _waits = [];
     private Dictionary<ObjectKey, long> _vipSince = [];
 
+    /// <summary>Since when each Service lacks the ipMode VIP that it is to get. The API server may refuse that for good.</summary>
+    private Dictionary<ObjectKey, long> _unpublishedSince = [];
+
     /// <summary>Whether time alone can change a result soon.</summary>
-    public bool IsWaiting => _vipSince.Values.Any(IsRecent) || _waits.Values.Any(wait => time.GetElapsedTime(wait.Since) < WaitMax);
+    public bool IsWaiting => _vipSince.Any(vip => IsRecent(vip.Value) && !IsStuck(vip.Key))
+        || _waits.Values.Any(wait => time.GetElapsedTime(wait.Since) < WaitMax);
 
     /// <summary>As in <see cref="PlanFacts"/>.</summary>
     public IReadOnlySet<ObjectKey> Unsettled => _vipSince.Where(vip => IsRecent(vip.Value)).Select(vip => vip.Key).ToHashSet();
 
-    public IReadOnlyList<Publication> Of(IEnumerable<ServicePlan> plans, BalancerView view, CancellationToken cancellation)
+    public IReadOnlyList<Publication> Of(IReadOnlyList<ServicePlan> plans, BalancerView view, CancellationToken cancellation)
     {
         Dictionary<ObjectKey, Wait> former = _waits;
         _waits = [];
         _vipSince = _vipSince.Where(vip => IsRecent(vip.Value)).ToDictionary();
+        _unpublishedSince = plans.Where(LacksVip).Select(plan => plan.Service.Metadata.Key)
+            .ToDictionary(key => key, key => _unpublishedSince.GetValueOrDefault(key, time.GetTimestamp()));
+        foreach (ObjectKey key in _unpublishedSince.Keys)
+            _vipSince[key] = time.GetTimestamp();
         return [.. plans.Select(plan => Of(plan, view, former.GetValueOrDefault(plan.Service.Metadata.Key), cancellation))];
     }
+
+    private static bool LacksVip(ServicePlan plan) =>
+        plan is { WantsVip: true, Services.IsEmpty: false } && !plan.Service.Status.LoadBalancer.Ingress.SequenceEqual(plan.Ingress);
+
+    private bool IsStuck(ObjectKey key) => _unpublishedSince.TryGetValue(key, out long since) && time.GetElapsedTime(since) >= WaitMax;
 
     private bool IsRecent(long timestamp) => time.GetElapsedTime(timestamp) < ProxyDelay;
 
@@ -50,8 +63,6 @@ internal sealed class Readiness(Func<IReadOnlyList<IPEndPoint>, CancellationToke
         IReadOnlyList<Ingress> present = service.Status.LoadBalancer.Ingress, wanted = plan.Ingress;
         if (plan.Services.IsEmpty)
             return new Publication(service, wanted, plan.Verdict);
-        if (plan.WantsVip && !present.SequenceEqual(wanted))
-            _vipSince[service.Metadata.Key] = time.GetTimestamp();
         if (plan.AwaitsStatus)
             return new Publication(service, wanted, plan.Verdict.IsReady ? Waiting : plan.Verdict);
 

@@ -136,8 +136,9 @@ internal sealed class Reconciler
         IReadOnlyList<Publication> publications = _readiness.Of(plan.Services, view, cancellation);
         if (publications.Any(publication => publication.IsPromise))
             await _group.WaitForKernelsAsync(cancellation);
-        return await _statuses.WriteAsync(publications, FindReleased(cluster), cancellation) ? TimeSpan.Zero
-            : _readiness.IsWaiting ? WaitingInterval : IdleInterval;
+        if (await _statuses.WriteAsync([.. publications, .. FindUnreadable(cluster)], FindReleased(cluster), cancellation))
+            return TimeSpan.Zero;
+        return _readiness.IsWaiting ? WaitingInterval : IdleInterval;
     }
 
     private async Task<BalancerView> ObserveAsync(ulong index, CancellationToken cancellation)
@@ -215,10 +216,18 @@ internal sealed class Reconciler
 
     private List<Service> FindReleased(ClusterSnapshot cluster)
     {
-        _members.RemoveWhere(key => cluster.Services.GetValueOrDefault(key) is not { } service
-            || (!ServiceWish.IsWanted(service, _options) && ServiceStatusPatch.FindCondition(service) is null));
+        _members.RemoveWhere(key => cluster.Services.GetValueOrDefault(key) is not { } service || IsReleased(service));
         return [.. cluster.Services.Values.Where(s => ServiceStatusPatch.NeedsRelease(s, _options, _members.Contains(s.Metadata.Key)))];
     }
+
+    private bool IsReleased(Service service) =>
+        !ServiceWish.IsWanted(service, _options) && !KeptState.Keeps(service) && ServiceStatusPatch.FindCondition(service) is null;
+
+    /// <summary>Tells the Services that cannot be read, as far as they are known to be those of this instance.</summary>
+    private IEnumerable<Publication> FindUnreadable(ClusterSnapshot cluster) => cluster.Services.Values.Where(KeptState.Keeps)
+        .Where(s => _members.Contains(s.Metadata.Key) || (s.Spec.Type == "LoadBalancer" && ServiceWish.HasClass(s, _options)))
+        .Select(service => new Publication(service, [], new Verdict(
+            Reason.Unreadable, $"gale-kube cannot read the Service, so GaleLB keeps what it has for it: {service.Fault}.")));
 
     /// <summary>Tells the Services without an address why they get none. The others are served as before.</summary>
     private Task<bool> ExplainAsync(ClusterSnapshot cluster, string failure, CancellationToken cancellation) => _statuses.WriteAsync(

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using GaleLb.Executable;
 using GaleLb.Kube.Model;
@@ -17,7 +16,11 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
     /// <summary>Changes of pods must not wait for the statuses of hundreds of Services.</summary>
     private const int WritesMax = 16;
 
-    private readonly ConcurrentDictionary<string, Written> _byUid = new(StringComparer.Ordinal);
+    /// <summary>Nor must they wait for one Service whose patch takes long. It goes on beside the next rounds.</summary>
+    public static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<string, Written> _byUid = new(StringComparer.Ordinal);
+    private readonly List<Task> _running = [];
 
     /// <returns>Whether more is to be written.</returns>
     public async Task<bool> WriteAsync(
@@ -25,21 +28,40 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
     {
         HashSet<string> uids = [.. publications.Select(p => p.Service).Concat(released).Select(service => service.Metadata.Uid)];
         foreach (string gone in _byUid.Keys.Except(uids))
-            _byUid.TryRemove(gone, out _);
+            _byUid.Remove(gone);
+        int room = WritesMax - _running.Count(write => !write.IsCompleted);
         Func<Task>[] due =
         [
             .. released.Select(service => FindWork(service, ServiceStatusPatch.Release(service), verdict: null, cancellation))
-                .Concat(publications.OrderBy(p => p.Verdict.Reason == Reason.Pending).Select(p => FindWork(
-                    p.Service, ServiceStatusPatch.Publish(p.Service, p.Ingress, p.Verdict, time.GetUtcNow()), p.Verdict, cancellation)))
-                .OfType<Func<Task>>().Take(WritesMax + 1),
+                .Concat(publications.OrderBy(p => p.Verdict.Reason == Reason.Pending)
+                    .Select(p => FindWork(p.Service, PatchFor(p), p.Verdict, cancellation)))
+                .OfType<Func<Task>>().Take(room + 1),
         ];
-        await Task.WhenAll(due.Take(WritesMax).Select(write => write()));
-        return due.Length > WritesMax;
+        Task[] started = [.. due.Take(room).Select(write => write())];
+        _running.AddRange(started);
+        await Task.WhenAll(started).WaitAsync(WaitMax, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task[] ended = [.. _running.Where(write => write.IsCompleted)];
+        _running.RemoveAll(ended.Contains);
+        await Task.WhenAll(ended);
+        return room > 0 && due.Length > room;
+    }
+
+    private JsonObject? PatchFor(Publication publication)
+    {
+        (Service service, IReadOnlyList<Ingress> ingress, Verdict verdict) = publication;
+        if (service.Fault is null)
+            return ServiceStatusPatch.Publish(service, ingress, verdict, time.GetUtcNow());
+        // The condition may be among what cannot be read. Each patch would then cause the next one.
+        bool isSaid = _byUid.GetValueOrDefault(service.Metadata.Uid)?.Said == verdict;
+        return isSaid ? null : ServiceStatusPatch.Annotate(service, verdict, time.GetUtcNow());
     }
 
     private Func<Task>? FindWork(Service service, JsonObject? patch, Verdict? verdict, CancellationToken cancellation)
     {
-        Written written = _byUid.GetOrAdd(service.Metadata.Uid, _ => new Written { EventAt = time.GetTimestamp() });
+        if (!_byUid.TryGetValue(service.Metadata.Uid, out Written? written))
+            _byUid[service.Metadata.Uid] = written = new Written { EventAt = time.GetTimestamp() };
+        if (!written.Running.IsCompleted)
+            return null;
         // The mirror has not seen the last patch yet.
         if (written.Version == service.Metadata.ResourceVersion
             || (written.FailedAt is { } failed && time.GetElapsedTime(failed) < RetryInterval))
@@ -49,7 +71,7 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
 
         bool isEventDue = written.EventAt is not { } at || (verdict is { IsWarning: true } or { Reason: Reason.NoPods }
             && time.GetElapsedTime(at) >= ReminderInterval);
-        return patch is null && !isEventDue ? null : () => WriteAsync(service, patch, verdict, written, cancellation);
+        return patch is null && !isEventDue ? null : () => written.Running = WriteAsync(service, patch, verdict, written, cancellation);
     }
 
     private async Task WriteAsync(Service service, JsonObject? patch, Verdict? verdict, Written written, CancellationToken cancellation)
@@ -59,7 +81,7 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
             if (patch is not null)
             {
                 Service? patched = await writer.PatchStatusAsync(service.Metadata.Key, patch, cancellation);
-                written.Version = service.Metadata.ResourceVersion;
+                (written.Version, written.Said) = (service.Metadata.ResourceVersion, patched is null ? null : verdict);
                 if (patched is null || (verdict is not null && ServiceStatusPatch.Says(service, verdict)))
                     return;
                 Log(patched, verdict);
@@ -88,6 +110,12 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
 
     private sealed class Written
     {
+        /// <summary>The last write. Only it uses the other properties until it has ended.</summary>
+        public Task Running { get; set; } = Task.CompletedTask;
+
+        /// <summary>What the last patch has put into the condition.</summary>
+        public Verdict? Said { get; set; }
+
         /// <summary>The version of the Service that the last patch was made for.</summary>
         public string? Version { get; set; }
 

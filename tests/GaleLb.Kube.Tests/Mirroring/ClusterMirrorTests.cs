@@ -61,13 +61,13 @@ public sealed class ClusterMirrorTests : IAsyncLifetime
 
         _services.Event("ADDED", Service("c", 11));
         ClusterSnapshot added = await NextAsync(first);
-        _services.Event("MODIFIED", Service("c", 12, "ClusterIP"));
+        _services.Event("MODIFIED", Service("c", 12, port: "81"));
         ClusterSnapshot modified = await NextAsync(added);
         _services.Event("DELETED", Service("b", 13));
         ClusterSnapshot deleted = await NextAsync(modified);
 
         Names(added).Should().Equal("a", "b", "c");
-        modified.Services[new("default", "c")].Spec.Type.Should().Be("ClusterIP");
+        modified.Services[new("default", "c")].Spec.Ports.Single().Port.Should().Be(81);
         Names(deleted).Should().Equal("a", "c");
         deleted.Services[new("default", "a")].Should().BeSameAs(first.Services[new("default", "a")]);
         deleted.Nodes.Should().BeSameAs(first.Nodes);
@@ -219,13 +219,96 @@ public sealed class ClusterMirrorTests : IAsyncLifetime
         ClusterSnapshot first = await StartAsync();
         first.Slices.Values.Single().Endpoints!.Single().NodeName.Should().Be("w1");
 
-        _slices.Event("MODIFIED", """{"metadata":{"name":"a-1","namespace":"default","resourceVersion":"11"},"endpoints":null}""");
+        _slices.Event("MODIFIED", Slice("a", 11, "null"));
 
         (await NextAsync(first)).Slices.Values.Single().Endpoints.Should().BeNull();
     }
 
-    private static string Service(string name, int version, string type = "LoadBalancer") =>
-        $$$"""{"metadata":{"name":"{{{name}}}","namespace":"default","resourceVersion":"{{{version}}}","managedFields":[{"manager":"kubectl"}]},"spec":{"type":"{{{type}}}","ports":[{"port":80}]},"status":{"loadBalancer":{}} }""";
+    [Fact]
+    public async Task Service_NestedTenThousandDeep_IsReadFromAListAndFromAnEvent()
+    {
+        string deep = $"{string.Concat(Enumerable.Repeat("{\"f:a\":", 10_000))}1{new string('}', 10_000)}";
+        await ServeOthersAsync();
+        _services = await ServeAsync("services", List("Service", [Deep("a", 1)]));
+        ClusterSnapshot first = await NextAsync(null);
+
+        _services.Send("{\"object\":" + Deep("b", 11) + ",\"type\":\"ADDED\"}\n");
+
+        (await NextAsync(first)).Services.Values.Select(service => service.Fault).Should().Equal(null, null);
+
+        string Deep(string name, int version) => Service(name, version).Replace("\"kubectl\"", deep, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Service_ThatCannotBeRead_IsNamedOnceAndHidesNoOther()
+    {
+        await ServeOthersAsync();
+        _services = await ServeAsync("services", List("Service", ["null", Service("a", 1, port: "\"x\""), Service("b", 2)]));
+        ClusterSnapshot first = await NextAsync(null);
+        _services.Event("MODIFIED", Service("a", 11, port: "{}"));
+        ClusterSnapshot second = await NextAsync(first);
+        _services.Event("MODIFIED", Service("a", 12));
+        ClusterSnapshot third = await NextAsync(second);
+
+        Names(first).Should().Equal("a", "b");
+        new[] { first, second, third }.Select(cluster => cluster.Services[new("default", "a")].Fault is null)
+            .Should().Equal(false, false, true);
+        _log.ToString().Split('\n').Where(line => line.Contains("Service ")).Should().SatisfyRespectively(
+            line => line.Should().EndWith("Service \"\" is ignored: it has no valid name"),
+            line => line.Should().Contain("Service default/a cannot be read, and keeps its last known state: spec.ports[0].port has"),
+            line => line.Should().EndWith("Service default/a can be read again"));
+    }
+
+    [Fact]
+    public async Task SliceAndNode_ThatCannotBeRead_KeepTheirLastVersion()
+    {
+        ClusterSnapshot first = await StartAsync();
+
+        _slices.Event("MODIFIED", Slice("a", 11, "[null]"));
+        _nodes.Event("MODIFIED", """{"metadata":{"name":"w1","resourceVersion":"12"},"status":null}""");
+        await ResumeAsync(_slices, "endpointslices");
+        await ResumeAsync(_nodes, "nodes");
+
+        _mirror.Current.Should().BeSameAs(first);
+        _log.ToString().Should().Contain("EndpointSlice default/a-1 cannot be read").And.Contain("Node w1 cannot be read");
+    }
+
+    [Fact]
+    public async Task Service_ThatIsNoLoadBalancer_WakesNobodyWithItsSlicesUntilItBecomesOne()
+    {
+        ClusterSnapshot first = await StartAsync();
+
+        _services.Event("ADDED", Service("c", 11, "ClusterIP"));
+        _slices.Event("ADDED", Slice("c", 12));
+        _services = await ResumeAsync(_services, "services");
+        await ResumeAsync(_slices, "endpointslices");
+
+        _mirror.Current.Should().BeSameAs(first);
+        _services.Event("MODIFIED", Service("c", 13));
+        (await NextAsync(first)).Slices.Keys.Select(key => key.Name).Should().Contain("c-1");
+    }
+
+    [Theory]
+    [InlineData("galelb.io/Ready", true)]
+    [InlineData("other", false)]
+    public async Task Service_ThatGetsAnotherType_StaysWhileItHasTheCondition(string condition, bool stays)
+    {
+        ClusterSnapshot first = await StartAsync();
+
+        _services.Event("MODIFIED", Service("a", 11, "ClusterIP").Replace(
+            "\"loadBalancer\":{}", $$"""  "conditions":[{"type":"{{condition}}","lastTransitionTime":null}]""", StringComparison.Ordinal));
+
+        Names(await NextAsync(first)).Contains("a").Should().Be(stays);
+    }
+
+    private static string Slice(string service, int version, string endpoints = """[{"nodeName":"w1"}]""") =>
+        $$$"""
+        {"metadata":{"name":"{{{service}}}-1","namespace":"default","resourceVersion":"{{{version}}}",
+         "labels":{"kubernetes.io/service-name":"{{{service}}}"}},"endpoints":{{{endpoints}}} }
+        """;
+
+    private static string Service(string name, int version, string type = "LoadBalancer", string port = "80") =>
+        $$$"""{"metadata":{"name":"{{{name}}}","namespace":"default","resourceVersion":"{{{version}}}","managedFields":[{"manager":"kubectl"}]},"spec":{"type":"{{{type}}}","ports":[{"port":{{{port}}} }]},"status":{"loadBalancer":{}} }""";
 
     private static string Node(int version, string address = "10.0.0.1") =>
         $$$"""
@@ -247,8 +330,7 @@ public sealed class ClusterMirrorTests : IAsyncLifetime
 
     private async Task ServeOthersAsync()
     {
-        const string slice = """{"metadata":{"name":"a-1","namespace":"default","resourceVersion":"4"},"endpoints":[{"nodeName":"w1"}]}""";
-        _slices = await ServeAsync("endpointslices", List("EndpointSlice", [slice]));
+        _slices = await ServeAsync("endpointslices", List("EndpointSlice", [Slice("a", 4)]));
         _nodes = await ServeAsync("nodes", List("Node", [Node(5)]));
     }
 
@@ -259,6 +341,13 @@ public sealed class ClusterMirrorTests : IAsyncLifetime
         listing.Line.Should().EndWith("limit=500 HTTP/2").And.NotContain("resourceVersion");
         listing.Answer(200, list);
         return (await _server.NextAsync(resource)).Send();
+    }
+
+    /// <summary>Ends a watch. The next one shows that the mirror has read all its events.</summary>
+    private async Task<ApiExchange> ResumeAsync(ApiExchange watch, string resource)
+    {
+        watch.End();
+        return await _server.NextAsync(resource);
     }
 
     private async Task<ClusterSnapshot> NextAsync(ClusterSnapshot? seen)

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
+using GaleLb.Kube.Mirroring;
 using GaleLb.Kube.Model;
 using GaleLb.Kube.Planning;
 
@@ -20,7 +22,7 @@ internal sealed class TestCluster
     }
 
     public KubeOptions Options { get; set; } = new() { Group = "prod", Pools = ["public"] };
-    public ClusterSnapshot Snapshot { get; private set; } = new([], [], []);
+    public ClusterSnapshot Snapshot { get; set; } = new([], [], []);
     public IPNetwork[] Segment { get; } = [IPNetwork.Parse("10.0.0.0/24"), IPNetwork.Parse("fd00::/64")];
     public HashSet<string> Present { get; } = [];
     public HashSet<ObjectKey> Unsettled { get; } = [];
@@ -30,8 +32,8 @@ internal sealed class TestCluster
     /// <summary>Claims without an entry get one with the address that they ask for, or with a new one.</summary>
     public Dictionary<(string Key, string Family), ClaimDocument> Answers { get; } = [];
 
-    public ImmutableArray<ServiceWish> Wishes => Admission.Of(Snapshot.Services.Values, Options, Present, Room);
-    public IReadOnlyList<ClaimRequest> Claims => AddressClaims.Request(Wishes, Options).Claims!;
+    public ImmutableArray<ServiceWish> Wishes => new Admission(Options).Of(Snapshot.Services.Values, Present, Room);
+    public IReadOnlyList<ClaimRequest> Claims => AddressClaims.Request(Wishes, KeptState.None, Options).Claims!;
 
     public Service this[string name] => Snapshot.Services[KeyOf(name)];
 
@@ -78,6 +80,24 @@ internal sealed class TestCluster
         service = service with { Metadata = service.Metadata with { ResourceVersion = $"{++_version}" } };
         Snapshot = Snapshot with { Services = Snapshot.Services.SetItem(service.Metadata.Key, service) };
         return service;
+    }
+
+    /// <summary>Stores an object as a mirror does that has seen no former version of it.</summary>
+    public void Receive(JsonNode json, Type type)
+    {
+        Snapshot = type.Name switch
+        {
+            nameof(Service) => Snapshot with { Services = Take(ResourceKinds.Services, Snapshot.Services) },
+            nameof(EndpointSlice) => Snapshot with { Slices = Take(ResourceKinds.Slices, Snapshot.Slices) },
+            _ => Snapshot with { Nodes = Take(ResourceKinds.Nodes, Snapshot.Nodes) },
+        };
+
+        ImmutableDictionary<ObjectKey, T> Take<T>(ResourceKind<T> kind, ImmutableDictionary<ObjectKey, T> objects)
+            where T : class, IKubeObject
+        {
+            T item = json.Deserialize(kind.Type)!.Object;
+            return kind.IsKey(item.Metadata.Key) ? objects.SetItem(item.Metadata.Key, item) : objects;
+        }
     }
 
     public void Remove(string name) => Snapshot = Snapshot with { Services = Snapshot.Services.Remove(KeyOf(name)) };
@@ -140,7 +160,7 @@ internal sealed class TestCluster
     public GroupPlan Plan()
     {
         AddressClaims claims = new([.. Claims.Select(Answer)]);
-        PlanFacts facts = new(Segment, new HashSet<string>(), Unsettled, Rejections);
+        PlanFacts facts = new(Segment, new HashSet<string>(), Unsettled, Rejections, KeptState.None);
         HashSet<string> nodes = [.. GroupPlan.Of(Options, Snapshot, Wishes, claims, facts).Group.Nodes!.Select(node => node.Name!)];
         return GroupPlan.Of(Options, Snapshot, Wishes, claims, facts with { Nodes = nodes });
     }

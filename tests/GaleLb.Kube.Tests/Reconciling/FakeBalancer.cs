@@ -25,6 +25,10 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
     /// <summary>The name of a service or a new node whose changes are rejected.</summary>
     public string? Rejects { get; set; }
 
+    public IReadOnlyList<ClaimDocument> Claims { get; private set; } = [];
+
+    public int Requests { get; private set; }
+
     public int Puts { get; private set; }
 
     /// <summary>Whether nodes pass their checks.</summary>
@@ -40,6 +44,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
+        Requests++;
         Puts += request.Method == HttpMethod.Put ? 1 : 0;
         return $"{request.Method} {request.RequestUri!.AbsolutePath}" switch
         {
@@ -61,12 +66,16 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
                 })
                 : Problem(HttpStatusCode.NotFound),
             "GET /services" => Ok(new ServicesDocument { Total = Group.Services!.Count, Services = [.. Group.Services.Select(Describe)] }),
+            "GET /groups/prod/addresses" => Ok(new AssignmentsDocument { Addresses = [.. Claims.Select(Describe)] }),
             "PUT /groups/prod/addresses" => Ok(new WriteDocument
             {
-                Addresses = [.. JsonSerializer.Deserialize(body, BalancerJson.Default.ClaimsRequest)!.Claims!.Select(cluster.Answer)],
+                Addresses = Claims =
+                    [.. JsonSerializer.Deserialize(body, BalancerJson.Default.ClaimsRequest)!.Claims!.Select(cluster.Answer)],
             }),
             "PUT /groups/prod" => Put(request, JsonSerializer.Deserialize(body, BalancerJson.Default.GroupRequest)!),
-            var other => throw new InvalidOperationException(other),
+            var other => Group.Nodes!.SingleOrDefault(node => other == $"GET /nodes/{node.Name}") is { } node
+                ? Ok(new NodeDocument { Id = node.Name!, Address = node.Address!, Weight = node.Weight ?? 1 })
+                : throw new InvalidOperationException(other),
         };
     }
 
@@ -78,8 +87,30 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
 
     private static string Text<T>(T value) => JsonSerializer.Serialize(value, BalancerJson.Default.Options);
 
-    private ServiceDocument Describe(ServiceRequest service) =>
-        new() { Name = service.Name!, Nodes = Passes && service.Nodes![0].Name != "(none)" ? 1 : 0 };
+    private ServiceDocument Describe(ServiceRequest service) => new()
+    {
+        Name = service.Name!,
+        Addresses = service.Addresses!,
+        Port = service.Port!.Value.Number,
+        Protocol = service.Protocol!,
+        Forwarding = service.Forwarding!,
+        Hash = service.Hash!,
+        TargetPort = service.TargetPort ?? service.Port.Value.Number,
+        TargetPortSet = service.TargetPort is not null,
+        ProxyProtocol = service.ProxyProtocol == true,
+        Allow = service.Allow!,
+        Check = service.Check,
+        BackupNodes = service.BackupNodes ?? [],
+        Policy = new() { Nodes = service.Nodes!, FlowGrace = service.FlowGrace },
+        Nodes = Passes && service.Nodes![0].Name != "(none)" ? 1 : 0,
+    };
+
+    private AssignmentDocument Describe(ClaimDocument claim) => new()
+    {
+        Key = claim.Key,
+        Family = claim.Family,
+        Services = [.. Group.Services!.Where(service => service.Addresses!.Contains(claim.Address)).Select(service => service.Name!)],
+    };
 
     private HttpResponseMessage Put(HttpRequestMessage request, GroupRequest wanted)
     {

@@ -18,6 +18,9 @@ internal sealed class FakeKubernetes(TestCluster cluster, List<string> writes) :
     /// <summary>"patch" or "event" if these fail.</summary>
     public string? Fails { get; set; }
 
+    /// <summary>The name of a Service whose patches never end.</summary>
+    public string? Hangs { get; set; }
+
     public ClusterSnapshot? Current => IsAway ? null : Outdated ?? cluster.Snapshot;
 
     public Task WaitForChangeAsync(ClusterSnapshot? seen, CancellationToken cancellation) => throw new NotSupportedException();
@@ -32,17 +35,24 @@ internal sealed class FakeKubernetes(TestCluster cluster, List<string> writes) :
     {
         if (Fails == "patch")
             throw new HttpRequestException("it is forbidden");
+        if (service.Name == Hangs)
+        {
+            writes.Add($"hanging {Hangs}");
+            return new TaskCompletionSource<Service?>().Task;
+        }
+
         Service present = cluster[service.Name];
         if ((string?)patch["metadata"]!["resourceVersion"] != present.Metadata.ResourceVersion)
             return Task.FromResult<Service?>(null);
-        Service sent = patch.Deserialize(KubeJson.Default.Service)!;
+        JsonNode condition = patch["status"]!["conditions"]![0]!;
+        JsonNode? addresses = patch["status"]!["loadBalancer"]?["ingress"];
         ServiceStatus status = new()
         {
-            LoadBalancer = patch["status"]!["loadBalancer"]!["ingress"] is null ? new() : sent.Status.LoadBalancer,
-            Conditions = patch["status"]!["conditions"]![0]!["$patch"] is null ? sent.Status.Conditions : [],
+            LoadBalancer = new() { Ingress = addresses?.Deserialize(KubeJson.Default.IReadOnlyListIngress) ?? [] },
+            Conditions = condition["$patch"] is null ? [condition.Deserialize(KubeJson.Default.Condition)!] : [],
         };
-        Service patched = cluster.Put(
-            present with { Metadata = present.Metadata with { Finalizers = sent.Metadata.Finalizers }, Status = status });
+        IReadOnlyList<string> finalizers = patch["metadata"]!["finalizers"]?.Deserialize(KubeJson.Default.IReadOnlyListString) ?? [];
+        Service patched = cluster.Put(present with { Metadata = present.Metadata with { Finalizers = finalizers }, Status = status });
         string ingress = string.Concat(status.LoadBalancer.Ingress.Select(one => $" {one.Ip} {one.IpMode}"));
         writes.Add($"status {service.Name} {ServiceStatusPatch.FindCondition(patched)?.Reason ?? "released"}{ingress}");
         return Task.FromResult<Service?>(patched);

@@ -227,6 +227,34 @@ public sealed class ReconcilerTests : IDisposable
     }
 
     [Fact]
+    public async Task Round_PatchOfOneServiceHangs_ServesOthersMeanwhile()
+    {
+        _test.Kubernetes.Hangs = "slow";
+        Cluster.Add("slow");
+        Task<string[]> first = _test.RunAsync(0.1);
+        await _test.Time.UntilDueAsync(StatusWriter.WaitMax);
+        _test.Time.Advance(StatusWriter.WaitMax);
+        (await first).Should().EndWith("hanging slow");
+
+        Cluster.Add("web");
+
+        (await _test.RunAsync(10)).Should().EndWith("event web Served").And.NotContain("hanging slow");
+    }
+
+    [Fact]
+    public async Task Round_StatusForL2IsRefusedForGood_ReturnsToOneRoundASecond()
+    {
+        _test.Kubernetes.Fails = "patch";
+        Cluster.Add("web", spec => spec.ExternalTrafficPolicy = "Local");
+        await _test.RunAsync(10);
+        int before = _test.Balancer.Requests;
+
+        await _test.RunAsync(10);
+
+        _test.Balancer.Requests.Should().Be(before + 10);
+    }
+
+    [Fact]
     public async Task Round_ManyNewServices_NeedOneEntryOfTheLog()
     {
         for (int i = 0; i < 50; i++)
