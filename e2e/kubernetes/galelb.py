@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import re
 import secrets
@@ -220,6 +221,11 @@ class Controllers(Program):
             yield
         finally:
             self.restart()
+
+    def processor_seconds(self) -> float:
+        """Returns what all instances together have used."""
+        stats = (pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split() for process in self.processes.values())
+        return sum(int(fields[11]) + int(fields[12]) for fields in stats) / os.sysconf("SC_CLK_TCK")
 
     def peak_megabytes(self) -> float:
         statuses = "".join(pathlib.Path(f"/proc/{process.pid}/status").read_text() for process in self.processes.values())

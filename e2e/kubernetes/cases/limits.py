@@ -1,11 +1,13 @@
 """Behaviours 9 and 10: what cannot be served, and who may change a group."""
 
+import time
+
 import clients
 from checks import becomes, expect, require, stays
 from galelb import Controllers
 from network import CLIENTS
 from rest import Json
-from services import DUAL_STACK, ports
+from services import DUAL_STACK, ports, service_manifest
 from suite import Run, case
 
 
@@ -38,6 +40,38 @@ def limit(run: Run) -> None:
     many = [{"name": f"port-{number}", "port": number} for number in range(1000, 1512)]
     run.service("large", {"ports": many, "allocateLoadBalancerNodePorts": False}, pods=[]).wait_for_problem("LimitReached")
     expect("the address of the earlier Service", earlier.wait_until_served(), address)
+
+
+@case(9)
+def odd_objects(run: Run) -> None:
+    """Objects that are deeply nested or large neither stop gale-kube nor keep it busy, also after its restart."""
+    fields: Json = {}
+    for _ in range(500):
+        fields = {"f:a": fields}
+    nested = {"metadata": {"managedFields": [
+        {"manager": "test", "operation": "Update", "apiVersion": "v1", "fieldsType": "FieldsV1", "fieldsV1": fields}]}}
+    deep, internal, wide = run.service("deep"), run.handle("internal"), run.handle("wide")
+    address = deep.wait_until_served()
+    run.apply(service_manifest("internal") | {"spec": ports(80)})
+    for path in (deep.path, internal.path):
+        stored = run.prod.api.patch(path, nested)["metadata"]["managedFields"]
+        require(f"the API server stores the nested fields of {path}", any(entry["fieldsV1"] == fields for entry in stored))
+
+    many = [{"name": f"port-{number}", "port": number, "protocol": "UDP"} for number in range(10_000, 15_000)]
+    manifest = service_manifest("wide", {"ports": many, "allocateLoadBalancerNodePorts": False})
+    manifest["metadata"]["labels"] = {"service.kubernetes.io/service-proxy-name": "none"}  # spares kube-proxy
+    wide.create(manifest, [])
+    wide.wait_for_problem("LimitReached")
+    require("the message is short", len(wide.get()["status"]["conditions"][0]["message"]) <= 1024)
+    run.service("second", namespace=f"{run.namespace}-other").wait_until_served()
+
+    run.controllers.restart()
+    run.service("third", namespace=f"{run.namespace}-other").wait_until_served()
+    expect("the address of the nested Service", deep.wait_until_served(), address)
+    time.sleep(10)  # the other instances look for work once
+    before = run.controllers.processor_seconds()
+    time.sleep(5)
+    run.measure("processor time of the idle instances in 5 s", run.controllers.processor_seconds() - before, 0.5)
 
 
 @case(9)
