@@ -26,6 +26,9 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
     /// <summary>The last request was not answered. Entries are sent again only after the member has answered an empty request.</summary>
     private bool _silent;
 
+    /// <summary>When the last request without an answer ended, by <see cref="DotNextReplica.Now"/>.</summary>
+    private long _failedAt;
+
     public ClusterPeer(Member member, DotNextReplica replica)
     {
         Member = member;
@@ -125,6 +128,10 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
         LogIndex previous = new((ulong)prevLogIndex), last = new((ulong)(prevLogIndex + entries.Count));
         if (!IsRemote)
             return Replicated(leading, HeartbeatResult.ReplicatedWithLeaderTerm, last);
+        // DotNext has queued rounds during the request that just failed. With a timeout each, they would delay one that needs this result.
+        bool hasJustFailed = _silent && _replica.Now - _failedAt < _replica.TickTime.TotalMilliseconds;
+        if (hasJustFailed && _matchTerm == leading && last <= _replica.Committed)
+            return Replicated(leading, HeartbeatResult.UnsupportedVersion, LogIndex.Zero);
         try
         {
             return await ReplicateAsync(leading, previous, last, new LogIndex((ulong)commitIndex), token).ConfigureAwait(false);
@@ -159,6 +166,9 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
             // The term changes before another leader's entries are appended, so the entries that were read belong to this leadership.
             if (_replica.Term != leading)
                 return Replicated(_replica.Term, HeartbeatResult.Rejected, previous);
+            // With that entry, it would not campaign, and would refuse its vote to members that lack the entry and still need that vote.
+            if (_replica.IsBeingRemoved(Member.Id))
+                throw new MemberUnavailableException(this, $"The removal of member {Member.Id} is not committed yet.");
             if (missing is not { } portion)
             {
                 Snapshot snapshot = _replica.Log.Snapshot!;
@@ -352,7 +362,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
         }
         catch (Exception e) when (e is TimeoutException or ObjectDisposedException or InvalidDataException or OperationCanceledException)
         {
-            _silent = true;
+            (_silent, _failedAt) = (true, _replica.Now);
             throw new MemberUnavailableException(this, $"Member {Member.Id} did not answer.", e);
         }
     }

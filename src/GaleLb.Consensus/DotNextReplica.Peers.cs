@@ -90,17 +90,19 @@ public sealed partial class DotNextReplica
             _cluster.ForgetLeader();
         if (Loss == LogLoss.Certain || isBound)
             return new VoteResponse(Self, request.From, Term, request.PreVote, Granted: false);
+        (LogIndex lastIndex, Term lastTerm) = _log.LastEntry;
+        LogEnd own = new(lastIndex, lastTerm);
         if (request.PreVote)
         {
             // A candidate with an earlier term takes a later one before it campaigns (Heard). If it were refused, a member with a shorter
             // log and a later term could block the others forever.
             Result<PreVoteResult> asked = await _cluster.PreVotedAsync(
-                request with { Term = request.Term > Term ? request.Term : Term }, token);
+                request with { Term = request.Term > Term ? request.Term : Term }, own, token);
             return new VoteResponse(
                 Self, request.From, new Term((ulong)asked.Term), PreVote: true, asked.Value == PreVoteResult.Accepted, inDoubt);
         }
 
-        Result<bool> voted = await _cluster.VotedAsync(request, token);
+        Result<bool> voted = await _cluster.VotedAsync(request, own, token);
         if (voted.Value || Term > Volatile.Read(ref _repeated)?.Request.Term)
             EndRepetition(mayCampaign: false);
         // DotNext compares the time before it waits for its lock, so this replica may have confirmed a leader since. The vote is then lost.

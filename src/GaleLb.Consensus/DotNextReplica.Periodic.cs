@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using DotNext.Net.Cluster;
 using GaleLb.Consensus.Bootstrapping;
 using GaleLb.State.Log;
 
@@ -20,7 +21,7 @@ public sealed partial class DotNextReplica
         {
             bool leads = _cluster.IsLeading;
             Membership membership = _log.Members.Membership;
-            LogIndex last = _log.LastIndex;
+            (LogIndex last, Term lastTerm) = _log.LastEntry;
             bool isEmpty = last == LogIndex.Zero && Loss == LogLoss.None;
             return new ReplicaStatus(
                 Self, leads ? RaftRole.Leader : RaftRole.Follower, Term, leads ? Self : _cluster.Followed?.Member.Id ?? MemberId.None,
@@ -30,6 +31,7 @@ public sealed partial class DotNextReplica
                 new BootstrapStatus(isEmpty, isEmpty ? _bootstrapReason : ""), Loss)
             {
                 DiskFailure = DiskFailure,
+                LastTerm = lastTerm,
             };
         }
     }
@@ -178,8 +180,10 @@ public sealed partial class DotNextReplica
 
     private async Task FollowMembershipAsync()
     {
-        Membership membership = _log.Members.Membership;
+        (Membership membership, LogIndex index) = _log.Members;
         await _cluster.FollowAsync(membership, member => new ClusterPeer(member, this), _stop.Token);
+        foreach (Member removed in _inForce.Members.Where(member => _cluster.IsLeading && membership.Find(member.Id) is null))
+            _ = AnnounceRemovalAsync(removed, index);
         _inForce = membership;
         // No confirmation has counted since the membership changed.
         CountConfirmations();
@@ -187,6 +191,24 @@ public sealed partial class DotNextReplica
         EndRepetition(mayCampaign: true);
         // A single voter need not wait for a leader.
         _campaignsFirst |= membership.IsVoter(Self) && membership.Voters.Length == 1;
+    }
+
+    /// <summary>Sends a former member its removal once that is committed, so that it stops campaigning.</summary>
+    private async Task AnnounceRemovalAsync(Member removed, LogIndex removal)
+    {
+        // Read the term first. If the token is that of a later leadership, nothing is sent.
+        Term term = Term;
+        CancellationToken leadership = _cluster.LeadershipToken;
+        using ClusterPeer peer = new(removed, this);
+        try
+        {
+            await _applier.AppliedAsync(removal, leadership);
+            await peer.ReplicateAsync(term, removal.Previous(), removal, Committed, leadership);
+        }
+        catch (Exception e) when (e is MemberUnavailableException || IsTransient(e))
+        {
+            // It is absent, or the leadership has ended.
+        }
     }
 
     /// <summary>

@@ -19,6 +19,9 @@ public sealed partial class DotNextReplica : IReplica
     /// <summary>What a waiting proposal takes besides its command.</summary>
     private const int ProposalOverheadBytes = 1024;
 
+    /// <summary>Enough for the first command, also after many elections.</summary>
+    private const ulong FirstEntriesMax = 256;
+
     private readonly ReplicaOptions _options;
     private readonly IDisk _disk;
     private readonly DurableLog _log;
@@ -88,6 +91,8 @@ public sealed partial class DotNextReplica : IReplica
 
     public TimeSpan ElectionTimeoutMax => _options.ElectionTimeoutMax;
 
+    public ImmutableArray<Entry> FirstEntries => _log.ReadAfter(LogIndex.Zero, new LogIndex(FirstEntriesMax))?.Entries ?? [];
+
     public long Turns => _applier.Turns;
 
     public Task<string> Fatal => _fatal.Task;
@@ -104,6 +109,10 @@ public sealed partial class DotNextReplica : IReplica
     internal ReplicaCluster Cluster => _cluster;
 
     internal DurableLog Log => _log;
+
+    internal LogIndex Committed => _applier.Committed;
+
+    internal TimeSpan TickTime => _options.Tick;
 
     internal LogLoss Loss => _log.Loss;
 
@@ -230,6 +239,13 @@ public sealed partial class DotNextReplica : IReplica
         await _consensusLog.DisposeAsync();
         _disk.Dispose();
         _stop.Dispose();
+    }
+
+    /// <summary>Whether the newest membership lacks a replica, and is not committed yet.</summary>
+    internal bool IsBeingRemoved(MemberId member)
+    {
+        (Membership membership, LogIndex index) = _log.Members;
+        return index > _applier.Committed && membership.Find(member) is null;
     }
 
     internal bool IsLeader(ClusterPeer peer) => _cluster.Leader == peer;

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
 
@@ -16,6 +17,9 @@ public interface IReplica : IAsyncDisposable
 
     /// <summary>Whether this replica is the leader. Cheaper than <see cref="Status"/>.</summary>
     bool IsLeading { get; }
+
+    /// <summary>The first entries of the log, committed or not. Empty if a snapshot has replaced them.</summary>
+    ImmutableArray<Entry> FirstEntries => [];
 
     /// <summary>The longest time in which a member that hears no leader starts an election.</summary>
     TimeSpan ElectionTimeoutMax { get; }

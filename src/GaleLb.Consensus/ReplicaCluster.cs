@@ -23,13 +23,14 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
     /// <summary>The time of a candidacy in election timeouts.</summary>
     private const int CandidacyTimeouts = 4;
 
+    private readonly ConsensusLog _log;
     private readonly int _electionTimeout;
 
     [SetsRequiredMembers]
     public ReplicaCluster(ConsensusLog log, ReplicaOptions options, ILogger errors)
         : base(new Timing(options))
     {
-        AuditTrail = log;
+        AuditTrail = _log = log;
         Logger = errors;
         _electionTimeout = TimeoutOf(options);
     }
@@ -146,13 +147,19 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
 
     public ValueTask<bool> StepDownAsync(CancellationToken token) => ResignAsync(token);
 
-    public ValueTask<Result<PreVoteResult>> PreVotedAsync(VoteRequest request, CancellationToken token) =>
+    /// <param name="own">The end of this replica's log.</param>
+    public ValueTask<Result<PreVoteResult>> PreVotedAsync(VoteRequest request, LogEnd own, CancellationToken token) =>
         PreVoteAsync(
-            request.From.ToClusterId(), (long)request.Term.Value, (long)request.LastIndex.Value, (long)request.LastTerm.Value, 0, token);
+            SenderOf(request, own), (long)request.Term.Value, (long)request.LastIndex.Value, (long)request.LastTerm.Value, 0, token);
 
-    public ValueTask<Result<bool>> VotedAsync(VoteRequest request, CancellationToken token) =>
-        VoteAsync(
-            request.From.ToClusterId(), (long)request.Term.Value, (long)request.LastIndex.Value, (long)request.LastTerm.Value, 0, token);
+    /// <param name="own">The end of this replica's log.</param>
+    public async ValueTask<Result<bool>> VotedAsync(VoteRequest request, LogEnd own, CancellationToken token)
+    {
+        _log.Candidate.Value = request.From;
+        return await VoteAsync(
+            SenderOf(request, own), (long)request.Term.Value, (long)request.LastIndex.Value, (long)request.LastTerm.Value, 0, token)
+            .ConfigureAwait(false);
+    }
 
     public ValueTask<Result<ReplicationStatus>> AppendedAsync(AppendRequest request, CancellationToken token) => AppendEntriesAsync(
         request.From.ToClusterId(), (long)request.Term.Value, new LogEntryProducer<StoredEntry>(new StoredEntries(request.Entries)),
@@ -161,6 +168,18 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
     public ValueTask<Result<HeartbeatResult>> InstalledAsync(MemberId from, Term term, Snapshot snapshot, CancellationToken token) =>
         InstallSnapshotAsync(
             from.ToClusterId(), (long)term.Value, new StoredEntry(snapshot), (long)snapshot.Metadata.Index.Value, 0, token);
+
+    /// <summary>
+    /// DotNext votes only for the voters that it knows. But a candidate with a newer log may have become one in entries that this replica
+    /// lacks (Raft thesis, section 4.1), so DotNext gets the id of any voter for it. A removed member has no newer log than those who know
+    /// of its removal: they refuse it, and keep their term.
+    /// </summary>
+    private ClusterMemberId SenderOf(VoteRequest request, LogEnd own)
+    {
+        bool isNewer = new LogEnd(request.LastIndex, request.LastTerm).IsNewerThan(own);
+        ClusterPeer? standIn = isNewer ? Members.FirstOrDefault() : null;
+        return (standIn?.Member.Id ?? request.From).ToClusterId();
+    }
 
     private static int TimeoutOf(ReplicaOptions options) => (int)(options.LibraryTimeout ?? options.ElectionTimeoutMin).TotalMilliseconds;
 

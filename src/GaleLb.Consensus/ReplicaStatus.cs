@@ -18,6 +18,18 @@ public sealed record ReplicaStatus(
     /// others.
     /// </summary>
     public string? DiskFailure { get; init; }
+
+    /// <summary>The term of the entry at <see cref="LastIndex"/>.</summary>
+    public Term LastTerm { get; init; }
+
+    public LogEnd End => new(LastIndex, LastTerm);
+}
+
+/// <summary>The last entry of a log.</summary>
+public readonly record struct LogEnd(LogIndex Index, Term Term)
+{
+    /// <summary>Whether this log is more up to date than another one (Raft thesis, section 3.6.1).</summary>
+    public bool IsNewerThan(LogEnd other) => Term == other.Term ? Index > other.Index : Term > other.Term;
 }
 
 /// <summary>When a replica last confirmed leaders, on its own clock. A leader counts as heard by itself while it leads.</summary>

@@ -6,6 +6,8 @@ namespace GaleLb.Consensus.Tests;
 
 public sealed class VoteRuleTests
 {
+    private static readonly MemberId Unknown = new(9);
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -86,12 +88,42 @@ public sealed class VoteRuleTests
         ((DotNextReplica)member.Replica).Log.HardState.Should().Be(new HardState(new Term(1), MemberId.None));
     }
 
-    [Fact]
-    public async Task Vote_ForAReplicaThatIsNoMember_IsRefusedAndChangesNoTerm()
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(1, 1)]
+    public async Task Vote_ForAReplicaThatIsNoMember_IsRefusedAndChangesNoTerm(ulong lastIndex, ulong lastTerm)
     {
         await using ScriptedMember member = await StartAsync();
 
-        (await member.VoteAsync(new MemberId(9), term: 2, last: (1, 1))).Granted.Should().BeFalse();
+        (await member.VoteAsync(Unknown, term: 1, last: (lastIndex, lastTerm), preVote: true)).Granted.Should().BeFalse();
+        (await member.VoteAsync(Unknown, term: 2, last: (lastIndex, lastTerm))).Granted.Should().BeFalse();
+
+        member.Replica.Status.Term.Should().Be(new Term(1));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Vote_ForAnUnknownReplicaWithANewerLog_IsGrantedAsTheOnlyVoteOfTheTerm(bool restarts)
+    {
+        await using ScriptedMember member = await StartAsync();
+
+        (await member.VoteAsync(Unknown, term: 1, last: (2, 1), preVote: true)).Granted.Should().BeTrue();
+        (await member.VoteAsync(Unknown, term: 2, last: (2, 1))).Granted.Should().BeTrue();
+
+        if (restarts)
+            await member.RestartAsync();
+        foreach (MemberId other in (MemberId[])[Second, Third, new MemberId(8)])
+            (await member.VoteAsync(other, term: 2, last: (2, 1))).Granted.Should().BeFalse();
+        (await member.VoteAsync(Unknown, term: 2, last: (2, 1))).Granted.Should().BeTrue("only the candidate differs");
+    }
+
+    [Fact]
+    public async Task Vote_ForAnUnknownReplicaSoonAfterAHeartbeat_IsRefusedAndChangesNoTerm()
+    {
+        await using ScriptedMember member = await StartAsync();
+
+        (await member.VoteAsync(Unknown, term: 2, last: (2, 1), transfer: false)).Granted.Should().BeFalse();
 
         member.Replica.Status.Term.Should().Be(new Term(1));
     }

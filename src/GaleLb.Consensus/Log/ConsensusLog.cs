@@ -38,6 +38,9 @@ internal sealed class ConsensusLog : WriteAheadLog, IPersistentState, IAuditTrai
     /// <summary>Called when this member becomes a candidate. Returns the latest term that it has heard of.</summary>
     public required Func<Term> Campaigning { get; init; }
 
+    /// <summary>The candidate whose request DotNext handles. DotNext may get the id of another member for it.</summary>
+    public AsyncLocal<MemberId> Candidate { get; } = new();
+
     long IPersistentState.Term => (long)_log.HardState.Term.Value;
 
     long IAuditTrail.LastEntryIndex => (long)_log.LastIndex.Value;
@@ -53,7 +56,7 @@ internal sealed class ConsensusLog : WriteAheadLog, IPersistentState, IAuditTrai
     bool IPersistentState.IsVotedFor(in ClusterMemberId id)
     {
         MemberId vote = _log.HardState.Vote;
-        return vote.IsNone || vote == id.ToMemberId();
+        return vote.IsNone || vote == Candidate.Value;
     }
 
     /// <summary>
@@ -75,7 +78,7 @@ internal sealed class ConsensusLog : WriteAheadLog, IPersistentState, IAuditTrai
     }
 
     async ValueTask IPersistentState.UpdateVotedForAsync(ClusterMemberId member, CancellationToken token) =>
-        await _log.WriteAsync(_log.HardState with { Vote = member.ToMemberId() }).WaitAsync(token).ConfigureAwait(false);
+        await _log.WriteAsync(_log.HardState with { Vote = Candidate.Value }).WaitAsync(token).ConfigureAwait(false);
 
     ValueTask<long> IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(TEntry entry, CancellationToken token)
     {
