@@ -19,6 +19,7 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
     private long _leaders;
     private long _taken;
     private long _compared;
+    private int _missedChanges;
 
     /// <summary>Returns the number of seeds that failed.</summary>
     public async Task<int> RunAsync(CancellationToken cancellation = default)
@@ -43,7 +44,7 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
         string unfinished = string.Concat(_unfinished.Select(u => $", {u.Value} not checked to the end ({u.Key})"));
         print(
             $"{Summary} {_runs} seeds, {_failed} failed{unfinished}, {_acknowledged:N0} writes acknowledged, {_leaders:N0} leaders "
-            + $"elected, {_taken:N0} addresses taken, {_compared:N0} digests compared, "
+            + $"elected, {_taken:N0} addresses taken, {_compared:N0} digests compared, {_missedChanges} changes of members missed, "
             + $"{seconds:F0} s, {Environment.CpuUsage.TotalTime.TotalSeconds / _runs:F2} s of processor time per seed");
         return _failed;
     }
@@ -105,6 +106,7 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
             _leaders += result.Leaders;
             _taken += result.Taken;
             _compared += result.Compared;
+            _missedChanges += result.HasMissedChange ? 1 : 0;
             if (result.Unfinished.Length > 0)
                 _unfinished[result.Unfinished] = _unfinished.GetValueOrDefault(result.Unfinished) + 1;
             if (result.Violations.Count == 0)
@@ -120,6 +122,7 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
                     + $"snapshots after {plan.SnapshotEntries} entries, {plan.SnapshotTime} ms; "
                     + $"{(plan.LeaseReads ? "lease reads; " : "")}{(plan.HasState ? "state and addresses; " : "")}"
                     + $"starts at {string.Join(", ", plan.Starts)} ms",
+                .. result.HasMissedChange ? [$"  first, a replica misses a change of members: {plan.Missed}"] : Array.Empty<string>(),
                 .. plan.Faults.Select(f => $"  {f}"),
                 .. result.Members.Select(m => $"  replica {m}"),
                 $"  repeat: ./build.sh fuzz consensus --seed {plan.Seed} --times 20{plant}",

@@ -59,19 +59,25 @@ internal sealed class LivenessOracle(TestCluster cluster, IReadOnlyList<Machine>
         // Without a log, replicas wait for one that may have it, and for one whose log is damaged.
         if (memberships.Length == 0)
             return able.Length == machines.Count && Array.TrueForAll(able, r => r.Status.DirectoryEmpty) && AreConnected(able);
+        ReplicaStatus newest = running.Select(r => r.Status).MaxBy(status => (status.LastTerm, status.LastIndex))!;
         for (int subset = 1; subset < 1 << able.Length; subset++)
         {
             var group = able.Where((_, position) => (subset & (1 << position)) != 0).ToArray();
             // Empty replicas wait for one that has a log (docs/decisions/0004).
-            if (Array.Exists(group, r => !r.Status.DirectoryEmpty) && AreConnected(group)
-                && Array.TrueForAll(memberships, m => CanElect(m, group.Select(r => r.Status))))
-            {
+            if (Array.TrueForAll(group, r => r.Status.DirectoryEmpty) || !AreConnected(group))
+                continue;
+            ReplicaStatus[] statuses = [.. group.Select(r => r.Status)];
+            if (Array.TrueForAll(memberships, m => CanElect(m, statuses)) || CanBeElected(newest, statuses))
                 return true;
-            }
         }
 
         return false;
     }
+
+    /// <summary>The replica with the newest log gets every vote, whatever members the others know (Raft thesis, section 4.1).</summary>
+    private static bool CanBeElected(ReplicaStatus newest, ReplicaStatus[] group) =>
+        group.Any(s => s.Self == newest.Self && s.Loss == LogLoss.None && s.Membership.IsVoter(s.Self))
+        && CanElect(newest.Membership, group);
 
     /// <summary>The vote of a member that may have lost entries counts only if all agree (docs/decisions/0009).</summary>
     private static bool CanElect(Membership membership, IEnumerable<ReplicaStatus> group)

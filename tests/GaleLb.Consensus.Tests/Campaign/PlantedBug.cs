@@ -46,6 +46,9 @@ internal enum PlantedBug
 
     /// <summary>A leader reassigns an address before its lease is over.</summary>
     ReassignEarly,
+
+    /// <summary>A member refuses its vote to a candidate that is no voter in its own log.</summary>
+    UnknownCandidateRefused,
 }
 
 /// <summary>Plants a bug in everything around the replicas of one run.</summary>
@@ -67,6 +70,7 @@ internal sealed class Planter(PlantedBug bug)
         PlantedBug.ApplyDependsOnReplica => plan.HasState,
         PlantedBug.QuorumAssumed or PlantedBug.EarlierLeaderForgotten or PlantedBug.ReassignEarly =>
             plan is { HasState: true, LeaseReads: false } && plan.Has(FaultKind.Isolate),
+        PlantedBug.UnknownCandidateRefused => plan.Missed != MissedChange.None,
         _ => true,
     };
 
@@ -98,8 +102,11 @@ internal sealed class Planter(PlantedBug bug)
     }
 
     /// <summary>Returns the message that is sent instead.</summary>
-    public Message Message(Message message)
+    /// <param name="voters">Returns the voters that a replica knows.</param>
+    public Message Message(Message message, Func<MemberId, IEnumerable<MemberId>> voters)
     {
+        if (bug == PlantedBug.UnknownCandidateRefused && message is CalledMessage { Body: VoteResponse vote } answer)
+            return answer with { Body = vote with { Granted = vote.Granted && voters(vote.From).Contains(vote.To) } };
         if (bug != PlantedBug.HigherTermIgnored || message is not CalledMessage call)
             return message;
         if (!call.IsAnswer)

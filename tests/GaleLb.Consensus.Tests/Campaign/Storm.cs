@@ -13,9 +13,10 @@ namespace GaleLb.Consensus.Tests.Campaign;
 /// <param name="Unfinished">Why liveness could not be checked to the end; empty if it was.</param>
 /// <param name="Taken">How often a machine began to use an address.</param>
 /// <param name="Compared">How often a state or a forwarding table was compared with another one.</param>
+/// <param name="HasMissedChange">Whether the plan's <see cref="Absence"/> took place.</param>
 internal sealed record StormResult(
     StormPlan Plan, IReadOnlyList<string> Violations, IReadOnlyList<string> Members, string Unfinished, int Acknowledged, int Leaders,
-    int Taken, int Compared);
+    int Taken, int Compared, bool HasMissedChange);
 
 /// <summary>
 /// Runs one seed: replicas with the real engine suffer the faults of a <see cref="StormPlan"/> while clients write and read. Then a
@@ -59,6 +60,7 @@ internal sealed class Storm : IAsyncDisposable
     private readonly CancellationToken _cancellation;
     private string _state = "";
     private int _disks;
+    private bool _hasMissedChange;
 
     private Storm(StormPlan plan, PlantedBug bug, PunctualClock clock, Action<string>? trace, CancellationToken cancellation)
     {
@@ -163,7 +165,7 @@ internal sealed class Storm : IAsyncDisposable
         violations.AddRange(_injector.Failures);
         return new StormResult(
             _plan, violations, violations.Count > 0 ? [.. _cluster.Running.Select(Describe)] : [], unfinished, _clients.Acknowledged,
-            _safety.Leaders, _workload?.Taken ?? 0, _safety.Compared);
+            _safety.Leaders, _workload?.Taken ?? 0, _safety.Compared, _hasMissedChange);
     }
 
     private string Lacking() => _workload is not null && AreUpToDate() ? "an address has no holder" : "a replica is not up to date";
@@ -172,8 +174,16 @@ internal sealed class Storm : IAsyncDisposable
     private async Task RageAsync()
     {
         PriorityQueue<Func<Task>, int> events = new();
-        foreach (Machine machine in _machines)
-            events.Enqueue(() => Started(machine), _plan.Starts[machine.Number]);
+        if (_plan.Missed != MissedChange.None)
+        {
+            await MissChangeAsync();
+        }
+        else
+        {
+            foreach (Machine machine in _machines)
+                events.Enqueue(() => Started(machine), _plan.Starts[machine.Number]);
+        }
+
         foreach (Fault fault in _plan.Faults)
         {
             events.Enqueue(
@@ -187,7 +197,7 @@ internal sealed class Storm : IAsyncDisposable
                     else
                         _lasting.Add(end);
                 },
-                fault.At);
+                (int)Now + fault.At);
         }
 
         while (events.TryPeek(out Func<Task>? next, out int due))
@@ -201,6 +211,18 @@ internal sealed class Storm : IAsyncDisposable
             events.Dequeue();
             await next();
         }
+    }
+
+    private async Task MissChangeAsync()
+    {
+        foreach (Machine machine in _machines)
+            await Started(machine);
+        Absence absence = new(_cluster, _machines, _injector, condition => UntilAsync(condition, Patience));
+        if (await absence.RunAsync(_plan.Missed) is not { } end)
+            return;
+        Trace($"a replica returns that has missed a change of members: {_plan.Missed}");
+        _lasting.Add(end);
+        _hasMissedChange = true;
     }
 
     private Task Started(Machine machine)
@@ -319,10 +341,13 @@ internal sealed class Storm : IAsyncDisposable
 
     private Message Send(Message message)
     {
-        Message sent = _planter.Message(message);
+        Message sent = _planter.Message(message, VotersOf);
         _safety.Sent(sent);
         return sent;
     }
+
+    private IEnumerable<MemberId> VotersOf(MemberId replica) =>
+        _cluster.Running.Where(n => n.Replica.Self == replica).SelectMany(n => n.Engine.Log.Members.Membership.Voters);
 
     private MemoryDisk CreateDisk(int machine) => new(
         Path.Combine(_directory, string.Create(CultureInfo.InvariantCulture, $"{machine}-{_disks++}")), _planter.Disk())

@@ -42,6 +42,9 @@ internal sealed record StormPlan
     /// <summary>Whether the replicas also run the production state machine, and hold addresses.</summary>
     public bool HasState { get; init; }
 
+    /// <summary>The change of members that one replica misses before the faults begin.</summary>
+    public MissedChange Missed { get; init; }
+
     public bool Has(FaultKind kind) => Faults.Any(fault => fault.Kind == kind);
 
     public static StormPlan Draw(int seed)
@@ -66,8 +69,21 @@ internal sealed record StormPlan
                 [.. DrawFaults(random, count, minority, startsLate).Append(DrawLast(random, count, minority)).OfType<Fault>()
                     .OrderBy(f => f.At)],
         };
-        return random.Next(2) == 0 ? plan.WithState(random) : plan;
+        if (random.Next(2) == 0)
+            plan = plan.WithState(random);
+        return count == Absence.Machines && random.Next(3) == 0 ? plan.WithAbsence(random) : plan;
     }
+
+    /// <summary>The absence ends with the loss of a minority, so no other fault may last or take a log.</summary>
+    private StormPlan WithAbsence(Random random) => this with
+    {
+        Missed = random.Next(2) == 0 ? MissedChange.Growth : MissedChange.Move,
+        Starts = [.. Starts.Select(_ => 0)],
+        Faults = [.. Faults.Where(fault => fault.Lasts is not null && !TakesALog(fault.Kind))],
+    };
+
+    /// <summary>Whether a fault takes one complete log from the cluster.</summary>
+    private static bool TakesALog(FaultKind kind) => kind is FaultKind.Damage or FaultKind.ReplaceDisk or FaultKind.RemoveMember;
 
     /// <summary>Begins the faults when addresses have holders, and often cuts a replica off for longer than a lease.</summary>
     private StormPlan WithState(Random random)
@@ -86,12 +102,12 @@ internal sealed record StormPlan
     private static IEnumerable<Fault> DrawFaults(Random random, int count, int minority, bool startsLate)
     {
         FaultKind[] kinds = random.GetItems(Enum.GetValues<FaultKind>(), 1 + random.Next(5));
-        // Each of these takes one complete log from the cluster. More than a minority of them loses acknowledged writes in any cluster.
+        // The loss of more than a minority of the logs loses acknowledged writes in any cluster.
         int losses = startsLate ? 0 : minority;
         for (int rest = 2 + random.Next(10); rest > 0; rest--)
         {
             FaultKind kind = kinds[random.Next(kinds.Length)];
-            if (kind is FaultKind.Damage or FaultKind.ReplaceDisk or FaultKind.RemoveMember && --losses < 0)
+            if (TakesALog(kind) && --losses < 0)
                 continue;
             yield return Draw(random, kind, count, random.Next(200, Length), random.Next(50, 900));
         }
