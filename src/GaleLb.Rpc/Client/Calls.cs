@@ -19,15 +19,20 @@ public static class Calls
         };
     }
 
+    /// <summary>Returns the cause of a local failure; null if the status has none.</summary>
+    public static Exception? Cause(this Status status)
+    {
+        Exception? cause = status.DebugException;
+        while (cause is not (SocketException or AuthenticationException or HttpProtocolException) && cause?.InnerException is { } inner)
+            cause = inner;
+        return cause;
+    }
+
     /// <summary>Describes a status in log messages: the server's code and message, or the cause of a local failure.</summary>
     public static string Describe(this Status status)
     {
-        if (status.DebugException is { } cause)
-        {
-            while (cause is not (SocketException or AuthenticationException or HttpProtocolException) && cause.InnerException is { } inner)
-                cause = inner;
+        if (status.Cause() is { } cause)
             return cause is AuthenticationException ? $"TLS failed: {cause.Message}" : cause.Message;
-        }
         return status.Detail.Length == 0 ? $"{status.StatusCode}" : $"{status.StatusCode}: {status.Detail}";
     }
 

@@ -17,6 +17,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
 {
     private readonly RpcChannelOptions _options;
     private readonly GrpcChannel _channel;
+    private int _connections;
 
     public RpcChannel(RpcChannelOptions options)
         : base(AddressOf(options).Authority)
@@ -46,19 +47,28 @@ public sealed class RpcChannel : ChannelBase, IDisposable
     /// <summary>The local address and port of the last connection; null before the first one.</summary>
     public IPEndPoint? LocalEndPoint { get; private set; }
 
+    /// <summary>How many TCP connections the server has accepted, whatever became of them.</summary>
+    public int Connections => Volatile.Read(ref _connections);
+
     public override CallInvoker CreateCallInvoker() => _channel.CreateCallInvoker();
 
     /// <summary>Closes the connections and cancels calls in progress.</summary>
     public void Dispose() => _channel.Dispose();
 
-    private static SslClientAuthenticationOptions ClientOptions(string host, TlsIdentity tls) => new()
+    /// <param name="judged">Called with the reason if the server's certificate is rejected, and otherwise with null.</param>
+    private static SslClientAuthenticationOptions ClientOptions(string host, TlsIdentity tls, Action<string?> judged) => new()
     {
         TargetHost = host,
         ClientCertificateContext = tls.CertificateContext,
         EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
         ApplicationProtocols = [SslApplicationProtocol.Http2],
         CertificateChainPolicy = OfflineChainPolicy.TrustingNobody(),
-        RemoteCertificateValidationCallback = tls.ValidateServer,
+        RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
+        {
+            string? fault = tls.CheckServer(host, certificate, chain, errors);
+            judged(fault);
+            return fault is null;
+        },
     };
 
     private static Uri AddressOf(RpcChannelOptions options) =>
@@ -88,14 +98,17 @@ public sealed class RpcChannel : ChannelBase, IDisposable
     private async Task<Stream> SecureAsync(Stream stream, TlsIdentity tls, CancellationToken cancellationToken)
     {
         SslStream secure = new(stream);
+        string? rejection = null;
         try
         {
-            await secure.AuthenticateAsClientAsync(ClientOptions(_options.Host, tls), cancellationToken);
+            await secure.AuthenticateAsClientAsync(ClientOptions(_options.Host, tls, fault => rejection = fault), cancellationToken);
             return secure;
         }
-        catch
+        catch (Exception e)
         {
             await secure.DisposeAsync();
+            if (e is AuthenticationException && rejection is not null)
+                throw new AuthenticationException(rejection, e);
             throw;
         }
     }
@@ -121,6 +134,7 @@ public sealed class RpcChannel : ChannelBase, IDisposable
                 using TimeLimit share = new(part, _options.Time, cancellationToken);
                 await socket.ConnectAsync(new IPEndPoint(address, target.Port), share.Token);
                 LocalEndPoint = (IPEndPoint?)socket.LocalEndPoint;
+                Interlocked.Increment(ref _connections);
                 return socket;
             }
             catch (Exception e)

@@ -8,6 +8,15 @@ internal static class CertificateFault
     private const X509ChainStatusFlags Unknown =
         X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid;
 
+    private const int SubjectMax = 100;
+
+    /// <summary>Says that the certificate of the other side of a connection is rejected, and why.</summary>
+    public static string Rejection(X509Certificate certificate, string fault)
+    {
+        string subject = certificate.Subject.Length <= SubjectMax ? certificate.Subject : certificate.Subject[..SubjectMax] + "…";
+        return $"its certificate {subject} is not accepted: {fault}";
+    }
+
     /// <param name="chain">The rejected chain, already built.</param>
     /// <param name="leaf">The certificate that the chain was built for.</param>
     /// <param name="now">The time for which validity was checked.</param>

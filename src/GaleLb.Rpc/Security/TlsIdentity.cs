@@ -63,10 +63,16 @@ public sealed class TlsIdentity
         }
     }
 
-    /// <summary>Whether a server's certificate contains the requested name and was issued by a trusted root.</summary>
-    internal bool ValidateServer(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
-        !errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) && certificate is X509Certificate2 leaf
-        && Check(leaf, Offered(chain), _time.GetUtcNow(), ServerUsage).Fault is null;
+    /// <summary>Returns why a server's certificate is rejected; null if it names the host and was issued by a trusted root.</summary>
+    internal string? CheckServer(string host, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (certificate is not X509Certificate2 leaf)
+            return "it shows no certificate";
+        string? fault = errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
+            ? $"it does not name {host}"
+            : Check(leaf, Offered(chain), _time.GetUtcNow(), ServerUsage).Fault;
+        return fault is null ? null : CertificateFault.Rejection(leaf, fault);
+    }
 
     /// <summary>Returns why a client's certificate is rejected; null if it is accepted.</summary>
     internal string? CheckClient(X509Certificate certificate, X509Chain? chain) =>

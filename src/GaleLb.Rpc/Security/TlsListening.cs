@@ -13,8 +13,6 @@ namespace GaleLb.Rpc.Security;
 /// <summary>Adds mutual TLS to a Kestrel port and reports failed handshakes with their reason.</summary>
 public static class TlsListening
 {
-    private const int SubjectMax = 100;
-
     /// <summary>How long to wait for the first byte of a handshake; the same as Kestrel's handshake timeout.</summary>
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
 
@@ -70,9 +68,7 @@ public static class TlsListening
                 string? fault = certificate is not null ? tls.CheckClient(certificate, chain) : required ? "none" : null;
                 if (fault is null)
                     return true;
-                refused(certificate is null
-                    ? "it shows no certificate"
-                    : $"its certificate {Cut(certificate.Subject)} is not accepted: {fault}");
+                refused(certificate is null ? "it shows no certificate" : CertificateFault.Rejection(certificate, fault));
                 return false;
             },
         };
@@ -103,8 +99,6 @@ public static class TlsListening
         }
         return (false, "it connected and began no TLS handshake");
     }
-
-    private static string Cut(string subject) => subject.Length <= SubjectMax ? subject : subject[..SubjectMax] + "…";
 
     private sealed class Handshake
     {
