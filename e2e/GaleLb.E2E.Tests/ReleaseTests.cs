@@ -32,33 +32,9 @@ public sealed class BuiltInReleaseFixture : ReleasedClusterFixture
     public override string Engine => "builtin";
 }
 
-/// <summary>An upgrade of a cluster whose files keep it on the built-in engine.</summary>
+/// <summary>An upgrade of a cluster whose files still name the built-in engine. Only releases up to 1058177e then use it.</summary>
 public sealed class BuiltInReleaseTests(BuiltInReleaseFixture fixture, ITestOutputHelper output)
     : UpgradeTests(fixture, output, isLeaderFirst: true), IClassFixture<BuiltInReleaseFixture>;
-
-public sealed class BuiltInFailoverReleaseFixture : ReleasedClusterFixture
-{
-    public override string Engine => "builtin";
-
-    public override bool HasFailover => true;
-}
-
-/// <summary>The same while service addresses and connections move.</summary>
-public sealed class BuiltInFailoverReleaseTests(BuiltInFailoverReleaseFixture fixture, ITestOutputHelper output)
-    : UpgradeTests(fixture, output, isLeaderFirst: false), IClassFixture<BuiltInFailoverReleaseFixture>;
-
-public sealed class BuiltInWitnessReleaseFixture : ReleasedClusterFixture
-{
-    public override string Engine => "builtin";
-
-    public override bool HasFailover => true;
-
-    public override bool HasWitness => true;
-}
-
-/// <summary>The same with a witness.</summary>
-public sealed class BuiltInWitnessReleaseTests(BuiltInWitnessReleaseFixture fixture, ITestOutputHelper output)
-    : UpgradeTests(fixture, output, isLeaderFirst: true), IClassFixture<BuiltInWitnessReleaseFixture>;
 
 /// <summary>A machine may be replaced during an upgrade.</summary>
 /// <remarks>As <see cref="UpgradeTests"/>.</remarks>

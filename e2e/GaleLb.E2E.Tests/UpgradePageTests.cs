@@ -16,6 +16,7 @@ public sealed class UpgradePageTests(UpgradePageFixture fixture) : ManualPageTes
 {
     public const string Name = "upgrade.md";
 
+    /// <summary>The last release lacks the built-in engine, so the commands that return to that are not run.</summary>
     public static readonly string[] Headings =
     [
         "By hand", "State versions", "Going back", "Going back with a backup", "From the built-in consensus engine",
@@ -56,31 +57,7 @@ public sealed class UpgradePageTests(UpgradePageFixture fixture) : ManualPageTes
         await WaitForVotersAsync();
         await WaitForDecisionsAsync(decisions);
         await ShouldStayAtAsync(version);
-
-        await ReturnToTheBuiltInEngineAsync(decisions);
     });
-
-    private async Task ReturnToTheBuiltInEngineAsync(string decisions)
-    {
-        foreach (var replica in All)
-        {
-            await Page.RunLineAsync(replica, "rm -r /var/lib/gale-lb.old");
-        }
-
-        await Page.RunBlockAsync("By hand", 0, 1);
-        await InterruptedAsync(async () =>
-        {
-            await Page.RunBlockAsync("From the built-in consensus engine", 0, All);
-            foreach (var replica in All)
-            {
-                await Page.RunLineAsync(replica, "sed -i 's/^data_directory/consensus = \"builtin\"\\n&/' /etc/gale-lb/lb.toml");
-            }
-
-            await Page.RunBlockAsync("From the built-in consensus engine", 1, All);
-        });
-        await WaitForDecisionsAsync(decisions);
-        (await Cluster.Api(1).GetAsync("/api/v1/status")).GetProperty("raft").GetProperty("engine").GetString().Should().Be("builtin");
-    }
 
     private async Task<int> VersionAsync() => (await Cluster.Api(1).GetAsync("/api/v1/state")).GetProperty("state_version").GetInt32();
 
