@@ -320,7 +320,15 @@ public static class ApiEndpoints
     public static ApiEndpoint Recover { get; } = WriteWithoutTag(
         "POST",
         "/api/v1/cluster/recover",
-        "Turn this replica, which has no quorum, into a new cluster. force confirms that the other members are gone.");
+        "Turn this replica, which has no quorum, into a new cluster. force confirms that the other members are gone.") with
+    {
+        Parameters =
+        [
+            .. ApiParameter.WriteTerms,
+            new("ignore_running", "true: recover although other replicas seem to run. Two clusters may then use the same addresses.",
+                ParameterType.Flag) { Default = "false" },
+        ],
+    };
 
     public static ApiEndpoint HoldStateVersion { get; } = WriteWithoutTag(
         "PUT", "/api/v1/cluster/hold", "Keep the state version, so that replicas can return to the former release.");

@@ -20,6 +20,9 @@ public sealed record ClusterDocument : AnswerDocument
     /// <summary>How to go on, if this replica reaches too few voters; otherwise null.</summary>
     public string? NoQuorum { get; set; }
 
+    /// <summary>Why this replica has no leader, if that is not for want of voters; otherwise null.</summary>
+    public string? NoLeader { get; set; }
+
     /// <summary>Whether replicas at the same log index have the same forwarding table.</summary>
     public bool DigestsAgree { get; set; } = true;
 }
@@ -36,6 +39,9 @@ public sealed record MemberDocument
     /// <summary>The member only votes: it forwards no packets.</summary>
     public bool Witness { get; set; }
     public bool Reachable { get; set; }
+
+    /// <summary>Why the replica that answers cannot talk to the member although its port accepts connections; otherwise null.</summary>
+    public string? Obstacle { get; set; }
 
     /// <summary>The last log index that the member has stored, as far as the replica that answers knows.</summary>
     public ulong? MatchIndex { get; set; }

@@ -110,5 +110,23 @@ public sealed class BackupCommandTests : IDisposable
         replica.Received.Should().HaveCount(exitCode == 0 ? 4 : 1);
     }
 
+    [Fact]
+    public async Task Recover_IgnoringRunningReplicas_SaysSoInBothRequests()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("POST /api/v1/cluster/recover?dry_run=true&ignore_running=true", Plan)
+            .Answer("POST /api/v1/cluster/recover?force=true&ignore_running=true", """{"index":10,"outcome":"recovering"}""")
+            .Answer("GET /api/v1/status", """{"replica":{"cluster_id":"d1"},"raft":{"leader_contact":true,"snapshot_index":10}}""");
+        using StringWriter output = new(), error = new();
+        GalectlEnvironment environment = GalectlRun.EnvironmentOf(
+            new Dictionary<string, string>(StringComparer.Ordinal), false, output, error);
+
+        GalectlRun run = await GalectlRun.OfAsync(
+            environment with { Delay = (_, _) => Task.CompletedTask },
+            "cluster", "recover", "--yes", "--ignore-running", "--api", replica.Url);
+
+        run.ExitCode.Should().Be(0, run.Error);
+    }
+
     private static Backup Read(string path) => Backup.Decode(File.ReadAllBytes(path));
 }

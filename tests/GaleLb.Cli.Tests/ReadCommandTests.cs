@@ -151,6 +151,22 @@ public sealed class ReadCommandTests
             "waiting: 10.0.0.3:9090 (c3): not a member");
     }
 
+    [Theory]
+    [InlineData("", "its certificate has expired")]
+    [InlineData("\"no_quorum\":\"no quorum. its certificate has expired\",", "no quorum. its certificate has expired")]
+    [InlineData("\"no_leader\":\"no leader. its certificate has expired\",", "no leader. its certificate has expired")]
+    public async Task Cluster_WithAnObstacle_NamesItOnce(string advice, string line)
+    {
+        string cluster = Recorded.Cluster
+            .Replace("\"applied_index\":40,", "\"obstacle\":\"its certificate has expired\",", StringComparison.Ordinal)
+            .Replace("\"founding\"", advice + "\"founding\"", StringComparison.Ordinal);
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/cluster", cluster);
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "cluster");
+
+        run.Lines.Where(text => text.Contains("certificate", StringComparison.Ordinal)).Should().Equal(line);
+    }
+
     [Fact]
     public async Task Cluster_AskedOfAReplicaWhoseOwnFileDiffers_SaysThatTheValueIsThatFiles()
     {

@@ -39,6 +39,15 @@ internal static class ClusterCommand
             WriteDifferences(output, $"{m.Address} has different settings:", m.Differences);
         }
 
+        string? advice = cluster.NoQuorum ?? cluster.NoLeader;
+        foreach (string obstacle in cluster.Members.Select(m => m.Obstacle).OfType<string>())
+        {
+            if (advice?.Contains(obstacle, StringComparison.Ordinal) != true)
+            {
+                output.WriteLine(obstacle, Tone.Bad);
+            }
+        }
+
         WriteNonMembers(output, "waiting", cluster.Waiting);
         WriteNonMembers(output, "refused", cluster.Refused);
         if (cluster.Founding is { } bootstrap)
@@ -51,7 +60,7 @@ internal static class ClusterCommand
             output.WriteLine("no known leader", Tone.Bad);
         }
 
-        if (cluster.NoQuorum is { } advice)
+        if (advice is not null)
         {
             output.WriteLine(advice, Tone.Bad);
         }

@@ -18,13 +18,21 @@ internal static class RecoverCommand
     {
         Option<bool> yes = new("--yes") { Description = "Confirm that the other members are gone, without being asked" };
         Option<bool> dryRun = new("--dry-run") { Description = "Show what would be kept and lost, without changing anything" };
-        Command command = new("recover", "Turn the last replica into a new cluster, after the majority is lost for good") { yes, dryRun };
+        Option<bool> ignoreRunning = new("--ignore-running")
+        {
+            Description = "Recover although other replicas seem to run; two clusters may then use the same addresses",
+        };
+        Command command = new("recover", "Turn the last replica into a new cluster, after the majority is lost for good")
+        {
+            yes, dryRun, ignoreRunning,
+        };
         return globals.Handle(command, async (call, parsed, cancellation) =>
         {
             if (call.Api.Addresses is not [Uri survivor])
                 throw new UsageException("--api: expected the address of one replica, the one that is to become the cluster");
+            string ignoring = parsed.GetValue(ignoreRunning) ? "&ignore_running=true" : "";
             ApiRequest Request(string query) =>
-                new(HttpMethod.Post, $"cluster/recover?{query}") { Address = survivor, ExtraTime = Reading };
+                new(HttpMethod.Post, $"cluster/recover?{query}{ignoring}") { Address = survivor, ExtraTime = Reading };
 
             byte[] plan = await call.Api.SendAsync(Request("dry_run=true"), cancellation);
             // With JSON, the output has nothing else.

@@ -5,25 +5,50 @@ using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
-/// <summary>Tells the operator of a replica without a quorum how to go on.</summary>
-internal static class QuorumLossAdvice
+/// <summary>Why a replica has no leader, and how its operator goes on.</summary>
+/// <param name="LacksQuorum">Whether the replica is a member that reaches too few voters.</param>
+/// <param name="IsAlone">Whether no other replica of its cluster seems to run. Only then may the text advise a recovery.</param>
+internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAlone)
 {
     /// <summary>Longer than an election, and than the first introductions after a start.</summary>
-    private static readonly TimeSpan After = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan After = TimeSpan.FromSeconds(3);
 
-    /// <summary>Returns null unless this replica is a member that reaches too few voters.</summary>
-    public static string? Of(ReplicaStatus status, PeerNetwork network, LeaderContact contact)
+    /// <summary>
+    /// The advice for a replica that cannot join; null if there is a quorum. It is part of a refusal, so it repeats no refusal.
+    /// </summary>
+    public string? ForOthers => this switch
     {
-        if (status.LeaderContact || status.DirectoryEmpty || contact.Age < After || status.Membership.Find(status.Self) is not { } self)
+        { LacksQuorum: false } => null,
+        { IsAlone: true } => Text,
+        _ => "the cluster has no quorum here, and galectl cluster says why",
+    };
+
+    /// <summary>Returns null if this replica has a leader, had one a moment ago, or has no cluster yet.</summary>
+    public static QuorumLossAdvice? Of(ReplicaStatus status, PeerNetwork network, LeaderContact contact)
+    {
+        if (status.LeaderContact || status.DirectoryEmpty || contact.Age < After)
             return null;
+        RunningReplica[] running = RunningReplicas.Find(status, network);
+        string obstacles = RunningReplicas.Obstacles(running);
+        bool isAlone = running.Length == 0;
         Membership members = status.Membership;
-        int reached = members.Voters.Count(voter => voter == status.Self || IsRunning(voter, network));
-        return reached >= members.Quorum ? null
-            : $"no quorum: {self.Address} reaches {reached} of {members.Voters.Length} voters, and {members.Quorum} are needed. Start the "
-            + "others; if they or their data are lost for good, run there: galectl cluster recover";
+        if (members.Find(status.Self) is not { } self)
+            return new($"no leader: by its log, this replica is no member of a cluster{obstacles}", LacksQuorum: false, isAlone);
+        int reached = members.Voters.Count(voter => voter == status.Self || Answers(voter, network));
+        string reaches = $"{self.Address} reaches {reached} of {members.Voters.Length} voters";
+        if (reached >= members.Quorum)
+            return new($"no leader: {reaches}, but hears no leader{obstacles}", LacksQuorum: false, isAlone);
+        string remedy = obstacles.Length > 0
+            ? obstacles
+            : $". Start the others; if they or their data are lost for good, {LastStep(isAlone)}";
+        return new($"no quorum: {reaches}, and {members.Quorum} are needed{remedy}", LacksQuorum: true, isAlone);
     }
 
+    private static string LastStep(bool isAlone) => isAlone
+        ? "run there: galectl cluster recover"
+        : "stop all replicas but the one with the highest raft.last_index in its status, which then says how to go on";
+
     /// <summary>Whether a member answers, also if it is refused.</summary>
-    public static bool IsRunning(MemberId member, PeerNetwork network) =>
+    private static bool Answers(MemberId member, PeerNetwork network) =>
         network.Directory.Find(member) is { } peer && network.IsReachable(peer);
 }

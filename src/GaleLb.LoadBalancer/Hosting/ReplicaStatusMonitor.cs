@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Log;
 
@@ -11,7 +12,10 @@ internal sealed class ReplicaStatusMonitor(
     ClusterModule cluster, NodesModule nodes, DataPlaneModule plane, TimeProvider time, ILogger<ReplicaStatusMonitor> log)
     : PeriodicWork(RoundThread.Interval, time, log)
 {
-    private Membership _membership = Membership.Empty;
+    /// <summary>The advice may change often on a network that loses packets.</summary>
+    private static readonly TimeSpan AdviceInterval = TimeSpan.FromSeconds(5);
+
+    private (string Text, long At)? _advised;
     private (RaftRole Role, Term Term, MemberId Leader) _lastLogged;
     private string? _waiting;
     private Task<ReadResult>? _catchingUp;
@@ -25,16 +29,13 @@ internal sealed class ReplicaStatusMonitor(
         nodes.Contact.Set(status.LeaderContact && nodes.Forwarder.Delivers, Patience());
         cluster.Machine.Clock.Run(status.LeaderContact);
         cluster.Machine.Clock.Reach(cluster.Network.LogTimeOf(status.Leader));
-        if (!ReferenceEquals(status.Membership, _membership))
-        {
-            _membership = status.Membership;
-            cluster.Network.Follow(_membership);
-        }
+        cluster.Network.Follow(status);
         CatchUp(status, stop);
         plane.Readiness.Follow(plane.Tables.View);
         if (status.LeaderContact)
             plane.DataPlane.ConfirmControl();
         LogChanges(status);
+        LogAdvice(status);
         return ValueTask.CompletedTask;
     }
 
@@ -69,6 +70,16 @@ internal sealed class ReplicaStatusMonitor(
     {
         if ((await barrier).Index is not null)
             Wake();
+    }
+
+    private void LogAdvice(ReplicaStatus status)
+    {
+        if (_advised is { At: var at } && Time.GetElapsedTime(at) < AdviceInterval)
+            return;
+        string? advice = QuorumLossAdvice.Of(status, cluster.Network, cluster.Contact)?.Text;
+        if (advice is not null && advice != _advised?.Text)
+            Log.LogWarning("{Advice}", advice);
+        _advised = advice is null ? null : (advice, Time.GetTimestamp());
     }
 
     private void LogChanges(ReplicaStatus status)

@@ -46,7 +46,7 @@ internal sealed class RestModule : IAsyncDisposable
                 new ClusterApi(parts, cluster.Members, states, runner, time).Map,
                 new StateVersionApi(runner).Map,
                 new BackupApi(parts, options.Recovery, runner, slow, time).Map,
-                new RecoveryApi(parts, options.Recovery, slow).Map,
+                new RecoveryApi(parts, options.Recovery, slow, time).Map,
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(parts, states, cluster.Files, Obstacles, runner).Map,
                 new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), guard, runner).Map,

@@ -9,18 +9,22 @@ using Grpc.Core;
 namespace GaleLb.LoadBalancer.Peers;
 
 /// <summary>
-/// Decides who may call the replica port: listed replicas, members, and replicas that an operator is adding. Their address must be in their
-/// certificate or, without mutual TLS, the source of the connection. A valid certificate is not enough, because nodes have one from the
-/// same authority.
+/// Decides who may call the replica port: listed replicas, members, and guests. Their address must be in their certificate or, without
+/// mutual TLS, the source of the connection. A valid certificate is not enough, because nodes have one from the same authority.
 /// </summary>
-/// <param name="invited">The addresses of replicas that an operator is adding.</param>
+/// <param name="guests">See <see cref="PeerNetwork.Guests"/>.</param>
 internal sealed class PeerAccess(
-    ReplicaIdentity identity, Func<Membership> membership, Func<IEnumerable<string>> invited, bool mutualTls, Refusals refusals)
+    ReplicaIdentity identity, Func<Membership> membership, Func<IEnumerable<string>> guests, bool mutualTls, Refusals refusals)
 {
+    /// <summary>Called for each refused caller that claims to be a member at its own address.</summary>
+    public Action<MemberClaim> Claimed { get; init; } = static _ => { };
+
     public Status Check(HttpContext context)
     {
-        if (identity.Peers.Concat(membership().Members.Select(m => m.Address)).Concat(invited()).Any(address => IsOf(address, context)))
+        if (identity.Peers.Concat(membership().Members.Select(m => m.Address)).Concat(guests()).Any(address => IsOf(address, context)))
             return Status.DefaultSuccess;
+        if (MemberClaim.Parse(context.Request.Headers[MemberClaim.Header]) is { } claim && IsOf(claim.Address, context))
+            Claimed(claim);
         return Refuse(context, $"{Shown(context)} is neither listed in load_balancer_quorum.addresses nor a member").Status;
     }
 

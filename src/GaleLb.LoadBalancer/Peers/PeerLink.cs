@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Threading.Channels;
 using GaleLb.Consensus.Wire;
 using GaleLb.Rpc.Client;
@@ -31,7 +32,9 @@ internal sealed class PeerLink : IAsyncDisposable
 
     private readonly PeerNetwork _network;
     private readonly RpcChannel _channel;
+    private readonly PortWatch _port;
     private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationToken _stopped;
     private readonly Channel<Message> _outgoing = Channel.CreateBounded<Message>(
         new BoundedChannelOptions(QueuedMessagesMax) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
     private readonly TimeProvider _time;
@@ -41,12 +44,15 @@ internal sealed class PeerLink : IAsyncDisposable
     private Task _introducing = Task.CompletedTask;
     private volatile bool _isLost;
     private Task _exchanging = Task.CompletedTask;
+    private Task _diagnosing = Task.CompletedTask;
 
     /// <summary>False before the end of an exchange wakes the introductions. <see cref="_exchanging"/> completes only later.</summary>
     private volatile bool _isExchanging;
 
-    public PeerLink(string address, RpcChannelOptions options, PeerNetwork network)
+    public PeerLink(string address, RpcChannelOptions options, PortWatch port, PeerNetwork network)
     {
+        _port = port;
+        _stopped = _stop.Token;
         _time = options.Time;
         Address = address;
         _network = network;
@@ -73,10 +79,29 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Never blocks.</summary>
     public void Send(Message message) => _outgoing.Writer.TryWrite(message);
 
+    /// <summary>Brings the peer's record up to date: with its introduction, or with the reason why there is none.</summary>
+    public async Task ExamineAsync()
+    {
+        int connections = _channel.Connections;
+        try
+        {
+            _network.ProcessHandshake(await _network.IntroduceAsync(this, IntroductionTimeout, _stopped), Address);
+        }
+        catch (RpcException error)
+        {
+            if (_stopped.IsCancellationRequested)
+                return;
+            _network.Lost(Address, error.Status);
+            await DiagnoseAsync(error.Status, connections);
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
         await Task.WhenAll(_introducing, _exchanging).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _diagnosing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _port.Release();
         _channel.Dispose();
         _stop.Dispose();
     }
@@ -88,6 +113,7 @@ internal sealed class PeerLink : IAsyncDisposable
         TimeSpan delay = RetryDelayMin;
         while (!stop.IsCancellationRequested)
         {
+            int connections = _channel.Connections;
             try
             {
                 if (_isExchanging && _network.IsAdmitted(Address)
@@ -101,6 +127,7 @@ internal sealed class PeerLink : IAsyncDisposable
                     bool admitted = _network.ProcessHandshake(answer, Address);
                     delay = _isExchanging ? RepetitionInterval : IntroductionInterval;
                     _isLost = false;
+                    _port.Release();
                     if (admitted && !_isExchanging)
                         _exchanging = ExchangeAsync(new MemberId(answer.MemberId), stop);
                 }
@@ -110,11 +137,27 @@ internal sealed class PeerLink : IAsyncDisposable
                 _network.Lost(Address, error.Status);
                 delay = delay * 2 > RetryDelayMax ? RetryDelayMax : delay * 2;
                 _isLost = true;
+                // The next attempt does not wait for this.
+                if (_diagnosing.IsCompleted)
+                    _diagnosing = DiagnoseAsync(error.Status, connections);
             }
             await _returned.Task.WaitAsync(delay, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (_returned.Task.IsCompleted)
                 Volatile.Write(ref _returned, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         }
+    }
+
+    /// <param name="connections">The number of accepted connections before the introduction that has failed.</param>
+    private async Task DiagnoseAsync(Status failure, int connections)
+    {
+        bool isClosed = failure.Cause() is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+        bool hasReacted = LinkObstacles.IsAnswer(failure) || (_channel.Connections != connections && !LinkObstacles.IsSilence(failure));
+        bool isKnown = isClosed || hasReacted;
+        if (isKnown)
+            _port.Release();
+        bool accepts = isKnown ? !isClosed : await _port.AcceptsAsync(_stopped);
+        if (!_stopped.IsCancellationRequested)
+            _network.Diagnosed(Address, accepts ? failure : null);
     }
 
     private async Task ExchangeAsync(MemberId peer, CancellationToken stop)

@@ -25,6 +25,12 @@ internal sealed record PeerRecord(string Address)
     /// <summary>Why the other replica refuses this one, as of its last answer. Its own calls do not say that.</summary>
     public string? TheirRefusal { get; init; }
 
+    /// <summary>Why introductions fail although the replica's port accepts connections; null if they work, or the port does not.</summary>
+    public string? Obstacle { get; init; }
+
+    /// <summary>When the obstacle was first seen, on the monotonic clock; null once it is logged.</summary>
+    public long? UnloggedSince { get; init; }
+
     public ImmutableArray<SettingDifference> Differences { get; init; } = [];
 
     /// <summary>Whether the differences are relative to the cluster's settings; otherwise to this replica's file.</summary>

@@ -41,6 +41,7 @@ internal sealed class ClusterApi(
             .Where(m => m is { Reachable: true, TableDigest: not null })
             .GroupBy(m => m.AppliedIndex);
         ClusterState state = states.State;
+        QuorumLossAdvice? advice = parts.Advice;
         return states.DescribeWithoutDigest(state, new ClusterDocument
         {
             ClusterId = state.ClusterId.ToString(),
@@ -50,7 +51,8 @@ internal sealed class ClusterApi(
             Waiting = [.. nonMembers[false].Select(p => NonMember(p, WhyWaiting(p)))],
             Refused = [.. parts.Network.Directory.All.Where(p => p.Refusal is not null).Select(p => NonMember(p, p.Refusal!))],
             Founding = WaitingReason.Of(parts) is { Waiting: true, Reason: var reason } ? reason : null,
-            NoQuorum = parts.NoQuorum,
+            NoQuorum = advice is { LacksQuorum: true } ? advice.Text : null,
+            NoLeader = advice is { LacksQuorum: false } ? advice.Text : null,
             DigestsAgree = parts.Digests.Alarm is null
             && atEqualIndex.All(same => same.Select(m => m.TableDigest).Distinct(StringComparer.Ordinal).Count() == 1),
         });
@@ -91,6 +93,7 @@ internal sealed class ClusterApi(
             Vacant = member.Vacant,
             Witness = peer?.Introduction?.Witness ?? false,
             Reachable = reachable,
+            Obstacle = parts.Network.Directory.Find(member.Address)?.Obstacle,
             MatchIndex = match,
             ConfigDigest = peer?.Introduction?.ConfigDigest,
             AppliedIndex = peer?.Introduction?.AppliedIndex,
@@ -180,8 +183,8 @@ internal sealed class ClusterApi(
         CommandResult result = await membership.SubmitAsync(command, timeout.Token);
         if (result.Answer is not { } answer)
         {
-            string advice = result.Unknown ? "; GET /api/v1/cluster shows the result." : parts.NoQuorum is { } lost ? $"; {lost}" : ".";
-            return Problem.NoLeader(result.Failure + advice);
+            string? advice = result.Unknown ? "GET /api/v1/cluster shows the result." : parts.Advice?.Text;
+            return Problem.NoLeader(advice is null ? $"{result.Failure}." : $"{result.Failure}; {advice}");
         }
 
         if (!answer.IsOk)

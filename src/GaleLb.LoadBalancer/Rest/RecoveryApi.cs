@@ -11,25 +11,48 @@ namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Turns this replica into a cluster of its own, after the majority of its cluster was lost.</summary>
 /// <param name="recovery">Null if this replica has no data directory.</param>
-internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowReads slow)
+internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowReads slow, TimeProvider time)
 {
+    private const string IgnoreRunning = "ignore_running";
+
     public void Map(ApiRoutes routes) => routes.Map(ApiEndpoints.Recover, request => RecoverAsync(request));
 
     private async Task<IResult> RecoverAsync(HttpRequest request)
     {
-        RequestOptions terms = RequestOptions.Read(request);
+        RequestOptions terms = RequestOptions.Read(request, IgnoreRunning);
+        bool ignoresRunning = TableQuery.Flag(request, IgnoreRunning);
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
         if (terms.Wait is not null)
             return Problem.Invalid("wait", "the replica starts again after this request, so it cannot wait; ask /readyz instead");
-        return await slow.RunAsync(request, _ => Recover(request.HttpContext.Response, terms));
+        if (!parts.Replica.Status.LeaderContact)
+            await LookForOthersAsync(request.HttpContext.RequestAborted);
+        return await slow.RunAsync(request, _ => Recover(request.HttpContext.Response, terms, ignoresRunning));
     }
 
-    private IResult Recover(HttpResponse response, RequestOptions terms)
+    /// <summary>Gives unknown members the time to call a replica that has just started, and asks all known replicas again.</summary>
+    private async Task LookForOthersAsync(CancellationToken aborted)
+    {
+        TimeSpan rest = QuorumLossAdvice.After - parts.Contact.Age;
+        if (rest > TimeSpan.Zero)
+            await Task.Delay(rest, time, aborted);
+        await Task.WhenAll(parts.Network.Links.Select(link => link.ExamineAsync()));
+    }
+
+    private IResult Recover(HttpResponse response, RequestOptions terms, bool ignoresRunning)
     {
         ReplicaStatus status = parts.Replica.Status;
-        if (FindObstacle(status) is { } obstacle)
-            return Refuse(obstacle);
+        if (status.LeaderContact)
+            return Refuse("the cluster has a leader, so it needs no recovery. To replace a lost member: galectl cluster replace ID");
+        RunningReplica[] running = RunningReplicas.Find(status, parts.Network);
+        if (running.Length > 0 && !ignoresRunning)
+        {
+            return Refuse(
+                $"{Describe(running)}. If they can never be a majority again, stop all but the one with the highest raft.last_index in its "
+                + $"status, and recover that one; here it is {status.LastIndex}. If they are no replicas of this cluster, set "
+                + $"{IgnoreRunning} (galectl: --ignore-running)",
+                IgnoreRunning);
+        }
         if (recovery is null)
             return Refuse("this replica has no data directory");
         ClusterState last;
@@ -43,6 +66,8 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
         }
 
         string plan = Describe(last, status, recovery.Directory);
+        if (running.Length > 0)
+            plan += $"\nThis is ignored: {Describe(running)}.";
         if (terms.DryRun)
         {
             return Results.Json(
@@ -64,18 +89,8 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
             RestJson.Answers.WriteDocument);
     }
 
-    private string? FindObstacle(ReplicaStatus status)
-    {
-        if (status.LeaderContact)
-            return "the cluster has a leader, so it needs no recovery. To replace a lost member: galectl cluster replace ID";
-        string[] running =
-        [
-            .. Others(status).Where(member => QuorumLossAdvice.IsRunning(member.Id, parts.Network)).Select(member => member.Address),
-        ];
-        return running.Length == 0 ? null
-            : $"other members still run, at {string.Join(" and ", running)}. If they can never be a majority again, stop all but the one "
-            + $"with the highest raft.last_index in its status, and recover that one; here it is {status.LastIndex}";
-    }
+    private static string Describe(RunningReplica[] running) =>
+        $"other members still run, at {string.Join(" and ", running.Select(r => r.Address))}{RunningReplicas.Obstacles(running)}";
 
     private static IEnumerable<Member> Others(ReplicaStatus status) =>
         status.Membership.Members.Where(m => m.Id != status.Self && !m.Vacant);

@@ -15,6 +15,6 @@ internal sealed record ReplicaParts(
     ConfigurationDriftMonitor Settings, TableDivergenceMonitor Digests, IDataPlane DataPlane, DataPlaneOptions Options,
     TableReconciler Tables, CapacityMonitor Capacity, Func<BootstrapStatus, string?> Missing)
 {
-    /// <summary>How to go on if this replica reaches too few voters; otherwise null.</summary>
-    public string? NoQuorum => QuorumLossAdvice.Of(Replica.Status, Network, Contact);
+    /// <summary>Why this replica has no leader; null if it has one.</summary>
+    public QuorumLossAdvice? Advice => QuorumLossAdvice.Of(Replica.Status, Network, Contact);
 }
