@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
@@ -11,11 +12,11 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
 {
     private readonly RpcServer _server;
 
-    private PeerDouble(MemberId id)
+    private PeerDouble(MemberId id, TlsIdentity? tls)
     {
         Id = id;
         _server = new RpcServer(
-            new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)], Time = new ManualTime() },
+            new RpcServerOptions { EndPoints = [new IPEndPoint(IPAddress.Loopback, 0)], Tls = tls, Time = new ManualTime() },
             binder => PeerService.BindService(binder, this));
     }
 
@@ -51,9 +52,9 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     /// <summary>Called for each stream of Raft messages, which ends with the task.</summary>
     public Func<Task> Exchanged { get; set; } = () => Task.Delay(Timeout.Infinite);
 
-    public static async Task<PeerDouble> StartAsync(MemberId id)
+    public static async Task<PeerDouble> StartAsync(MemberId id, TlsIdentity? tls = null)
     {
-        PeerDouble peer = new(id);
+        PeerDouble peer = new(id, tls);
         await peer._server.StartAsync();
         return peer;
     }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Local;
@@ -18,6 +19,8 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public MemberId Self => Id;
 
     public Membership Membership { get; set; } = new([new Member(Id, Address, MemberRole.Voter)]);
+
+    public ImmutableArray<Entry> FirstEntries { get; set; } = [];
 
     public RaftRole Role { get; set; } = RaftRole.Leader;
 
