@@ -84,6 +84,7 @@ static __always_inline __u32 tags_lowest(__u64 equal)
 	__u64 below = (equal & -equal) - 1;
 	__u32 bit;
 
+	asm volatile("" : "+r"(below)); /* clang 18 would recognize the count, and crash because BPF has no instruction for it */
 	below -= below >> 1 & 0x5555555555555555ull;
 	below = (below & 0x3333333333333333ull) + (below >> 2 & 0x3333333333333333ull);
 	below = (below + (below >> 4)) & 0x0f0f0f0f0f0f0f0full;

@@ -20,8 +20,8 @@ enum {
 
 _Static_assert(GALE_NODES_MAX == 1 << RANK_TRY && LEAST_TRIES_MAX == 1 << (RANK_LOAD - RANK_TRY), "the parts of a rank fit");
 
-/* Returns the rank of a node for the packet in flow_openings. Global functions, for the reason given at flow_reserve_global. */
-__attribute__((noinline)) __u64 least_rank(__u32 node_index, __u32 weight, __u32 first_id)
+/* Returns the rank of a node for the packet in flow_openings. Inline, because its call chain has the most frames. */
+static __always_inline __u64 least_rank(__u32 node_index, __u32 weight, __u32 first_id)
 {
 	struct gale_tally_passes *passes = tally_passes_lookup();
 	struct flow_opening *opening = flow_opening();
@@ -45,7 +45,10 @@ __attribute__((noinline)) __u64 least_rank(__u32 node_index, __u32 weight, __u32
 	return room == ROOM_YES && !is_refusing(silence, clock_ms(), opening->service.service_id) ? rank : rank | 1ull << RANK_DOUBTFUL;
 }
 
-/* Returns the rank of the node of a try. The hash selects where the tries begin, and so decides among nodes with equal loads. */
+/*
+ * Returns the rank of the node of a try. The hash selects where the tries begin, and so decides among nodes with equal loads. Global
+ * functions, for the reason given at flow_reserve_global.
+ */
 __attribute__((noinline)) __u64 least_try(__u32 service_id, __u32 hash, __u32 try)
 {
 	struct gale_service_policy *policy = policy_lookup(service_id);

@@ -226,36 +226,34 @@ static __always_inline int private_l4(struct __sk_buff *skb, struct packet *pack
 static __always_inline int private_packet(struct __sk_buff *skb)
 {
 	void *end, *cursor, *l3;
-	struct packet packet;
+	struct packet *packet = parsed_packet(PARSED_ARRIVED);
 	int protocol, reason;
 
-	/*
-	 * Always 0, but hidden from the verifier. If the interface has no Ethernet headers, Linux 5.10 would use a known 0 for IPv6 packets
-	 * too, and remove the branches that they take in private_icmp.
-	 */
-	packet.traits = skb->len >> 31;
-	packet.ip_length = 0;
+	if (unlikely(!packet))
+		return TC_ACT_SHOT;
+	packet->traits = 0;
+	packet->ip_length = 0;
 	if (unlikely(skb_pull_headers(skb, options.private_headerless)))
-		return private_exit(&packet, GALE_PASS_UNPARSED, TC_ACT_OK);
+		return private_exit(packet, GALE_PASS_UNPARSED, TC_ACT_OK);
 	cursor = (void *)(long)skb->data;
 	end = (void *)(long)skb->data_end;
-	protocol = parse_headers(&cursor, &l3, end, &packet, options.private_headerless);
+	protocol = parse_headers(&cursor, &l3, end, packet, options.private_headerless);
 	if (protocol < 0) {
-		if (lease_fences_private(skb, &packet, protocol))
-			return private_exit(&packet, GALE_DROP_DEAD_MAN, TC_ACT_SHOT);
-		return private_exit(&packet, GALE_PASS_UNPARSED, TC_ACT_OK);
+		if (lease_fences_private(skb, packet, protocol))
+			return private_exit(packet, GALE_DROP_DEAD_MAN, TC_ACT_SHOT);
+		return private_exit(packet, GALE_PASS_UNPARSED, TC_ACT_OK);
 	}
 	if (unlikely(protocol != IPPROTO_TCP && protocol != IPPROTO_UDP)) {
-		if (lease_fences_private(skb, &packet, protocol))
-			return private_exit(&packet, GALE_DROP_DEAD_MAN, TC_ACT_SHOT);
-		if (protocol == (packet.traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP))
-			return private_icmp(skb, &packet);
-		return private_exit(&packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
+		if (lease_fences_private(skb, packet, protocol))
+			return private_exit(packet, GALE_DROP_DEAD_MAN, TC_ACT_SHOT);
+		if (protocol == (packet->traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP))
+			return private_icmp(skb, packet);
+		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	}
-	reason = parse_transport(cursor, end, &packet);
+	reason = parse_transport(cursor, end, packet);
 	if (unlikely(reason))
-		return private_exit(&packet, reason, TC_ACT_OK);
-	return private_l4(skb, &packet);
+		return private_exit(packet, reason, TC_ACT_OK);
+	return private_l4(skb, packet);
 }
 
 #endif

@@ -46,14 +46,14 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 {
 	struct gale_config *settings = config_lookup();
 	struct icmp_header *icmp;
-	struct packet quoted;
+	struct packet *quoted = parsed_packet(PARSED_QUOTED);
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_flow *flow;
 	void *data, *end;
 	__u64 diff = 0;
 	int nobody;
 
-	if (!settings || !packet || !args)
+	if (!settings || !packet || !args || !quoted)
 		return TC_ACT_OK;
 	if (has_stopped(settings))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
@@ -62,21 +62,21 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 	data = (void *)(long)skb->data;
 	end = (void *)(long)skb->data_end;
 	icmp = data + (packet->l4_offset & HEADER_OFFSET_MASK);
-	quoted.traits = packet->traits & PACKET_IPV6;
+	quoted->traits = packet->traits & PACKET_IPV6;
 	if ((void *)(icmp + 1) > end || !icmp_is_whole(packet) || !icmp_is_error(packet, icmp->type) ||
-	    packet->ip_length > skb->len - packet->l3_offset || parse_quote(data, end, packet, &quoted) ||
-	    !address_equal(&quoted.key.destination, &packet->key.destination))
+	    packet->ip_length > skb->len - packet->l3_offset || parse_quote(data, end, packet, quoted) ||
+	    !address_equal(&quoted->key.destination, &packet->key.destination))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	flow = &args->found;
-	if (find_quoted(args, &quoted, GALE_FLOW_REVERSE))
+	if (find_quoted(args, quoted, GALE_FLOW_REVERSE))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	if (packet->ttl <= 1)
 		return private_exit(packet, GALE_DROP_TTL, TC_ACT_SHOT);
-	if (quoted.key.protocol == IPPROTO_TCP && icmp_is_unreachable(packet, icmp) && syn_is_retried(&quoted.key, flow))
+	if (quoted->key.protocol == IPPROTO_TCP && icmp_is_unreachable(packet, icmp) && syn_is_retried(&quoted->key, flow))
 		return private_exit(packet, GALE_DROP_NODE_REFUSED, TC_ACT_SHOT);
-	nobody = quoted.key.protocol == IPPROTO_UDP && icmp_is_port_unreachable(packet, icmp) &&
-		 address_equal(&packet->key.source, &quoted.key.source);
-	if (translate_quote(data, end, &quoted, flow, &diff) || translate_error(data, end, packet, flow, diff) ||
+	nobody = quoted->key.protocol == IPPROTO_UDP && icmp_is_port_unreachable(packet, icmp) &&
+		 address_equal(&packet->key.source, &quoted->key.source);
+	if (translate_quote(data, end, quoted, flow, &diff) || translate_error(data, end, packet, flow, diff) ||
 	    skb_make_frame(skb, packet))
 		return private_exit(packet, GALE_DROP_REWRITE, TC_ACT_SHOT);
 	/*

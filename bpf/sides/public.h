@@ -271,88 +271,90 @@ static __always_inline int public_packet(struct public_md *ctx)
 	struct gale_service *service;
 	struct gale_config *settings;
 	struct flow_args *args;
-	struct packet packet;
+	struct packet *packet = parsed_packet(PARSED_ARRIVED);
 	int protocol, reason, verdict;
 	__u32 zero = 0;
 	__u64 *mac;
 
-	packet.traits = public_traits(ctx);
-	packet.ip_length = 0;
-	packet.block = 0;
+	if (unlikely(!packet))
+		return PUBLIC_DROP;
+	packet->traits = public_traits(ctx);
+	packet->ip_length = 0;
+	packet->block = 0;
 	if (unlikely(public_pull_headers(ctx)))
-		return public_exit(&packet, GALE_PASS_UNPARSED, PUBLIC_PASS);
+		return public_exit(packet, GALE_PASS_UNPARSED, PUBLIC_PASS);
 	data = (void *)(long)ctx->data;
 	end = (void *)(long)ctx->data_end;
 	cursor = data;
-	protocol = parse_headers(&cursor, &l3, end, &packet, 0);
+	protocol = parse_headers(&cursor, &l3, end, packet, 0);
 	if (protocol < 0) {
-		if (lease_fences(ctx, &packet, protocol))
-			return public_exit(&packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
-		return public_exit(&packet, GALE_PASS_UNPARSED, PUBLIC_PASS);
+		if (lease_fences(ctx, packet, protocol))
+			return public_exit(packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
+		return public_exit(packet, GALE_PASS_UNPARSED, PUBLIC_PASS);
 	}
 	mac = bpf_map_lookup_elem(&public_mac, &zero);
 	if (unlikely(mac && !public_is_for(ctx, data, *mac))) {
-		if (lease_fences(ctx, &packet, protocol))
-			return public_exit(&packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
-		return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+		if (lease_fences(ctx, packet, protocol))
+			return public_exit(packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
+		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	}
 	settings = config_lookup();
 	if (unlikely(!settings || has_stopped(settings)))
-		return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	if (unlikely(settings->flags & GALE_CONFIG_BLOCKS))
-		mark_blocked(&packet);
+		mark_blocked(packet);
 	if (unlikely(protocol != IPPROTO_TCP && protocol != IPPROTO_UDP)) {
-		if (lease_fences(ctx, &packet, protocol))
-			return public_exit(&packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
-		if (protocol == (packet.traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP))
-			return public_icmp(ctx, &packet);
-		return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+		if (lease_fences(ctx, packet, protocol))
+			return public_exit(packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
+		if (protocol == (packet->traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP))
+			return public_icmp(ctx, packet);
+		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	}
-	reason = parse_transport(cursor, end, &packet);
+	reason = parse_transport(cursor, end, packet);
 	if (unlikely(reason))
-		return public_exit(&packet, reason, PUBLIC_PASS);
+		return public_exit(packet, reason, PUBLIC_PASS);
 
-	if (unlikely(is_control_port(protocol, packet.key.destination_port)) && !service_has_control_port(&packet.key))
-		return public_exit(&packet, GALE_PASS_CONTROL, PUBLIC_PASS);
+	if (unlikely(is_control_port(protocol, packet->key.destination_port)) && !service_has_control_port(&packet->key))
+		return public_exit(packet, GALE_PASS_CONTROL, PUBLIC_PASS);
 	args = flow_args(FLOW_ARGS_PACKET);
 	if (unlikely(!args))
-		return public_exit(&packet, GALE_DROP_NO_FLOW, PUBLIC_DROP);
-	if (!has_open_flow(ctx, &packet, settings, args, l3, cursor, end)) {
-		service = service_lookup(&packet.key);
+		return public_exit(packet, GALE_DROP_NO_FLOW, PUBLIC_DROP);
+	if (!has_open_flow(ctx, packet, settings, args, l3, cursor, end)) {
+		service = service_lookup(&packet->key);
 		if (!service)
-			return unlikely(settings->flags & GALE_CONFIG_REMOVED) ? public_removed(ctx, &packet)
-									       : public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
-		if (unlikely(packet.traits & PACKET_BLOCKED)) {
-			if (is_for_host(ctx, &packet, service))
-				return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
-			if (flow_has_ended(&packet, public_length(ctx, &packet, l3, end)))
-				return refuse(ctx, &packet, GALE_DROP_NODE_REFUSED);
-			count_blocked(packet.block, packet.ip_length);
+			return unlikely(settings->flags & GALE_CONFIG_REMOVED) ? public_removed(ctx, packet)
+									       : public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+		if (unlikely(packet->traits & PACKET_BLOCKED)) {
+			if (is_for_host(ctx, packet, service))
+				return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+			if (flow_has_ended(packet, public_length(ctx, packet, l3, end)))
+				return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
+			count_blocked(packet->block, packet->ip_length);
 			return PUBLIC_DROP;
 		}
-		if (unlikely(service->flags & GALE_SERVICE_ALLOW) && !is_allowed(&packet, service->service_id)) {
-			if (is_response(&packet) || is_for_host(ctx, &packet, service))
-				return public_exit(&packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
-			if (flow_has_ended(&packet, public_length(ctx, &packet, l3, end)))
-				return refuse(ctx, &packet, GALE_DROP_NODE_REFUSED);
-			return public_exit(&packet, GALE_DROP_NOT_ALLOWED, PUBLIC_DROP);
+		if (unlikely(service->flags & GALE_SERVICE_ALLOW) && !is_allowed(packet, service->service_id)) {
+			if (is_response(packet) || is_for_host(ctx, packet, service))
+				return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
+			if (flow_has_ended(packet, public_length(ctx, packet, l3, end)))
+				return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
+			return public_exit(packet, GALE_DROP_NOT_ALLOWED, PUBLIC_DROP);
 		}
-		if (unlikely(public_is_for_tc(&packet, cursor, end, settings->public_mtu)))
+		if (unlikely(public_is_for_tc(packet, cursor, end, settings->public_mtu)))
 			return PUBLIC_PASS;
-		if (unlikely(is_malformed(&packet, public_length(ctx, &packet, l3, end))))
-			return refuse(ctx, &packet, GALE_DROP_MALFORMED);
-		if (unlikely(packet.traits & (PACKET_FRAGMENT_FIRST | PACKET_OPTIONS))) {
-			reason = handle_options_and_fragments(ctx, &packet);
+		if (unlikely(is_malformed(packet, public_length(ctx, packet, l3, end))))
+			return refuse(ctx, packet, GALE_DROP_MALFORMED);
+		if (unlikely(packet->traits & (PACKET_FRAGMENT_FIRST | PACKET_OPTIONS))) {
+			reason = handle_options_and_fragments(ctx, packet);
 			if (reason)
-				return refuse(ctx, &packet, reason);
+				return refuse(ctx, packet, reason);
 		}
 		if (service->forwarding != GALE_FORWARD_L4)
-			return public_stateless(ctx, &packet, &packet, service,
+			return public_stateless(ctx, packet, packet, service,
 						service->forwarding == GALE_FORWARD_L3 ? GALE_FORWARDED_L3 : GALE_FORWARDED_L2);
-		if (public_l4_flow(ctx, &packet, service, args, &verdict))
+		if (public_l4_flow(ctx, packet, service, args, &verdict))
 			return verdict;
 	}
-	return public_l4(ctx, &packet, args, l3, cursor);
+	return public_l4(ctx, packet, args, l3, cursor);
 }
 
 #endif

@@ -6,6 +6,7 @@
 #include "flows/conntrack.h"
 #include "packets/host.h"
 #include "packets/icmp.h"
+#include "packets/parsed.h"
 #include "forwarding/refuse.h"
 #include "forwarding/rewrite.h"
 #include "services/service.h"
@@ -122,27 +123,27 @@ static __noinline int public_icmp_error(struct public_md *ctx, struct packet *pa
 {
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
 	struct gale_service *service;
-	struct packet quoted;
+	struct packet *quoted = parsed_packet(PARSED_QUOTED);
 
-	if (!packet)
+	if (!packet || !quoted)
 		return PUBLIC_DROP;
-	quoted.traits = packet->traits & PACKET_IPV6;
-	if (parse_quote(data, end, packet, &quoted) || !address_equal(&quoted.key.destination, &packet->key.destination))
+	quoted->traits = packet->traits & PACKET_IPV6;
+	if (parse_quote(data, end, packet, quoted) || !address_equal(&quoted->key.destination, &packet->key.destination))
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
-	service = service_lookup(&quoted.key);
-	if (!service || is_for_host(ctx, &quoted, service) ||
-	    (!(service->flags & GALE_SERVICE_CONTROL_PORTS) && is_control_port(quoted.key.protocol, quoted.key.destination_port)))
+	service = service_lookup(&quoted->key);
+	if (!service || is_for_host(ctx, quoted, service) ||
+	    (!(service->flags & GALE_SERVICE_CONTROL_PORTS) && is_control_port(quoted->key.protocol, quoted->key.destination_port)))
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	if (packet->traits & PACKET_BLOCKED)
 		return public_icmp_blocked(packet);
 	if (packet->ip_length > public_length(ctx, packet, data + packet->l3_offset, end))
 		return public_exit(packet, GALE_DROP_MALFORMED, PUBLIC_DROP);
 	if (service->forwarding == GALE_FORWARD_L4)
-		return public_icmp_l4(ctx, packet, &quoted);
-	return public_stateless(ctx, packet, &quoted, service, GALE_FORWARDED_ICMP);
+		return public_icmp_l4(ctx, packet, quoted);
+	return public_stateless(ctx, packet, quoted, service, GALE_FORWARDED_ICMP);
 }
 
-/* Inline, like flow_open, because the call chain to public_icmp_l4 leaves no room for another stack frame. */
+/* Inline, to save a stack frame in the call chain to public_icmp_l4. */
 static __always_inline int public_icmp(struct public_md *ctx, struct packet *packet)
 {
 	struct icmp_header *icmp;

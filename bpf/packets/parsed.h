@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * Memory for the parsed headers of the current packet, which would take a quarter of the stack.
+ *
+ * One set for each CPU is enough. XDP and TC run with software interrupts disabled, and a redirect takes effect only after the program has
+ * returned, so one packet never interrupts another. A packet can interrupt BPF_PROG_TEST_RUN on older kernels. But gale_sweep and gale_end
+ * parse nothing, and explain runs another load of the programs, which has its own map because this one is not pinned.
+ *
+ * Fields that the parser does not set for a packet keep the values of an earlier one.
+ */
+#ifndef GALELB_PARSED_H
+#define GALELB_PARSED_H
+
+#include "packets/packet.h"
+
+enum parsed_index {
+	PARSED_ARRIVED = 0,
+	PARSED_QUOTED = 1, /* by the ICMP error that has arrived */
+	PARSED_COUNT = 2,
+};
+
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, PARSED_COUNT);
+	__type(key, __u32);
+	__type(value, struct packet);
+} parsed_packets SEC(".maps");
+
+static __always_inline struct packet *parsed_packet(__u32 index)
+{
+	return bpf_map_lookup_elem(&parsed_packets, &index);
+}
+
+#endif
