@@ -39,6 +39,8 @@ usage: ./build.sh VERB [arguments]
   kernels --interfaces[=PUBLIC:PRIVATE,...] [VERSION...]
                                 bulk traffic over bridges, macvlan, VLANs and bonds on either side, in user-mode Linux; with VERSION also
                                 over cards, by QEMU
+  kernels --compilers [VERSION...]
+                                the packet programs of clang 18 to 22 load, by default in 5.10 and 6.1; gets the compilers itself
   bench NAME [--quick] [--json FILE]
                                 a benchmark; --quick: only to see that it works
   guides [NAME...] [--config FILE | --import]
@@ -210,15 +212,8 @@ first_candidate() { # PACKAGE... : the first that the distribution has; the firs
 	die 1 "deps: this distribution has none of: $*"
 }
 
-# clang_version : the major version of an installed clang that is new enough, or nothing
-clang_version() {
-	local command version
-	for command in clang-19 clang-18 clang-20 clang-21 clang; do
-		version=$("$command" --version 2>/dev/null | sed -n 's/.*clang version \([0-9]*\).*/\1/p') || continue
-		[[ -n $version ]] && ((version >= 18)) && echo "$version" && return
-	done
-	return 0
-}
+# The distribution's compiler. CLANG applies only to the packet programs.
+installed_clang() { CLANG='' bpf/clang.sh; }
 
 has_dotnet() { [[ $'\n'$(dotnet --list-sdks 2>/dev/null) == *$'\n'[1-9][0-9].* ]]; }
 
@@ -229,7 +224,7 @@ readonly test_packages=(iproute2 ethtool iputils-ping nftables tcpdump procps ut
 readonly clang_format=clang-format-19
 
 missing_packages() { # build|demo|test : each needs what the one before needs, and more
-	local package version wanted=("${build_packages[@]}")
+	local package clang version wanted=("${build_packages[@]}")
 	[[ $1 == build ]] || wanted+=("${test_packages[@]}")
 	for package in "${wanted[@]}"; do is_installed "$package" || echo "$package"; done
 	if [[ $1 == test ]]; then
@@ -242,13 +237,13 @@ missing_packages() { # build|demo|test : each needs what the one before needs, a
 	fi
 	[[ $1 == build ]] || command -v bpftool >/dev/null || PATH=$PATH:/usr/sbin:/sbin command -v bpftool >/dev/null ||
 		first_candidate bpftool linux-tools-generic
-	version=$(clang_version)
-	if [[ -z $version ]]; then
+	if ! clang=$(installed_clang 2>/dev/null); then
 		first_candidate clang-19 clang-18 clang
 		first_candidate llvm-19 llvm-18 llvm
-	elif ! command -v "llvm-strip-$version" >/dev/null && ! command -v llvm-strip >/dev/null; then
-		first_candidate "llvm-$version" llvm
+		return
 	fi
+	version=$("$clang" -dumpversion | cut -d. -f1)
+	command -v "llvm-strip-$version" llvm-strip >/dev/null || first_candidate "llvm-$version" llvm
 }
 
 apt_install() { DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "$@"; }
@@ -358,7 +353,7 @@ readonly shared_inputs=(Directory.Build.props Directory.Packages.props .editorco
 build_bpf() {
 	[[ -x bpf/build.sh ]] || return 0
 	local now source all=true
-	now=$(digest bpf bpf)
+	now=$(digest "bpf ${CLANG:-}" bpf)
 	for source in bpf/*.bpf.c; do [[ -f .build/bpf/$(basename "$source" .c).o ]] || all=false; done
 	"$all" && is_fresh bpf "$now" && return
 	step "BPF programs" bpf bpf/build.sh
@@ -373,16 +368,16 @@ publish() {
 	mapfile -t inputs < <(closure "$project")
 	inputs+=("${shared_inputs[@]}" src/Executable.props src/Executable proto)
 	if [[ -d bpf ]]; then inputs+=(bpf); fi
-	now=$(digest "$binary $kind" "${inputs[@]}")
+	now=$(digest "$binary $kind${CLANG:-}" "${inputs[@]}")
 	[[ -x bin/$binary ]] && is_fresh "$binary" "$now" && return
 	if [[ $kind != release ]]; then
 		# A better kind will do.
-		[[ -x bin/$binary ]] && is_fresh "$binary" "$(digest "$binary release" "${inputs[@]}")" && return
-		[[ -x bin/$binary ]] && is_fresh "$binary" "$(digest "$binary unoptimized" "${inputs[@]}")" && return
+		[[ -x bin/$binary ]] && is_fresh "$binary" "$(digest "$binary release${CLANG:-}" "${inputs[@]}")" && return
+		[[ -x bin/$binary ]] && is_fresh "$binary" "$(digest "$binary unoptimized${CLANG:-}" "${inputs[@]}")" && return
 		out+=-$kind
 	fi
 	if [[ $kind == unoptimized ]]; then options+=(-p:OptimizeNative=false -p:NativeDebugSymbols=false); fi
-	linker=$(command -v "clang-$(clang_version)" || echo clang)
+	linker=$(installed_clang)
 	if [[ $kind == quick ]]; then
 		# Restored as for a release, since lock files name what that needs.
 		step "packages of $binary" "restore-$binary" dotnet restore "$project" -r "$rid" -v quiet
@@ -722,10 +717,10 @@ e2e_hosts() {
 	totals
 }
 
-# kernels [--interfaces] [VERSION...] : e2e/kernels/run.sh tells what it finds, with totals as here.
+# kernels [--interfaces | --compilers] [VERSION...] : e2e/kernels/run.sh tells what it finds, with totals as here.
 verb_kernels() {
 	need_root kernels
-	build_all release
+	if [[ ${1:-} == --compilers ]]; then build_bpf; else build_all release; fi
 	step "packet tests" build-kernels dotnet build tests/GaleLb.Bpf.Tests -c Release -v quiet
 	spawn e2e/kernels/run.sh "$@"
 }

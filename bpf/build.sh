@@ -4,30 +4,31 @@
 # replicas, galelb_trace.bpf.o for replicas that trace packets, galelb_tc.bpf.o and galelb_tc_trace.bpf.o the same with clients' packets in TC,
 # flow_migration.bpf.o for a start that changes the size of the table of flows, flow_copies.bpf.o to copy flows between replicas,
 # redirect_errors.bpf.o to count failed XDP redirects, galenode.bpf.o for nodes. What is up to date is not rebuilt.
-# CLANG overrides the compiler; 18 or newer is needed.
+# clang.sh chooses the compiler. limits.awk refuses objects that need more stack or call frames than kernels allow.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 directory=${1:-$here/../.build/bpf}
+clang=$(sh "$here/clang.sh")
+compiler=$("$clang" --version | sed -n 1p)
 
-newest_clang() {
-	for candidate in ${CLANG:-} clang-22 clang-21 clang-20 clang-19 clang-18 clang; do
-		command -v "$candidate" >/dev/null 2>&1 || continue
-		major=$("$candidate" -dumpversion | cut -d. -f1)
-		[ "$major" -ge 18 ] && { echo "$candidate"; return; }
-	done
-	echo "bpf/build.sh: no clang 18 or newer in PATH: install clang-19 (Debian) or clang-18 (Ubuntu)" >&2
-	exit 1
-}
+# Objects that are older than this file are from another compiler.
+stamp=$directory/compiler
+mkdir -p "$directory"
+if [ ! -f "$stamp" ] || [ "$(cat "$stamp")" != "$compiler" ]; then echo "$compiler" >"$stamp"; fi
 
 for source in "$here"/*.bpf.c; do
-	out=$directory/$(basename "$source" .c).o
-	if [ -f "$out" ] && [ -z "$(find "$here" \( -name '*.[ch]' -o -name build.sh \) -newer "$out" -print -quit)" ]; then
+	name=$(basename "$source" .c).o
+	out=$directory/$name
+	if [ -f "$out" ] && [ -z "$(find "$here" "$stamp" \( -name '*.[ch]' -o -name '*.sh' -o -name '*.awk' -o -name compiler \) -newer "$out")" ]; then
 		continue
 	fi
-	clang=$(newest_clang)
-	mkdir -p "$directory"
-	# Through a temporary name: an interrupted compile leaves no half object that looks up to date.
-	"$clang" -O2 -g -Wall -Werror -target bpf -mcpu=v3 "-I/usr/include/$(uname -m)-linux-gnu" "-I$here" \
+	# Through a temporary name: an object that is incomplete or refused must not look up to date.
+	"$clang" -O2 -g -Wall -Werror -target bpf -mcpu=v3 "-I/usr/include/$(uname -m)-linux-gnu" -idirafter /usr/include "-I$here" \
 		-c "$source" -o "$out.tmp"
+	if ! od -An -v -td4 "$out.tmp" | awk -v "name=$name" -f "$here/limits.awk"; then
+		rm -f "$out.tmp" "$out"
+		echo "bpf/build.sh: $name is not usable as $compiler has compiled it; CLANG selects another compiler" >&2
+		exit 1
+	fi
 	mv "$out.tmp" "$out"
 done

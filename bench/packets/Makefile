@@ -1,13 +1,12 @@
 # make OUT=DIRECTORY: the harness and its own packet programs.
 OUT ?= ../../.build/bench/packets
-CLANG ?= $(firstword $(foreach version,22 21 20 19 18,$(shell command -v clang-$(version))) clang)
 BPF := ../../bpf
 BPFFLAGS := -O2 -g -Wall -Werror -target bpf -mcpu=v3 -I/usr/include/$(shell uname -m)-linux-gnu -I$(BPF)
 
 all: $(OUT)/packets $(OUT)/reset.bpf.o $(OUT)/floor.bpf.o
 
 $(OUT)/%.bpf.o: %.bpf.c cell.h | $(OUT)
-	$(CLANG) $(BPFFLAGS) -c $< -o $@
+	"$$($(BPF)/clang.sh)" $(BPFFLAGS) -c $< -o $@
 
 $(OUT)/packets: packets.c world.c frame.c katran.c measure.h cell.h $(wildcard $(BPF)/maps/*layout.h) | $(OUT)
 	$(CC) -O2 -g -Wall -Wextra -Werror -I$(BPF) -o $@ packets.c world.c frame.c katran.c -lbpf

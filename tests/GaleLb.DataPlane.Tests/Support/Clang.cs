@@ -1,14 +1,16 @@
+using System.Reflection;
+
 namespace GaleLb.DataPlane.Tests.Support;
 
 /// <summary>Compiles small BPF programs that only the tests need.</summary>
 internal static class Clang
 {
-    private static readonly string[] Names = ["clang", "clang-21", "clang-20", "clang-19", "clang-18"];
+    public static string BpfDirectory { get; } = Path.Combine(
+        typeof(Clang).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(a => a.Key == "RepositoryRoot").Value!, "bpf");
 
     public static byte[] Compile(string source)
     {
-        string compiler = Names.SelectMany(n => new[] { $"/usr/bin/{n}", $"/usr/local/bin/{n}" }).FirstOrDefault(File.Exists)
-            ?? throw new InvalidOperationException("clang is missing: run ./build.sh deps");
+        string compiler = Shell.Run("sh", Path.Combine(BpfDirectory, "clang.sh")).Trim();
         string target = Path.GetTempFileName();
         try
         {
