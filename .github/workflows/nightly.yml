@@ -21,10 +21,16 @@ jobs:
       - uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3
         with:
           init-shell: none
-      - name: Let root get Kubernetes from conda-forge
+      - name: Let root get Kubernetes and compilers from conda-forge
         run: sudo install ~/micromamba-bin/micromamba /usr/local/bin/
       - run: sudo --preserve-env=CI ./build.sh deps
-      - run: sudo --preserve-env=CI ./build.sh nightly --part ${{ matrix.part }}/4
+      - name: Install what boots Debian's kernels
+        run: |
+          sudo apt-get install -y --no-install-recommends qemu-system-x86 virtiofsd busybox-static cpio kmod \
+            wireguard-tools debian-archive-keyring
+      - run: sudo --preserve-env=CI,GALE_KERNELS_MIRROR ./build.sh nightly --part ${{ matrix.part }}/4
+        env:
+          GALE_KERNELS_MIRROR: ${{ vars.GALE_KERNELS_MIRROR }} # Ubuntu's apt knows no mirror of Debian
       - name: Keep the logs
         if: always()
         uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0

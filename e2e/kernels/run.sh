@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh [--interfaces[=PUBLIC:PRIVATE,...]] [VERSION...] - GaleLB in other kernels: called by `./build.sh kernels`, which builds first. Needs root.
+# run.sh [--interfaces[=PUBLIC:PRIVATE,...] | --compilers] [VERSION...] - GaleLB in other kernels: called by `./build.sh kernels`, which builds first. Needs root.
 #
 # Each VERSION (6.1, 6.12.107; newest is the newest to be had) is a cloud kernel of Debian, fetched by this machine's apt from its own
 # mirror, booted by QEMU without hardware virtualization, with this machine's files below it: init mounts them, guest.sh checks. Fetched packages stay
@@ -9,7 +9,10 @@
 # programs are not emulated, but which has no network cards. PUBLIC:PRIVATE are the interfaces of the checks to run (topology.sh -d), where * stands
 # for any: plain:* has all of the private side. Without them, all checks run.
 #
-#   GALE_KERNELS_SECONDS (1200, with --interfaces 5400)  a kernel that is not done by then has failed
+# With --compilers it is compilers.sh, which only loads the programs, as each supported version of clang compiles them. A version that is not in PATH comes
+# from conda-forge, by micromamba.
+#
+#   GALE_KERNELS_SECONDS (1200, with an option 5400)  a kernel that is not done by then has failed
 #   GALE_KERNELS_MIRROR          a Debian mirror, where this machine's apt has none
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -20,8 +23,12 @@ readonly suites=(bullseye bookworm trixie trixie-backports)
 readonly modules=(virtio virtio_ring virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci fuse virtiofs overlay llc stp bridge veth sch_ingress cls_bpf
 	garp mrp 8021q tls bonding macvlan failover net_failover virtio_net)
 readonly lists_days=7
-guest=guest.sh seconds=1200 network=() pairs=
-if [[ ${1:-} == --interfaces || ${1:-} == --interfaces=?* ]]; then
+readonly compilers=(18 19 20 21 22)
+guest=guest.sh seconds=1200 network=() pairs='' versions=(5.10 6.1 6.12 newest)
+if [[ ${1:-} == --compilers ]]; then
+	shift
+	guest=compilers.sh seconds=5400 versions=(5.10 6.1)
+elif [[ ${1:-} == --interfaces || ${1:-} == --interfaces=?* ]]; then
 	if [[ $1 == *=* ]]; then pairs=${1#*=}; fi
 	shift
 	guest=interfaces.sh seconds=5400
@@ -68,7 +75,7 @@ need_tools() {
 	find_virtiofsd >/dev/null || missing+=(virtiofsd)
 	command -v cpio >/dev/null || missing+=(cpio)
 	command -v depmod >/dev/null || missing+=(kmod)
-	command -v wg >/dev/null || missing+=(wireguard-tools)
+	[[ $guest == compilers.sh ]] || command -v wg >/dev/null || missing+=(wireguard-tools)
 	[[ -x /bin/busybox ]] || missing+=(busybox-static)
 	((${#missing[@]} == 0)) || die "missing: ${missing[*]}; apt-get install ${missing[*]} (virtiofsd before Debian 13 is in qemu-system-common)"
 	! ldd /bin/busybox >/dev/null 2>&1 || die "/bin/busybox needs libraries; apt-get install busybox-static"
@@ -124,6 +131,37 @@ unpack() { # RELEASE : from its one package, or its two since 7.2
 	[[ -e $cache/$1.new/lib ]] || ln -s usr/lib "$cache/$1.new/lib" # where modprobe looks
 	depmod -b "$cache/$1.new" "$1"
 	mv "$cache/$1.new" "$cache/$1"
+}
+
+# ---- compilers --------------------------------------------------------------------------------------------------------
+
+find_clang() { # MAJOR
+	local prefix=$cache/clang-$1
+	command -v "clang-$1" && return
+	if [[ ! -x $prefix/bin/clang ]]; then
+		command -v micromamba >/dev/null || die "clang-$1 is missing. Put it into PATH, or install micromamba, which gets it from conda-forge"
+		micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "clang=$1" >"$prefix.log" 2>&1 ||
+			die "micromamba could not install clang $1; see $prefix.log"
+	fi
+	echo "$prefix/bin/clang"
+}
+
+compile_with_each() { # into the directories that compilers.sh reads
+	local major clang log
+	mkdir -p "$build/objects"
+	for major in "${compilers[@]}"; do
+		label=clang-$major log=$build/objects/clang-$major.log
+		clang=$(find_clang "$major")
+		rm -rf "$build/objects/clang-$major"
+		if CLANG=$clang "$root/bpf/build.sh" "$build/objects/clang-$major" >"$log" 2>&1; then
+			passed=$((passed + 1))
+			show "at most $(cut -d' ' -f2 "$log" | sort -n | tail -n 1) bytes of stack and $(cut -d' ' -f8 "$log" | sort -n | tail -n 1) call frames"
+		else
+			failed=$((failed + 1))
+			show "FAILED: the programs cannot be built; see ${log#"$root"/}"
+			rm -rf "$build/objects/clang-$major"
+		fi
+	done
 }
 
 # ---- a kernel ---------------------------------------------------------------------------------------------------------
@@ -223,7 +261,8 @@ if [[ $guest == interfaces.sh && $# == 0 ]]; then
 else
 	need_tools
 	update_lists
-	(($#)) || set -- 5.10 6.1 6.12 newest
+	(($#)) || set -- "${versions[@]}"
+	if [[ $guest == compilers.sh ]]; then compile_with_each; fi
 fi
 for version; do
 	release=$(release_of "$version")

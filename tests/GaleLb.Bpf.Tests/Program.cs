@@ -7,6 +7,7 @@ using GaleLb.DataPlane;
 // Runs the fuzzer of tests/fuzz/packets.sh or, with "kernel", the checks of e2e/kernels. A test runner uses this assembly as a normal test
 // assembly.
 if (args is ["kernel"]) return KernelChecks.Run();
+if (args is ["kernel", _, ..]) return KernelChecks.LoadFrom(args[1..]);
 
 FuzzOptions options;
 try

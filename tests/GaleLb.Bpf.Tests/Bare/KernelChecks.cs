@@ -1,5 +1,4 @@
 using System.Globalization;
-using GaleLb.DataPlane;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 
@@ -22,57 +21,79 @@ internal static class KernelChecks
         typeof(ChecksumCompleteTestsInXdp), typeof(ChecksumCompleteTestsInTc),
     ];
 
+    /// <summary>Each object once.</summary>
+    private static readonly Variant[] Objects =
+    [
+        new("galelb", "", new GaleOptions()),
+        new("galelb_trace", "", new GaleOptions()),
+        new("galelb_tc", ", flows copied", new GaleOptions { CopyFlows = 1 }),
+        new("galelb_tc_trace", ", headerless private interface", new GaleOptions { PrivateHeaderless = 1 }),
+        new("flow_migration", "", null),
+        new("flow_copies", "", null),
+        new("redirect_errors", "", null),
+        new("galenode", "", null),
+    ];
+
+    /// <summary>Further options, with which the verifier follows other paths.</summary>
+    private static readonly Variant[] OtherOptions =
+    [
+        new("galelb_trace", ", explain", new GaleOptions { Explain = 1 }),
+        new("galelb_tc", "", new GaleOptions()),
+        new("galelb_tc", ", headerless private interface", new GaleOptions { PrivateHeaderless = 1 }),
+        new("galelb_tc_trace", "", new GaleOptions()),
+        new("galelb_tc_trace", ", explain", new GaleOptions { Explain = 1 }),
+    ];
+
     /// <summary>Prints a line for each result. Returns 1 if a check failed.</summary>
-    public static int Run()
+    public static int Run() => Print(report =>
     {
-        bool failed = false;
-        BareRunner runner = new(Report);
-        Load("galelb", () => GaleObject.Open(PublicHook.Xdp), new GaleOptions());
-        Load("galelb_trace, explain", () => GaleObject.OpenTraced(PublicHook.Xdp), new GaleOptions { Explain = 1 });
-        Load("galelb_trace", () => GaleObject.OpenTraced(PublicHook.Xdp), new GaleOptions());
-        Load("galelb_tc", () => GaleObject.Open(PublicHook.Tc), new GaleOptions());
-        Load("galelb_tc_trace, explain", () => GaleObject.OpenTraced(PublicHook.Tc), new GaleOptions { Explain = 1 });
-        Load("galelb_tc_trace", () => GaleObject.OpenTraced(PublicHook.Tc), new GaleOptions());
-        Load("galelb_tc, headerless private interface", () => GaleObject.Open(PublicHook.Tc), new GaleOptions { PrivateHeaderless = 1 });
-        Load(
-            "galelb_tc_trace, headerless private interface", () => GaleObject.OpenTraced(PublicHook.Tc),
-            new GaleOptions { PrivateHeaderless = 1 });
-        Load("flow_migration", GaleObject.OpenMove, null);
-        Load("galelb_tc, flows copied", () => GaleObject.Open(PublicHook.Tc), new GaleOptions { CopyFlows = 1 });
-        Load("flow_copies", GaleObject.OpenCopies, null);
-        Load("redirect_errors", GaleObject.OpenErrors, null);
-        Load("galenode", GaleNodeObject.Open, null);
+        foreach (Variant variant in Objects.Concat(OtherOptions))
+            report(Load("load", variant, EmbeddedObject.Open));
+        BareRunner runner = new(report);
         foreach (Type type in Classes)
             runner.Run(type);
-        return failed ? 1 : 0;
+    });
 
-        void Report(CheckResult result)
+    /// <summary>Like <see cref="Run"/>, but only loads, and takes the objects that bpf/build.sh has written to directories.</summary>
+    public static int LoadFrom(string[] directories) => Print(report =>
+    {
+        foreach (string directory in directories)
+        {
+            BpfObject Open(string name) => BpfObject.Open(File.ReadAllBytes(Path.Combine(directory, $"{name}.bpf.o")), name);
+            foreach (Variant variant in Objects)
+                report(Load($"{Path.GetFileName(directory)}: load", variant, Open));
+        }
+    });
+
+    private static int Print(Action<Action<CheckResult>> checks)
+    {
+        bool failed = false;
+        checks(result =>
         {
             failed |= result.Failed > 0;
             Console.WriteLine(result);
-        }
+        });
+        return failed ? 1 : 0;
+    }
 
-        void Load(string name, Func<BpfObject> open, GaleOptions? options)
+    private static CheckResult Load(string label, Variant variant, Func<string, BpfObject> open)
+    {
+        string name = $"{label} {variant.Name}{variant.Detail}";
+        try
         {
-            try
+            using BpfObject loading = open(variant.Name);
+            if (variant.Options is { } set)
             {
-                using BpfObject loading = open();
-                if (options is { } set)
-                {
-                    set.CoarseClock = BpfObject.HasHelper(BpfFunction.KtimeGetCoarseNs) ? 1u : 0u;
-                    loading.SetSection(".rodata.options", set);
-                }
+                set.CoarseClock = BpfObject.HasHelper(BpfFunction.KtimeGetCoarseNs) ? 1u : 0u;
+                loading.SetSection(GaleObject.Options, set);
+            }
 
-                Dictionary<string, int> walked = LoadCounting(loading);
-                Report(
-                    new CheckResult(
-                        $"load {name}: {string.Join(", ", walked.Select(w => $"{w.Key} {w.Value:N0} instructions"))}",
-                        loading.Programs.Count, 0, 0));
-            }
-            catch (BpfException e)
-            {
-                Report(CheckResult.Fail($"load {name}", e));
-            }
+            IEnumerable<string> walked = LoadCounting(loading).Select(w => $"{w.Key} {w.Value:N0} instructions");
+            return new CheckResult($"{name}: {string.Join(", ", walked)}", loading.Programs.Count, 0, 0);
+        }
+        catch (BpfException e)
+        {
+            return CheckResult.Fail(name, e);
         }
     }
 
@@ -102,4 +123,6 @@ internal static class KernelChecks
 
         return counts;
     }
+
+    private sealed record Variant(string Name, string Detail, GaleOptions? Options);
 }
