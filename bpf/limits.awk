@@ -6,12 +6,15 @@
 # address below r10 that it uses. Linux 5.10 and 6.1 round that up to a multiple of 32 bytes, and count at least 32. Newer kernels round to
 # 16, so a program that loads on the machine of the build can still be refused elsewhere.
 #
+# It also fails for atomic instructions other than a plain addition, which Linux 5.10 lacks.
+#
 # It reads the ELF file itself, so that a build needs no further tool.
 
 BEGIN {
 	STACK_MAX = 512; FRAMES_MAX = 8; ROUNDING = 32
 	SECTION_SYMBOLS = 2; SECTION_RELOCATIONS = 9; SYMBOL_FUNCTION = 2
 	CLASS_LOAD = 1; OPCODE_ADD = 7; OPCODE_CALL = 133; OPCODE_MOVE = 191; CALL_OF_FUNCTION = 1; FRAME_POINTER = 10
+	OPCODE_ATOMIC_32 = 195; OPCODE_ATOMIC_64 = 219
 }
 
 { for (field = 1; field <= NF; field++) words[word_count++] = $field }
@@ -41,6 +44,7 @@ function class(at) { return u8(at) % 8 }
 function destination(at) { return u8(at + 1) % 16 }
 function source(at) { return int(u8(at + 1) / 16) }
 function is_store(at) { return class(at) == 2 || class(at) == 3 }
+function is_atomic(at) { return u8(at) == OPCODE_ATOMIC_32 || u8(at) == OPCODE_ATOMIC_64 }
 function is_jump(at) { return class(at) == 5 || class(at) == 6 }
 
 # A function is known by the position of its first instruction.
@@ -85,6 +89,7 @@ function measure(start, at, own, called, largest, longest) {
 	entered[start] = own = 1
 	largest = longest = "none"
 	for (at = start + 0; at < ends[start]; at += 8) {
+		if (is_atomic(at) && s32(at + 4)) fail(names[start] " has an atomic instruction that Linux 5.10 lacks; use atomic_add")
 		if (-stack_offset(at, ends[start]) > own) own = -stack_offset(at, ends[start])
 		if (u8(at) != OPCODE_CALL || source(at) != CALL_OF_FUNCTION) continue
 		measure(called = callee(at))

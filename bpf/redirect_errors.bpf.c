@@ -6,6 +6,7 @@
  */
 #include <linux/bpf.h>
 #include <bpf/bpf_helpers.h>
+#include "maps/atomic.h"
 
 #pragma clang attribute push(__attribute__((preserve_access_index)), apply_to = record)
 struct ns_common {
@@ -66,7 +67,7 @@ static __always_inline int count(__u32 kind, __u64 frames)
 	__u64 *sum = bpf_map_lookup_elem(&errors, &kind);
 
 	if (sum)
-		__sync_fetch_and_add(sum, frames);
+		atomic_add(sum, frames);
 	return 0;
 }
 

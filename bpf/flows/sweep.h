@@ -7,6 +7,7 @@
 #ifndef GALELB_SWEEP_H
 #define GALELB_SWEEP_H
 
+#include "maps/atomic.h"
 #include "flows/conntrack.h"
 #include "services/service.h"
 
@@ -51,7 +52,7 @@ static __always_inline void sweep_count(const struct gale_flow_slot *slot, __u32
 	if (!limit || !node || node->generation != slot->node_generation)
 		return;
 	state = limit_state(node_index, slot->state, slot_seen_ms(slot));
-	__sync_fetch_and_add(&limit->swept, connections_of(state));
+	atomic_add(&limit->swept, connections_of(state));
 	tally_flow(node_index, slot_number, GALE_FLOW_NONE, state, TALLY_SWEPT);
 }
 

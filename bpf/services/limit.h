@@ -6,6 +6,7 @@
 #ifndef GALELB_LIMIT_H
 #define GALELB_LIMIT_H
 
+#include "maps/atomic.h"
 #include "maps/clock.h"
 #include "maps/maps.h"
 #include "packets/trace.h"
@@ -76,9 +77,9 @@ __attribute__((noinline)) int limit_count_node(__u32 node_index, __u32 slot, __u
 	is_swept = (__u64)slot + 1 < counts->next;
 	limit = change && limits_are_counted(settings) ? bpf_map_lookup_elem(&node_limits, &node_index) : NULL;
 	if (limit) {
-		__sync_fetch_and_add(&limit->connections, change);
+		atomic_add(&limit->connections, change);
 		if (is_swept)
-			__sync_fetch_and_add(&limit->swept, change);
+			atomic_add(&limit->swept, change);
 	}
 	return is_swept ? TALLY_OPEN | TALLY_SWEPT : TALLY_OPEN;
 }
@@ -96,7 +97,7 @@ static __always_inline void limit_hold(__u32 node_index, __s64 handshakes)
 	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
 
 	if (limit && !is_explaining())
-		__sync_fetch_and_add(&limit->connections, handshakes);
+		atomic_add(&limit->connections, handshakes);
 }
 
 /* How many more confirmed flows the node may have. handshakes is less than 0 for a moment if they began before any node had a limit. */

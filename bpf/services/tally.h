@@ -7,6 +7,7 @@
 #ifndef GALELB_TALLY_H
 #define GALELB_TALLY_H
 
+#include "maps/atomic.h"
 #include "maps/maps.h"
 #include "packets/packet.h"
 
@@ -75,9 +76,9 @@ static __always_inline struct gale_tally *tally_add(void *map, const struct gale
 		*(volatile __s32 *)&tally->swept = 0;
 	}
 	if (counts & TALLY_OPEN)
-		__sync_fetch_and_add(&tally->open, change);
+		atomic_add(&tally->open, change);
 	if (counts & TALLY_SWEPT && passes->is_running)
-		__sync_fetch_and_add(&tally->swept, change);
+		atomic_add(&tally->swept, change);
 	return tally;
 }
 

@@ -40,6 +40,19 @@ public sealed class BuildScriptTests : IDisposable
         File.Exists(Compiled).Should().BeFalse();
     }
 
+    [Theory]
+    [InlineData("__atomic_fetch_add(p, 1, __ATOMIC_RELAXED); return 0;", 0, "32 of 512 bytes")]
+    [InlineData("return __sync_fetch_and_add(p, 1);", 1, "f has an atomic instruction that Linux 5.10 lacks")]
+    public void Build_AtomicInstruction_IsAcceptedOnlyWithoutFetch(string body, int expected, string message)
+    {
+        File.WriteAllText(Path.Combine(_directory, "chain.bpf.c"), $"long f(long *p) {{ {body} }}\n");
+
+        (int code, string output) = Build();
+
+        code.Should().Be(expected);
+        output.Should().StartWith($"chain.bpf.o: {message}");
+    }
+
     [Fact]
     public void Build_UnchangedSource_IsCompiledAgainOnlyByAnotherCompiler()
     {
