@@ -5,7 +5,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/e2e/kernels/lib.sh"
 
 start_machine
-mapfile -t directories < <(find "$root/.build/kernels/objects" -mindepth 1 -type d | sort)
-dotnet "$root/tests/GaleLb.Bpf.Tests/bin/Release/net10.0/GaleLb.Bpf.Tests.dll" kernel "${directories[@]}" >"$results" ||
+directories=() # the newest compiler first
+for directory in "$root"/.build/kernels/objects/*/; do directories=("$directory" "${directories[@]}"); done
+dotnet "$root/tests/GaleLb.Bpf.Tests/bin/Release/net10.0/GaleLb.Bpf.Tests.dll" load "${directories[@]}" >"$results" ||
 	say "0 1 0 loading the packet programs ended with status $?"
 check "the kernel has warned of nothing" is_unharmed

@@ -152,10 +152,9 @@ compile_with_each() { # into the directories that compilers.sh reads
 	for major in "${compilers[@]}"; do
 		label=clang-$major log=$build/objects/clang-$major.log
 		clang=$(find_clang "$major")
-		rm -rf "$build/objects/clang-$major"
 		if CLANG=$clang "$root/bpf/build.sh" "$build/objects/clang-$major" >"$log" 2>&1; then
 			passed=$((passed + 1))
-			show "at most $(cut -d' ' -f2 "$log" | sort -n | tail -n 1) bytes of stack and $(cut -d' ' -f8 "$log" | sort -n | tail -n 1) call frames"
+			show "$(sort -k2n "$log" | tail -n 1 | grep . || echo "up to date")"
 		else
 			failed=$((failed + 1))
 			show "FAILED: the programs cannot be built; see ${log#"$root"/}"

@@ -4,10 +4,10 @@ using GaleLb.Bpf.Tests.Fuzz;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane;
 
-// Runs the fuzzer of tests/fuzz/packets.sh or, with "kernel", the checks of e2e/kernels. A test runner uses this assembly as a normal test
-// assembly.
+// Runs the fuzzer of tests/fuzz/packets.sh or, with "kernel" or "load DIRECTORY...", the checks of e2e/kernels. A test runner uses this
+// assembly as a normal test assembly.
 if (args is ["kernel"]) return KernelChecks.Run();
-if (args is ["kernel", _, ..]) return KernelChecks.LoadFrom(args[1..]);
+if (args is ["load", _, ..]) return KernelChecks.LoadFrom(args[1..]);
 
 FuzzOptions options;
 try
