@@ -74,7 +74,7 @@ def l2_cases(f):
     for fields in (SYN, ACK, DATA):
         data = talk.from_client(**fields)
         case.step(PUBLIC, data, "redirect", out_l2(data), {"FORWARDED_L2": 1}, flows=[], half_open=[])
-    one_hop = talk.from_client(ttl=1, **SYN)
+    one_hop = talk.from_client(ttl=1, **dict(SYN, seq=77))  # the same SYN would count as one that has come back
     case.step(PUBLIC, one_hop, "redirect", out_l2(one_hop), {"FORWARDED_L2": 1})
     yield case
 

@@ -50,6 +50,8 @@ static __noinline __u32 known_mark(int node_index)
 
 	if (!opening || !node || !node_takes(node, node->generation, opening->service.service_id, &opening->packet))
 		return 0;
+	if (opening->service.forwarding == GALE_FORWARD_L2 && node_is_beyond_l2(node_index))
+		return 0;
 	return node->generation << KNOWN_GENERATION | KNOWN_SPOKE | node_index;
 }
 
@@ -125,8 +127,9 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 		if (mark && mark >> KNOWN_GENERATION == (__u32)known >> KNOWN_GENERATION)
 			current = known & KNOWN_NODE;
 	} else if (state == KNOWN_HALF_OPEN && !(packet->traits & PACKET_QUOTED) && current >= 0) {
-		current =
-		    syn_node(service->ring, service->service_id, hash >> 32, known ? (__u32)known & KNOWN_NODE : NODE_UNKNOWN, current);
+		__u32 family = service->forwarding == GALE_FORWARD_L2 ? FAMILY_L2 : FAMILY_ANY;
+
+		current = syn_node(service->ring, family, hash >> 32, known ? (__u32)known & KNOWN_NODE : NODE_UNKNOWN, current);
 	}
 	mark = known_mark(current);
 	if (!mark || packet->traits & (PACKET_QUOTED | PACKET_FRAGMENT_LATER) || is_explaining())

@@ -31,7 +31,7 @@ static __always_inline int dead_man_expired(const struct gale_config *settings)
 	return settings->flags & GALE_CONFIG_DEAD_MAN && deadline_has_passed(&dead_man);
 }
 
-enum { FAMILY_TRIES_MAX = 64 }; /* with one node in ten of the packet's IP version, one new flow in a thousand finds none */
+enum { FAMILY_TRIES_MAX = 64 }; /* if one node in ten suits the packet, one new flow in a thousand finds none */
 
 /*
  * Returns the node in the ring for a hash, or -1. NAT does not translate between IPv4 and IPv6. If a service has nodes of both, the search

@@ -35,8 +35,16 @@ enum {
 
 _Static_assert(GALE_NODES_MAX <= NODE_UNKNOWN, "a node's index fits");
 
-/* The IP version of the nodes that may take a packet. */
-enum node_family { FAMILY_IPV4 = 0, FAMILY_IPV6 = 1, FAMILY_ANY = 2 };
+/* The nodes that may take a packet: those of one IP version, all, or those that L2 can reach. */
+enum node_family { FAMILY_IPV4 = 0, FAMILY_IPV6 = 1, FAMILY_ANY = 2, FAMILY_L2 = 3 };
+
+/* Whether the next hop to a node is known, and suits the packet. */
+static __always_inline int node_is_reached(__u32 node_index, __u32 family)
+{
+	struct gale_next_hop *hop = next_hop_lookup(node_index);
+
+	return hop && !(family == FAMILY_L2 && hop->reach == GALE_HOP_NO_L2);
+}
 
 static __always_inline struct gale_silence *silence_lookup(__u32 node_index)
 {
@@ -145,9 +153,9 @@ __attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, _
 		node = bpf_map_lookup_elem(&nodes, &node_index);
 		silence = silence_lookup(node_index);
 		if (!node || !silence || (node->flags & (GALE_NODE_VALID | GALE_NODE_REFUSE)) != GALE_NODE_VALID ||
-		    !next_hop_lookup(node_index))
+		    !node_is_reached(node_index, family))
 			continue;
-		if (family != FAMILY_ANY && address_is_ipv4(&node->address) != (family == FAMILY_IPV4))
+		if (family < FAMILY_ANY && address_is_ipv4(&node->address) != (family == FAMILY_IPV4))
 			continue;
 		if (!is_silent(silence, now_ms, SYN_REPEAT_MS) && !is_refusing(silence, now_ms, service_id) &&
 		    !is_exhausted(silence, now_ms))
@@ -227,27 +235,29 @@ static __always_inline int syn_successor(const struct packet *packet, const stru
  * Returns the node for a SYN in L2 and L3, where replies do not pass this replica. It sees only whether clients go on to use their
  * connections. If a living node's answer was lost, the repeated SYN must reach the same node, which repeats its answer too: with half a
  * connection to each of two nodes, the client would be reset. So the SYN goes elsewhere only if the node has answered none of several
- * clients, or does not answer ARP. current is the node in the ring. known_node got the flow's last SYN, or is NODE_UNKNOWN.
+ * clients, or does not answer ARP. current is the node in the ring. known_node got the flow's last SYN, or is NODE_UNKNOWN. The service
+ * is in flow_openings.
  */
-__attribute__((noinline)) int syn_node(__u32 ring_number, __u32 service_id, __u32 hash, __u32 known_node, __u32 current)
+__attribute__((noinline)) int syn_node(__u32 ring_number, __u32 family, __u32 hash, __u32 known_node, __u32 current)
 {
 	int other, is_resolved = !!next_hop_lookup(current);
+	struct flow_opening *opening = flow_opening();
 	struct gale_silence *silence;
 	__u32 now_ms = clock_ms();
 
 	silence = silence_lookup(current);
-	if (!silence)
+	if (!silence || !opening)
 		return current;
 	if (is_resolved) {
 		if (known_node == NODE_UNKNOWN || !is_silent(silence, now_ms, DEAD_MS) || __builtin_popcount(silence->flows) < DEAD_FLOWS)
 			return current;
 		/* It has moved already. But known_node may also be that of an earlier connection, and have left the ring. */
 		silence = silence_lookup(known_node);
-		if (known_node != current && silence && !is_silent(silence, now_ms, SYN_REPEAT_MS) && next_hop_lookup(known_node) &&
+		if (known_node != current && silence && !is_silent(silence, now_ms, SYN_REPEAT_MS) && node_is_reached(known_node, family) &&
 		    !ring_lacks(ring_number, known_node))
 			return known_node;
 	}
-	other = ring_choose_other(ring_number, hash, current, service_id, FAMILY_ANY);
+	other = ring_choose_other(ring_number, hash, current, opening->service.service_id, family);
 	return other < 0 || (is_resolved && other & OTHER_DOUBTFUL) ? current : other & (OTHER_DOUBTFUL - 1);
 }
 

@@ -10,8 +10,43 @@
 #include "forwarding/encap.h"
 #include "flows/flow_nodes.h"
 #include "flows/flow_open.h"
+#include "forwarding/loop.h"
 #include "forwarding/refuse.h"
 #include "forwarding/rewrite.h"
+
+/*
+ * Like ring_choose, but it skips the nodes that L2 cannot reach. So replicas that skip the same nodes choose the same one. A global
+ * function, for the reason given at flow_reserve_global.
+ */
+__attribute__((noinline)) int ring_choose_l2(__u32 ring_number, __u32 hash)
+{
+	int node_index;
+
+#pragma clang loop unroll(disable)
+	for (int try = 0; try < FAMILY_TRIES_MAX; try++) {
+		node_index = ring_lookup(ring_number, ring_slot(hash));
+		if (node_index < 0 || !node_is_beyond_l2(node_index))
+			return node_index;
+		hash = hash_word(hash, try) >> 32;
+	}
+	return -1;
+}
+
+/* Returns the node in the ring for a hash, or -1. */
+static __always_inline int stateless_choose(const struct gale_service *service, __u32 hash)
+{
+	int node_index = ring_lookup(service->ring, ring_slot(hash));
+
+	if (service->forwarding == GALE_FORWARD_L2 && unlikely(node_is_beyond_l2(node_index)))
+		return ring_choose_l2(service->ring, hash);
+	return node_index;
+}
+
+/* Whether a frame to a next hop arrives at the node. */
+static __always_inline int next_hop_takes_l2(const struct gale_next_hop *hop)
+{
+	return !next_hop_is_headerless(hop) && hop->reach != GALE_HOP_NO_L2;
+}
 
 /*
  * Forwards a packet. choosing has the addresses and ports that determine the node: the same packet, or the one that an ICMP error quotes.
@@ -27,6 +62,8 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 
 	if (!settings)
 		return refuse(ctx, packet, GALE_DROP_NO_NODES);
+	if (unlikely(settings->flags & GALE_CONFIG_REPLICA_MACS) && service->forwarding == GALE_FORWARD_L2 && is_from_replica(ctx, packet))
+		return refuse(ctx, packet, GALE_DROP_LOOP);
 	/* Before flow_node: a SYN that is dropped here must not move its flow to another node. */
 	if (unlikely(packet->ttl <= 1 && service->forwarding == GALE_FORWARD_L3))
 		return refuse(ctx, packet, GALE_DROP_TTL);
@@ -34,7 +71,7 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 	    dead_man_expired(settings))
 		return refuse(ctx, packet, GALE_DROP_DEAD_MAN);
 	hash = hash_flow(&choosing->key, service->hash, settings->hash_seed);
-	node_index = flow_node(ctx, choosing, service, hash, ring_lookup(service->ring, ring_slot(hash)));
+	node_index = flow_node(ctx, choosing, service, hash, stateless_choose(service, hash));
 	if (unlikely(node_index == NODE_IS_HOST))
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	if (node_index < 0)
@@ -46,7 +83,7 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 		return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
 	hop = next_hop_lookup(node_index);
 	/* Only the MAC address of an L2 packet determines its node. */
-	if (unlikely(!hop || (service->forwarding == GALE_FORWARD_L2 && next_hop_is_headerless(hop))))
+	if (unlikely(!hop || (service->forwarding == GALE_FORWARD_L2 && !next_hop_takes_l2(hop))))
 		return refuse(ctx, packet, GALE_DROP_UNRESOLVED);
 	if (service->forwarding == GALE_FORWARD_L3)
 		overhead = address_is_ipv4(&node->address) ? sizeof(struct iphdr) : sizeof(struct ipv6hdr);
@@ -54,6 +91,8 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 		packet->mtu = hop->mtu - overhead;
 		return refuse(ctx, packet, GALE_DROP_TOO_BIG);
 	}
+	if (has_returned(ctx, packet, hash))
+		return refuse(ctx, packet, GALE_DROP_LOOP);
 	if (choosing->key.protocol == IPPROTO_TCP && is_opening(choosing) && reason != GALE_FORWARDED_ICMP)
 		count_connection(service->service_id, node_index);
 	count_to_node(service->service_id, node_index, public_segments(ctx), packet->ip_length);

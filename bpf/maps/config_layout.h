@@ -24,6 +24,7 @@ enum gale_config_flag {
 	GALE_CONFIG_FLOWS_FIRST = 512, /* all services use L4 and take all clients: packets of open flows need no look at services */
 	GALE_CONFIG_LIMITS = 1024,     /* count flows: some nodes have a limit in node_limits, or some services a policy */
 	GALE_CONFIG_POLICIES_ONLY = 2048, /* with GALE_CONFIG_LIMITS: no node has a limit, so node_limits needs no counts */
+	GALE_CONFIG_REPLICA_MACS = 4096,  /* replica_macs is not empty */
 };
 
 /*
@@ -49,6 +50,11 @@ struct gale_source_ports {
 /*
  * public_mac: ARRAY of one __u64, the public interface's address as it is in a frame, then two zeros. Frames for others are not ours. 0:
  * it has none, and all are.
+ */
+
+/*
+ * replica_macs, replica_addresses: HASHes whose keys are the MAC addresses (as in public_mac) and IP addresses of other replicas' machines.
+ * Filled only while this machine is a node, so that they may send L2 frames here.
  */
 
 /* Value of config (ARRAY of one): settings that can change at run time. */

@@ -395,6 +395,25 @@ struct {
 	__type(value, __u64);
 } public_mac SEC(".maps");
 
+/* A replica reports at most 256 addresses. */
+enum { REPLICA_ADDRESSES_MAX = 8192 };
+
+struct {
+	__uint(type, BPF_MAP_TYPE_HASH);
+	__uint(max_entries, REPLICA_ADDRESSES_MAX);
+	__uint(map_flags, BPF_F_NO_PREALLOC);
+	__type(key, __u64);
+	__type(value, __u32);
+} replica_macs SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_HASH);
+	__uint(max_entries, REPLICA_ADDRESSES_MAX);
+	__uint(map_flags, BPF_F_NO_PREALLOC);
+	__type(key, struct gale_address);
+	__type(value, __u32);
+} replica_addresses SEC(".maps");
+
 struct {
 	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
 	__uint(max_entries, GALE_STATS_MAX);

@@ -39,6 +39,12 @@ enum gale_next_hop_state {
 	GALE_HOP_RESOLVED = 1,
 };
 
+/* Also valid for a next hop that is not resolved. */
+enum gale_next_hop_reach {
+	GALE_HOP_ALL_MODES = 0,
+	GALE_HOP_NO_L2 = 1, /* an L2 frame would not arrive at the node, but at a router or a replica */
+};
+
 /*
  * Key of services (HASH). A range of ports has one entry, with its first port and range = 1. An entry with protocol ICMP (1) or ICMPv6 (58)
  * and port 0 means that the address belongs to a service.
@@ -178,7 +184,8 @@ struct gale_next_hop {
 	__u8 state;	    /* enum gale_next_hop_state */
 	__u8 vlan_count;    /* tags to add: 0, 1 or 2 */
 	__be16 vlan_tci[2]; /* outer first */
-	__u8 zero[2];
+	__u8 reach;	    /* enum gale_next_hop_reach */
+	__u8 zero;
 	struct gale_address source_address; /* for NAT and tunnels; zero: one of the addresses in config */
 };
 

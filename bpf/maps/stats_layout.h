@@ -58,7 +58,9 @@ enum gale_reason {
 	/* refused by client_limits */
 	GALE_DROP_CLIENT_CONNECTIONS = 38, /* the client has as many connections as it may have */
 	GALE_DROP_CLIENT_RATE = 39,	   /* it opens them too fast, and repeats this packet */
-	GALE_REASONS = 40,
+	/* dropped */
+	GALE_DROP_LOOP = 40, /* L2 and L3: this replica or another one has balanced the packet before */
+	GALE_REASONS = 41,
 };
 
 /*

@@ -48,6 +48,13 @@ static __always_inline struct gale_next_hop *next_hop_lookup(__u32 node_index)
 	return hop && hop->state == GALE_HOP_RESOLVED ? hop : NULL;
 }
 
+static __always_inline int node_is_beyond_l2(__u32 node_index)
+{
+	struct gale_next_hop *hop = bpf_map_lookup_elem(&next_hops, &node_index);
+
+	return hop && hop->reach == GALE_HOP_NO_L2;
+}
+
 /* Whether the way leads over an interface without Ethernet headers (WireGuard, TUN), which takes a packet by its IP addresses alone. */
 static __always_inline int next_hop_is_headerless(const struct gale_next_hop *hop)
 {

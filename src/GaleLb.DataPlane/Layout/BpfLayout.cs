@@ -263,6 +263,7 @@ public partial record struct GaleNextHop
     [FieldOffset(21)] public byte VlanCount;
     /// <summary>outer first</summary>
     [FieldOffset(22)] public VlanTags2 VlanTci;
+    [FieldOffset(26)] public GaleNextHopReach Reach;
     /// <summary>for NAT and tunnels; zero: one of the addresses in config</summary>
     [FieldOffset(28)] public GaleAddress SourceAddress;
 }
@@ -606,6 +607,8 @@ public enum GaleConfigFlag : uint
     Limits = 1024,
     /// <summary>with GALE_CONFIG_LIMITS: no node has a limit, so node_limits needs no counts</summary>
     PoliciesOnly = 2048,
+    /// <summary>replica_macs is not empty</summary>
+    ReplicaMacs = 4096,
 }
 
 /// <summary>Further bits of fin_client and fin_node in a flow with GALE_GENERATION_ENDED.</summary>
@@ -730,6 +733,14 @@ public static class GaleLimit
     public const int GenerationEnded = 2147483645;
 }
 
+/// <summary>Also valid for a next hop that is not resolved.</summary>
+public enum GaleNextHopReach : byte
+{
+    AllModes = 0,
+    /// <summary>an L2 frame would not arrive at the node, but at a router or a replica</summary>
+    NoL2 = 1,
+}
+
 public enum GaleNextHopState : byte
 {
     Unresolved = 0,
@@ -836,6 +847,8 @@ public enum GaleReason : byte
     DropClientConnections = 38,
     /// <summary>it opens them too fast, and repeats this packet</summary>
     DropClientRate = 39,
+    /// <summary>L2 and L3: this replica or another one has balanced the packet before</summary>
+    DropLoop = 40,
 }
 
 [Flags]

@@ -18,7 +18,7 @@ internal static class KernelChecks
     [
         typeof(PacketCaseTestsInXdp), typeof(PacketCaseTestsInTc), typeof(PacketCaseTestsHeaderless), typeof(ExplainTests),
         typeof(TraceTestsInXdp), typeof(TraceTestsInTc), typeof(UnwrapTests), typeof(FragmentTestsInXdp), typeof(FragmentTestsInTc),
-        typeof(ChecksumCompleteTestsInXdp), typeof(ChecksumCompleteTestsInTc),
+        typeof(ChecksumCompleteTestsInXdp), typeof(ChecksumCompleteTestsInTc), typeof(LoopTestsInXdp), typeof(LoopTestsInTc),
     ];
 
     /// <summary>Each object once.</summary>
@@ -61,7 +61,7 @@ internal static class KernelChecks
         {
             BpfObject Open(string name) => BpfObject.Open(File.ReadAllBytes(Path.Combine(directory, $"{name}.bpf.o")), name);
             foreach (Variant variant in Objects)
-                report(Load($"{Path.GetFileName(directory)}: load", variant, Open));
+                report(Load($"{new DirectoryInfo(directory).Name}: load", variant, Open));
         }
     });
 
@@ -109,8 +109,9 @@ internal static class KernelChecks
             BpfException.ThrowIfNegative(LibBpf.bpf_program__set_log_level(p, Statistics), "ask for the verifier's statistics");
         using LibBpfLog.Scope log = LibBpfLog.Begin(debug: true);
         int result = LibBpf.bpf_object__load(obj.Handle);
+        int lastProgram = log.Text.LastIndexOf("-- BEGIN PROG LOAD LOG --", StringComparison.Ordinal);
         if (result < 0)
-            throw BpfException.Create("load BPF object", -result, log.Text);
+            throw BpfException.Create("load BPF object", -result, log.Text[Math.Max(0, lastProgram)..]);
         Dictionary<string, int> counts = [];
         string program = "";
         foreach (string line in log.Text.Split('\n'))

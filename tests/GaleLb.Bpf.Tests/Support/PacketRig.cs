@@ -23,7 +23,7 @@ public class PacketRig : IDisposable
     private static readonly string[] Hashes =
     [
         "services", "service_ranges", "fragments", "blocks", "allowed_clients", "address_leases", "node_departures", "node_tallies",
-        "client_tallies",
+        "client_tallies", "replica_macs", "replica_addresses",
     ];
 
     private readonly Dictionary<string, BpfMap> _maps = [];
@@ -124,7 +124,8 @@ public class PacketRig : IDisposable
         _silenceMemory!.Bytes.Clear();
         _nodePorts!.Bytes.Clear();
         _droppedSyns!.Bytes.Clear();
-        _maps["error_limits"].UpdateBytes(new byte[sizeof(uint)], new byte[_maps["error_limits"].UserValueSize]);
+        foreach (string name in (string[])["error_limits", "recent_packets"])
+            _maps[name].UpdateBytes(new byte[sizeof(uint)], new byte[_maps[name].UserValueSize]);
         foreach ((string name, string key) in _touched)
             _maps[name].UpdateBytes(Convert.FromHexString(key), new byte[_maps[name].UserValueSize]);
         _touched.Clear();
@@ -499,6 +500,7 @@ public class PacketRig : IDisposable
     private static List<byte[]> Keys(BpfMap map) => map.Info.KeySize switch
     {
         4 => Bytes([.. Enumerable.Range(0, (int)Math.Min(map.Info.MaxEntries, ArrayElements)).Select(i => (uint)i)]),
+        8 => Bytes(map.Keys<ulong>()),
         16 => Bytes(map.Keys<GaleAddress>()),
         20 => Bytes(map.Keys<GaleServiceKey>()),
         24 => Bytes(map.Keys<GaleRangeKey>()),
@@ -512,6 +514,7 @@ public class PacketRig : IDisposable
     private static bool Delete(BpfMap map, byte[] key) => key.Length switch
     {
         4 => map.Delete(MemoryMarshal.Read<uint>(key)),
+        8 => map.Delete(MemoryMarshal.Read<ulong>(key)),
         16 => map.Delete(MemoryMarshal.Read<GaleAddress>(key)),
         20 => map.Delete(MemoryMarshal.Read<GaleServiceKey>(key)),
         24 => map.Delete(MemoryMarshal.Read<GaleRangeKey>(key)),

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/*
+ * L2 and L3: recognizes packets that were balanced before. They still have the service address, so they can come back to a replica. L2 does
+ * not even lower their TTL.
+ */
+#ifndef GALELB_LOOP_H
+#define GALELB_LOOP_H
+
+#include "packets/hook.h"
+#include "packets/trace.h"
+#include "services/ring.h"
+
+enum { RECENT_BITS = 10, RECENT_TTL = 0xff };
+
+/* Each word has the hash of a forwarded packet, with its TTL in the lowest byte. */
+struct recent_packets {
+	__u64 word[1 << RECENT_BITS];
+};
+
+/* By CPU, so that it costs little. A packet that returns has the same addresses and ports, so the NIC gives it to the same CPU. */
+struct {
+	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+	__uint(max_entries, 1);
+	__type(key, __u32);
+	__type(value, struct recent_packets);
+} recent_packets SEC(".maps");
+
+/* Whether another replica has sent the frame, and not for a client on its own machine. */
+static __noinline int is_from_replica(struct public_md *ctx, struct packet *packet)
+{
+	struct ethhdr *eth = (void *)(long)ctx->data;
+	__u64 mac = 0;
+
+	if (!packet || (void *)(eth + 1) > (void *)(long)ctx->data_end)
+		return 0;
+	__builtin_memcpy(&mac, eth->h_source, ETH_ALEN);
+	return bpf_map_lookup_elem(&replica_macs, &mac) && !bpf_map_lookup_elem(&replica_addresses, &packet->key.source);
+}
+
+/*
+ * Returns what distinguishes the packets of a flow, and what routers keep: the id of IPv4 or the length of IPv6, the sequence number of TCP
+ * or the length and checksum of UDP, and the checksum of TCP.
+ */
+static __always_inline __u64 packet_identity(struct public_md *ctx, const struct packet *packet)
+{
+	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
+	struct iphdr *ip = data + (packet->l3_offset & HEADER_OFFSET_MASK);
+	struct tcphdr *tcp = data + (packet->l4_offset & HEADER_OFFSET_MASK);
+	__u64 identity = 0;
+
+	if ((void *)(ip + 1) <= end)
+		identity = ip->id;
+	if ((void *)tcp + sizeof(struct udphdr) <= end)
+		identity |= (__u64)tcp->seq << 32;
+	if (packet->key.protocol == IPPROTO_TCP && (void *)(tcp + 1) <= end)
+		identity |= (__u64)tcp->check << 16;
+	return identity;
+}
+
+/*
+ * Notes a packet that is about to be forwarded, and returns whether a router or a node has sent it back: it was here with a higher TTL. A
+ * sender's own repetition has the same TTL, unless its route has just become longer. The word is cleared, so that this costs only one
+ * packet. If other packets have taken the word meanwhile, a later round finds the loop.
+ */
+static __always_inline int has_returned(struct public_md *ctx, const struct packet *packet, __u32 flow_hash)
+{
+	__u64 ports = (__u64)packet->key.source_port << 48 | (__u64)packet->key.destination_port << 32;
+	__u64 hash = hash_word(hash_word(flow_hash, ports), packet_identity(ctx, packet));
+	struct recent_packets *recent;
+	__u64 *word, own;
+	__u32 zero = 0;
+
+	recent = bpf_map_lookup_elem(&recent_packets, &zero);
+	if (!recent || is_explaining())
+		return 0;
+	word = &recent->word[hash >> (64 - RECENT_BITS)];
+	own = (hash & ~(__u64)RECENT_TTL) | packet->ttl;
+	if (unlikely((*word ^ own) <= RECENT_TTL && *word > own)) {
+		*word = 0;
+		return 1;
+	}
+	*word = own;
+	return 0;
+}
+
+#endif
