@@ -11,14 +11,14 @@ public static class FlowHash
 {
     private const ulong Multiplier = 0x9e3779b97f4a7c15;
 
-    /// <summary>How many slots a new flow tries to find a node with its IP version.</summary>
+    /// <summary>How many slots a new flow tries to find a node that it can use.</summary>
     private const int SlotsMax = 64;
 
     /// <summary>Returns a value from 0 to <see cref="ForwardingTable.RingSlots"/> − 1.</summary>
     public static int Slot(IPEndPoint client, IPEndPoint service, Protocol protocol, HashPolicy policy, uint seed) =>
         Slot(Of(client, service, protocol, policy, seed));
 
-    /// <summary>Returns this slot and the following ones, which NAT tries if a node has the other IP version.</summary>
+    /// <summary>Returns this slot and the following ones, which a flow tries if its mode cannot use a node.</summary>
     public static IEnumerable<int> Slots(IPEndPoint client, IPEndPoint service, Protocol protocol, HashPolicy policy, uint seed)
     {
         uint hash = Of(client, service, protocol, policy, seed);

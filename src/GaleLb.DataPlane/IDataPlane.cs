@@ -36,6 +36,11 @@ public interface IDataPlane : IDisposable
     {
     }
 
+    /// <summary>Sets the source of the other replicas' addresses. It is read for each table and every second, and must not block.</summary>
+    void FollowReplicas(Func<NextHops.OtherReplicas> read)
+    {
+    }
+
     /// <summary>Why this replica cannot forward in L2 mode; null if it can.</summary>
     string? L2Obstacle => null;
 
@@ -174,7 +179,11 @@ public sealed record InterfaceStatus(string Name, int Ifindex, InterfaceRole Rol
 
 /// <summary>The next hop from this replica to a node.</summary>
 /// <param name="Problem">Why there is none; null when resolved.</param>
-public sealed record NextHopStatus(NodeIndex Node, string Name, bool Resolved, string? Problem);
+public sealed record NextHopStatus(NodeIndex Node, string Name, bool Resolved, string? Problem)
+{
+    /// <summary>Why the node gets no packets of L2 services, as a clause about it; null if it does.</summary>
+    public string? L2Obstacle { get; init; }
+}
 
 /// <summary>The counters of the packet programs since they were first attached.</summary>
 public sealed record Counters(

@@ -22,6 +22,8 @@ public sealed partial class KernelDataPlane
                 return;
             _arpSettings ??= new ArpSettings(_publicLink, _privateLink, _options.MovesAddresses && !_options.RoutesAddresses);
             _hostWarnings = [.. new[] { RestorePrograms(BootClock.Now), _arpSettings.Check(BootClock.Now) }.OfType<string>()];
+            if (_table is not null)
+                UpdateReplicas(_table);
         }
     }
 

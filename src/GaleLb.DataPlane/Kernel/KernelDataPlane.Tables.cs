@@ -60,6 +60,7 @@ public sealed partial class KernelDataPlane
             _counterSlots.Prepare(_table, next, _image);
             int limits = WriteLimits(next);
             int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
+            UpdateReplicas(next);
             Execute(plan, next);
             if (_mayHaveUnserved)
                 _ender.Follow(next, bound);

@@ -140,7 +140,8 @@ public sealed partial class KernelDataPlane : IDataPlane
         // Keep the flags that earlier tables have set, and the seed: existing flows can be found only with it.
         GaleConfig former = _programs.Former.GetValueOrDefault();
         GaleConfigFlag kept =
-            GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst | Counting;
+            GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst | Counting
+            | GaleConfigFlag.ReplicaMacs;
         if (_moving is not null)
             kept |= GaleConfigFlag.Leases;
         config.Flags |= former.Flags & kept;
@@ -178,7 +179,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _nextHops = new NextHopMonitor(
             natSources, options.PublicHook, WriteNextHops, InheritNextHop, _publicLink, maps.SetPublic, FollowNetwork,
             time)
-        { CheckHost = CheckHost };
+        { CheckHost = CheckHost, WriteSenders = maps.WriteSenders };
         rollback.OnFailure(_nextHops.Dispose);
         _silenceMemory = maps.NodeSilence.MapMemory();
         rollback.OnFailure(_silenceMemory.Dispose);
@@ -213,8 +214,10 @@ public sealed partial class KernelDataPlane : IDataPlane
                 [_moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure, obstacle
                     ?? _redirectErrors?.Warning];
             DataPlaneStatus status;
+            ForwardingTable? table;
             lock (_gate)
             {
+                table = _table;
                 status = new DataPlaneStatus(
                     interfaces.All(i => i.Attached),
                     interfaces[0].Mode,
@@ -228,7 +231,10 @@ public sealed partial class KernelDataPlane : IDataPlane
                 };
             }
 
-            return status with { NextHops = _nextHops.Status };
+            ImmutableArray<NextHopStatus> hops = _nextHops.Status;
+            // An obstacle of the whole interface has its own warning.
+            IEnumerable<string> unreached = table is null || L2Obstacle is not null ? [] : L2Warnings.Of(table, hops);
+            return status with { NextHops = hops, Warnings = [.. status.Warnings, .. unreached] };
         }
     }
 

@@ -4,6 +4,7 @@ using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.NextHops;
 using GaleLb.DataPlane.Planning;
 using GaleLb.State.Forwarding;
 
@@ -53,6 +54,10 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     public BpfMap BlockStats { get; } = obj.OpenMap("block_stats");
 
     public BpfMap PublicMac { get; } = obj.OpenMap("public_mac");
+
+    public BpfMap ReplicaMacs { get; } = obj.OpenMap("replica_macs");
+
+    public BpfMap ReplicaAddresses { get; } = obj.OpenMap("replica_addresses");
 
     public BpfMap ControlPorts { get; } = obj.OpenMap("control_ports");
 
@@ -169,6 +174,14 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         NextHops.UpdateBatch<uint, GaleNextHop>(
             [.. changed.Select(c => (uint)c.Node.Value)], [.. changed.Select(c => c.Value)]);
 
+    /// <summary>Writes the addresses first, so that no client on a replica's machine is taken for a loop.</summary>
+    public void WriteSenders(ReplicaSenders senders)
+    {
+        WriteKeys<GaleAddress>(ReplicaAddresses, [.. senders.Addresses.Select(GaleAddress.From)]);
+        WriteKeys<ulong>(ReplicaMacs, [.. senders.Macs.Select(mac => mac.AsInFrame())]);
+        SetFlag(GaleConfigFlag.ReplicaMacs, on: senders.Macs.Count > 0);
+    }
+
     /// <summary>Frees the memory of retired rings.</summary>
     public void ReleaseRings(IReadOnlyCollection<RingSlot> slots)
     {
@@ -192,7 +205,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                  {
                      Services, ServiceRanges, Rings, RingAbsent, Nodes, NextHops, NodeSilence, Flows, DatagramNodes, Sweep, Blocks,
                          AllowedClients, BlockStats, PublicMac, ControlPorts, DeadMan, ForwardUntil, AddressLeases, Config, Stats,
-                         MoreStats, NodeStats, ServiceStats, NodeDepartures, ServicePolicies, ServiceMembers,
+                         MoreStats, NodeStats, ServiceStats, NodeDepartures, ServicePolicies, ServiceMembers, ReplicaMacs, ReplicaAddresses,
                  })
         {
             map.Dispose();
@@ -207,6 +220,16 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     {
         using BpfMap map = obj.OpenMap("node_limits"), givenUp = obj.OpenMap("node_given_up");
         return new NodeLimits(map.MapMemory(), givenUp.MapMemory());
+    }
+
+    private static void WriteKeys<TKey>(BpfMap map, HashSet<TKey> wanted)
+        where TKey : unmanaged
+    {
+        IReadOnlyList<TKey> present = map.Keys<TKey>();
+        foreach (TKey key in present.Except(wanted))
+            map.Delete(key);
+        foreach (TKey key in wanted.Except(present))
+            map.Update(key, 0u);
     }
 
     private static bool IsSameEntry(MapOperation first, MapOperation second) =>

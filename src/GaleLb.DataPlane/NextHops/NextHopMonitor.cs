@@ -31,6 +31,8 @@ public sealed class NextHopMonitor : IDisposable
     private readonly NetlinkSocket _notifications;
     private readonly Thread _thread;
     private ImmutableArray<NodeRow> _taken = [];
+    private OtherReplicas? _takenReplicas;
+    private ReplicaSenders? _writtenSenders;
     private Link _publicLink;
     private readonly ThreadSignal _signal = new();
     private volatile bool _isStopping;
@@ -82,6 +84,9 @@ public sealed class NextHopMonitor : IDisposable
     /// </summary>
     public Action CheckHost { get; init; } = () => { };
 
+    /// <summary>Writes changed senders into their maps; called under this monitor's lock.</summary>
+    public Action<ReplicaSenders> WriteSenders { get; init; } = _ => { };
+
     /// <summary>Why the network cannot be monitored at the moment; null if it can.</summary>
     public string? Failure => _failure;
 
@@ -118,6 +123,20 @@ public sealed class NextHopMonitor : IDisposable
         }
 
         _taken = nodes;
+    }
+
+    /// <summary>Sets the other replicas. The maps follow before this method returns, as far as the kernel knows the neighbours.</summary>
+    public void SetReplicas(OtherReplicas replicas)
+    {
+        if (replicas == _takenReplicas)
+            return;
+        lock (_gate)
+        {
+            _table.Replicas = replicas;
+            DecideAndWrite(probe: true);
+        }
+
+        _takenReplicas = replicas;
     }
 
     /// <summary>Sets changed source addresses. The next hops follow within moments.</summary>
@@ -266,6 +285,12 @@ public sealed class NextHopMonitor : IDisposable
             _write(changed);
             foreach ((NodeIndex node, GaleNextHop value) in changed)
                 _table.Written(node, value);
+        }
+
+        if (_table.Senders is { } senders && _writtenSenders?.IsSame(senders) != true)
+        {
+            WriteSenders(senders);
+            _writtenSenders = senders;
         }
 
         _status = _table.Snapshot();

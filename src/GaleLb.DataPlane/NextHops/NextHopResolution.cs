@@ -12,6 +12,16 @@ namespace GaleLb.DataPlane.NextHops;
 /// <param name="IsAsking">There is a route, but the kernel does not know the neighbour's address (any more).</param>
 public sealed record NextHopResolution(GaleNextHop Value, string? Problem, NeighbourKey? Neighbour, bool NeedsProbe, bool IsAsking = false)
 {
+    /// <summary>See <see cref="NextHopStatus.L2Obstacle"/>.</summary>
+    public string? L2Obstacle { get; private init; }
+
+    /// <summary>Marks whether L2 can reach the node.</summary>
+    public NextHopResolution WithL2Obstacle(string? obstacle) => this with
+    {
+        L2Obstacle = obstacle,
+        Value = Value with { Reach = obstacle is null ? GaleNextHopReach.AllModes : GaleNextHopReach.NoL2 },
+    };
+
     /// <summary>Determines the next hop from routes, interfaces and neighbours. Pure.</summary>
     /// <param name="hook">Where clients' packets are forwarded. XDP can only send Ethernet frames.</param>
     public static NextHopResolution Decide(

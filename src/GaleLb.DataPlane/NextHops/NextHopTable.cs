@@ -28,6 +28,12 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     private Lazy<ImmutableArray<NextHopStatus>>? _status;
     private NatSources _sources = sources;
 
+    /// <summary>Null until they are set.</summary>
+    public OtherReplicas? Replicas { get; set; }
+
+    /// <summary>As of the last <see cref="Decide"/>. Null until replicas and nodes are set: those in the maps stay.</summary>
+    public ReplicaSenders? Senders { get; private set; }
+
     /// <summary>A route, address or interface changed, so the routes to all nodes must be read again.</summary>
     public bool RoutesChanged { get; private set; } = true;
 
@@ -150,7 +156,9 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     public (ImmutableArray<(NodeIndex Node, GaleNextHop Value)> Changed, ImmutableArray<NeighbourKey> Probes) Decide(long nowMs)
     {
         ImmutableArray<(NodeIndex, GaleNextHop)>.Builder changed = ImmutableArray.CreateBuilder<(NodeIndex, GaleNextHop)>();
-        HashSet<NeighbourKey> probes = [];
+        L2Reach reach = new(Replicas ?? OtherReplicas.None, _addresses, _neighbours);
+        HashSet<NeighbourKey> probes = [.. reach.Probes];
+        bool isNode = false;
         foreach (Entry entry in _entries.Values)
         {
             if (entry.Route is not { } route)
@@ -159,13 +167,17 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
             if (resolution.NeedsProbe && resolution.Neighbour is { } key)
                 probes.Add(key);
             resolution = entry.Hold(resolution, nowMs);
+            resolution = resolution.WithL2Obstacle(reach.Obstacle(entry.Node.Address, route, resolution.Value));
+            isNode |= route.Type == RouteType.Local;
             if (entry.Written != resolution.Value)
                 changed.Add((entry.Node.Index, resolution.Value));
-            if (entry.Resolution.Problem != resolution.Problem)
+            if (entry.Resolution.Problem != resolution.Problem || entry.Resolution.L2Obstacle != resolution.L2Obstacle)
                 _status = null;
             entry.Resolution = resolution;
         }
 
+        if (Replicas is not null && _entries.Count > 0)
+            Senders = reach.Senders(isNode);
         return (changed.ToImmutable(), [.. probes]);
     }
 
@@ -181,14 +193,16 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
     {
         if (_status is not null)
             return _status;
-        (NodeRow Node, string? Problem)[] entries = [.. _entries.Values.Select(e => (e.Node, e.Resolution.Problem))];
+        (NodeRow Node, NextHopResolution Resolution)[] entries = [.. _entries.Values.Select(e => (e.Node, e.Resolution))];
         return _status = new(() =>
         {
-            Dictionary<NodeIndex, string?> problems = entries.ToDictionary(e => e.Node.Index, e => e.Problem);
-            return [.. entries.Select(e => e.Node).Present()
-                .Select(node => new NextHopStatus(node.Index, node.Name, problems[node.Index] is null, problems[node.Index]))];
+            Dictionary<NodeIndex, NextHopResolution> resolutions = entries.ToDictionary(e => e.Node.Index, e => e.Resolution);
+            return [.. entries.Select(e => e.Node).Present().Select(node => StatusOf(node, resolutions[node.Index]))];
         });
     }
+
+    private static NextHopStatus StatusOf(NodeRow node, NextHopResolution resolution) =>
+        new(node.Index, node.Name, resolution.Problem is null, resolution.Problem) { L2Obstacle = resolution.L2Obstacle };
 
     private sealed class Entry(NodeRow node)
     {

@@ -141,6 +141,19 @@ internal sealed record PacketExplanation(
         RingRow ring = table.Rings.First(row => row.Id == id);
         IEnumerable<(int Slot, NodeRow Node)> choices = FlowHash.Slots(source, destination, protocol, found.Hash, table.HashSeed)
             .Select(slot => (slot, table.Nodes.First(row => row.Index == ring.Slots[slot])));
+        if (found.Forwarding == ForwardingMode.L2)
+        {
+            Dictionary<NodeIndex, string?> obstacles = nextHops.ToDictionary(h => h.Node, h => h.L2Obstacle);
+            NodeRow first = choices.First().Node;
+            if (obstacles.GetValueOrDefault(first.Index) is { } obstacle)
+                why.Add($"The ring selects {first.Name}, but L2 cannot reach that node: {obstacle}. Other slots are tried.");
+            choices = choices.Where(p => obstacles.GetValueOrDefault(p.Node.Index) is null);
+            if (!choices.Any())
+            {
+                why.Add("L2 can reach none of their nodes: the packet is answered as on_no_nodes defines.");
+                return Result("refuse", found);
+            }
+        }
         // NAT cannot translate between IPv4 and IPv6.
         (int slot, NodeRow? node) = choices.FirstOrDefault(
             p => found.Forwarding != ForwardingMode.L4 || p.Node.Address.AddressFamily == destination.AddressFamily);

@@ -2,6 +2,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Copies;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.State.Addresses;
 using GaleAddress = GaleLb.DataPlane.Layout.GaleAddress;
 
@@ -33,6 +34,8 @@ internal sealed class AddressModule : IAsyncDisposable
         PublicInterfaceOptions options, ClusterModule cluster, DataPlaneModule plane, TimeProvider time, ILoggerFactory logging)
     {
         (_cluster, _plane, _time) = (cluster, plane, time);
+        plane.DataPlane.FollowReplicas(() => ReplicaMachines.Of(
+            cluster.Replica.Status.Membership, cluster.Replica.Self, cluster.Network.Directory, cluster.PeerHandshake.LocalMachine()));
         if (options.Failover != AddressFailover.None && !plane.Options.IsWitness)
             _reach = new ReachProbe(() => plane.Tables.View, ReachProbe.ConnectAsync, time, logging.CreateLogger<ReachProbe>());
         _fitness = new FitnessMonitor(

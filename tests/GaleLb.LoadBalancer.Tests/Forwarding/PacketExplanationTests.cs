@@ -36,6 +36,9 @@ public sealed class PacketExplanationTests
         PacketExplanation.Of(
             table, [IPAddress.Parse("192.0.2.1")], [22, 9090], flow, hops.IsDefault ? [] : hops, Client, destination ?? Vip, protocol);
 
+    private static NextHopStatus BehindRouter(NodeRow node) =>
+        new(node.Index, node.Name, Resolved: true, Problem: null) { L2Obstacle = "it is behind the router 10.0.0.1" };
+
     private static FlowRow Flow(NodeRow node) => new(
         Protocol.Tcp, Client, Vip, IPEndPoint.Parse("10.0.0.1:5000"), new IPEndPoint(node.Address, 8080), node.Index, new ServiceId(1),
         "established",
@@ -256,6 +259,33 @@ public sealed class PacketExplanationTests
 
     [Fact]
     public void Of_ServiceWithoutNodes_IsRefused() => Trace(Table(withRing: false)).Verdict.Should().Be("refuse");
+
+    [Theory]
+    [InlineData(ForwardingMode.L2, true)]
+    [InlineData(ForwardingMode.L3, false)]
+    [InlineData(ForwardingMode.L4, false)]
+    public void Of_NodeThatL2CannotReach_IsSkippedOnlyByL2(ForwardingMode mode, bool isSkipped)
+    {
+        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Forwarding = mode }] };
+        NodeRow chosen = Trace(table).Node!, other = chosen == First ? Second : First;
+
+        PacketExplanation trace = Trace(table, hops: [BehindRouter(chosen)]);
+
+        (trace.Verdict, trace.Node).Should().Be(("forward", isSkipped ? other : chosen));
+        trace.Why.Any(line => line.Contains($"{chosen.Name}, but L2 cannot reach that node: it is behind", StringComparison.Ordinal))
+            .Should().Be(isSkipped);
+    }
+
+    [Fact]
+    public void Of_L2ReachesNoNode_IsRefused()
+    {
+        ForwardingTable table = Table() with { Services = [Table().Services[0] with { Forwarding = ForwardingMode.L2 }] };
+
+        PacketExplanation trace = Trace(table, hops: [BehindRouter(First), BehindRouter(Second)]);
+
+        (trace.Verdict, trace.Node).Should().Be(("refuse", null));
+        trace.Why[^1].Should().Contain("on_no_nodes");
+    }
 
     [Fact]
     public void Of_NodeWithoutAWay_SaysWhy()
