@@ -124,6 +124,7 @@ END {
 		fail("a call chain needs " bytes[most_bytes] " bytes of stack, and Linux 5.10 and 6.1 allow " STACK_MAX ": " \
 		     substr(bytes_chain[most_bytes], 4))
 	if (frames[most_frames] > FRAMES_MAX)
-		fail("a call chain has " frames[most_frames] " frames, and Linux allows " FRAMES_MAX ": " substr(frames_chain[most_frames], 4))
+		fail("a call chain has " frames[most_frames] " frames, and Linux allows " FRAMES_MAX ": " \
+		     substr(frames_chain[most_frames], 4))
 	print name ": " bytes[most_bytes] " of " STACK_MAX " bytes of stack, " frames[most_frames] " of " FRAMES_MAX " call frames"
 }

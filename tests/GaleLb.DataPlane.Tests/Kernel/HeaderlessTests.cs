@@ -169,13 +169,13 @@ public sealed class HeaderlessTests
         Action start = () => lab.StartDataPlane(lab.Options(XdpMode.Tc) with { L2Services = ["web"] }).Dispose();
         start.Should().Throw<DataPlaneException>().WithMessage($"service web: {Cause}");
 
-        // The cluster may still have such a service. Its packets are dropped and counted.
+        // The cluster may still have such a service. Its clients are refused as without nodes.
         using KernelDataPlane plane = Start(lab, Service() with { Forwarding = ForwardingMode.L2 }, Lab.NodeOne);
         plane.L2Obstacle.Should().Match(Cause);
         lab.Balancer.Do(() => plane.Status).Warnings.Should().ContainSingle().Which
             .Should().Match($"service service-0 receives no packets on this replica: {Cause}");
-        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimeoutError");
-        Packets(plane, "drop_unresolved").Should().BePositive();
+        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefusedError");
+        Packets(plane, "drop_no_nodes").Should().BePositive();
     }
 
     [RootFact]
