@@ -2,7 +2,6 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Copies;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
-using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.State.Addresses;
 using GaleAddress = GaleLb.DataPlane.Layout.GaleAddress;
 

@@ -5,7 +5,7 @@ using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
 
-namespace GaleLb.LoadBalancer.Forwarding;
+namespace GaleLb.LoadBalancer.Addresses;
 
 /// <summary>Tells the data plane the addresses of the other members that forward packets.</summary>
 internal static class ReplicaMachines

@@ -1,12 +1,12 @@
 using System.Net;
-using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
 using Google.Protobuf;
 
-namespace GaleLb.LoadBalancer.Tests.Forwarding;
+namespace GaleLb.LoadBalancer.Tests.Addresses;
 
 public sealed class ReplicaMachinesTests
 {
