@@ -12,8 +12,13 @@ namespace GaleLb.LoadBalancer.Peers;
 internal sealed class LinkObstacles(ReplicaIdentity identity, TlsIdentity? tls, TimeProvider time)
 {
     /// <summary>Whether nothing came back in time. A machine that is switched off looks like that too.</summary>
-    public static bool IsSilence(Status failure) =>
-        failure.StatusCode == StatusCode.DeadlineExceeded || failure.Cause() is SocketException { SocketErrorCode: SocketError.TimedOut };
+    public static bool IsSilence(Status failure) => failure.Cause() switch
+    {
+        SocketException error => error.SocketErrorCode == SocketError.TimedOut,
+        // .NET ends a connection whose ping is not answered, and has no code of its own for that.
+        HttpProtocolException error => error.Message.Contains("ping", StringComparison.Ordinal),
+        _ => failure.StatusCode == StatusCode.DeadlineExceeded,
+    };
 
     /// <summary>Whether the other replica has sent this status.</summary>
     public static bool IsAnswer(Status failure) => failure.Cause() is null && !IsSilence(failure);
