@@ -5,7 +5,6 @@ using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
 using GaleLb.LoadBalancer.Local;
-using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
 using GaleLb.State.Services;
@@ -100,10 +99,6 @@ internal sealed class GroupRequestParser(
         // A body without it is more likely a mistake than the wish to remove all services.
         if (request.Services is null)
             throw Problem.Invalid("services", "the services of the group expected; [] for none");
-        if (request.Services.Count > ForwardingTable.ServicesMax)
-            throw Problem.Invalid("services", $"at most {ForwardingTable.ServicesMax} expected");
-        if (request.Nodes?.Count >= ForwardingTable.NodesMax)
-            throw Problem.Invalid("nodes", $"fewer than {ForwardingTable.NodesMax} expected");
         content.Settings = content.Settings with
         {
             Services = Take(content, FileEntry.Services, request.Services, s => s.Name, s => services.Define(s.Name!, s)),

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections;
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -24,6 +25,9 @@ internal static class RequestFields
     /// <summary>Keeps quotes and angle brackets of refused values readable.</summary>
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
+    /// <summary>The properties of each type, by their folded names.</summary>
+    private static readonly ConcurrentDictionary<JsonTypeInfo, Dictionary<string, JsonPropertyInfo>> Properties = [];
+
     public static T Read<T>(ReadOnlyMemory<byte> body, string? contentType, JsonTypeInfo<T> type)
         where T : class
     {
@@ -36,9 +40,10 @@ internal static class RequestFields
             throw Problem.BadRequest("The body is not UTF-8.");
         try
         {
-            using JsonDocument document = text[0] != '{' && MediaType(contentType) == Form
-                ? ParseForm(body.Span)
-                : JsonDocument.Parse(body, Syntax);
+            if (text[0] != '{' && MediaType(contentType) == Form)
+                body = FormAsJson(body.Span);
+            RequestCounts.Check(body.Span, type.Type);
+            using JsonDocument document = JsonDocument.Parse(body, Syntax);
             return document.RootElement.ValueKind == JsonValueKind.Object
                 ? Read(document.RootElement, type)
                 : throw Problem.BadRequest($"Expected a JSON object with {Names(type)}; not {Shown(document.RootElement)}.");
@@ -85,7 +90,8 @@ internal static class RequestFields
     /// <param name="path">Precedes the names of fields in messages.</param>
     private static void Write(Utf8JsonWriter writer, JsonElement body, JsonTypeInfo type, string path)
     {
-        Dictionary<string, JsonPropertyInfo> known = type.Properties.ToDictionary(p => Fold(p.Name), StringComparer.Ordinal);
+        Dictionary<string, JsonPropertyInfo> known = Properties.GetOrAdd(
+            type, static type => type.Properties.ToDictionary(p => Fold(p.Name), StringComparer.Ordinal));
         Dictionary<JsonPropertyInfo, JsonElement> given = [];
         writer.WriteStartObject();
         foreach (JsonProperty field in body.EnumerateObject())
@@ -238,8 +244,10 @@ internal static class RequestFields
         _ => null,
     };
 
-    private static JsonDocument ParseForm(ReadOnlySpan<byte> body)
+    private static ReadOnlyMemory<byte> FormAsJson(ReadOnlySpan<byte> body)
     {
+        if (body.Length > RequestBody.BytesMax)
+            throw Problem.BadRequest($"A form may have at most {RequestBody.BytesMax} bytes; expected a JSON object.");
         ArrayBufferWriter<byte> buffer = new();
         using (Utf8JsonWriter writer = new(buffer))
         {
@@ -256,7 +264,7 @@ internal static class RequestFields
             }
             writer.WriteEndObject();
         }
-        return JsonDocument.Parse(buffer.WrittenMemory);
+        return buffer.WrittenMemory;
     }
 
     private static Problem Unknown(string name, JsonTypeInfo type) =>
@@ -280,7 +288,8 @@ internal static class RequestFields
     private static string? MediaType(string? contentType) =>
         string.IsNullOrWhiteSpace(contentType) ? null : contentType.Split(';')[0].Trim().ToLowerInvariant();
 
-    private static string Fold(string name) =>
+    /// <summary>Returns the same text for all accepted spellings of a name.</summary>
+    public static string Fold(string name) =>
         name.Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal).ToLowerInvariant();
 
     private static string Names(JsonTypeInfo type) => string.Join(", ", type.Properties.Select(p => p.Name));
@@ -293,5 +302,5 @@ internal static class RequestFields
         return Cut(System.Text.Encoding.UTF8.GetString(buffer.WrittenSpan));
     }
 
-    private static string Cut(string text) => text.Length <= ShownMax ? text : text[..ShownMax] + "…";
+    public static string Cut(string text) => text.Length <= ShownMax ? text : text[..ShownMax] + "…";
 }
