@@ -10,7 +10,7 @@ internal static class ClientToken
         string? line;
         try
         {
-            line = File.ReadLines(path).Select(l => l.Trim()).FirstOrDefault(l => l.Length > 0 && l[0] != '#');
+            line = LimitedFile.ReadText(path).Split('\r', '\n').Select(l => l.Trim()).FirstOrDefault(l => l.Length > 0 && l[0] != '#');
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

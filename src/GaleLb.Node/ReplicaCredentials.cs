@@ -1,4 +1,5 @@
 using GaleLb.Configuration.Options;
+using GaleLb.Executable;
 using GaleLb.Node.Hosting;
 using GaleLb.Rpc.Security;
 using Grpc.Core;
@@ -45,7 +46,7 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
             return [];
         try
         {
-            (int, string Text)[] tokens = [.. TokenLines.Of(File.ReadAllText(tokenFile))];
+            (int, string Text)[] tokens = [.. TokenLines.Of(LimitedFile.ReadText(tokenFile))];
             if (tokens.Length != 1)
             {
                 throw new InvalidDataException(

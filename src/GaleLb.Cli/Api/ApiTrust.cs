@@ -35,7 +35,7 @@ internal static class ApiTrust
     {
         try
         {
-            return read(File.ReadAllText(path));
+            return read(LimitedFile.ReadText(path));
         }
         catch (Exception e) when (e is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -118,7 +118,7 @@ internal static class Kubeconfig
         {
             if (data is not null)
                 return read(Encoding.UTF8.GetString(Convert.FromBase64String(data)));
-            return file is null ? null : read(File.ReadAllText(file));
+            return file is null ? null : read(LimitedFile.ReadText(file));
         }
         catch (FormatException)
         {

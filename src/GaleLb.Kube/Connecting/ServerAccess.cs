@@ -33,7 +33,7 @@ internal sealed record ServerAccess(Uri Address, SslClientAuthenticationOptions 
         {
             if (tokenFile is not null)
                 ClientToken.Read(tokenFile);
-            X509Certificate2Collection? authorities = caFile is null ? null : ClientTls.ReadCertificates(File.ReadAllText(caFile));
+            X509Certificate2Collection? authorities = caFile is null ? null : ClientTls.ReadCertificates(LimitedFile.ReadText(caFile));
             return new(new Uri(options.Api, "/api/v1/"), ClientTls.Trusting(authorities, caFile ?? "ca_file"))
             {
                 Token = tokenFile is null ? null : () => ClientToken.Read(tokenFile),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Security;
 
@@ -14,7 +15,7 @@ internal static class TokenFile
         ImmutableArray<(int, string)> tokens;
         try
         {
-            tokens = [.. TokenLines.Of(File.ReadAllText(path))];
+            tokens = [.. TokenLines.Of(LimitedFile.ReadText(path))];
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

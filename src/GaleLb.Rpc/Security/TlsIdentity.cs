@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using GaleLb.Executable;
@@ -113,7 +114,7 @@ public sealed class TlsIdentity
     {
         try
         {
-            return Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path)));
+            return Convert.ToHexString(SHA256.HashData(MemoryMarshal.AsBytes(LimitedFile.ReadText(path).AsSpan())));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -126,16 +127,17 @@ public sealed class TlsIdentity
         X509Certificate2Collection roots = Use(_caPath, () =>
         {
             X509Certificate2Collection read = [];
-            read.ImportFromPemFile(_caPath);
+            read.ImportFromPem(LimitedFile.ReadText(_caPath));
             return read.Count > 0 ? read : throw new CryptographicException("it holds no certificate");
         });
         X509Certificate2Collection chain = Use(_certificatePath, () =>
         {
             X509Certificate2Collection read = [];
-            read.ImportFromPemFile(_certificatePath);
+            read.ImportFromPem(LimitedFile.ReadText(_certificatePath));
             return read.Count > 0 ? read : throw new CryptographicException("it holds no certificate");
         });
-        X509Certificate2 leaf = Use(_keyPath, () => X509Certificate2.CreateFromPemFile(_certificatePath, _keyPath));
+        X509Certificate2 leaf = Use(
+            _keyPath, () => X509Certificate2.CreateFromPem(LimitedFile.ReadText(_certificatePath), LimitedFile.ReadText(_keyPath)));
         chain.RemoveAt(0);
         // Unless it is offline, the context downloads missing issuers, and OCSP responses for stapling.
         return new Material(roots, SslStreamCertificateContext.Create(leaf, chain, offline: true));
