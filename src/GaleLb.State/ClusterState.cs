@@ -26,6 +26,9 @@ public sealed record ClusterState
     public const int EventsMax = 10_000;
     public const int AnswersMax = 10_000;
 
+    /// <summary>The items of all stored answers together, from state version <see cref="StateSize.VersionMin"/> on.</summary>
+    public const int AnswerItemsMax = 100_000;
+
     public static readonly ClusterState Empty = new();
 
     public LogIndex AppliedIndex { get; init; }
@@ -96,6 +99,9 @@ public sealed record ClusterState
     /// <summary>The number of nodes in each state. Derived from <see cref="Nodes"/>.</summary>
     public NodeTally Tally { get; init; }
 
+    /// <summary>Derived from <see cref="Services"/> and <see cref="Nodes"/>.</summary>
+    public StateSize Size { get; init; } = StateSize.Empty;
+
     /// <summary>The rings in use, by their input. Derived from <see cref="Services"/>.</summary>
     public ImmutableSortedDictionary<RingInput, RingUse> Rings { get; init; } =
         ImmutableSortedDictionary<RingInput, RingUse>.Empty;
@@ -109,6 +115,9 @@ public sealed record ClusterState
 
     /// <summary>The keys of <see cref="Answers"/>, oldest first.</summary>
     internal ImmutableList<string> AnswerKeys { get; init; } = [];
+
+    /// <summary>The number of items in all <see cref="Answers"/>. Derived from them.</summary>
+    internal int AnswerItems { get; init; }
 
     /// <summary>The lowest node index that was never assigned. Index 0 is not used.</summary>
     internal ushort NodeIndexNext { get; init; } = 1;

@@ -64,7 +64,9 @@ public sealed partial class NodeHealthEvaluator
     private Command? Claim(NodeHealthTracker tracker, NodeInstance process, LogIndex seen, TimeSpan now)
     {
         NodeDescription description = Supported(process.Description!);
-        process.Refusal = description.Check() is { } wrong ? $"{wrong.Field}: {wrong.Message}" : null;
+        process.Refusal = description.Check() is { } wrong
+            ? $"{wrong.Field}: {wrong.Message}"
+            : StateSize.FindExcess(_state, tracker.Name, description);
         if (process.Refusal is not null)
             return null;
         if (seen == LogIndex.Zero && _state.Nodes.Count >= ForwardingTable.NodesMax - 1)

@@ -51,7 +51,9 @@ public static class CommandRules
         _ => null,
     };
 
-    private static CommandAnswer Run(Transition transition, Command command)
+    private static CommandAnswer Run(Transition transition, Command command) => SizeRules.Limit(transition, command, Dispatch);
+
+    private static CommandAnswer Dispatch(Transition transition, Command command)
     {
         if (LongNameRules.Check(transition, command) is { } tooLong)
             return tooLong;
@@ -120,12 +122,15 @@ public static class CommandRules
         ClusterState state = transition.State;
         ImmutableSortedDictionary<string, RememberedAnswer> answers = state.Answers.SetItem(answer.Key, answer);
         ImmutableList<string> keys = state.AnswerKeys.Add(answer.Key);
-        if (keys.Count > ClusterState.AnswersMax)
+        int items = state.AnswerItems + answer.Answer.Items.Length;
+        int itemsMax = state.StateVersion < StateSize.VersionMin ? int.MaxValue : ClusterState.AnswerItemsMax;
+        while (keys.Count > ClusterState.AnswersMax || items > itemsMax)
         {
+            items -= answers[keys[0]].Answer.Items.Length;
             answers = answers.Remove(keys[0]);
             keys = keys.RemoveAt(0);
         }
 
-        transition.State = state with { Answers = answers, AnswerKeys = keys };
+        transition.State = state with { Answers = answers, AnswerKeys = keys, AnswerItems = items };
     }
 }

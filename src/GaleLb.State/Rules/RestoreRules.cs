@@ -95,6 +95,7 @@ internal static class RestoreRules
             Nodes = next.Nodes,
             AddressHolders = next.AddressHolders,
             Tally = next.Tally,
+            Size = next.Size,
             Retired = next.Retired,
             NodeIndexNext = next.NodeIndexNext,
             NodeIndexesFree = next.NodeIndexesFree,

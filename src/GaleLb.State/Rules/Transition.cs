@@ -48,12 +48,16 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     /// <summary>Runs a rule that may refuse after it has changed the state. In that case, nothing changes.</summary>
     public CommandAnswer Attempt(Func<CommandAnswer> rule)
     {
-        (ClusterState, ImmutableSortedSet<string>, bool) before = (State, _servicesWithChangedInput, HasChangedServices);
+        Savepoint before = Save();
         CommandAnswer answer = rule();
         if (!answer.IsOk)
-            (State, _servicesWithChangedInput, HasChangedServices) = before;
+            GoBackTo(before);
         return answer;
     }
+
+    public Savepoint Save() => new(State, _servicesWithChangedInput, HasChangedServices);
+
+    public void GoBackTo(Savepoint saved) => (State, _servicesWithChangedInput, HasChangedServices) = saved;
 
     public void Record(EventKind kind, string subject, StateText cause, MemberRequestKind memberRequest = MemberRequestKind.None)
     {
@@ -100,7 +104,11 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     public void PutService(ServiceRecord service)
     {
         HasChangedServices = true;
-        State = State with { Services = State.Services.SetItem(service.Name, service) };
+        State = State with
+        {
+            Services = State.Services.SetItem(service.Name, service),
+            Size = State.Size.With(State.FindService(service.Name)?.Definition, service.Definition),
+        };
         _servicesWithChangedInput = _servicesWithChangedInput.Add(service.Name);
     }
 
@@ -117,6 +125,7 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
         State = State with
         {
             Services = State.Services.Remove(service.Name),
+            Size = State.Size.With(service.Definition, null),
             Rings = service.Ring is null ? State.Rings : RingAssignment.Release(State.Rings, service.RingInput),
         };
         _servicesWithChangedInput = _servicesWithChangedInput.Remove(service.Name);
@@ -157,7 +166,7 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
                 holders = holders.Add(new(IpKey.Of(after.Place.Address), after.Name));
         }
 
-        State = State with { AddressHolders = holders, Tally = State.Tally.With(before, after) };
+        State = State with { AddressHolders = holders, Tally = State.Tally.With(before, after), Size = State.Size.With(before, after) };
         // A choice also waits for nodes that are probing.
         if (before?.InRing == true || after?.InRing == true || before?.Phase == NodePhase.Probing)
             ExchangeInRings(before, after);
@@ -181,4 +190,7 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
 
     private CommandAnswer Refuse(CommandOutcome outcome, string message, string field = "") =>
         new(Index, outcome, CanonicalWriter.Fit(message), field, []);
+
+    public readonly record struct Savepoint(
+        ClusterState State, ImmutableSortedSet<string> ServicesWithChangedInput, bool HasChangedServices);
 }

@@ -52,7 +52,7 @@ public static partial class StateSnapshotCodec
                 CountRing(ref codec, rings, input, ring);
         }
 
-        return state with { Services = services.ToImmutable(), Rings = rings.ToImmutable() };
+        return state with { Services = services.ToImmutable(), Rings = rings.ToImmutable(), Size = StateSize.Of(state) };
     }
 
     private static void CountRing(

@@ -125,6 +125,8 @@ public sealed class RandomHistoryTests
         ClusterState decoded = StateSnapshotCodec.Decode(bytes);
         Assert.True(bytes.AsSpan().SequenceEqual(StateSnapshotCodec.Encode(decoded)));
         Assert.Equal(state.Tally, decoded.Tally);
+        Assert.Equal(state.Size.TotalBytes, decoded.Size.TotalBytes);
+        Assert.Equal(StateSize.OfOwner(state, ""), StateSize.OfOwner(decoded, ""));
         Assert.Equal(state.Rings, decoded.Rings);
         Assert.Equal(state.AddressHolders, decoded.AddressHolders);
     }

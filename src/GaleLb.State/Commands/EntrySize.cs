@@ -1,0 +1,26 @@
+namespace GaleLb.State.Commands;
+
+/// <summary>
+/// Limits the size of log entries. An entry is never split, and one that does not fit into a message to the other replicas would stop the
+/// log for good.
+/// </summary>
+public static class EntrySize
+{
+    /// <summary>The definitions of one owner, and the file of a replica beside them.</summary>
+    public const int BytesMax = (int)StateSize.OwnerBytesMax + (2 << 20);
+
+    /// <summary>Releases that lack state version <see cref="StateSize.VersionMin"/> accept smaller messages.</summary>
+    public const int FormerBytesMax = 6 << 20;
+
+    /// <summary>Returns why a command does not fit into an entry; null if it does.</summary>
+    public static string? FindExcess(Command command, uint stateVersion)
+    {
+        int bytes = CommandCodec.EncodeBody(command).Length;
+        if (bytes > BytesMax)
+            return $"the change takes {bytes} bytes in the log; expected at most {BytesMax}. Make it in several steps";
+        return bytes > FormerBytesMax && stateVersion < StateSize.VersionMin
+            ? $"the change takes {bytes} bytes in the log; expected at most {FormerBytesMax} before state version {StateSize.VersionMin}. "
+                + "Make it in several steps, or upgrade all replicas first"
+            : null;
+    }
+}
