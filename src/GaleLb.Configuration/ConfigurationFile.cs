@@ -3,6 +3,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
 using GaleLb.Configuration.Toml;
 using GaleLb.Configuration.Writing;
+using GaleLb.Executable;
 
 namespace GaleLb.Configuration;
 
@@ -14,6 +15,9 @@ public static class ConfigurationFile
     /// </summary>
     public const int BytesMax = 1024 * 1024;
 
+    /// <summary>The maximum size of a file that is applied. It holds the export of the largest definitions of one owner.</summary>
+    public const int AppliedBytesMax = 64 * 1024 * 1024;
+
     /// <summary>Reads gale-lb's file. Never throws because of the file or its content: the result contains the errors.</summary>
     public static ConfigurationResult<LoadBalancerOptions> LoadLoadBalancer(string path) => Load(path, LoadBalancerReader.Read, out _);
 
@@ -21,6 +25,9 @@ public static class ConfigurationFile
     /// <param name="content">The bytes that were read; empty on failure.</param>
     public static ConfigurationResult<LoadBalancerOptions> LoadLoadBalancer(string path, out byte[] content) =>
         Load(path, LoadBalancerReader.Read, out content);
+
+    /// <summary>Reads a file that is to be applied, without checking its content. Returns why it cannot be read; null if it can.</summary>
+    public static ConfigurationMessage? LoadApplied(string path, out byte[] content) => LoadBytes(path, AppliedBytesMax, out content);
 
     /// <summary>Reads gale-node's file. Never throws because of the file or its content: the result contains the errors.</summary>
     public static ConfigurationResult<NodeOptions> LoadNode(string path) => Load(path, NodeReader.Read, out _);
@@ -46,7 +53,7 @@ public static class ConfigurationFile
         string name, ReadOnlySpan<byte> utf8, LoadBalancerOptions replica, bool isOfGroup = false)
     {
         ConfigurationResult<LoadBalancerOptions> result =
-            Read(name, utf8, (root, report) => SettingsReader.Read(root, report, replica, isOfGroup));
+            Read(name, utf8, (root, report) => SettingsReader.Read(root, report, replica, isOfGroup), new EarlyCheck().Run);
         // Only the shared sections are applied.
         return result with
         {
@@ -58,46 +65,49 @@ public static class ConfigurationFile
     public static ConfigurationResult<NodeOptions> ReadNode(string name, ReadOnlySpan<byte> utf8) => Read(name, utf8, NodeReader.Read);
 
     private static ConfigurationResult<T> Load<T>(string path, Func<TomlTable, ConfigurationReport, T?> reader, out byte[] content)
-        where T : class
+        where T : class =>
+        LoadBytes(path, BytesMax, out content) is { } unreadable ? new(null, [unreadable], []) : Read(path, content, reader);
+
+    private static ConfigurationMessage? LoadBytes(string path, int bytesMax, out byte[] content)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         content = [];
         try
         {
-            using FileStream stream = File.OpenRead(path);
-            byte[] buffer = new byte[BytesMax + 1];
-            int length = stream.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);
-            if (length > BytesMax)
+            if (LimitedFile.TryRead(path, bytesMax) is not { } bytes)
             {
-                return Refused<T>(path, null, "", $"is larger than {BytesMax / (1024 * 1024)} MiB; expected a configuration file");
+                return Unreadable($"is larger than {bytesMax >> 20} MiB; expected a configuration file");
             }
 
-            content = buffer[..length];
-            return Read(path, content, reader);
+            content = bytes;
+            return null;
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
-            return Refused<T>(path, null, "", "no such file; expected a configuration file (--config FILE)");
+            return Unreadable("no such file; expected a configuration file (--config FILE)");
         }
         catch (UnauthorizedAccessException)
         {
-            return Refused<T>(path, null, "", Directory.Exists(path)
+            return Unreadable(Directory.Exists(path)
                 ? "is a directory; expected a configuration file"
                 : "cannot be read, permission denied; expected a file that this user may read");
         }
         catch (IOException e)
         {
-            return Refused<T>(path, null, "", $"cannot be read: {e.Message}");
+            return Unreadable($"cannot be read: {e.Message}");
         }
+
+        ConfigurationMessage Unreadable(string detail) => new(path, null, "", detail);
     }
 
-    private static ConfigurationResult<T> Read<T>(string name, ReadOnlySpan<byte> utf8, Func<TomlTable, ConfigurationReport, T?> reader)
+    private static ConfigurationResult<T> Read<T>(
+        string name, ReadOnlySpan<byte> utf8, Func<TomlTable, ConfigurationReport, T?> reader, Action<TomlTable>? betweenParts = null)
         where T : class
     {
         TomlTable root;
         try
         {
-            root = TomlReader.Read(utf8);
+            root = betweenParts is null ? TomlReader.Read(utf8) : TomlReader.ReadInParts(utf8, betweenParts);
         }
         catch (TomlException e)
         {

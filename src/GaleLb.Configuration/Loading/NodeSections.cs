@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Schema;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
@@ -16,10 +17,11 @@ internal static class NodeSections
         Dictionary<string, SectionValues> names = new(StringComparer.Ordinal);
         List<(NodeDefinition Node, SectionValues Section)> nodes = [];
         ImmutableArray<NodeSource>.Builder sources = ImmutableArray.CreateBuilder<NodeSource>();
+        HashSet<string> serviceNames = [.. services.Select(service => service.Options.Name)];
         foreach (SectionValues section in sections)
         {
             CheckOrigin(section);
-            CheckServices(section, services);
+            CheckServices(section, serviceNames);
             if (!section.IsGiven(LoadBalancerSchema.Nodes.Name))
             {
                 continue;
@@ -40,6 +42,10 @@ internal static class NodeSections
                 CheckLimit(section, node, services);
                 CheckAddress(section, node.Address, quorum, security);
                 nodes.Add((node, section));
+                if (nodes.Count == ForwardingTable.NodesMax)
+                {
+                    section.Error(LoadBalancerSchema.Nodes.Name, $"is one node too many; expected at most {ForwardingTable.NodesMax - 1}");
+                }
             }
             else if (section.IsGiven(LoadBalancerSchema.Nodes.Dns) || section.IsGiven(LoadBalancerSchema.Nodes.File))
             {
@@ -158,16 +164,15 @@ internal static class NodeSections
         }
     }
 
-    private static void CheckServices(SectionValues section, ImmutableArray<ServiceSection> services)
+    private static void CheckServices(SectionValues section, HashSet<string> known)
     {
         ImmutableArray<string> named = section.Get(LoadBalancerSchema.Nodes.Services);
-        string[] known = [.. services.Select(s => s.Options.Name)];
         for (int i = 0; i < named.Length; i++)
         {
-            if (!known.Contains(named[i], StringComparer.Ordinal))
+            if (!known.Contains(named[i]))
             {
-                section.Error(
-                    LoadBalancerSchema.Nodes.Services, i, $"no service is named \"{named[i]}\"; {UnknownKey.Hint(named[i], known)}");
+                string hint = section.ReportsErrors ? UnknownKey.Hint(named[i], [.. known]) : "";
+                section.Error(LoadBalancerSchema.Nodes.Services, i, $"no service is named \"{named[i]}\"; {hint}");
             }
         }
     }

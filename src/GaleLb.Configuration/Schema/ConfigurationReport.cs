@@ -16,6 +16,8 @@ internal sealed class ConfigurationReport(string file)
 
     public bool HasErrors => _errors.Count > 0;
 
+    public bool HasRoomForErrors => _errors.Count < MessagesMax;
+
     public ImmutableArray<ConfigurationMessage> Errors => InOrder(_errors, _errorsLeftOut, "errors");
 
     public ImmutableArray<ConfigurationMessage> Warnings => InOrder(_warnings, _warningsLeftOut, "warnings");

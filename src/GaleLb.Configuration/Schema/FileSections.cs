@@ -19,7 +19,7 @@ internal sealed class FileSections
         {
             if (!all.Any(s => string.Equals(s.Name, entry.Key, StringComparison.Ordinal)))
             {
-                report.Error(entry.Position, TomlText.Key(entry.Key), Unknown(entry));
+                report.Error(entry.Position, TomlText.Key(entry.Key), report.HasRoomForErrors ? Unknown(entry) : "");
             }
         }
     }

@@ -13,6 +13,9 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
     /// <summary>Whether the file has the section.</summary>
     public bool IsPresent => table is not null;
 
+    /// <summary>Whether a further error would be shown, and so is worth a costly hint.</summary>
+    public bool ReportsErrors => report.HasRoomForErrors;
+
     /// <summary>The position of the section's header.</summary>
     public TomlPosition Position => table?.Position ?? TomlPosition.Start;
 
@@ -36,7 +39,8 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
 
             if (key is null)
             {
-                report.Error(entry.Position, UnknownKey.Join(path, entry.Key), $"unknown key; {Hint(entry.Key, section, all)}");
+                string hint = values.ReportsErrors ? Hint(entry.Key, section, all) : "";
+                report.Error(entry.Position, UnknownKey.Join(path, entry.Key), $"unknown key; {hint}");
             }
             else if (key.TryRead(entry.Value, values.PathOf(key), report, out object? value))
             {

@@ -22,6 +22,9 @@ public readonly record struct TomlPosition(int Line, int Column) : IComparable<T
         return new TomlPosition(before.Count('\n') + 1, column);
     }
 
+    /// <summary>Returns the position in a document that has further lines before.</summary>
+    internal TomlPosition After(int lines) => this with { Line = Line + lines };
+
     public int CompareTo(TomlPosition other) =>
         Line != other.Line ? Line.CompareTo(other.Line) : Column.CompareTo(other.Column);
 

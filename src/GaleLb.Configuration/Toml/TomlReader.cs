@@ -22,6 +22,9 @@ public static class TomlReader
     /// <summary>More than the length of any token that contains white space, except strings.</summary>
     internal const int LongestToken = 64;
 
+    /// <summary>A larger document is parsed in parts, because Tomlyn's syntax tree takes many times the memory of the text.</summary>
+    private const int PartBytesMax = 1024 * 1024;
+
     // Tomlyn counts the document itself as one level.
     private static readonly TomlSerializerOptions Options = new() { MaxDepth = DepthMax + 1 };
 
@@ -30,7 +33,64 @@ public static class TomlReader
 
     /// <summary>Parses a UTF-8 document.</summary>
     /// <exception cref="TomlException">The bytes are not UTF-8 or not TOML.</exception>
-    public static TomlTable Read(ReadOnlySpan<byte> utf8)
+    public static TomlTable Read(ReadOnlySpan<byte> utf8) => new TomlTreeBuilder().Add(ParseDocument(utf8), linesBefore: 0);
+
+    /// <summary>Parses a UTF-8 document that may be large. None of its sections may be larger than a part.</summary>
+    /// <param name="betweenParts">Gets the beginning of the document each time it has grown.</param>
+    /// <exception cref="TomlException">The bytes are not UTF-8 or not TOML.</exception>
+    public static TomlTable ReadInParts(ReadOnlySpan<byte> utf8, Action<TomlTable> betweenParts)
+    {
+        TomlTreeBuilder tree = new();
+        for (int linesBefore = 0; ;)
+        {
+            ReadOnlySpan<byte> part = FirstPart(utf8);
+            TomlTable root = tree.Add(ParsePart(part, linesBefore), linesBefore);
+            if (part.Length == utf8.Length)
+            {
+                return root;
+            }
+
+            betweenParts(root);
+            linesBefore += part.Count((byte)'\n');
+            utf8 = utf8[part.Length..];
+        }
+    }
+
+    /// <summary>A part ends before a header. If that is really a line within a value, the part has a syntax error.</summary>
+    private static ReadOnlySpan<byte> FirstPart(ReadOnlySpan<byte> utf8) =>
+        utf8.Length > PartBytesMax && utf8[..PartBytesMax].LastIndexOf("\n[["u8) is >= 0 and int end ? utf8[..(end + 1)] : utf8;
+
+    private static DocumentSyntax ParsePart(ReadOnlySpan<byte> utf8, int linesBefore)
+    {
+        try
+        {
+            if (utf8.Length <= PartBytesMax)
+            {
+                return ParseDocument(utf8);
+            }
+
+            // Most likely it is no TOML at all, which its beginning shows. The cut must not split a character.
+            Decode(utf8[..(utf8[..PartBytesMax].LastIndexOfAnyInRange((byte)' ', (byte)'~') + 1)]);
+            throw new TomlException(
+                TomlPosition.Start, "",
+                $"the section is larger than {PartBytesMax >> 20} MiB; expected smaller ones, each with a [[header]] at the beginning of "
+                + "a line");
+        }
+        catch (TomlException e) when (linesBefore > 0)
+        {
+            throw new TomlException(e.Position?.After(linesBefore), e.Key, e.Detail);
+        }
+    }
+
+    private static DocumentSyntax ParseDocument(ReadOnlySpan<byte> utf8)
+    {
+        (string file, string text) = Decode(utf8);
+        DocumentSyntax document = Parse(file, out DiagnosticMessage[] errors);
+        return errors.Length > 0 ? throw TomlSyntaxError.Of(document, errors, text) : document;
+    }
+
+    /// <summary>Checks the characters and the beginning of a document. Returns it with and without its byte order mark.</summary>
+    private static (string File, string Text) Decode(ReadOnlySpan<byte> utf8)
     {
         if (!Utf8.IsValid(utf8))
         {
@@ -42,8 +102,7 @@ public static class TomlReader
         string text = file.StartsWith(byteOrderMark) ? file[1..] : file;
         CheckControlCharacters(text);
         CheckBeginning(file, text, BeginningMax);
-        DocumentSyntax document = Parse(file, out DiagnosticMessage[] errors);
-        return errors.Length > 0 ? throw TomlSyntaxError.Of(document, errors, text) : new TomlTreeBuilder().Build(document);
+        return (file, text);
     }
 
     /// <summary>Rejects a document that has an error in its first characters.</summary>

@@ -9,13 +9,21 @@ namespace GaleLb.Configuration.Toml;
 /// </remarks>
 internal sealed class TomlTreeBuilder
 {
+    /// <summary>More than the largest export has. It limits the memory that a document takes.</summary>
+    internal const int ValuesMax = 3_500_000;
+
     private readonly TomlTable _root = new(TomlPosition.Start, TomlTableOrigin.Header);
 
     /// <summary>The keys that lead to the current value, for messages.</summary>
     private readonly List<string> _path = [];
 
-    public TomlTable Build(DocumentSyntax document)
+    private int _linesBefore;
+    private int _values;
+
+    /// <summary>Adds a document, or a further part of it that begins with a header. Returns the root.</summary>
+    public TomlTable Add(DocumentSyntax document, int linesBefore)
     {
+        _linesBefore = linesBefore;
         AddAll(_root, document.KeyValues);
         foreach (TableSyntaxBase table in document.Tables)
         {
@@ -39,6 +47,7 @@ internal sealed class TomlTreeBuilder
 
     private TomlTable Define(TableSyntaxBase header)
     {
+        CountValue(PositionOf(header));
         List<KeyPart> parts = Read(header.Name!);
         TomlTable parent = _root;
         foreach (KeyPart part in parts[..^1])
@@ -49,8 +58,8 @@ internal sealed class TomlTreeBuilder
 
         _path.Add(parts[^1].Name);
         return header is TableArraySyntax
-            ? AppendTable(parent, parts[^1], TomlPosition.Of(header))
-            : DefineTable(parent, parts[^1], TomlPosition.Of(header));
+            ? AppendTable(parent, parts[^1], PositionOf(header))
+            : DefineTable(parent, parts[^1], PositionOf(header));
     }
 
     private TomlTable DescendByHeader(TomlTable parent, KeyPart part)
@@ -144,7 +153,8 @@ internal sealed class TomlTreeBuilder
 
     private TomlValue Value(ValueSyntax value)
     {
-        TomlPosition position = TomlPosition.Of(value);
+        TomlPosition position = PositionOf(value);
+        CountValue(position);
         switch (value)
         {
             case StringValueSyntax text:
@@ -182,14 +192,14 @@ internal sealed class TomlTreeBuilder
     {
         if (key.DotKeys.ChildrenCount > TomlReader.DepthMax)
         {
-            throw Fail(TomlPosition.Of(key), $"tables nest more than {TomlReader.DepthMax} deep; expected fewer levels");
+            throw Fail(PositionOf(key), $"tables nest more than {TomlReader.DepthMax} deep; expected fewer levels");
         }
 
         List<KeyPart> parts = [];
         foreach (BareKeyOrStringValueSyntax part in Parts(key))
         {
             CheckBackslashes(part as StringValueSyntax);
-            parts.Add(new KeyPart(NameOf(part), TomlPosition.Of(part)));
+            parts.Add(new KeyPart(NameOf(part), PositionOf(part)));
         }
 
         return parts;
@@ -209,11 +219,21 @@ internal sealed class TomlTreeBuilder
                 && !(token.TokenKind == TokenKind.StringMulti && written.AsSpan(at + 1).TrimStart(" \t") is ['\n' or '\r', ..]))
             {
                 throw Fail(
-                    TomlPosition.Of(text),
+                    PositionOf(text),
                     "a backslash stands before white space; expected \\\\, or a 'literal string', which has no escapes");
             }
         }
     }
+
+    private void CountValue(TomlPosition position)
+    {
+        if (++_values > ValuesMax)
+        {
+            throw Fail(position, $"is one value too many; expected at most {ValuesMax} in a file");
+        }
+    }
+
+    private TomlPosition PositionOf(SyntaxNodeBase node) => TomlPosition.Of(node).After(_linesBefore);
 
     private TomlException Fail(TomlPosition position, string detail) => new(position, TomlText.Path(_path), detail);
 }
