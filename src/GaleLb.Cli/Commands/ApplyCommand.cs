@@ -53,7 +53,7 @@ internal static class ApplyCommand
 
     /// <summary>The replica checks the content: it knows the keys that the file leaves out.</summary>
     private static byte[] Read(string path) =>
-        ConfigurationFile.LoadLoadBalancer(path, out byte[] content) is { Errors: [{ Position: null, Key: "" } unreadable] }
+        ConfigurationFile.LoadApplied(path, out byte[] content) is { } unreadable
             ? throw new UsageException(unreadable.ToString())
             : content;
 }

@@ -4,12 +4,16 @@ using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
 using GaleLb.Configuration;
+using GaleLb.Configuration.Writing;
 
 namespace GaleLb.Cli.Commands;
 
 /// <summary><c>galectl config</c>: shows and exports the cluster's settings, and stages a new configuration file.</summary>
 internal static class ConfigCommand
 {
+    /// <summary>A replica needs some seconds for the largest export.</summary>
+    private static readonly TimeSpan ExportTime = TimeSpan.FromSeconds(10);
+
     public static Command Create(GlobalOptions globals)
     {
         Command command = globals.Show(
@@ -36,10 +40,15 @@ internal static class ConfigCommand
 
                 string query = LocalRead.Query(parsed.GetValue(local));
                 query += parsed.GetValue(group) is { } name ? $"{(query.Length > 0 ? '&' : '?')}group={Uri.EscapeDataString(name)}" : "";
-                byte[] file = await call.Api.GetAsync($"config/export{query}", cancellation);
+                ApiRequest request = new(HttpMethod.Get, $"config/export{query}") { ExtraTime = ExportTime };
+                byte[] file = await call.Api.SendAsync(request, cancellation);
                 foreach (string line in Encoding.UTF8.GetString(file).TrimEnd('\n').Split('\n'))
                 {
                     call.Output.WriteLine(line);
+                    if (line.StartsWith(ExportWarnings.Prefix, StringComparison.Ordinal))
+                    {
+                        call.Error.WriteLine($"warning: {line[ExportWarnings.Prefix.Length..]}");
+                    }
                 }
             });
     }

@@ -10,6 +10,9 @@ namespace GaleLb.Cli.Commands;
 /// <summary>The options of all write commands. Sends the request and prints the result.</summary>
 internal sealed class WriteOptions
 {
+    /// <summary>What a replica may need to read a large file.</summary>
+    private static readonly TimeSpan TimePerMiB = TimeSpan.FromSeconds(5);
+
     private readonly GalectlEnvironment _environment;
     private readonly bool _isAboutMembers;
     private readonly Option<bool> _force = new("--force") { Description = "Override guards (min_routable, the last node of a service)" };
@@ -91,7 +94,7 @@ internal sealed class WriteOptions
                 Path = query.Length == 0 ? request.Path : $"{request.Path}{separator}{string.Join('&', query)}",
                 IfMatch = (_isAboutMembers ? null : parsed.GetValue(_ifMatch)?.ToString(CultureInfo.InvariantCulture)) ?? request.IfMatch,
                 IdempotencyKey = request.IdempotencyKey ?? parsed.GetValue(_idempotencyKey) ?? _environment.NewKey(),
-                ExtraTime = wait ?? TimeSpan.Zero,
+                ExtraTime = (wait ?? TimeSpan.Zero) + (TimePerMiB * ((request.Body?.Length ?? 0) >> 20)),
             },
             cancellation);
         WriteDocument answer = ApiClient.Parse(body, CliJson.Default.WriteDocument);

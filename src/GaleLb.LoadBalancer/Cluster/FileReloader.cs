@@ -161,6 +161,8 @@ internal sealed class FileReloader(
 
     private async Task<CommandResult> SubmitAsync(ReloadSettings command, ClusterState state, CancellationToken stop)
     {
+        if (EntrySize.FindExcess(command, state.StateVersion) is { } excess)
+            return new CommandResult(null, excess, Unknown: false);
         using TimeLimit timeout = new(ProposalTimeout, Time, stop);
         return await proposer.SubmitAsync(
             new CommandEnvelope(command) { Origin = $"reload {replica.Self}", IfMatch = state.SettingsLastChange }, timeout.Token);

@@ -3,6 +3,7 @@ using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Local;
 
@@ -17,8 +18,8 @@ internal sealed record ReplicaIdentity(IPEndPoint Endpoint, ImmutableArray<strin
     /// <summary>Whether this replica only votes.</summary>
     public bool IsWitness { get; init; }
 
-    /// <summary>The limit for messages of replicas. Log entries and snapshot chunks are much smaller.</summary>
-    public const int PeerMessageBytesMax = 8 << 20;
+    /// <summary>The limit for messages of replicas. One holds the largest log entry together with smaller ones.</summary>
+    public const int PeerMessageBytesMax = EntrySize.BytesMax + (2 << 20);
 
     /// <exception cref="StartException">The list names no address of the private interface, or several.</exception>
     public static ReplicaIdentity Find(LoadBalancerOptions options, LocalInterface privateSide)

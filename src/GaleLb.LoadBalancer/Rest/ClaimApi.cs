@@ -17,7 +17,6 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
     /// <summary>How often a request is planned. Groups that ask at the same time choose the same address, and one of them wins.</summary>
     private const int AttemptsMax = 10;
 
-    private const int ClaimsMax = 16_384;
     private const int BodyBytesMax = 8 << 20;
     private const int ShownMax = 100;
 
@@ -29,7 +28,8 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
         RequestOptions terms = RequestOptions.Read(request);
         if (GroupRecord.CheckName(group) is { } wrong)
             return Problem.Invalid("name", wrong);
-        ClaimsRequest wanted = RequestFields.Read(body, request.ContentType, RestJson.Default.ClaimsRequest);
+        ClaimsRequest wanted =
+            await runner.ParseAsync(request, body, () => RequestFields.Read(body, request.ContentType, RestJson.Default.ClaimsRequest));
         string[] pools = ReadPools(wanted, ApiAccess.GroupOf(request));
         AddressClaim[] claims = ReadClaims(wanted);
         await runner.RequireVersionAsync(AddressPool.VersionMin, request);
@@ -77,8 +77,6 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
         // A body without it is more likely a mistake than the wish to release all addresses.
         if (wanted.Claims is null)
             throw Problem.Invalid("claims", "the claims of the group expected; [] for none");
-        if (wanted.Claims.Count > ClaimsMax)
-            throw Problem.Invalid("claims", $"at most {ClaimsMax} expected");
         HashSet<(string, bool)> seen = [];
         return [.. wanted.Claims.Select(Read)];
 

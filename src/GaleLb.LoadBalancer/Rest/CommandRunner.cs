@@ -22,6 +22,19 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
     // Less than the 5 s that galectl waits, so that it gets the reason instead of a timeout.
     public static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(4);
 
+    /// <summary>A large entry takes longer to send, store and apply. galectl waits longer still.</summary>
+    private static readonly TimeSpan WriteTimePerMiB = TimeSpan.FromSeconds(2);
+
+    /// <summary>A larger body can take seconds and much memory.</summary>
+    private const int SmallBodyBytesMax = 256 << 10;
+
+    private readonly SlowReads _largeBodies = new();
+
+    /// <summary>Converts the body of a request. Large ones are converted one at a time, outside of the thread pool.</summary>
+    public async Task<T> ParseAsync<T>(HttpRequest request, byte[] body, Func<T> parse) => body.Length <= SmallBodyBytesMax
+        ? parse()
+        : await _largeBodies.RunAsync(() => Task.FromResult(parse()), request.HttpContext.RequestAborted);
+
     /// <summary>Runs a request without fields. Its body is ignored, unless it contains dry_run, which belongs in the query.</summary>
     public async Task<IResult> RunAsync(HttpRequest request, Func<RequestOptions, Command> build)
     {
@@ -58,7 +71,12 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
         };
         if (CommandTexts.Check(envelope) is { } wrong)
             return Problem.Invalid(wrong.Field, wrong.Message);
-        return terms.DryRun ? await PreviewAsync(envelope, report, aborted) : await SubmitAsync(envelope, terms, report, aborted);
+        if (EntrySize.FindExcess(command, states.State.StateVersion) is { } excess)
+            return new Problem(StatusCodes.Status413PayloadTooLarge, "Change too large", excess);
+        if (terms.DryRun)
+            return await PreviewAsync(envelope, report, aborted);
+        TimeSpan limit = WriteTimeout + (WriteTimePerMiB * ((request.ContentLength ?? 0) >> 20));
+        return await SubmitAsync(envelope, terms, report, limit, aborted);
     }
 
     public async Task<IResult> RunAsync<T>(HttpRequest request, JsonTypeInfo<T> type, Func<T, RequestOptions, Command> command)
@@ -158,9 +176,10 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
         return terms.Conditions.IfMatch is null || terms.Conditions.IsAnyMatch ? null : lastChange;
     }
 
-    private async Task<IResult> SubmitAsync(CommandEnvelope envelope, RequestOptions terms, ChangeReport? report, CancellationToken aborted)
+    private async Task<IResult> SubmitAsync(
+        CommandEnvelope envelope, RequestOptions terms, ChangeReport? report, TimeSpan limit, CancellationToken aborted)
     {
-        using TimeLimit timeout = new(WriteTimeout, time, aborted);
+        using TimeLimit timeout = new(limit, time, aborted);
         CommandResult result = await proposer.SubmitAsync(envelope, timeout.Token);
         if (result.Answer is not { } answer)
             return Problem.NoLeader(result.Failure + (result.Unknown ? ". To be sure, repeat it with the same Idempotency-Key." : "."));

@@ -1,3 +1,4 @@
+using System.Text;
 using GaleLb.Api;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
@@ -47,30 +48,42 @@ internal sealed class ConfigApi(
         if (group is not null)
         {
             return state.Groups.GetValueOrDefault(group) is { } found
-                ? Results.Text(
-                    $"# The group {group}. For --if-match: {found.LastChange}\n\n"
-                    + SettingsWriter.WriteDefinitions(SettingsInEffect.Of(state, group)), MediaType)
+                ? Export(
+                    $"The group {group}. For --if-match: {found.LastChange}", state, group,
+                    SettingsWriter.WriteDefinitions(SettingsInEffect.Of(state, group)))
                 : Problem.NotFound("group", group, state.Groups.Keys);
         }
 
         return state.IsBootstrapped
-            ? Results.Text(
-                $"# The configuration in effect. For --if-match: {state.SettingsLastChange}\n\n"
-                + SettingsWriter.Write(SettingsInEffect.Of(state), parts.File.Started), MediaType)
+            ? Export(
+                $"The configuration in effect. For --if-match: {state.SettingsLastChange}", state, group: "",
+                SettingsWriter.Write(SettingsInEffect.Of(state), parts.File.Started))
             : Problem.NoLeader("This replica does not have the settings of a cluster yet.");
+    }
+
+    private static IResult Export(string title, ClusterState state, string group, string file)
+    {
+        string heading = $"# {title}\n";
+        long bytes = Encoding.UTF8.GetByteCount(file) + heading.Length + 1;
+        string warning = ExportWarnings.Find(state, group, bytes) is { } text ? $"{ExportWarnings.Prefix}{text}\n" : "";
+        return Results.Text($"{heading}{warning}\n{file}", MediaType);
     }
 
     private async Task<IResult> ApplyAsync(HttpRequest request)
     {
         const string prune = "prune";
-        byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
-        ConfigurationResult<LoadBalancerOptions> file = ConfigurationFile.ReadSettings(BodyName, body, parts.File.Started);
+        byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.AppliedBytesMax);
+        ConfigurationResult<LoadBalancerOptions> file =
+            await runner.ParseAsync(request, body, () => ConfigurationFile.ReadSettings(BodyName, body, parts.File.Started));
+        List<string> warnings = [.. file.Warnings.Select(warning => warning.ToString())];
+        if (body.Length > ConfigurationFile.BytesMax)
+            warnings.Add($"{BodyName}: {ExportWarnings.TooLargeForReplicas}");
         RequestOptions terms = RequestOptions.Read(request, prune);
         ClusterSettings settings = Require(file);
         await runner.RequireVersionAsync(MemberFile.VersionMin, request);
         return obstacles.Find(settings) ?? await runner.CarryOutAsync(
             request, terms, _ => new ApplySettings(settings, members.List(), TableQuery.Flag(request, prune), terms.Force),
-            new ChangeReport(parts.Machine, parts.DataPlane, SettingsInEffect.Of) { Warnings = [.. file.Warnings.Select(w => $"{w}")] });
+            new ChangeReport(parts.Machine, parts.DataPlane, SettingsInEffect.Of) { Warnings = warnings });
     }
 
     private IResult Show(HttpContext context)

@@ -14,11 +14,8 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
     /// <summary>How often a request without conditions is compared again with a group that has changed meanwhile.</summary>
     private const int AttemptsMax = 5;
 
-    /// <summary>Of JSON. A file has the limit of configuration files.</summary>
+    /// <summary>Of JSON. A file has the limit of applied files.</summary>
     internal const int BodyBytesMax = 16 << 20;
-
-    /// <summary>An entry is never split, and must fit into a message to the other replicas together with smaller ones.</summary>
-    internal const int EntryBytesMax = 6 << 20;
 
     public void Map(ApiRoutes routes)
     {
@@ -58,7 +55,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
     private async Task<IResult> ReplaceAsync(HttpRequest request, string name)
     {
         byte[] body = await RequestBody.ReadBytesAsync(
-            request, GroupRequestParser.IsToml(request.ContentType) ? ConfigurationFile.BytesMax : BodyBytesMax);
+            request, GroupRequestParser.IsToml(request.ContentType) ? ConfigurationFile.AppliedBytesMax : BodyBytesMax);
         RequestOptions terms = RequestOptions.Read(request);
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
@@ -66,7 +63,8 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         // The addresses of the services may just have been assigned through another replica.
         if (ApiAccess.GroupOf(request)?.Pools is not null)
             await runner.CatchUpAsync(request);
-        GroupContent wanted = requests.Read(name, body, request.ContentType, ApiAccess.GroupOf(request), states.State.Pools);
+        GroupContent wanted = await runner.ParseAsync(
+            request, body, () => requests.Read(name, body, request.ContentType, ApiAccess.GroupOf(request), states.State.Pools));
         for (int attempt = 1; ; attempt++)
         {
             await runner.CatchUpAsync(request);
@@ -83,8 +81,6 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
                     unchanged, "unchanged", terms, request.HttpContext.RequestAborted, report.Of(unchanged, state, state));
             }
 
-            if (FindOversize(command) is { } oversize)
-                return oversize;
             IResult result = await runner.CarryOutAsync(request, terms, _ => command, report);
             if (result is not Problem { Status: StatusCodes.Status412PreconditionFailed } || !terms.Conditions.IsEmpty
                 || attempt == AttemptsMax)
@@ -93,14 +89,6 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
             }
         }
     }
-
-    private static Problem? FindOversize(ChangeGroup command) =>
-        CommandCodec.Encode(new CommandEnvelope(command)).Length is > EntryBytesMax and int bytes
-            ? new Problem(
-                StatusCodes.Status413PayloadTooLarge, "Change too large",
-                $"The new and changed services and nodes take {bytes} bytes in the log; expected at most {EntryBytesMax}. Change the "
-                + "group in several steps.")
-            : null;
 
     private async Task<IResult> RemoveAsync(HttpRequest request, string name)
     {

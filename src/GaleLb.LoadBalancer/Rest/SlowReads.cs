@@ -11,16 +11,22 @@ internal sealed class SlowReads
 {
     private readonly SemaphoreSlim _turn = new(1);
 
-    /// <summary>A client that disconnects stops waiting, but a read that has started is completed.</summary>
-    public async Task<IResult> RunAsync(HttpRequest request, Func<HttpRequest, IResult> read)
+    public Task<IResult> RunAsync(HttpRequest request, Func<HttpRequest, IResult> read) => RunAsync(
+        async () =>
+        {
+            await read(request).ExecuteAsync(request.HttpContext);
+            return Results.Empty;
+        },
+        request.HttpContext.RequestAborted);
+
+    /// <summary>A client that disconnects stops waiting, but work that has started is completed.</summary>
+    public async Task<T> RunAsync<T>(Func<Task<T>> work, CancellationToken aborted)
     {
-        await _turn.WaitAsync(request.HttpContext.RequestAborted);
+        await _turn.WaitAsync(aborted);
         try
         {
-            await Task.Factory.StartNew(
-                () => read(request).ExecuteAsync(request.HttpContext), CancellationToken.None, TaskCreationOptions.LongRunning,
-                TaskScheduler.Default).Unwrap();
-            return Results.Empty;
+            return await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                .Unwrap();
         }
         finally
         {

@@ -1,4 +1,3 @@
-using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -66,22 +65,6 @@ public sealed class ControllerApiTests : IAsyncLifetime
         (await _api.SendAsync("DELETE", "services/default?force=true")).Being(200);
         (await PutAsync(body)).Being(200)["outcome"].Should().Be("committed");
         _api.State.Services.Keys.Should().Contain("twin");
-    }
-
-    [Theory]
-    [InlineData(8, 200)]
-    [InlineData(25, 413)]
-    public async Task Put_BodyOfMegabytes_IsTakenIfItsEntryFits(int services, int status)
-    {
-        string nodes = string.Join(',', Enumerable.Range(0, 1024).Select(i => $"\"{$"{i}".PadRight(NameRules.NodeNameMax, 'n')}\""));
-        string list = string.Join(
-            ',', Enumerable.Range(0, services).Select(i => $$"""{"name":"s{{i}}","port":{{100 + i}},"nodes":[{{nodes}}]}"""));
-
-        ApiAnswer answer = (await PutAsync($$"""{"services":[{{list}}]}""")).Being(status);
-
-        _api.State.Services.Should().HaveCount(status == 200 ? services + 1 : 1);
-        if (status == 413)
-            answer["detail"].Should().Contain($"{GroupApi.EntryBytesMax}");
     }
 
     private static string Rejected(ApiAnswer answer) => answer.Json.GetProperty("report").GetProperty("rejected").ToString();
