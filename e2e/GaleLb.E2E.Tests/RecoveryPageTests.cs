@@ -17,8 +17,8 @@ public sealed class RecoveryPageTests(RecoveryPageFixture fixture) : ManualPageT
 
     public static readonly string[] Headings =
     [
-        "Backup", "Every day", "Without a leader", "Restore", "Undoing changes", "Replacing a replica", "When only one replica is left",
-        "Reading a copy",
+        "Backup", "Every day", "Without a leader", "Restore", "Undoing changes", "A large backup", "Replacing a replica",
+        "When only one replica is left", "Reading a copy",
     ];
 
     private ManualPage Page => field ??= new(Name, Cluster);
@@ -41,6 +41,8 @@ public sealed class RecoveryPageTests(RecoveryPageFixture fixture) : ManualPageT
         });
         await ReplaceAsync();
         await RecoverAsync(decisions);
+        await RestoreLargeAsync();
+        await Page.RunLineAsync(1, "galectl groups remove large-0 --force && galectl groups remove large-1 --force");
         await RestoreElsewhereAsync(decisions);
     });
 
@@ -98,6 +100,40 @@ public sealed class RecoveryPageTests(RecoveryPageFixture fixture) : ManualPageT
         });
         await WaitForDecisionsAsync(decisions);
         await Page.RunLineAsync(1, "galectl replay /var/lib/gale-lb/before-recovery-* -o json # → 203.0.113.0/24");
+    }
+
+    /// <summary>Two groups list 31 MB of random names, each in one log entry that is nearly as large as possible.</summary>
+    private async Task RestoreLargeAsync()
+    {
+        Random random = new(1);
+        foreach (var group in Enumerable.Range(0, 2))
+        {
+            var file = Path.Combine(Page.Backups, "large.toml");
+            await File.WriteAllLinesAsync(file, Enumerable.Range(20_000 + (100 * group), 60).Select(port => LargeService(port, random)));
+            await Page.RunLineAsync(2, $"galectl apply --group large-{group} {file} >{file}.out");
+        }
+
+        (await Page.TryAsync(1, "galectl backup /var/backups/gale-lb.backup")).Errors.Should().Contain("--restore");
+        (await Page.TryAsync(1, "galectl restore /var/backups/gale-lb.backup --force")).Errors.Should().Contain("--restore");
+        var decisions = await DecisionsAsync(1);
+        await InterruptedAsync(async () =>
+        {
+            await Page.RunBlockAsync("Restore", 0, All);
+            await Page.RunAsync("A large backup", [1], AllButTheFirst);
+            await WaitForVotersAsync();
+        });
+        await WaitForDecisionsAsync(decisions);
+        foreach (var replica in All)
+        {
+            await Page.RunLineAsync(replica, "rm -r /var/lib/gale-lb.old");
+        }
+    }
+
+    private static string LargeService(int port, Random random)
+    {
+        const string letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+        var nodes = Enumerable.Range(0, 1024).Select(_ => $"'{random.GetString(letters, 250)}'");
+        return $"[[services]]\nname = 's{port}'\nport = {port}\nnodes = [{string.Join(", ", nodes)}]";
     }
 
     /// <summary>The new replicas have other addresses, and files with other settings.</summary>

@@ -1,7 +1,9 @@
 using System.IO.Compression;
+using System.Net;
 using GaleLb.Architecture.Tests;
 using GaleLb.State;
 using GaleLb.State.Backups;
+using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Snapshots;
@@ -61,6 +63,47 @@ public sealed class BackupCommandTests : IDisposable
 
         (run.ExitCode, replica.Received.Count).Should().Be((1, 0));
         run.Error.Should().StartWith($"galectl: {Saved}: the backup is damaged");
+    }
+
+    [Fact]
+    public async Task Backup_TooLargeForAnEntry_IsSavedAndNamesTheOfflineRestore()
+    {
+        ClusterState state = WithRandomBlocks(count: 18_000);
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+        replica.AnswerBytes("GET /api/v1/backup", new Backup(state, 0).Encode());
+
+        GalectlRun saved = await GalectlRun.OfAsync("backup", Saved, "--api", replica.Url, "-o", "json");
+        GalectlRun restored = await GalectlRun.OfAsync("restore", Saved, "--api", replica.Url);
+
+        (saved.ExitCode, restored.ExitCode, replica.Received.Count).Should().Be((0, 1, 1));
+        saved.Output.Should().MatchRegex("\"needs_offline_restore\": ?true");
+        saved.Error.Should().StartWith("warning: ").And.Contain("gale-lb --config FILE --restore");
+        restored.Error.Should().Contain("gale-lb --config FILE --restore");
+    }
+
+    [Fact]
+    public async Task Export_WithAWarning_ShowsItBesideTheFile()
+    {
+        const string file = "# The group a.\n# Warning: too large\n\nservices = []\n";
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/config/export", file);
+
+        GalectlRun run = await GalectlRun.OfAsync("config", "export", "--api", replica.Url);
+
+        (run.ExitCode, run.Output, run.Error).Should().Be((0, file, "warning: too large\n"));
+    }
+
+    [Theory]
+    [InlineData("restore /dev/zero", 1, "/dev/zero: it is not a backup")]
+    [InlineData("apply /dev/zero", 2, "/dev/zero: is larger than 64 MiB")]
+    [InlineData("status --token-file /dev/zero", 2, "/dev/zero cannot be read: it is larger than 16 MiB")]
+    public async Task Command_WithADeviceThatNeverEnds_IsRefused(string words, int exitCode, string error)
+    {
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+
+        GalectlRun run = await GalectlRun.OfAsync([.. words.Split(' '), "--api", replica.Url]);
+
+        run.Error.Should().Contain(error);
+        (run.ExitCode, replica.Received.Count).Should().Be((exitCode, 0));
     }
 
     [Theory]
@@ -126,6 +169,23 @@ public sealed class BackupCommandTests : IDisposable
             "cluster", "recover", "--yes", "--ignore-running", "--api", replica.Url);
 
         run.ExitCode.Should().Be(0, run.Error);
+    }
+
+    /// <summary>Returns a state that cannot be compressed much: each block has a reason of 1,200 random bytes.</summary>
+    private static ClusterState WithRandomBlocks(int count)
+    {
+        using ReplicaDirectory replica = ReplicaDirectory.WithNineEntries();
+        ClusterState state = replica.States[9];
+        Random random = new(1);
+        byte[] reason = new byte[1200];
+        for (int i = 0; i < count; i++)
+        {
+            random.NextBytes(reason);
+            ClientPrefix client = new(new IPAddress([10, 200, (byte)(i >> 8), (byte)i]), 32);
+            state = state with { Blocks = state.Blocks.Add(client, new(client, null, Convert.ToBase64String(reason), state.AppliedIndex)) };
+        }
+
+        return state;
     }
 
     private static Backup Read(string path) => Backup.Decode(File.ReadAllBytes(path));

@@ -17,6 +17,7 @@ internal sealed class ReplicaDouble : IAsyncDisposable
 {
     private readonly WebApplication _server;
     private readonly Dictionary<string, Queue<(int Status, string Body)>> _answers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, byte[]> _files = new(StringComparer.Ordinal);
     private readonly List<ReceivedRequest> _received = [];
     private readonly Lock _guard = new();
 
@@ -77,6 +78,12 @@ internal sealed class ReplicaDouble : IAsyncDisposable
         return this;
     }
 
+    public ReplicaDouble AnswerBytes(string request, byte[] body)
+    {
+        _files.Add(request, body);
+        return this;
+    }
+
     /// <summary>Answers with an event stream that ends after the given messages. Each message has a name, an ID and data.</summary>
     public ReplicaDouble Stream(string request, params (string Name, ulong? Id, string Data)[] messages) => Answer(
         request,
@@ -107,6 +114,12 @@ internal sealed class ReplicaDouble : IAsyncDisposable
             {
                 answer = queue.Count > 1 ? queue.Dequeue() : queue.Peek();
             }
+        }
+
+        if (_files.TryGetValue($"{request.Method} {pathAndQuery}", out byte[]? file))
+        {
+            await context.Response.Body.WriteAsync(file);
+            return;
         }
 
         context.Response.StatusCode = answer.Status;

@@ -5,6 +5,7 @@ using GaleLb.Cli.Api;
 using GaleLb.State;
 using GaleLb.State.Backups;
 using GaleLb.Storage;
+using RestoreState = GaleLb.State.Commands.RestoreState;
 
 namespace GaleLb.Cli.Commands;
 
@@ -33,9 +34,12 @@ internal static class BackupCommands
             byte[] bytes = parsed.GetValue(directory) is { } stopped
                 ? ReadDirectory(stopped.ToString(), call, globals.Environment.Time)
                 : await call.Api.SendAsync(request, cancellation);
-            ClusterState state = Decode(bytes, "the answer of the replica").State;
+            ClusterState state = DecodeAnswer(bytes).State;
             Write(path, bytes);
-            Show(call, path, state);
+            bool fits = RestoreState.Fits(state, bytes.Length, state.StateVersion);
+            if (!fits)
+                call.Error.WriteLine($"warning: {path}: {RestoreState.TooLarge}");
+            Show(call, path, state, needsOfflineRestore: !fits);
         });
     }
 
@@ -75,11 +79,15 @@ internal static class BackupCommands
     {
         try
         {
-            if (new FileInfo(path) is { Exists: true, Length: > Backup.BytesMax })
-                throw new ApiException($"{path}: it is not a backup; expected a file of at most {Backup.BytesMax} bytes");
-            byte[] bytes = File.ReadAllBytes(path);
-            Decode(bytes, path);
-            return bytes;
+            using FileStream file = File.OpenRead(path);
+            byte[] bytes = Backup.ReadFile(file);
+            return RestoreState.Fits(Backup.Decode(bytes).State, bytes.Length, ClusterState.StateVersionMax)
+                ? bytes
+                : throw new ApiException($"{path}: {RestoreState.TooLarge}");
+        }
+        catch (InvalidDataException e)
+        {
+            throw new ApiException($"{path}: {e.Message}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -87,7 +95,7 @@ internal static class BackupCommands
         }
     }
 
-    private static Backup Decode(byte[] bytes, string source)
+    private static Backup DecodeAnswer(byte[] bytes)
     {
         try
         {
@@ -95,7 +103,7 @@ internal static class BackupCommands
         }
         catch (InvalidDataException e)
         {
-            throw new ApiException($"{source}: {e.Message}");
+            throw new ApiException($"the answer of the replica: {e.Message}");
         }
     }
 
@@ -111,7 +119,7 @@ internal static class BackupCommands
         }
     }
 
-    private static void Show(ApiCall call, string path, ClusterState state)
+    private static void Show(ApiCall call, string path, ClusterState state, bool needsOfflineRestore)
     {
         if (!call.IsJson)
         {
@@ -131,6 +139,7 @@ internal static class BackupCommands
             ["nodes"] = state.Nodes.Count,
             ["bans"] = state.Blacklist.Count,
             ["blocks"] = state.Blocks.Count,
+            ["needs_offline_restore"] = needsOfflineRestore,
         };
         call.WriteJson(JsonSerializer.SerializeToUtf8Bytes(summary, CliJson.Default.JsonObject));
     }

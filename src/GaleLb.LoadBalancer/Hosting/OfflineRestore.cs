@@ -15,7 +15,8 @@ internal static class OfflineRestore
     {
         try
         {
-            Backup backup = Backup.Decode(File.ReadAllBytes(path));
+            using FileStream file = File.OpenRead(path);
+            Backup backup = Backup.Decode(Backup.ReadFile(file));
             ReplicaIdentity identity = ReplicaIdentity.Find(
                 options, LocalInterface.Find("private_interface.net_interface_private", options.PrivateInterface.InterfaceName));
             string directory = options.Quorum.DataDirectory;

@@ -57,24 +57,24 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
 
     private async Task<IResult> RestoreAsync(HttpRequest request)
     {
-        byte[] file = await RequestBody.ReadBytesAsync(request, Backup.BytesMax);
+        byte[] file = await RequestBody.ReadBytesAsync(request, RestoreState.InflatedBytesMax);
         RestoreState restore;
         try
         {
-            restore = RestoreState.Of(Backup.Decode(file).State, force: false);
+            restore = await runner.ParseAsync(request, file, () => RestoreState.Of(Backup.Decode(file).State, force: false));
         }
         catch (InvalidDataException error)
         {
             return Problem.Invalid("body", error.Message);
         }
 
-        if (restore.Deflated.Length > RestoreState.DeflatedBytesMax)
-            return Problem.Invalid("body", "the state is too large for one log entry; use gale-lb --config FILE --restore BACKUP");
         if (!await ReadBarrier.PassAsync(parts.Replica, time, request.HttpContext.RequestAborted))
             return Problem.NoLeader("No leader could confirm that this replica is up to date. Start a majority of the replicas first.");
         ClusterState state = parts.Machine.State;
         if (!state.IsBootstrapped || state.IsBootstrapIncomplete)
             return Problem.NoLeader("The cluster is still being created; try again in a moment.");
+        if (restore.Deflated.Length > RestoreState.DeflatedBytesMaxIn(state.StateVersion))
+            return Problem.Invalid("body", RestoreState.TooLarge);
         return state.StateVersion < RestoreState.VersionMin
             ? Problem.TooNew("body")
             : await runner.CarryOutAsync(request, terms => restore with { Force = terms.Force });

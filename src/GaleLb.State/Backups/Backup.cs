@@ -12,9 +12,6 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
     public const uint FormatVersion = 1;
     public const string MediaType = "application/octet-stream";
 
-    /// <summary>The largest file that is read.</summary>
-    public const int BytesMax = 256 << 20;
-
     private const int HeaderBytes = 24;
 
     private static ReadOnlySpan<byte> Magic => "GALEBAK\n"u8;
@@ -32,16 +29,35 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
         return file;
     }
 
+    /// <summary>Reads as many bytes as the header states, so that a device or another large file is refused at once.</summary>
+    /// <exception cref="InvalidDataException">The stream has no backup, or not the stated length.</exception>
+    public static byte[] ReadFile(Stream stream)
+    {
+        byte[] file = new byte[HeaderBytes + SHA256.HashSizeInBytes];
+        int read = stream.ReadAtLeast(file, file.Length, throwOnEndOfStream: false);
+        uint stated = StatedLength(file.AsSpan(0, read));
+        if (stream.CanSeek && stream.Length != stated)
+            throw WrongLength($"{stream.Length}", stated);
+
+        // The length of a pipe is not known, and a damaged header must not decide how much memory is taken.
+        while (read == file.Length && read < Math.Min(stated, Array.MaxLength))
+        {
+            long wanted = stream.CanSeek ? stated : Math.Min(stated, 2L * read);
+            Array.Resize(ref file, (int)Math.Min(wanted, Array.MaxLength));
+            read += stream.ReadAtLeast(file.AsSpan(read), file.Length - read, throwOnEndOfStream: false);
+        }
+
+        if (stream.ReadByte() >= 0)
+            throw WrongLength($"more than {read}", stated);
+        return read == stated ? file : throw WrongLength($"{read}", stated);
+    }
+
     /// <exception cref="InvalidDataException">The file is no backup, is damaged, or is of a later release.</exception>
     public static Backup Decode(ReadOnlySpan<byte> file)
     {
-        if (!file.StartsWith(Magic))
-            throw new InvalidDataException("it is not a backup; expected a file that galectl backup has written");
-        if (file.Length < HeaderBytes + SHA256.HashSizeInBytes)
-            throw new InvalidDataException($"the backup is damaged: it ends after {file.Length} bytes");
-        uint length = BinaryPrimitives.ReadUInt32LittleEndian(file[12..]);
-        if (length != file.Length)
-            throw new InvalidDataException($"the backup is damaged: it has {file.Length} bytes; expected {length} according to its header");
+        uint stated = StatedLength(file);
+        if (stated != file.Length)
+            throw WrongLength($"{file.Length}", stated);
         if (!SHA256.HashData(file[..^SHA256.HashSizeInBytes]).AsSpan().SequenceEqual(file[^SHA256.HashSizeInBytes..]))
             throw new InvalidDataException("the backup is damaged: its checksum does not match its content");
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(file[8..]);
@@ -59,6 +75,18 @@ public sealed record Backup(ClusterState State, long CreatedAtMs)
             throw Later($"state version {error.Version}", ClusterState.StateVersionMax);
         }
     }
+
+    private static uint StatedLength(ReadOnlySpan<byte> beginning)
+    {
+        if (!beginning.StartsWith(Magic))
+            throw new InvalidDataException("it is not a backup; expected a file that galectl backup has written");
+        return beginning.Length >= HeaderBytes + SHA256.HashSizeInBytes
+            ? BinaryPrimitives.ReadUInt32LittleEndian(beginning[12..])
+            : throw new InvalidDataException($"the backup is damaged: it ends after {beginning.Length} bytes");
+    }
+
+    private static InvalidDataException WrongLength(string found, uint stated) =>
+        new($"the backup is damaged: it has {found} bytes; expected {stated} according to its header");
 
     private static InvalidDataException Later(string found, uint known) =>
         new($"the backup has {found}, and this program reads up to {known}; use the release that wrote it, or a later one");

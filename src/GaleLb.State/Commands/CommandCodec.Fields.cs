@@ -100,7 +100,8 @@ public static partial class CommandCodec
     }
 
     private static RestoreState Fields(scoped ref FieldCodec codec, RestoreState? value) => new(
-        codec.List(value?.Deflated, RestoreState.DeflatedBytesMax, 1, static (scoped ref c, b) => c.U8(b)), codec.Bool(value?.Force));
+        codec.List(value?.Deflated, RestoreState.DeflatedBytesMaxIn(codec.StateVersion), 1, static (scoped ref c, b) => c.U8(b)),
+        codec.Bool(value?.Force));
 
     private static PlaceReleased Fields(scoped ref FieldCodec codec, PlaceReleased? value) =>
         new(new NodeIndex(codec.U16(value?.Index.Value)), new Generation(codec.U32(value?.Generation.Value)));

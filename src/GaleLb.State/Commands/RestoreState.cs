@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.IO.Compression;
-using GaleLb.State.Backups;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Commands;
@@ -11,7 +10,24 @@ namespace GaleLb.State.Commands;
 public sealed record RestoreState(ImmutableArray<byte> Deflated, bool Force) : Command(CommandKind.RestoreState)
 {
     public const uint VersionMin = 7;
-    public const int DeflatedBytesMax = 6 << 20;
+
+    /// <summary>Of the snapshot before it is compressed, and of the file that a replica accepts for it.</summary>
+    public const int InflatedBytesMax = 256 << 20;
+
+    /// <summary>What operators do with a backup that does not fit into an entry.</summary>
+    public const string TooLarge =
+        "the state is too large for one log entry, so it cannot be restored into a running cluster; stop the replicas and use "
+        + "gale-lb --config FILE --restore BACKUP";
+
+    public static int DeflatedBytesMaxIn(uint stateVersion) =>
+        stateVersion < StateSize.VersionMin ? EntrySize.FormerBytesMax : (int)StateSize.OwnerBytesMax;
+
+    /// <summary>Whether a running cluster with a state version can restore a backup whose file has <paramref name="fileBytes"/>.</summary>
+    public static bool Fits(ClusterState saved, int fileBytes, uint stateVersion)
+    {
+        int deflatedMax = DeflatedBytesMaxIn(stateVersion);
+        return fileBytes <= InflatedBytesMax && (fileBytes < deflatedMax / 2 || Of(saved, force: false).Deflated.Length <= deflatedMax);
+    }
 
     /// <summary>Leaves out the history of the state, which is about the log of another cluster.</summary>
     public static RestoreState Of(ClusterState saved, bool force)
@@ -31,8 +47,8 @@ public sealed record RestoreState(ImmutableArray<byte> Deflated, bool Force) : C
         byte[] part = new byte[1 << 16];
         for (int length; (length = inflating.Read(part)) > 0;)
         {
-            if (snapshot.Length + length > Backup.BytesMax)
-                throw new InvalidDataException($"a state of at most {Backup.BytesMax} bytes expected");
+            if (snapshot.Length + length > InflatedBytesMax)
+                throw new InvalidDataException($"a state of at most {InflatedBytesMax} bytes expected");
             snapshot.Write(part, 0, length);
         }
 
