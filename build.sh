@@ -534,13 +534,14 @@ check_files() {
 		failed=$((failed + 1))
 	fi
 }
-python_suites() { find e2e/guides e2e/kubernetes -name '*.py'; }
+python_suites() { find e2e/guides e2e/kubernetes -name '*.py' && printf '%s\n' tests/*.py; }
 check_python() { # each suite as a whole, since its modules import each other
 	local suite
 	for suite in e2e/guides e2e/kubernetes; do
 		flake8 --config e2e/setup.cfg "$suite" || return
 		MYPYPATH=$suite:e2e mypy --config-file e2e/setup.cfg --cache-dir ".build/mypy/$suite" "$suite" || return
 	done
+	flake8 --config e2e/setup.cfg tests/*.py && mypy --config-file e2e/setup.cfg --cache-dir .build/mypy/tests tests/*.py
 }
 check_playbooks() { ansible/lint.sh; } # as a whole, since roles include each other
 playbooks() { find ansible -type f; }
