@@ -26,6 +26,8 @@ usage: ./build.sh VERB [arguments]
   check                         before a commit: build, formatting, linters, and the unit tests that need no root
   test [NAME...] [--filter F]   every test and check, or the tests of the projects whose name contains a NAME; e2e needs root.
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
+  coverage [NAME...] [COMMIT]   the conditions in src that no unit test takes both ways; with NAME, those of one project and its own
+                                tests; with COMMIT, only those changed since
   paused [NAME...]              the tests that need no root, while their processes are stopped for 3 s at random moments
   nightly [--list] [--part K/N] [TEXT...]
                                 every command of CONTRIBUTING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
@@ -572,6 +574,23 @@ verb_check() {
 	totals
 }
 
+verb_coverage() { # [NAME...] [COMMIT]
+	local word names=() options=() selected commit=""
+	for word; do
+		if [[ -n $word && -n $(named_projects "$word" tests/*.Tests) ]]; then
+			names+=("$word") options+=(--name "$word")
+		elif [[ -z $commit ]] && commit=$(git rev-parse --verify --quiet --end-of-options "$word^{commit}"); then
+			options+=(--since "$commit")
+		else
+			die 2 "coverage: $word: expected a part of a test project's name, such as State, or one commit"
+		fi
+	done
+	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests)
+	build_bpf
+	if ((${#names[@]})); then build_tests "${selected[@]}"; else build_tests; fi
+	spawn tests/conditions.py "${options[@]}" --filter "$no_campaigns" "${selected[@]}"
+}
+
 # A test that fails here depends on the real clock.
 verb_paused() { # [NAME...]
 	local selected
@@ -879,7 +898,7 @@ trap leave EXIT
 trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
-deps | build | package | check | test | paused | nightly | demo | e2e | kernels | bench | guides | kubernetes | sim | soak | upgrade | fuzz | fmt | clean)
+deps | build | package | check | test | coverage | paused | nightly | demo | e2e | kernels | bench | guides | kubernetes | sim | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
 help | -h | --help) usage ;;

@@ -1,0 +1,166 @@
+#!/usr/bin/env python3
+"""Lists the conditions in src that no unit test takes both ways, as file and line. ./build.sh coverage calls it.
+
+It runs test projects that have been built, under coverlet. A condition counts as taken both ways if all these projects together do so.
+"""
+
+import argparse
+import collections
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from typing import NamedTuple
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+RESULTS = ROOT / ".build/coverage"
+HUNK = re.compile(r"@@ -\S+ \+(\d+)(?:,(\d+))? @@")
+SETTINGS = """<RunSettings>
+  <RunConfiguration><TestAdaptersPaths>{collector}</TestAdaptersPaths></RunConfiguration>
+  <DataCollectionRunSettings><DataCollectors><DataCollector friendlyName="XPlat Code Coverage"><Configuration>
+    <Format>json</Format>
+    <Include>{assemblies}</Include>
+    <ExcludeByFile>**/obj/**</ExcludeByFile>
+    <ExcludeAssembliesWithoutSources>None</ExcludeAssembliesWithoutSources>
+    <SingleHit>true</SingleHit>
+  </Configuration></DataCollector></DataCollectors></DataCollectionRunSettings>
+</RunSettings>
+"""
+
+
+class Line(NamedTuple):
+    file: str
+    number: int
+
+
+class Condition(NamedTuple):
+    """A jump in the compiled code. Each operand of && and || has its own."""
+
+    line: Line
+    method: str
+    offset: int
+
+
+def git(*arguments: str) -> str:
+    return subprocess.run(["git", "-c", f"safe.directory={ROOT}", *arguments], cwd=ROOT, check=True, capture_output=True, text=True).stdout
+
+
+def changed_lines(commit: str) -> set[Line]:
+    """Returns the lines of src that are new or changed since a commit, also those that are not committed."""
+    lines: set[Line] = set()
+    file = ""
+    for text in git("diff", "--unified=0", "--no-prefix", "--no-color", "--no-ext-diff", commit, "--", "src/*.cs").splitlines():
+        if text.startswith("+++ "):
+            file = text.removeprefix("+++ ")
+        elif hunk := HUNK.match(text):
+            first, count = int(hunk[1]), int(hunk[2] or 1)
+            lines.update(Line(file, number) for number in range(first, first + count))
+    for file in git("ls-files", "--others", "--exclude-standard", "src/*.cs").splitlines():
+        lines.update(Line(file, number + 1) for number in range(len(source_of(file))))
+    return lines
+
+
+def source_of(file: str) -> list[str]:
+    return (ROOT / file).read_text().split("\n")
+
+
+def assembly_of(project: pathlib.Path) -> str:
+    named = re.search("<AssemblyName>(.*)</AssemblyName>", project.read_text())
+    return named[1] if named else project.stem
+
+
+def find_assemblies(names: list[str], changed: set[Line] | None) -> list[str]:
+    """Returns those of the named projects, or of all, without those that have no changed line."""
+    directories = {line.file.split("/")[1] for line in changed or []}
+    is_everything = changed is None or "Executable" in directories  # its files are compiled into several projects
+    return [
+        assembly_of(project) for project in sorted(ROOT.glob("src/*/*.csproj"))
+        if (is_everything or project.stem in directories) and any(name.lower() in project.stem.lower() for name in names or [""])
+    ]
+
+
+def run_tests(projects: list[str], assemblies: list[str], test_filter: str) -> int:
+    """Returns the number of failed tests."""
+    collector = subprocess.run(
+        ["dotnet", "msbuild", projects[0], "-t:SetXPlatDataCollectorPath", "-getProperty:VSTestTestAdapterPath"],
+        cwd=ROOT, check=True, capture_output=True, text=True).stdout.strip().strip(";")
+    settings, counts = RESULTS / "coverlet.runsettings", RESULTS / "counts"
+    settings.write_text(SETTINGS.format(collector=collector, assemblies=",".join(f"[{name}]*" for name in assemblies)))
+    subprocess.run(
+        [ROOT / "tests/run.py", "--partial", "--filter", test_filter, "--settings", settings, "--results", RESULTS, "--counts", counts,
+         *projects], cwd=ROOT, check=True, stdout=sys.stderr)
+    return int(counts.read_text().split()[1])
+
+
+def read_branches(report: pathlib.Path) -> Iterator[tuple[Condition, int, bool]]:
+    """Yields each way of each condition in a report of coverlet, and whether a test has taken it."""
+    for files in json.loads(report.read_text()).values():
+        for path, classes in files.items():
+            file = str(pathlib.Path(path).resolve().relative_to(ROOT))
+            for method, hits in (item for methods in classes.values() for item in methods.items()):
+                for branch in hits["Branches"]:
+                    yield Condition(Line(file, branch["Line"]), method, branch["Offset"]), branch["Path"], branch["Hits"] > 0
+
+
+def last_line_of(line: Line, source: list[str]) -> int:
+    """Coverlet names the first line of a statement, also for a condition in one of its further lines. Those are indented more."""
+    def indent(number: int) -> int:
+        return len(source[number - 1]) - len(source[number - 1].lstrip())
+
+    last = line.number
+    while last < len(source) and not source[last - 1].endswith(";") and indent(last + 1) > indent(line.number):
+        last += 1
+    return last
+
+
+def show(reports: list[pathlib.Path], changed: set[Line] | None) -> None:
+    ways: dict[Condition, dict[int, bool]] = collections.defaultdict(dict)
+    for condition, way, is_taken in (branch for report in reports for branch in read_branches(report)):
+        ways[condition][way] = is_taken or ways[condition].get(way, False)
+    sources = {file: source_of(file) for file in {condition.line.file for condition in ways}}
+
+    def is_wanted(line: Line) -> bool:
+        numbers = range(line.number, last_line_of(line, sources[line.file]) + 1)
+        return changed is None or any(Line(line.file, number) in changed for number in numbers)
+
+    wanted = [condition for condition in ways if is_wanted(condition.line)]
+    all_at = collections.Counter(condition.line for condition in wanted)
+    open_at = collections.Counter(condition.line for condition in wanted if not all(ways[condition].values()))
+    for line, count in sorted(open_at.items()):
+        print(f"{line.file}:{line.number}: {count} of {all_at[line]}: {sources[line.file][line.number - 1].strip():.100}")
+    print(f"{open_at.total()} of {len(wanted)} conditions are not taken both ways")
+
+
+def main() -> int:
+    usage = argparse.ArgumentParser(description=__doc__)
+    usage.add_argument("--since", metavar="COMMIT", help="only the conditions that have changed since this commit")
+    usage.add_argument("--name", action="append", default=[], help="only the conditions of the projects whose name contains this")
+    usage.add_argument("--filter", required=True, help="an expression of dotnet test --filter")
+    usage.add_argument("projects", nargs="+", help="directories of test projects")
+    options = usage.parse_args()
+    changed = changed_lines(options.since) if options.since else None
+    assemblies = find_assemblies(options.name, changed)
+    projects = [
+        project for project in options.projects if any((ROOT / project / f"bin/Release/net10.0/{name}.dll").exists() for name in assemblies)
+    ]
+    if not projects:
+        print("these tests run no code of src" + (f" that has changed since {options.since}" if options.since else ""))
+        return 0
+
+    if RESULTS.exists():
+        shutil.rmtree(RESULTS)
+    RESULTS.mkdir(parents=True)
+    failed = run_tests(projects, assemblies, options.filter)
+    reports = list(RESULTS.glob("*/coverage.json"))
+    if len(reports) < len(projects):
+        sys.exit(f"coverage: only {len(reports)} of {len(projects)} test projects have written a report; see .build/logs")
+    show(reports, changed)
+    if failed:
+        print(f"coverage: {failed} tests have failed, so the list may be too long", file=sys.stderr)
+    return 1 if failed else 0
+
+
+sys.exit(main())
