@@ -20,6 +20,7 @@ public static class StateFeatures
         (7, "checks of type tls, udp, dns and mysql, and those with steps, headers or files"),
         (7, "hold, family and the default name_servers of nodes from DNS"),
         (8, "sources of nodes whose commands name their owner"),
+        (8, "changes and restores above 6 MiB, and limits that keep exports and backups usable"),
         (8, "nodes from DNS for tokens with nodes: or allow:local"),
     ];
 

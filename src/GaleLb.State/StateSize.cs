@@ -39,13 +39,8 @@ public sealed record StateSize
 
     /// <summary>Returns the bytes of an owner's services, defined nodes and sources.</summary>
     /// <param name="group">Empty for what belongs to no group.</param>
-    public static long OfOwner(ClusterState state, string group)
-    {
-        ImmutableArray<NodeSource> sources =
-            group.Length == 0 ? state.Baseline.Sources : state.Groups.GetValueOrDefault(group)?.Sources ?? [];
-        return state.Size.OwnerBytes.GetValueOrDefault(group)
-            + sources.Sum(source => SourceBytes + source.Name.Length + source.Location.Length + BytesOf(source.Services));
-    }
+    public static long OfOwner(ClusterState state, string group) => state.Size.OwnerBytes.GetValueOrDefault(group)
+        + state.SourcesOf(group).Sum(source => SourceBytes + source.Name.Length + source.Location.Length + BytesOf(source.Services));
 
     /// <summary>Returns why a node cannot register with this description; null if it can.</summary>
     internal static string? FindExcess(ClusterState state, string node, NodeDescription description)

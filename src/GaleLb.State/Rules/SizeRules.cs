@@ -20,11 +20,13 @@ internal static class SizeRules
 
     /// <summary>A backup is always restored whole, and a staged file is small and was accepted before.</summary>
     private static bool CanGrow(Command command) =>
-        command is AddService or ReplaceService or DefineNode or NodeRegister or ChangeGroup or BaselineChange;
+        command is AddService or ReplaceService or DefineNode or NodeRegister or ChangeGroup or BaselineChange
+            or ChangeSourceNode { Change: DefineNode };
 
     private static string OwnerOf(ClusterState after, Command command) => command switch
     {
         ChangeGroup change => change.Group,
+        ChangeSourceNode change => change.Group,
         ServiceCommand requested => after.FindService(requested.Service)?.Definition.Group ?? "",
         NodeCommand requested => after.FindNode(requested.Node)?.Group ?? "",
         _ => "",

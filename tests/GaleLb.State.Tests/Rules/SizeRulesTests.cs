@@ -59,15 +59,18 @@ public sealed class SizeRulesTests
     public void Owner_AtItsLimit_RefusesEachRequestForMore(string owner)
     {
         _state = Cluster.BootstrappedAt(Released).State;
-        Apply(Define(owner, 0, LargeServicesMax + 1));
-        ServiceDefinition last = Large(LargeServicesMax);
-        Apply(Define(owner, 0, LargeServicesMax + 1, Node("small"))).IsOk.Should().BeTrue();
-        Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
         NodeSource source = new("db", "db.example", [new IPEndPoint(IPAddress.Parse("10.0.0.53"), 53)], 0, 100, []);
+        ServiceDefinition last = Large(LargeServicesMax);
+        Apply(Define(owner, 0, LargeServicesMax + 1, Node("small"), source)).IsOk.Should().BeTrue();
+        Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        DefineNode found = new(source.Define(IPAddress.Parse("10.2.0.2"), 0, 100));
 
         Apply(new ReplaceService(last with { SlowStartMs = 1000 })).Message.Should().Contain("could not be applied");
         Apply(new DefineNode(Node("small") with { Services = ["s1"] })).Message.Should().Contain("could not be applied");
-        Apply(Define(owner, 0, LargeServicesMax + 1, Node("small"), source)).Message.Should().Contain("could not be applied");
+        Apply(Define(owner, 0, LargeServicesMax + 1, Node("small"), source with { Services = ["s1"] })).Message
+            .Should().Contain("could not be applied");
+        Apply(new ChangeSourceNode(owner, "db", _state.LastChangeOfOwner(owner), IsAtMember: false, found)).Message
+            .Should().Contain("could not be applied");
         Apply(new AddService(Cluster.Service("further", 90))).IsOk.Should().Be(owner.Length > 0);
         Apply(Register(1, [])).IsOk.Should().BeTrue("a node that registers itself is in no export");
     }
