@@ -147,6 +147,6 @@ internal sealed class ConfigApi(
     {
         byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.BytesMax);
         ClusterSettings staged = Require(ConfigurationFile.ReadLoadBalancer(BodyName, body));
-        return obstacles.FindInPools(staged) ?? await runner.CarryOutAsync(request, _ => Stage(staged));
+        return obstacles.FindTakenPort(staged) ?? obstacles.FindInPools(staged) ?? await runner.CarryOutAsync(request, _ => Stage(staged));
     }
 }

@@ -42,6 +42,8 @@ public sealed class SelfPortsTests
         (await cluster.SendAsync("operator", "POST", "services", json)).Being(409)["detail"].Should().Contain($"{Public}:81");
         (await cluster.SendAsync("operator", "PUT", "config", Service("late", 81, keys))).Being(409)["field"]
             .Should().Be("services.late.port");
+        (await cluster.SendAsync("operator", "PUT", "config/staged", SampleOptions.Text(services: Service("late", 81, keys))))
+            .Being(409)["field"].Should().Be("services.late.port");
         (await cluster.PutAsync("plain", first + Service("own", 81, keys))).Should().BeEmpty();
     }
 
