@@ -20,7 +20,7 @@ internal sealed class ResponseBuffers(TimeProvider time, ILogger log, long bytes
     private readonly LinkedList<Sending> _open = [];
     private long _unread;
 
-    /// <summary>Bytes that clients have not read yet.</summary>
+    /// <summary>Bytes that clients have not read yet. One response counts as at most half of the limit.</summary>
     public long Unread
     {
         get
@@ -82,7 +82,7 @@ internal sealed class ResponseBuffers(TimeProvider time, ILogger log, long bytes
         List<Sending> slowest = [];
         lock (_gate)
         {
-            _unread += sending.Unread;
+            _unread += Counted(sending);
             while (_unread > bytesMax && _open.First is { } oldest)
             {
                 slowest.Add(oldest.Value);
@@ -102,10 +102,14 @@ internal sealed class ResponseBuffers(TimeProvider time, ILogger log, long bytes
         {
             if (sending.Entry is null)
                 return;
+            _unread -= Counted(sending);
             sending.Unread -= bytes;
-            _unread -= bytes;
+            _unread += Counted(sending);
         }
     }
+
+    /// <summary>Otherwise, any small response would cut off a backup that is larger than the limit.</summary>
+    private long Counted(Sending sending) => Math.Min(sending.Unread, bytesMax / 2);
 
     private void Leave(Sending sending)
     {
@@ -118,7 +122,7 @@ internal sealed class ResponseBuffers(TimeProvider time, ILogger log, long bytes
         if (sending.Entry is not { } entry)
             return;
         _open.Remove(entry);
-        _unread -= sending.Unread;
+        _unread -= Counted(sending);
         sending.Entry = null;
     }
 

@@ -37,6 +37,23 @@ public sealed class ResponseBuffersTests
     }
 
     [Fact]
+    public async Task Run_LargerThanTheLimit_IsCutOffOnlyByOtherLargeOnes()
+    {
+        Connection[] large = [.. Enumerable.Range(0, 3).Select(_ => new Connection(reads: false))];
+        Task Send(Connection to) =>
+            _buffers.RunAsync(to.Context, context => context.Response.WriteAsync(new string('x', 5 * ResponseBytes)));
+        Task backup = Send(large[0]);
+
+        await RunAsync(new Connection(reads: true));
+        large[0].IsCutOff.Should().BeFalse();
+
+        _ = Send(large[1]);
+        _ = Send(large[2]);
+        await backup;
+        large.Select(connection => connection.IsCutOff).Should().Equal(true, false, false);
+    }
+
+    [Fact]
     public async Task Run_PastTheDeadline_IsCutOff()
     {
         Connection stuck = new(reads: false);
