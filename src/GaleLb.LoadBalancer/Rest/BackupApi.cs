@@ -57,11 +57,11 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
 
     private async Task<IResult> RestoreAsync(HttpRequest request)
     {
-        byte[] file = await RequestBody.ReadBytesAsync(request, RestoreState.InflatedBytesMax);
         RestoreState restore;
         try
         {
-            restore = await runner.ParseAsync(request, file, () => RestoreState.Of(Backup.Decode(file).State, force: false));
+            restore = await runner.Bodies.ReadAsync(
+                request, RestoreState.InflatedBytesMax, file => RestoreState.Of(Backup.Decode(file).State, force: false));
         }
         catch (InvalidDataException error)
         {

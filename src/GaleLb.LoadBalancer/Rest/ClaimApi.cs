@@ -24,12 +24,12 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
 
     private async Task<IResult> ReplaceAsync(HttpRequest request, string group)
     {
-        byte[] body = await RequestBody.ReadBytesAsync(request, BodyBytesMax);
         RequestOptions terms = RequestOptions.Read(request);
         if (GroupRecord.CheckName(group) is { } wrong)
             return Problem.Invalid("name", wrong);
-        ClaimsRequest wanted =
-            await runner.ParseAsync(request, body, () => RequestFields.Read(body, request.ContentType, RestJson.Default.ClaimsRequest));
+        (ClaimsRequest wanted, ulong hash) = await runner.Bodies.ReadAsync(
+            request, BodyBytesMax,
+            body => (RequestFields.Read(body, request.ContentType, RestJson.Default.ClaimsRequest), XxHash64.HashToUInt64(body)));
         string[] pools = ReadPools(wanted, ApiAccess.GroupOf(request));
         AddressClaim[] claims = ReadClaims(wanted);
         await runner.RequireVersionAsync(AddressPool.VersionMin, request);
@@ -46,7 +46,7 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
                 ? terms.Conditions.Check(command.Seen) ?? await runner.RespondAsync(
                     new(command.Seen, CommandOutcome.Ok, "nothing to change", "", []), "unchanged", terms,
                     request.HttpContext.RequestAborted)
-                : await runner.CarryOutAsync(request, terms, _ => command with { Request = XxHash64.HashToUInt64(body) }, report: null);
+                : await runner.CarryOutAsync(request, terms, _ => command with { Request = hash }, report: null);
             bool isStale = result is Problem { Status: StatusCodes.Status412PreconditionFailed };
             if (!isStale || terms.Conditions.Check(command.Seen) is not null)
                 return WithAddresses(result, isRepeated ? AsTheyAre(results, state, group) : results, state.Pools);

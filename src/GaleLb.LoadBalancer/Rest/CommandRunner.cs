@@ -25,15 +25,7 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
     /// <summary>A large entry takes longer to send, store and apply. galectl waits longer still.</summary>
     private static readonly TimeSpan WriteTimePerMiB = TimeSpan.FromSeconds(2);
 
-    /// <summary>A larger body can take seconds and much memory.</summary>
-    private const int SmallBodyBytesMax = 256 << 10;
-
-    private readonly SlowReads _largeBodies = new();
-
-    /// <summary>Converts the body of a request. Large ones are converted one at a time, outside of the thread pool.</summary>
-    public async Task<T> ParseAsync<T>(HttpRequest request, byte[] body, Func<T> parse) => body.Length <= SmallBodyBytesMax
-        ? parse()
-        : await _largeBodies.RunAsync(() => Task.FromResult(parse()), request.HttpContext.RequestAborted);
+    public LargeBodies Bodies { get; } = new();
 
     /// <summary>Runs a request without fields. Its body is ignored, unless it contains dry_run, which belongs in the query.</summary>
     public async Task<IResult> RunAsync(HttpRequest request, Func<RequestOptions, Command> build)

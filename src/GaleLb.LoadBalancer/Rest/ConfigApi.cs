@@ -72,11 +72,11 @@ internal sealed class ConfigApi(
     private async Task<IResult> ApplyAsync(HttpRequest request)
     {
         const string prune = "prune";
-        byte[] body = await RequestBody.ReadBytesAsync(request, ConfigurationFile.AppliedBytesMax);
-        ConfigurationResult<LoadBalancerOptions> file =
-            await runner.ParseAsync(request, body, () => ConfigurationFile.ReadSettings(BodyName, body, parts.File.Started));
+        (ConfigurationResult<LoadBalancerOptions> file, int bytes) = await runner.Bodies.ReadAsync(
+            request, ConfigurationFile.AppliedBytesMax,
+            body => (ConfigurationFile.ReadSettings(BodyName, body, parts.File.Started), body.Length));
         List<string> warnings = [.. file.Warnings.Select(warning => warning.ToString())];
-        if (body.Length > ConfigurationFile.BytesMax)
+        if (bytes > ConfigurationFile.BytesMax)
             warnings.Add($"{BodyName}: {ExportWarnings.TooLargeForReplicas}");
         RequestOptions terms = RequestOptions.Read(request, prune);
         ClusterSettings settings = Require(file);

@@ -54,8 +54,6 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
 
     private async Task<IResult> ReplaceAsync(HttpRequest request, string name)
     {
-        byte[] body = await RequestBody.ReadBytesAsync(
-            request, GroupRequestParser.IsToml(request.ContentType) ? ConfigurationFile.AppliedBytesMax : BodyBytesMax);
         RequestOptions terms = RequestOptions.Read(request);
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
@@ -63,8 +61,10 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         // The addresses of the services may just have been assigned through another replica.
         if (ApiAccess.GroupOf(request)?.Pools is not null)
             await runner.CatchUpAsync(request);
-        GroupContent wanted = await runner.ParseAsync(
-            request, body, () => requests.Read(name, body, request.ContentType, ApiAccess.GroupOf(request), states.State.Pools));
+        GroupContent Read(byte[] body) => requests.Read(name, body, request.ContentType, ApiAccess.GroupOf(request), states.State.Pools);
+        int bytesMax = GroupRequestParser.IsToml(request.ContentType) ? ConfigurationFile.AppliedBytesMax : BodyBytesMax;
+        (GroupContent wanted, ulong hash) =
+            await runner.Bodies.ReadAsync(request, bytesMax, body => (Read(body), XxHash64.HashToUInt64(body)));
         for (int attempt = 1; ; attempt++)
         {
             await runner.CatchUpAsync(request);
@@ -72,7 +72,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
             GroupContent content =
                 await guard.AdmitAsync(wanted, name, ApiAccess.GroupOf(request), state, request.HttpContext.RequestAborted);
             ChangeReport report = Report(name, content);
-            ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, XxHash64.HashToUInt64(body), terms.Force);
+            ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, hash, terms.Force);
             if (!terms.DryRun && !(terms.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key))
                 && command.AnswerIfUnchanged(state) is { } unchanged)
             {

@@ -11,22 +11,24 @@ internal sealed class SlowReads
 {
     private readonly SemaphoreSlim _turn = new(1);
 
+    public static Task<T> OnOwnThread<T>(Func<T> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
     public Task<IResult> RunAsync(HttpRequest request, Func<HttpRequest, IResult> read) => RunAsync(
         async () =>
         {
-            await read(request).ExecuteAsync(request.HttpContext);
+            await OnOwnThread(() => read(request).ExecuteAsync(request.HttpContext)).Unwrap();
             return Results.Empty;
         },
         request.HttpContext.RequestAborted);
 
-    /// <summary>A client that disconnects stops waiting, but work that has started is completed.</summary>
+    /// <summary>Waits for its turn. A client that disconnects stops waiting, but work that has started is completed.</summary>
     public async Task<T> RunAsync<T>(Func<Task<T>> work, CancellationToken aborted)
     {
         await _turn.WaitAsync(aborted);
         try
         {
-            return await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-                .Unwrap();
+            return await work();
         }
         finally
         {
