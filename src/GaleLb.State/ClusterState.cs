@@ -26,8 +26,8 @@ public sealed record ClusterState
     public const int EventsMax = 10_000;
     public const int AnswersMax = 10_000;
 
-    /// <summary>The items of all stored answers together, from state version <see cref="StateSize.VersionMin"/> on.</summary>
-    public const int AnswerItemsMax = 100_000;
+    /// <summary>The items that are stored of one answer, from state version <see cref="StateSize.VersionMin"/> on.</summary>
+    public const int AnswerItemsMax = 32;
 
     public static readonly ClusterState Empty = new();
 
@@ -115,9 +115,6 @@ public sealed record ClusterState
 
     /// <summary>The keys of <see cref="Answers"/>, oldest first.</summary>
     internal ImmutableList<string> AnswerKeys { get; init; } = [];
-
-    /// <summary>The number of items in all <see cref="Answers"/>. Derived from them.</summary>
-    internal int AnswerItems { get; init; }
 
     /// <summary>The lowest node index that was never assigned. Index 0 is not used.</summary>
     internal ushort NodeIndexNext { get; init; } = 1;

@@ -113,24 +113,26 @@ public static class CommandRules
     /// <summary>
     /// Refusals have no codes. From state version 6 on, those in the answer to a batch are therefore stored without their messages.
     /// </summary>
-    private static CommandAnswer Storable(Transition transition, CommandAnswer answer) =>
-        transition.State.StateVersion < StateText.VersionMin ? answer
-        : answer with { Items = [.. answer.Items.Select(item => item.IsOk ? item : item with { Text = "" })] };
+    private static CommandAnswer Storable(Transition transition, CommandAnswer answer)
+    {
+        uint version = transition.State.StateVersion;
+        if (version < StateText.VersionMin)
+            return answer;
+        int itemsMax = version < StateSize.VersionMin ? int.MaxValue : ClusterState.AnswerItemsMax;
+        return answer with { Items = [.. answer.Items.Take(itemsMax).Select(item => item.IsOk ? item : item with { Text = "" })] };
+    }
 
     private static void Remember(Transition transition, RememberedAnswer answer)
     {
         ClusterState state = transition.State;
         ImmutableSortedDictionary<string, RememberedAnswer> answers = state.Answers.SetItem(answer.Key, answer);
         ImmutableList<string> keys = state.AnswerKeys.Add(answer.Key);
-        int items = state.AnswerItems + answer.Answer.Items.Length;
-        int itemsMax = state.StateVersion < StateSize.VersionMin ? int.MaxValue : ClusterState.AnswerItemsMax;
-        while (keys.Count > ClusterState.AnswersMax || items > itemsMax)
+        if (keys.Count > ClusterState.AnswersMax)
         {
-            items -= answers[keys[0]].Answer.Items.Length;
             answers = answers.Remove(keys[0]);
             keys = keys.RemoveAt(0);
         }
 
-        transition.State = state with { Answers = answers, AnswerKeys = keys, AnswerItems = items };
+        transition.State = state with { Answers = answers, AnswerKeys = keys };
     }
 }

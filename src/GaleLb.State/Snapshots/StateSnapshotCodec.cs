@@ -104,7 +104,6 @@ public static partial class StateSnapshotCodec
         {
             AnswerKeys = answers.ConvertAll(a => a.Key),
             Answers = ByKey(ref codec, answers),
-            AnswerItems = answers.Sum(a => a.Answer.Items.Length),
         };
     }
 

@@ -126,22 +126,15 @@ public sealed class SizeRulesTests
     }
 
     [Theory]
-    [InlineData(Released, true)]
-    [InlineData(ClusterState.StateVersionMax, false)]
-    public void Answers_WithManyRefusals_AreForgottenEarly(uint version, bool isFirstKept)
+    [InlineData(Released, 100)]
+    [InlineData(ClusterState.StateVersionMax, ClusterState.AnswerItemsMax)]
+    public void Answer_WithManyRefusals_IsRepeatedWithTheFirstOnes(uint version, int repeated)
     {
         _state = Cluster.BootstrappedAt(version).State;
-        Batch refused = new([.. Enumerable.Repeat(new UnbanNode("none"), Batch.CommandsMax)]);
-        const int requests = (ClusterState.AnswerItemsMax / Batch.CommandsMax) + 1;
-        for (int i = 0; i < requests; i++)
-        {
-            if (i == requests - 1)
-                _state = StateSnapshotCodec.Decode(StateSnapshotCodec.Encode(_state));
-            Apply(refused, $"key-{i}");
-        }
+        Batch refused = new([.. Enumerable.Repeat(new UnbanNode("none"), 100)]);
 
-        CommandRules.IsRepeated(_state, "key-0").Should().Be(isFirstKept);
-        CommandRules.IsRepeated(_state, "key-1").Should().BeTrue();
+        Apply(refused, "key").Items.Should().HaveCount(100);
+        Apply(refused, "key").Items.Should().HaveCount(repeated);
     }
 
     [Theory]
