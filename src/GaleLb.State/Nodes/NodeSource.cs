@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 
 namespace GaleLb.State.Nodes;
 
@@ -31,6 +32,8 @@ public sealed record NodeSource(
 
     /// <summary>The first state version with <see cref="HasDnsOptions"/>.</summary>
     public const uint DnsOptionsVersionMin = 7;
+
+    private static readonly IPNetwork GlobalUnicast = IPNetwork.Parse("2000::/3");
 
     public const long HoldMsMax = 24 * 3_600_000;
 
@@ -75,14 +78,19 @@ public sealed record NodeSource(
     /// <summary>Whether a node comes from this source. Its name says so, because it contains the node's own address and port.</summary>
     public bool Owns(NodeDefinition node) => node.Name == NameOf(node.Address, node.Port);
 
-    /// <summary>Whether this source would give a name to the node at some address and port.</summary>
+    /// <summary>
+    /// Whether this source would give a name to a node at some address and port. Only global and unique local IPv6 addresses count:
+    /// otherwise, the source "db" could give all names of the source "db-1".
+    /// </summary>
     public bool CouldName(string node)
     {
         if (node.Length <= Name.Length || !node.StartsWith(Name, StringComparison.Ordinal))
             return false;
         string[] parts = node[(Name.Length + 1)..].Split('_');
         ushort port = parts is [_, var text] && ushort.TryParse(text, CultureInfo.InvariantCulture, out ushort number) ? number : (ushort)0;
-        return IPAddress.TryParse(parts[0].Replace('-', ':'), out IPAddress? address) && node == NameOf(address, port);
+        if (!IPAddress.TryParse(parts[0].Replace('-', ':'), out IPAddress? address) || node != NameOf(address, port))
+            return false;
+        return address.AddressFamily == AddressFamily.InterNetwork || address.IsIPv6UniqueLocal || GlobalUnicast.Contains(address);
     }
 
     /// <summary>Compares by value.</summary>

@@ -1,5 +1,6 @@
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
+using GaleLb.State.Settings;
 
 namespace GaleLb.State.Rules;
 
@@ -23,12 +24,19 @@ internal static class SourceRules
             return DefinitionRules.Define(t, definition, group: "");
         if (node is null && IsReservedByFiles(t.State, definition.Name))
             return GroupRules.Taken(t, "node", definition.Name, owner: "");
+        if (node is null && FindReserving(t.State, command, definition.Name) is { } other)
+            return GroupRules.Taken(t, "node", definition.Name, other.Name);
 
         CommandAnswer answer = GroupRules.Follow(t, command.Change, () => DefinitionRules.Define(t, definition, command.Group));
         if (answer.IsOk && command.IsAtMember)
             GroupRules.Outdate(t, t.State.Groups[command.Group]);
         return answer;
     }
+
+    /// <summary>Returns another group whose source could give the name too. The shorter name wins, as "db" over "db-fd00".</summary>
+    private static GroupRecord? FindReserving(ClusterState state, ChangeSourceNode command, string node) => state.Groups.Values
+        .Where(group => group.Name != command.Group)
+        .FirstOrDefault(group => group.Sources.Any(source => source.Name.Length < command.Source.Length && source.CouldName(node)));
 
     private static bool IsReservedByFiles(ClusterState state, string node) =>
         state.Baseline.Nodes.Any(listed => listed.Name == node) || state.Baseline.Sources.Any(source => source.CouldName(node));

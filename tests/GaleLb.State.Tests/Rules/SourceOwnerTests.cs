@@ -66,6 +66,25 @@ public sealed class SourceOwnerTests
         _cluster.Node(Name).Should().BeSameAs(before);
     }
 
+    [Theory]
+    [InlineData("blog", "db-fd00", "1::5", false)]
+    [InlineData("blog", "db-2001", "db8::5", false)]
+    [InlineData("", "db-fd00", "1::5", false)]
+    [InlineData("shop", "db-fd00", "1::5", true)]
+    [InlineData("blog", "db-1", "fd00::5", true)]
+    [InlineData("", "db-1", "fd00::5", true)]
+    public void Define_WithANameThatTheSourceDbCouldGive_IsOnlyForItsOwner(string ownerOfDb, string name, string address, bool isTaken)
+    {
+        NodeSource longer = Db with { Name = name };
+        Put(ownerOfDb, [Db]);
+        Put("shop", ownerOfDb == "shop" ? [Db, longer] : [longer]).IsOk.Should().BeTrue();
+        DefineNode define = new(longer.Define(IPAddress.Parse(address), 0, 100));
+
+        _cluster.Apply(Of("shop", define) with { Source = name }).IsOk.Should().Be(isTaken);
+
+        _cluster.Apply(Of(ownerOfDb, new DefineNode(Db.Define(IPAddress.Parse("fd00:1::6"), 0, 100)))).IsOk.Should().BeTrue();
+    }
+
     [Fact]
     public void Commands_ForAnotherNodeOfTheSameOwner_AreRefused()
     {
