@@ -27,6 +27,10 @@ internal sealed class MachineAddresses(
             .Concat(peers.All.SelectMany(peer => Read(peer.Introduction?.OwnAddresses ?? []))).Select(IpKey.Of),
     ];
 
+    /// <summary>Returns the addresses that the other replicas have on interfaces that GaleLB does not use.</summary>
+    public IEnumerable<IpKey> FurtherOfReplicas() =>
+        peers.All.SelectMany(peer => Read(peer.Introduction?.FurtherAddresses ?? [])).Select(IpKey.Of);
+
     /// <summary>Returns the endpoints at which the replicas are known to take calls of replicas and REST requests.</summary>
     public IEnumerable<IPEndPoint> Listeners() => membership().Members.Select(member => member.Address).Concat(identity.Peers)
         .Concat(peers.All.Select(peer => peer.Introduction?.ApiAddress)).Append(identity.ApiAddress)

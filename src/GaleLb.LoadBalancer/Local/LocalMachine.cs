@@ -10,6 +10,9 @@ namespace GaleLb.LoadBalancer.Local;
 internal sealed record MachineView(ImmutableArray<IPAddress> Own, ImmutableArray<IPAddress> Gateways)
 {
     public static readonly MachineView None = new([], []);
+
+    /// <summary>The addresses on all other interfaces, such as those for management and tunnels.</summary>
+    public ImmutableArray<IPAddress> Further { get; init; } = [];
 }
 
 /// <summary>Keeps the <see cref="MachineView"/> of this replica up to date. Handshakes need it, and must not wait for the kernel.</summary>
@@ -33,8 +36,13 @@ internal sealed class LocalMachine(DataPlaneOptions options, IDataPlane dataPlan
         IEnumerable<IPAddress> own = names.SelectMany(name => LocalInterface.Of(network, name)?.Addresses ?? []).Select(a => a.Address);
         IEnumerable<IPAddress> gateways = Gateways.Read()
             .Where(hop => names.Contains(network.Find(hop.Ifindex)?.Name) && !hop.Gateway.IsIPv6LinkLocal).Select(hop => hop.Gateway);
+        IEnumerable<IPAddress> further =
+            network.Addresses.Where(a => a.IsGlobal && !names.Contains(network.Find(a.Ifindex)?.Name)).Select(a => a.Address);
         return new MachineView(
             [.. options.SourceAddresses.Union(own.Except(dataPlane.HeldAddresses)).Take(AddressesMax)],
-            [.. gateways.Distinct().Take(AddressesMax)]);
+            [.. gateways.Distinct().Take(AddressesMax)])
+        {
+            Further = [.. further.Except(dataPlane.HeldAddresses).Take(AddressesMax)],
+        };
     }
 }

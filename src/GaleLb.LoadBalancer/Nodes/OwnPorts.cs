@@ -17,7 +17,7 @@ internal sealed class OwnPorts(
     ClusterState state, MachineAddresses machines, DataPlaneOptions options, Func<IPAddress, bool> isOfThisMachine)
 {
     /// <summary>Includes the addresses that move between the members.</summary>
-    private readonly HashSet<IpKey> _addresses = [.. machines.OfReplicas(), .. state.Addresses.Keys];
+    private readonly HashSet<IpKey> _addresses = [.. machines.OfReplicas(), .. machines.FurtherOfReplicas(), .. state.Addresses.Keys];
 
     private readonly ImmutableArray<int> _ports =
     [

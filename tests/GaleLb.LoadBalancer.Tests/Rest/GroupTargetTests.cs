@@ -19,6 +19,7 @@ public sealed class GroupTargetTests
     [InlineData("fd00::2", "port = 81\ncheck = { port = 9090 }", "", "[fd00::2]:9090 is a port of gale-lb")]
     [InlineData(Public, "port = '9000-9100'\naddresses = ['10.98.1.50']", "", "10.98.1.2:9090 is a port of gale-lb")]
     [InlineData(Witness, "port = 81\ntarget_port = 22", "", "10.98.2.7:22 is a protected port")]
+    [InlineData("192.0.2.7", "port = 81\ntarget_port = 22", "", "192.0.2.7:22 is a protected port")]
     [InlineData(Witness, "port = '9000-9089'\naddresses = ['10.98.1.50']", "", null)]
     [InlineData(Witness, "port = 81\ntarget_port = 80", "port = 9090", null)]
     [InlineData(Witness, "port = 81\ntarget_port = 9090", "services = ['other']", null)]

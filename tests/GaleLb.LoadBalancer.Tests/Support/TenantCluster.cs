@@ -49,6 +49,7 @@ internal sealed class TenantCluster : IAsyncDisposable
         api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
         cluster.Introduce("10.98.2.2:9090", Public, Second, "fd00::2");
         cluster.Introduce($"{Witness}:9090", Witness);
+        api.Directory.Find($"{Witness}:9090")!.Introduction!.FurtherAddresses.Add(ByteString.CopyFrom(192, 0, 2, 7));
         return cluster;
     }
 
