@@ -116,8 +116,9 @@ internal sealed class PeerLink : IAsyncDisposable
             int connections = _channel.Connections;
             try
             {
-                if (_isExchanging && _network.IsAdmitted(Address)
-                    && _network.SinceMet(Address) is { } since && since < RepetitionInterval - RepetitionLead)
+                // Only an introduction of this side shows that an obstacle is gone.
+                bool isWorking = _isExchanging && _network.Directory.Find(Address) is { Refusal: null, Obstacle: null };
+                if (isWorking && _network.SinceMet(Address) is { } since && since < RepetitionInterval - RepetitionLead)
                 {
                     delay = RepetitionInterval + RepetitionLead - since;
                 }
