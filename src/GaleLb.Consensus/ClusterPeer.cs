@@ -45,6 +45,9 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
 
     public bool IsRemote { get; }
 
+    /// <summary>DotNext brings it up to date in a loop without a pause, so only the timeouts of requests pace that.</summary>
+    public bool IsCatchingUp { get; init; }
+
     public bool IsLeader => _replica.IsLeader(this);
 
     public ClusterMemberStatus Status => _silent ? ClusterMemberStatus.Unavailable : ClusterMemberStatus.Available;
@@ -130,7 +133,8 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
             return Replicated(leading, HeartbeatResult.ReplicatedWithLeaderTerm, last);
         // DotNext has queued rounds during the request that just failed. With a timeout each, they would delay one that needs this result.
         bool hasJustFailed = _silent && _replica.Now - _failedAt < _replica.TickTime.TotalMilliseconds;
-        if (hasJustFailed && _matchTerm == leading && last <= _replica.Committed)
+        bool isOutdated = _matchTerm == leading && last <= _replica.Committed;
+        if (hasJustFailed && isOutdated && !IsCatchingUp)
             return Replicated(leading, HeartbeatResult.UnsupportedVersion, LogIndex.Zero);
         try
         {

@@ -351,7 +351,10 @@ public sealed partial class DotNextReplica : IReplica
         {
             // A learner receives the log later, so DotNext need not wait for anyone but this replica.
             using ClusterPeer receiver = new(
-                changed.Role == MemberRole.Voter ? changed : new Member(Self, _options.Address, MemberRole.Voter), this);
+                changed.Role == MemberRole.Voter ? changed : new Member(Self, _options.Address, MemberRole.Voter), this)
+            {
+                IsCatchingUp = true,
+            };
             return Changed(await _cluster.AddAsync(changed, receiver, _members, cancellation));
         }
 
