@@ -3,13 +3,13 @@ using GaleLb.Api;
 namespace GaleLb.Kube.Planning;
 
 /// <summary>
-/// Limits the lists of nodes of all services together. GaleLB refuses a request as a whole if its changes take more than 6 MiB in the log,
+/// Limits the lists of nodes of all services together. GaleLB refuses a request as a whole if it has more than 16 MiB of JSON,
 /// and one Service with many ports and pods could ask for that.
 /// </summary>
 internal static class ListBudget
 {
-    /// <summary>The rest is for the other fields of the services, and for nodes.</summary>
-    public const int Bytes = 4 << 20;
+    /// <summary>The rest is for weights and the syntax of JSON, for the other fields of the services, and for nodes.</summary>
+    public const int Bytes = 7 << 20;
 
     public static int CostOf(string node) => node.Length + 8;
 
