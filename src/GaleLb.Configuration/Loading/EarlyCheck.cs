@@ -6,7 +6,7 @@ using GaleLb.State.Pools;
 
 namespace GaleLb.Configuration.Loading;
 
-/// <summary>Checks the sections of a large file while it is being parsed, so that a wrong file is refused before most of the work.</summary>
+/// <summary>Checks the sections of a large file while it is being parsed, so that a wrong file is refused early.</summary>
 internal sealed class EarlyCheck
 {
     private static readonly (ConfigurationSection Section, int CountMax)[] Repeated =
