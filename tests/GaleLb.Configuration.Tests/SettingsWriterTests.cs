@@ -166,8 +166,9 @@ public sealed class SettingsWriterTests
         LoadBalancerOptions plain = Read(Own + "[[nodes]]\nname = 'a'\nip = '10.0.0.9'\n[[nodes]]\nname = 'b'\nfile = '/b'\n");
         object usual = Parts(plain).Append(ServiceCheck.Default).First(type.IsInstanceOfType);
 
+        // The group and the limits come from the request and its token, not from a file.
         type.GetProperties(BindingFlags.Public | BindingFlags.Instance)
-            .Where(property => property.CanWrite && property.Name != nameof(ServiceDefinition.Group))
+            .Where(property => property.CanWrite && property.Name is not (nameof(ServiceDefinition.Group) or nameof(NodeSource.Limits)))
             .Where(property => Parts(Sample).Where(type.IsInstanceOfType).All(part => Text(property, part) == Text(property, usual)))
             .Select(property => property.Name).Should().BeEmpty();
 
