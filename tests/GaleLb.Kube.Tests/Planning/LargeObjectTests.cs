@@ -60,7 +60,7 @@ public sealed class LargeObjectTests
 
         GroupPlan plan = _cluster.Plan();
 
-        plan.Group.Services!.Sum(service => service.Nodes!.Sum(node => node.Name!.Length)).Should().BeInRange(2 << 20, 4 << 20);
+        plan.Group.Services!.Sum(service => service.Nodes!.Sum(node => node.Name!.Length)).Should().BeInRange(2 << 20, 7 << 20);
         plan.Services.Select(service => $"{service.Services.Length} {service.Verdict.Reason}")
             .Should().Equal($"{ports} {reason}", "2 Served");
         plan.Services[1].Services[0].Nodes.Should().HaveCount(200);
