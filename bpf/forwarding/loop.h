@@ -38,23 +38,23 @@ static __noinline int is_from_replica(struct public_md *ctx, struct packet *pack
 }
 
 /*
- * Returns what distinguishes the packets of a flow, and what routers keep: the id of IPv4 or the length of IPv6, the sequence number of TCP
- * or the length and checksum of UDP, and the checksum of TCP.
+ * Hashes what distinguishes packets, and what routers keep: the id of IPv4 or the length of IPv6, the checksum of TCP, and the first eight
+ * bytes after the IP header. These are the ports with the sequence number of TCP or the checksum of UDP, or the type and checksum of ICMP.
  */
-static __always_inline __u64 packet_identity(struct public_md *ctx, const struct packet *packet)
+static __always_inline __u64 packet_hash(struct public_md *ctx, const struct packet *packet, __u32 flow_hash)
 {
 	void *data = (void *)(long)ctx->data, *end = (void *)(long)ctx->data_end;
 	struct iphdr *ip = data + (packet->l3_offset & HEADER_OFFSET_MASK);
 	struct tcphdr *tcp = data + (packet->l4_offset & HEADER_OFFSET_MASK);
-	__u64 identity = 0;
+	__u64 fields = flow_hash, beginning = 0;
 
 	if ((void *)(ip + 1) <= end)
-		identity = ip->id;
-	if ((void *)tcp + sizeof(struct udphdr) <= end)
-		identity |= (__u64)tcp->seq << 32;
+		fields |= (__u64)ip->id << 32;
+	if ((void *)tcp + sizeof(beginning) <= end)
+		beginning = (__u64)tcp->seq << 32 | *(__u32 *)tcp;
 	if (packet->key.protocol == IPPROTO_TCP && (void *)(tcp + 1) <= end)
-		identity |= (__u64)tcp->check << 16;
-	return identity;
+		fields |= (__u64)tcp->check << 48;
+	return hash_word(hash_word(0, fields), beginning);
 }
 
 /*
@@ -64,8 +64,7 @@ static __always_inline __u64 packet_identity(struct public_md *ctx, const struct
  */
 static __always_inline int has_returned(struct public_md *ctx, const struct packet *packet, __u32 flow_hash)
 {
-	__u64 ports = (__u64)packet->key.source_port << 48 | (__u64)packet->key.destination_port << 32;
-	__u64 hash = hash_word(hash_word(flow_hash, ports), packet_identity(ctx, packet));
+	__u64 hash = packet_hash(ctx, packet, flow_hash);
 	struct recent_packets *recent;
 	__u64 *word, own;
 	__u32 zero = 0;

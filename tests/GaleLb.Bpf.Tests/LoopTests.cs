@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Bpf.Tests.Fuzz;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Layout;
@@ -94,6 +95,29 @@ public abstract class LoopTests(PacketRig rig)
         Send(ttl: 60, data: 1).Should().Be(GaleReason.DropLoop);
         Send(ttl: 60, data: 1).Should().Be(forwarded, "the client's route may have become longer");
         Send(ttl: 59, data: 2).Should().Be(forwarded, "it is another packet");
+    }
+
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void IcmpError_ThatReturnsAfterOtherPackets_IsDropped(bool ipv4)
+    {
+        using OneCpu cpu = new();
+        SetUp(ForwardingMode.L2);
+        GaleReason Send(uint mtu, byte ttl)
+        {
+            byte[] answer = PacketBuilder.Build(World.Vip(ipv4), World.Client(ipv4, 1), Tcp, PacketBuilder.Ack);
+            byte[] error = ExpectedFrame.Error(answer, FrameView.Parse(answer), mtu);
+            error[ipv4 ? 22 : 21] = ttl;
+            FrameSums.MakeRight(error);
+            return ReasonOf(error);
+        }
+
+        Send(mtu: 1400, ttl: 60).Should().Be(GaleReason.ForwardedIcmp);
+        Send(mtu: 1280, ttl: 59).Should().Be(GaleReason.ForwardedIcmp, "it is another error");
+        NodeOf(Frame(new IPEndPoint(World.Client(ipv4, 2).Address, 4321), Udp));
+
+        Send(mtu: 1280, ttl: 58).Should().Be(GaleReason.DropLoop);
     }
 
     [RootTheory]
