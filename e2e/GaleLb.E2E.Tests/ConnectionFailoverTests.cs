@@ -49,10 +49,13 @@ public sealed class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
     [RootFact]
     public Task Disconnect_OfOneNode_CountsNoCopiesAndLeavesTheOthers() => ObserveAsync(async () =>
     {
-        await Cluster.WaitForSourcesAsync(Cluster.AllReplicas);
+        await PrepareAsync();
         await Cluster.Api(1).WriteAsync(HttpMethod.Delete, $"/api/v1/connections?service={Cluster.Service}");
         await using var held = new HeldConnections(Pause);
         var names = await held.OpenCopiedAsync(Held, MovingAddresses.Services, Cluster, Cluster.AllReplicas);
+        // The packets of these clients then pass replica 2, and those of their nodes replica 1.
+        await MoveClientAsync(MovingAddresses.All[0], to: 2);
+        await held.EachAnswersAsync();
         await Eventually.HoldsAsync("each connection counts once", async () =>
             (await Cluster.Api(2).GetAsync("/api/v1/connections/top")).GetProperty("connections").GetInt32() == held.Open.Count);
 

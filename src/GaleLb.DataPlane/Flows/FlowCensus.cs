@@ -23,9 +23,14 @@ public sealed record FlowCensus(
 
     /// <param name="clientsMax">The number of clients to return.</param>
     /// <param name="held">The source addresses that this replica holds. Copies with one of them have become its own flows.</param>
-    internal static FlowCensus Take(FlowTable table, FlowFilter filter, int clientsMax, IEnumerable<IPAddress> held)
+    /// <param name="moving">
+    /// The source addresses of all replicas. Their flows belong to the holder, also while the client's packets pass another replica.
+    /// </param>
+    internal static FlowCensus Take(
+        FlowTable table, FlowFilter filter, int clientsMax, IEnumerable<IPAddress> held, IEnumerable<GaleAddress> moving)
     {
         HashSet<GaleAddress> own = [.. held.Select(GaleAddress.From)];
+        HashSet<GaleAddress> foreign = [.. moving.Except(own)];
         Dictionary<FlowTarget, FlowCount> targets = [];
         Dictionary<GaleAddress, long> clients = [];
         long copies = 0;
@@ -43,7 +48,8 @@ public sealed record FlowCensus(
 
                 int open = filter.State is not null || flow.State is GaleFlowState.Established or GaleFlowState.Fin or GaleFlowState.Udp
                     ? 1 : 0;
-                if (table.CopiedIn(set, slot) > 0 && !own.Contains(flow.Source))
+                bool isUnusedCopy = table.CopiedIn(set, slot) > 0 && !own.Contains(flow.Source);
+                if (isUnusedCopy || foreign.Contains(flow.Source))
                 {
                     copies += open;
                     continue;

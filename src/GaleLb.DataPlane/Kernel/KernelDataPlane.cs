@@ -332,7 +332,7 @@ public sealed partial class KernelDataPlane : IDataPlane
     public FlowCensus CountFlows(FlowFilter filter, int clientsMax)
     {
         using FlowTable flows = OpenFlows();
-        return FlowCensus.Take(flows, filter, clientsMax, HeldAddresses);
+        return FlowCensus.Take(flows, filter, clientsMax, HeldAddresses, _copier?.AllSources ?? []);
     }
 
     public FlowRow? FindFlow(Protocol protocol, IPEndPoint client, IPEndPoint service)

@@ -48,6 +48,7 @@ public sealed class FlowListingTests
         Put("2001:db8::2", GaleFlowState.Established);
         Put("2001:db8:0:1::1", GaleFlowState.Established, source: "fd00::2");
         Put("198.51.100.1", GaleFlowState.Established, source: "10.98.2.2");
+        Put("198.51.100.2", GaleFlowState.Established, source: "10.98.2.3"); // a copy whose client's packets pass here
         for (int set = 0; set < table.Sets; set++)
         {
             for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
@@ -57,15 +58,19 @@ public sealed class FlowListingTests
             }
         }
 
-        FlowCensus census = FlowCensus.Take(table, FlowFilter.Everything, clientsMax: 2, held: [IPAddress.Parse("fd00::2")]);
+        IPAddress held = IPAddress.Parse("fd00::2");
+        GaleAddress[] moving = [GaleAddress.From(held), GaleAddress.From(IPAddress.Parse("10.98.2.3"))];
+
+        FlowCensus census = FlowCensus.Take(table, FlowFilter.Everything, clientsMax: 2, [held], moving);
 
         census.Targets.Should().Equal(new Dictionary<FlowTarget, FlowCount>
         {
             [new FlowTarget(new ServiceId(1), new NodeIndex(7), new Generation(2), Protocol.Tcp, 8080)] = new(Open: 6, All: 11),
         });
         census.Clients.Should().Equal((IPNetwork.Parse("203.0.113.9/32"), 3), (IPNetwork.Parse("2001:db8::/64"), 2));
-        census.Copies.Should().Be(1);
-        FlowCensus.Take(table, FlowFilter.Everything with { State = "syn_sent" }, 2, []).Clients.Should().ContainSingle(c => c.Open == 1);
+        census.Copies.Should().Be(2);
+        FlowCensus.Take(table, FlowFilter.Everything with { State = "syn_sent" }, 2, [], [])
+            .Clients.Should().ContainSingle(c => c.Open == 1);
 
         void Put(string client, GaleFlowState state, string? source = null)
         {
