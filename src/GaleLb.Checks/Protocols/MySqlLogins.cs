@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 
 namespace GaleLb.Checks.Protocols;
@@ -36,7 +37,9 @@ internal sealed class MySqlLogins(TimeProvider time)
 
     private readonly Lock _lock = new();
     private readonly Dictionary<ProbeTarget, (int Count, CheckResult Result)> _overdue = [];
-    private readonly Dictionary<(ProbeTarget Target, string Password), Streak> _streaks = [];
+
+    /// <summary>By server, because it counts the errors of all checks together.</summary>
+    private readonly Dictionary<IPEndPoint, Streak> _streaks = [];
 
     /// <summary>Returns the result of a check that must not log in now; null if it may.</summary>
     public CheckResult? FindWithheld(ProbeTarget target, Credentials credentials)
@@ -45,11 +48,18 @@ internal sealed class MySqlLogins(TimeProvider time)
         {
             if (_overdue.GetValueOrDefault(target) is ( >= OverdueMax, var late))
                 return late;
-            if (!_streaks.TryGetValue((target, credentials.Password), out Streak? streak) || streak.Errors < ErrorsBeforePause)
+            if (_streaks.GetValueOrDefault(target.EndPoint) is not { IsPausing: true } streak
+                || !streak.Results.TryGetValue((target, credentials.Password), out CheckResult failure))
+            {
                 return null;
+            }
+
             streak.AskedAt = time.GetTimestamp();
-            double pause = Math.Pow(PauseGrowth, streak.Errors - ErrorsBeforePause);
-            return time.GetElapsedTime(streak.LastAt).TotalSeconds < pause ? streak.Result : null;
+            if (time.GetElapsedTime(streak.LastAt).TotalSeconds < Math.Pow(PauseGrowth, streak.Errors - ErrorsBeforePause))
+                return WithAdvice(failure);
+            // This check tries for all others.
+            streak.LastAt = streak.AskedAt;
+            return null;
         }
     }
 
@@ -107,33 +117,47 @@ internal sealed class MySqlLogins(TimeProvider time)
         }
     }
 
-    private CheckResult Record((ProbeTarget, string) key, CheckResult result, MySqlProgress progress)
+    private CheckResult Record((ProbeTarget Target, string Password) check, CheckResult result, MySqlProgress progress)
     {
         lock (_lock)
         {
+            IPEndPoint server = check.Target.EndPoint;
+            Streak streak = _streaks.GetValueOrDefault(server) ?? new Streak();
             if (!progress.IsCounted)
             {
-                _streaks.Remove(key);
+                streak.Results.Remove(check);
+                // A login resets the server's count.
+                if (progress.IsLoggedIn || streak.Results.Count == 0)
+                    _streaks.Remove(server);
                 return result;
             }
 
-            int errors = (_streaks.GetValueOrDefault(key)?.Errors ?? 0) + 1;
-            foreach (((ProbeTarget, string) other, Streak streak) in _streaks)
-            {
-                if (time.GetElapsedTime(streak.AskedAt) > ForgetAfter)
-                    _streaks.Remove(other);
-            }
-
-            if (errors >= ErrorsBeforePause)
-                result = result with { Detail = result.Detail + Advice };
-            _streaks[key] = new Streak(errors, time.GetTimestamp(), result);
-            return result;
+            // One event can break the handshakes of many checks. Only a repeated error makes the pause longer.
+            if (!streak.IsPausing || streak.Results.ContainsKey(check))
+                streak.Errors++;
+            streak.Results[check] = result;
+            streak.LastAt = streak.AskedAt = time.GetTimestamp();
+            _streaks[server] = streak;
+            foreach (IPEndPoint unused in _streaks.Where(s => time.GetElapsedTime(s.Value.AskedAt) > ForgetAfter).Select(s => s.Key))
+                _streaks.Remove(unused);
+            return streak.IsPausing ? WithAdvice(result) : result;
         }
     }
 
-    /// <summary>Counted errors in a row.</summary>
-    private sealed record Streak(int Errors, long LastAt, CheckResult Result)
+    private static CheckResult WithAdvice(CheckResult result) => result with { Detail = result.Detail + Advice };
+
+    /// <summary>The counted errors of one server since its last login.</summary>
+    private sealed class Streak
     {
-        public long AskedAt { get; set; } = LastAt;
+        /// <summary>The checks whose last login was counted.</summary>
+        public Dictionary<(ProbeTarget Target, string Password), CheckResult> Results { get; } = [];
+
+        public int Errors { get; set; }
+
+        public long LastAt { get; set; }
+
+        public long AskedAt { get; set; }
+
+        public bool IsPausing => Errors >= ErrorsBeforePause;
     }
 }

@@ -197,11 +197,7 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
     {
         int length = await connection.ReceiveAsync(4) ? BinaryPrimitives.ReadInt32LittleEndian(connection.Received) & 0xFFFFFF : 0;
         if (length is 0 or > ProbeConnection.AnswerBytesMax || !await connection.ReceiveAsync(4 + length))
-        {
-            throw connection.HasTimedOut && connection.Received.IsEmpty
-                ? new OperationCanceledException()
-                : Unexpected(connection.Received);
-        }
+            throw connection.HasTimedOut ? new OperationCanceledException() : Unexpected(connection.Received);
 
         _sequence = (byte)(connection.Received[3] + 1);
         byte[] payload = connection.Received.Slice(4, length).ToArray();

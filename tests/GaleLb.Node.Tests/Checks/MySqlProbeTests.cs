@@ -153,6 +153,35 @@ public sealed class MySqlProbeTests : IDisposable
     }
 
     [Fact]
+    public async Task Run_ManyChecksOfOneServerFail_ShareOnePauseUntilOneLogsIn()
+    {
+        ServiceCheck[] checks = [.. Enumerable.Range(1, 15).Select(number => Login with { User = $"user-{number}" })];
+        foreach (ServiceCheck check in checks)
+            await FailAsync(check);
+        (await ConnectsAsync(checks[0])).Should().BeFalse();
+
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await FailAsync(checks[7]);
+
+        _time.Advance(TimeSpan.FromSeconds(1.25));
+        foreach (ServiceCheck check in checks)
+            (await ConnectsAsync(check)).Should().BeFalse();
+        _time.Advance(TimeSpan.FromSeconds(0.25));
+        await GreetAsync(checks[3], Native);
+        (await ConnectsAsync(checks[4])).Should().BeFalse("one login is under way");
+        await SendAsync(Ok);
+        (await _server.Result).Should().Be(CheckResult.Passed);
+        (await ConnectsAsync(checks[0])).Should().BeTrue();
+
+        async Task FailAsync(ServiceCheck check)
+        {
+            await GreetAsync(check, Native);
+            await SendAsync(Error(4150));
+            (await _server.Result).Outcome.Should().Be(CheckOutcome.Failed);
+        }
+    }
+
+    [Fact]
     public async Task Run_StoppedServer_GetsFourLoginsThatWaitForIt()
     {
         List<Socket> waiting = [];
@@ -208,6 +237,14 @@ public sealed class MySqlProbeTests : IDisposable
 
         await SendAsync(Ok);
         (await ReceiveAsync(isCommand: true)).Should().Be("\u0001");
+    }
+
+    [Fact]
+    public async Task Run_ServerClosesWithoutAnAnswer_IsNoTimeout()
+    {
+        await GreetAsync(Login, Native);
+
+        (await _server.EndAsync("")).Detail.Should().EndWith("a packet of MySQL was expected");
     }
 
     [Fact]
