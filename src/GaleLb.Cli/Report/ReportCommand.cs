@@ -73,5 +73,6 @@ internal static class ReportCommand
         call.Output.WriteLine($"wrote {path}, from {collector.Answered} {(collector.Answered == 1 ? "replica" : "replicas")}");
         call.Output.WriteLine("It has addresses and names of replicas, nodes and clients: read it before you publish it.", Tone.Faint);
         call.Output.WriteLine("Add the log of each replica: journalctl -u gale-lb --since -1h", Tone.Faint);
+        call.Output.WriteLine("Read the logs too: they quote what health checks send and what servers answer.", Tone.Faint);
     }
 }
