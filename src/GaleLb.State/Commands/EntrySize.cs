@@ -17,7 +17,11 @@ public static class EntrySize
     {
         int bytes = CommandCodec.EncodeBody(command).Length;
         if (bytes > BytesMax)
-            return $"the change takes {bytes} bytes in the log; expected at most {BytesMax}. Make it in several steps";
+        {
+            return $"the change takes {bytes} bytes in the log; expected at most {BytesMax}. The operator and each group can have "
+                + $"{StateSize.OwnerBytesMax >> 20} MiB of definitions; move some to another group";
+        }
+
         return bytes > FormerBytesMax && stateVersion < StateSize.VersionMin
             ? $"the change takes {bytes} bytes in the log; expected at most {FormerBytesMax} before state version {StateSize.VersionMin}. "
                 + "Make it in several steps, or upgrade all replicas first"
