@@ -153,6 +153,21 @@ public sealed class BackupCommandTests : IDisposable
         replica.Received.Should().HaveCount(exitCode == 0 ? 4 : 1);
     }
 
+    [Theory]
+    [InlineData("table", "changes are lost")]
+    [InlineData("json", "\"would_recover\"")]
+    public async Task Recover_DryRun_PrintsOnlyThePlan(string format, string part)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("POST /api/v1/cluster/recover?dry_run=true", Plan);
+
+        GalectlRun run = await GalectlRun.OfAsync("cluster", "recover", "--dry-run", "-o", format, "--api", replica.Url);
+
+        run.ExitCode.Should().Be(0, run.Error);
+        run.Output.Should().Contain(part);
+        run.Output.StartsWith('{').Should().Be(format == "json");
+        replica.Received.Should().ContainSingle();
+    }
+
     [Fact]
     public async Task Recover_IgnoringRunningReplicas_SaysSoInBothRequests()
     {

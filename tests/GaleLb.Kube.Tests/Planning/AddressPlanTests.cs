@@ -71,6 +71,21 @@ public sealed class AddressPlanTests
         plan.Verdict.Reason.ToString().Should().Be(reason);
     }
 
+    [Theory]
+    [InlineData("pool=other", "2001:db8::9")]
+    [InlineData("addresses=2001:db8::7", null)]
+    public void Plan_PreferDualStackAndAWishIsRefused_SaysSo(string annotation, string? kept)
+    {
+        _cluster.Options = _cluster.Options with { Pools = ["public", "other"] };
+        _cluster.Add("web", spec => (spec.IpFamilies, spec.IpFamilyPolicy) = (["IPv4", "IPv6"], "PreferDualStack"), annotation);
+        _cluster.Refuse("web", "it is taken", "ipv6", kept);
+
+        Verdict verdict = _cluster.Plan("web").Verdict;
+
+        verdict.Reason.Should().Be(Reason.AddressUnavailable);
+        verdict.Message.Should().Contain("does not get its ipv6 address: it is taken");
+    }
+
     [Fact]
     public void Plan_OneKey_SharesAnAddressWithinANamespace()
     {

@@ -150,6 +150,9 @@ public sealed class ForwardingPlanTests
     [InlineData("010.001.0.0/16", "10.1.0.0/16")]
     [InlineData("::ffff:192.0.2.9/120,2001:DB8::1/33", "192.0.2.0/24,2001:db8::/33")]
     [InlineData("1.2.3.4/0", "0.0.0.0/0")]
+    [InlineData("2001:db8::c000:209/120,2001:db8::1/128", "2001:db8::1/128,2001:db8::c000:200/120")]
+    [InlineData("::ffff:192.0.2.9/96", "0.0.0.0/0")]
+    [InlineData("::ffff:192.0.2.9/64", "::/64")]
     public void Plan_SourceRangesAsKubernetesAcceptsThem_BecomeNetworks(string ranges, string allow)
     {
         _cluster.Add("field", spec => spec.LoadBalancerSourceRanges = ranges.Split(','));

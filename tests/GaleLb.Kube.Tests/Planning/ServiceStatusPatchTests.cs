@@ -24,6 +24,23 @@ public sealed class ServiceStatusPatchTests
     }
 
     [Theory]
+    [InlineData(true, "203.0.113.1", false)]
+    [InlineData(false, "203.0.113.1", true)]
+    [InlineData(true, "203.0.113.2", true)]
+    public void Publish_ServedService_PatchesOnlyAMissingFinalizerOrAnotherAddress(bool hasFinalizer, string address, bool isPatched)
+    {
+        _cluster.Add("web");
+        _cluster.Publish("web", address);
+        Service service = _cluster["web"];
+        service.Metadata.Finalizers = hasFinalizer ? [ServiceStatusPatch.Finalizer] : [];
+        Verdict present = new(Reason.Served, service.Status.Conditions[0].Message);
+
+        JsonObject? patch = ServiceStatusPatch.Publish(service, [new("203.0.113.1", "Proxy")], present, default);
+
+        (patch?["metadata"]!["finalizers"]![0]!.ToString()).Should().Be(isPatched ? ServiceStatusPatch.Finalizer : null);
+    }
+
+    [Theory]
     [InlineData("ClusterIP", null, false, true, false, true)]
     [InlineData("LoadBalancer", "galelb.io/lb", true, true, false, true)]
     [InlineData("LoadBalancer", "galelb.io/lb", true, false, false, true)]

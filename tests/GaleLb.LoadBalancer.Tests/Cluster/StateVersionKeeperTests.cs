@@ -84,6 +84,17 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Current_ReplicaWithoutACluster_AdoptsNoHold()
+    {
+        await using NodeSide side = new(founded: false);
+
+        side.Meet(new Introduction { Address = "10.98.2.2:9090", ClusterId = 0xC2, HoldsStateVersion = true, HoldIndex = 100 });
+
+        side.Versions.Current.IsHeld.Should().BeFalse();
+        side.Versions.Warnings.Should().BeEmpty();
+    }
+
+    [Fact]
     public void Warnings_ReplicaOfAnEarlierRelease_NameTheHold()
     {
         Meet(new Introduction { ClusterId = 0xC1, StateVersionMax = 6 });

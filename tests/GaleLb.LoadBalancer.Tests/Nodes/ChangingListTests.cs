@@ -50,6 +50,24 @@ public sealed class ChangingListTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task Checks_OfANewPodThatHasPassedOnce_KeepTheirInterval()
+    {
+        _group.Answers = (_, _) => NoPod;
+        _group.Put(Listing(1, "w1=0"));
+        await _group.RunAsync(0.2);
+        _group.Answers = (_, _) => CheckResult.Passed;
+        _group.Put(Listing(1, "w1"));
+        await _group.RunAsync(0.2);
+        _group.Ring(1).Should().Be("w1");
+        _group.Answers = (_, _) => NoPod;
+        int before = _group.Checks;
+
+        await _group.RunAsync(1.7);
+
+        (_group.Checks - before).Should().BeInRange(1, 2, "the interval is 1 s");
+    }
+
     [Theory]
     [InlineData("w1")]
     [InlineData("w1=backup")]

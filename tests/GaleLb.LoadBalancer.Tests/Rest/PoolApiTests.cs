@@ -23,6 +23,7 @@ public sealed class PoolApiTests : IAsyncLifetime
         """;
 
     private const string Web = """{"pools":["public"],"claims":[{"key":"default/web","family":"ipv4"}]}""";
+    private const string AddressesExpected = "with this token, addresses expected";
 
     private ApiHarness _api = null!;
 
@@ -177,37 +178,40 @@ public sealed class PoolApiTests : IAsyncLifetime
     public async Task Tokens_OfTwoGroupsWithOnePool_CannotTouchEachOther()
     {
         await using ApiHarness api = await StartAsync("group:prod pools:public,secret prod\ngroup:test pools:public test\ngroup:free free");
-        (await SendAsync("prod", "PUT", "prod/addresses", Web)).Should().Contain("10.98.0.1");
-        (await SendAsync("test", "PUT", "test/addresses", Web)).Should().Contain("10.98.0.2");
-        (await SendAsync("prod", "PUT", "prod", Shop("10.98.0.1"))).Should().Contain("added service shop");
-        (await SendAsync("test", "PUT", "test", """{"services":[]}""")).Should().StartWith("200");
-        (await SendAsync("free", "PUT", "free", """{"services":[]}""")).Should().StartWith("200");
+        (await SendAsync(api, "prod", "PUT", "prod/addresses", Web)).Should().Contain("10.98.0.1");
+        (await SendAsync(api, "test", "PUT", "test/addresses", Web)).Should().Contain("10.98.0.2");
+        (await SendAsync(api, "prod", "PUT", "prod", Shop("10.98.0.1"))).Should().Contain("added service shop");
+        (await SendAsync(api, "test", "PUT", "test", """{"services":[]}""")).Should().StartWith("200");
+        (await SendAsync(api, "free", "PUT", "free", """{"services":[]}""")).Should().StartWith("200");
         ClusterState before = api.State;
 
-        (await SendAsync("test", "PUT", "prod/addresses", """{"claims":[]}""")).Should().StartWith("403");
-        (await SendAsync("test", "PUT", "prod", """{"services":[]}""")).Should().StartWith("403");
-        (await SendAsync("test", "DELETE", "prod", "")).Should().StartWith("403");
-        (await SendAsync("test", "PUT", "test/addresses", Web.Replace("public", "secret"))).Should().StartWith("403");
-        (await SendAsync("test", "PUT", "test/addresses", With("pool", "secret"))).Should().Contain("takes no addresses from");
-        (await SendAsync("test", "PUT", "test/addresses", With("address", "10.98.9.1"))).Should().Contain("is not in pool 'public'");
-        (await SendAsync("test", "PUT", "test/addresses", With("address", "10.98.0.1"))).Should().Contain("assigned to group 'prod'");
-        (await SendAsync("test", "PUT", "test", Shop("10.98.0.2"))).Should().Contain("belongs to group 'prod'");
+        (await SendAsync(api, "test", "PUT", "prod/addresses", """{"claims":[]}""")).Should().StartWith("403");
+        (await SendAsync(api, "test", "PUT", "prod", """{"services":[]}""")).Should().StartWith("403");
+        (await SendAsync(api, "test", "DELETE", "prod", "")).Should().StartWith("403");
+        (await SendAsync(api, "test", "PUT", "test/addresses", Web.Replace("public", "secret"))).Should().StartWith("403");
+        (await SendAsync(api, "test", "PUT", "test/addresses", With("pool", "secret"))).Should().Contain("takes no addresses from");
+        (await SendAsync(api, "test", "PUT", "test/addresses", With("address", "10.98.9.1"))).Should().Contain("is not in pool 'public'");
+        (await SendAsync(api, "test", "PUT", "test/addresses", With("address", "10.98.0.1"))).Should().Contain("assigned to group 'prod'");
+        (await SendAsync(api, "test", "PUT", "test", Shop("10.98.0.2"))).Should().Contain("belongs to group 'prod'");
         foreach (string? address in new[] { "10.98.0.1", "10.98.0.3", "192.0.2.1", null })
-            (await SendAsync("test", "PUT", "test", Shop(address, "other", 81))).Should().Contain("with this token, addresses expected");
-        (await SendAsync("free", "PUT", "free", Shop("10.98.0.1", "other", 81))).Should().Contain("is assigned to group 'prod'");
+            (await SendAsync(api, "test", "PUT", "test", Shop(address, "other", 81))).Should().Contain(AddressesExpected);
+        (await SendAsync(api, "free", "PUT", "free", Shop("10.98.0.1", "other", 81))).Should().Contain("is assigned to group 'prod'");
 
         api.State.Should().BeSameAs(before);
-        (await SendAsync("test", "PUT", "test", Shop("10.98.0.2", "other"))).Should().Contain("added service other");
+        (await SendAsync(api, "test", "PUT", "test", Shop("10.98.0.2", "other"))).Should().Contain("added service other");
 
         static string With(string field, string value) => Web.Replace("\"ipv4\"", $"\"ipv4\",\"{field}\":\"{value}\"");
+    }
 
-        async Task<string> SendAsync(string token, string method, string path, string body)
-        {
-            using HttpResponseMessage response = await api.SendRawAsync(
-                method, $"/api/v1/groups/{path}", new StringContent(body, Encoding.UTF8, "application/json"),
-                ("Authorization", $"Bearer {token}"));
-            return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync()}";
-        }
+    [Fact]
+    public async Task Token_OfOnePool_CannotUseItsGroupsAddressFromAnother()
+    {
+        await using ApiHarness api = await StartAsync("group:prod pools:public,secret wide\ngroup:prod pools:public narrow");
+        (await SendAsync(api, "wide", "PUT", "prod/addresses", Web.Replace("public", "secret"))).Should().Contain("10.98.9.1");
+
+        (await SendAsync(api, "narrow", "PUT", "prod", Shop("10.98.9.1"))).Should().Contain(AddressesExpected);
+
+        (await SendAsync(api, "wide", "PUT", "prod", Shop("10.98.9.1"))).Should().Contain("added service shop");
     }
 
     [Theory]
@@ -219,6 +223,15 @@ public sealed class PoolApiTests : IAsyncLifetime
     [InlineData("order pools:public s3cret", "expected TOKEN")]
     public void TokenFile_WithAWrongLimit_IsRefusedWithoutShowingTheToken(string line, string error) =>
         Assert.Throws<StartException>(() => Load(line)).Message.Should().Contain($":1: {error}").And.NotContain("s3cret");
+
+    /// <summary>Sends a request about a group, and returns the status and the body of the answer.</summary>
+    private static async Task<string> SendAsync(ApiHarness api, string token, string method, string path, string body)
+    {
+        using HttpResponseMessage response = await api.SendRawAsync(
+            method, $"/api/v1/groups/{path}", new StringContent(body, Encoding.UTF8, "application/json"),
+            ("Authorization", $"Bearer {token}"));
+        return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync()}";
+    }
 
     private static string Shop(string? address, string name = "shop", int port = 80) =>
         $$"""{"services":[{"name":"{{name}}","port":{{port}},"addresses":[{{(address is null ? "" : $"\"{address}\"")}}]}]}""";

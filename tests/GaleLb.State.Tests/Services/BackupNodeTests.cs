@@ -71,6 +71,17 @@ public sealed class BackupNodeTests
         _cluster.Apply(new DrainNode("dr-1", Force: false)).Outcome.Should().Be(CommandOutcome.Conflict, "it is the last one of all");
     }
 
+    [Fact]
+    public void Drain_OneOfTwoBackupNodesInUse_NeedsNoForce()
+    {
+        _cluster.Down("a");
+        _cluster.Down("b");
+
+        _cluster.Apply(new DrainNode("page", Force: false)).IsOk.Should().BeTrue();
+
+        _cluster.Shares("web").Keys.Should().Equal("dr-1");
+    }
+
     [Theory]
     [InlineData("backup_nodes", 1, "page", "page")]
     [InlineData("backup_nodes", 1, "*")]
