@@ -145,8 +145,15 @@ public sealed class ImportCommandTests
     {
         ImportedFiles files = await ImportedFiles.OfAsync(("keepalived.conf", Keepalived), ("conf.d/dns.conf", Included));
 
-        files.Has("", "3: ! firewall mark 7|5: NAT: |10: ! MISC_CHECK: |4: notification_email: |18: 203.0.113.11: no service"
-            + "|21: notify_master: |25: scheduler wlc: |41: 10.0.0.2 has no check");
+        files.ShouldHaveNotes(
+            "3: must be resolved: firewall mark 7",
+            "5: NAT: ",
+            "10: must be resolved: MISC_CHECK: ",
+            "4: notification_email: ",
+            "18: 203.0.113.11: no service",
+            "21: notify_master: ",
+            "25: scheduler wlc: ",
+            "41: 10.0.0.2 has no check");
     }
 
     [Fact]
@@ -174,9 +181,15 @@ public sealed class ImportCommandTests
                 DrainStatus = 404,
                 TimeoutMs = 2_000
             });
-        files.Has("", "5: a check waits at most*1000 ms|5: a check waits at most*2000 ms|6: listen stats has no servers"
-            + "|19: ! 2001:db8::10: GaleLB does not translate|21: ! use_backend other: |23: ! frontend plain has mode http"
-            + "|30: send-proxy: |30: web-1.example.com: ");
+        files.ShouldHaveNotes(
+            "5: a check waits at most*1000 ms",
+            "5: a check waits at most*2000 ms",
+            "6: listen stats has no servers",
+            "19: must be resolved: 2001:db8::10: GaleLB does not translate",
+            "21: must be resolved: use_backend other: ",
+            "23: must be resolved: frontend plain has mode http",
+            "30: send-proxy: ",
+            "30: web-1.example.com: ");
     }
 
     /// <summary>The header of the client's proxy reaches the server, which expects one.</summary>
@@ -202,7 +215,7 @@ public sealed class ImportCommandTests
         files.Options.Services.Select(ImportedFiles.Describe).Should().Equal(
             "tcp-443 203.0.113.10 Tcp/443>8443 L4 Maglev Source", "udp-443 2001:db8::10 Udp/443>443 L3 Maglev Source");
         files.Options.Services[0].Nodes.ToString().Should().Be("10.0.0.1=1000,10.0.0.2=500");
-        files.Has("", "1: NAT: |1: persistence: *hash|4: UDP port 443: |6: ! firewall mark 5");
+        files.ShouldHaveNotes("1: NAT: ", "1: persistence: *hash", "4: UDP port 443: ", "6: must be resolved: firewall mark 5");
     }
 
     /// <summary>Many pairs have a page for errors on the balancers themselves.</summary>
@@ -214,7 +227,7 @@ public sealed class ImportCommandTests
 
         files.Options.Nodes.Select(node => node.Name).Should().Equal("10.0.0.1");
         files.Options.Services[0].BackupNodes.Should().BeEmpty();
-        files.Has("", "1: NAT: |2: the server 127.0.0.1 was left out: ");
+        files.ShouldHaveNotes("1: NAT: ", "2: the server 127.0.0.1 was left out: ");
     }
 
     [Fact]
@@ -296,8 +309,9 @@ public sealed class ImportCommandTests
                 + "a 10.0.0.1\n"));
 
         files.Options.Services.Select(service => service.Name).Should().Equal("web");
-        files.Has(
-            "", "2: ! the service ssh was left out: 22 cannot be|8: ! the service again was left out: 80 on the replica's own address");
+        files.ShouldHaveNotes(
+            "2: must be resolved: the service ssh was left out: 22 cannot be",
+            "8: must be resolved: the service again was left out: 80 on the replica's own address");
     }
 
     [Theory]

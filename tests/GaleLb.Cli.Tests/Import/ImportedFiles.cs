@@ -14,25 +14,12 @@ internal sealed record ImportedFiles(GalectlRun Run, LoadBalancerOptions Options
 
     public string Verdict => Run.Error.TrimEnd().Split('\n')[^1];
 
-    /// <summary>
-    /// Checks the result of a small file.
-    /// </summary>
-    /// <param name="lines">Beginnings of lines of the result, separated by "|". One that begins with "no " must be missing.</param>
-    /// <param name="notes">A pattern for each note, without the file's name, separated by "|".</param>
-    public void Has(string lines, string notes)
+    /// <param name="beginnings">How each note begins, from its line number on. A "*" stands for any text.</param>
+    public void ShouldHaveNotes(params string[] beginnings)
     {
-        foreach (string line in lines.Split('|', StringSplitOptions.RemoveEmptyEntries))
-        {
-            if (line.StartsWith("no ", StringComparison.Ordinal))
-                Run.Output.Should().NotContain($"\n{line[3..]}");
-            else
-                Run.Output.Should().Contain($"\n{line}");
-        }
-
-        string[] patterns = notes.Split('|', StringSplitOptions.RemoveEmptyEntries);
-        Notes.Should().HaveCount(patterns.Length);
-        foreach ((string note, string pattern) in Notes.Zip(patterns))
-            note.Split(':', 2)[1].Replace("must be resolved:", "!", StringComparison.Ordinal).Should().Match($"{pattern}*");
+        Notes.Should().HaveCount(beginnings.Length);
+        foreach ((string note, string beginning) in Notes.Zip(beginnings))
+            note.Split(':', 2)[1].Should().Match($"{beginning}*");
     }
 
     /// <summary>Imports the first of the files, which must succeed.</summary>

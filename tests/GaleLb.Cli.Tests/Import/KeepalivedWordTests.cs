@@ -1,62 +1,159 @@
 namespace GaleLb.Cli.Tests.Import;
 
-/// <summary>
-/// What becomes of single settings of keepalived. A ";" separates lines. In the notes, "!" marks one that must be resolved.
-/// </summary>
+/// <summary>What becomes of single settings of keepalived.</summary>
 public sealed class KeepalivedWordTests
 {
-    private const string Http = "check = { type = \"http\", ";
+    public static TheoryData<Setting> Settings =>
+    [
+        new()
+        {
+            FirstServer = ["weight 1"],
+            Writes = ["nodes = [{ name = \"10.0.0.1\", weight = 1 }, { name = \"10.0.0.2\", weight = 20 }]", "flow_grace = \"0s\""],
+        },
+        new() { Service = ["lb_algo rr"], FirstServer = ["weight 1"], Omits = ["nodes ="] },
+        new() { Service = ["lb_algo mh"], Writes = ["hash = \"source\""] },
+        new() { Service = ["lb_algo mh", "mh-port"], Omits = ["hash"] },
+        new() { Service = ["lb_algo wlc"], Omits = ["scheduler"], Notes = ["4: scheduler wlc"] },
+        new()
+        {
+            Service = ["lb_algo wlc", "lb_kind NAT"],
+            Writes = ["scheduler = \"least_connections\""],
+            Notes = ["1: NAT: *source_nat*proxy_protocol"],
+        },
+        new()
+        {
+            Service = ["lb_algo fo", "lb_kind NAT"],
+            FirstServer = ["uthreshold 5"],
+            Writes = ["backup_nodes = [\"10.0.0.1\"]", "max_connections = 5"],
+            Notes = ["1: NAT", "6: scheduler fo"],
+        },
+        new() { Service = ["lb_algo lblc"], Notes = ["4: must be resolved: scheduler lblc"] },
+        new() { Service = ["persistence_timeout 50"], Writes = ["hash = \"source\""], Notes = ["4: persistence: *not by a table"] },
+        new() { Service = ["inhibit_on_failure"], Writes = ["flow_grace = \"forever\""] },
+        new()
+        {
+            FirstServer = ["lvs_method TUN"],
+            Writes = ["forwarding = \"l3\""],
+            Notes = ["8: must be resolved: this server has another forwarding method"],
+        },
+        new() { Service = ["frobnicate"], FirstServer = ["magic"], Notes = ["4: frobnicate: *not know*line 6 (magic)"] },
+    ];
 
-    /// <param name="service">Begins on line 4, after direct routing and the scheduler wrr.</param>
-    /// <param name="server">The content of the first real server. The second one has only the weight 20.</param>
+    public static TheoryData<Check> Checks =>
+    [
+        new()
+        {
+            Server = ["HTTP_GET {", "url {", "path /up", "}", "}"],
+            Writes = ["check = { type = \"http\", path = \"/up\", status = \"200-299\", interval = \"5s\", timeout = \"5s\""],
+        },
+        new()
+        {
+            Service = ["virtualhost a.example"],
+            Server = ["HTTP_GET {", "url {", "status_code 401", "regex ok", "}", "}"],
+            Writes = ["check = { type = \"http\", host = \"a.example\", status = 401, expect"],
+        },
+        new()
+        {
+            Server = ["SSL_GET {", "url {", "path /a", "digest 00", "}", "url {", "path /b", "}", "}"],
+            Writes = ["check = { type = \"https\""],
+            Notes = ["9: must be resolved: digest", "11: must be resolved: url"],
+        },
+        new()
+        {
+            Service = ["sorry_server 10.0.0.9 80"],
+            Server = ["HTTP_GET {", "}"],
+            Writes = ["backup_nodes = [\"10.0.0.9\"]"],
+            Notes = ["4: 10.0.0.9 has no check"],
+        },
+        new()
+        {
+            Service = ["protocol UDP", "delay_loop 2"],
+            Server = ["TCP_CHECK {", "connect_timeout 2", "}"],
+            Writes = ["check = { port = 80, timeout = \"2s\", rise = 1, fall = 2 }"],
+        },
+        new()
+        {
+            Service = ["protocol UDP"],
+            Server = ["DNS_CHECK {", "}"],
+            Writes = ["check = { type = \"dns\", query = \".\", query_type = \"SOA\""],
+            Notes = ["6: DNS_CHECK"],
+        },
+        new()
+        {
+            Service = ["protocol UDP"],
+            Server = ["UDP_CHECK {", "payload a 0b1", "}"],
+            Writes = ["check = { type = \"udp\", steps = [{ send_hex = \"0a0b01\" }]"],
+        },
+        new()
+        {
+            Server = ["TCP_CHECK {", "nb_get_retry 5", "}"],
+            Writes = ["check = { interval = \"5s\", timeout = \"5s\", rise = 1, fall = 2 }"],
+        },
+        new() { Server = ["TCP_CHECK {", "}", "HTTP_GET {", "}"], Writes = ["check = { type = \"http\", "] },
+        new() { Server = ["TCP_CHECK {", "}", "MISC_CHECK {", "misc_path /bin/true", "}"], Notes = ["8: must be resolved: MISC_CHECK"] },
+        new() { Server = ["TCP_CHECK {", "connect_ip 10.0.0.7", "}"], Notes = ["7: must be resolved: connect_ip"] },
+    ];
+
+    public static TheoryData<Instance> Instances =>
+    [
+        new()
+        {
+            Lines = ["interface eth0:1", "virtual_ipaddress {", "203.0.113.10", "}"],
+            Notes = ["9: must be resolved: interface eth0:1"],
+        },
+        // With NAT, keepalived also moves the address of the servers' gateway.
+        new()
+        {
+            Lines = ["interface eth1", "virtual_ipaddress {", "10.0.0.254", "203.0.113.10 dev eth2", "}"],
+            Writes = ["net_interface_public = \"eth2\""],
+            Notes = ["11: 10.0.0.254: no service"],
+        },
+    ];
+
     [Theory]
-    [InlineData(
-        "#", "weight 1", "nodes = [{ name = \"10.0.0.1\", weight = 1 }, { name = \"10.0.0.2\", weight = 20 }]|flow_grace = \"0s\"", "")]
-    [InlineData("lb_algo rr", "weight 1", "no nodes =", "")]
-    [InlineData("lb_algo mh", "", "hash = \"source\"", "")]
-    [InlineData("lb_algo mh;mh-port", "", "no hash", "")]
-    [InlineData("lb_algo wlc", "", "no scheduler", "4: scheduler wlc")]
-    [InlineData("lb_algo wlc;lb_kind NAT", "", "scheduler = \"least_connections\"", "1: NAT: *source_nat*proxy_protocol")]
-    [InlineData("lb_algo fo;lb_kind NAT", "uthreshold 5", "backup_nodes = [\"10.0.0.1\"]|max_connections = 5", "1: NAT|6: scheduler fo")]
-    [InlineData("lb_algo lblc", "", "", "4: ! scheduler lblc")]
-    [InlineData("persistence_timeout 50", "", "hash = \"source\"", "4: persistence: *not by a table")]
-    [InlineData("inhibit_on_failure", "", "flow_grace = \"forever\"", "")]
-    [InlineData("#", "lvs_method TUN", "forwarding = \"l3\"", "8: ! this server has another forwarding method")]
-    [InlineData("frobnicate", "magic", "", "4: frobnicate: *not know*line 6 (magic)")]
-    public async Task Import_Setting_IsConvertedOrNoted(string service, string server, string lines, string notes) =>
-        (await ImportAsync(service, $"{server};}};real_server 10.0.0.2 80 {{;weight 20")).Has(lines, notes);
+    [MemberData(nameof(Settings))]
+    public Task Import_Setting_IsConvertedOrNoted(Setting setting) => setting.VerifyAsync();
 
     [Theory]
-    [InlineData(
-        "#", "HTTP_GET {;url {;path /up;};}", Http + "path = \"/up\", status = \"200-299\", interval = \"5s\", timeout = \"5s\"", "")]
-    [InlineData(
-        "virtualhost a.example", "HTTP_GET {;url {;status_code 401;regex ok;};}", Http + "host = \"a.example\", status = 401, expect", "")]
-    [InlineData("#", "SSL_GET {;url {;path /a;digest 00;};url {;path /b;};}", "check = { type = \"https\"", "9: ! digest|11: ! url")]
-    [InlineData("sorry_server 10.0.0.9 80", "HTTP_GET {;}", "backup_nodes = [\"10.0.0.9\"]", "4: 10.0.0.9 has no check")]
-    [InlineData(
-        "protocol UDP;delay_loop 2", "TCP_CHECK {;connect_timeout 2;}", "check = { port = 80, timeout = \"2s\", rise = 1, fall = 2 }", "")]
-    [InlineData("protocol UDP", "DNS_CHECK {;}", "check = { type = \"dns\", query = \".\", query_type = \"SOA\"", "6: DNS_CHECK")]
-    [InlineData("protocol UDP", "UDP_CHECK {;payload a 0b1;}", "check = { type = \"udp\", steps = [{ send_hex = \"0a0b01\" }]", "")]
-    [InlineData("#", "TCP_CHECK {;nb_get_retry 5;}", "check = { interval = \"5s\", timeout = \"5s\", rise = 1, fall = 2 }", "")]
-    [InlineData("#", "TCP_CHECK {;};HTTP_GET {;}", Http, "")]
-    [InlineData("#", "TCP_CHECK {;};MISC_CHECK {;misc_path /bin/true;}", "", "8: ! MISC_CHECK")]
-    [InlineData("#", "TCP_CHECK {;connect_ip 10.0.0.7;}", "", "7: ! connect_ip")]
-    public async Task Import_Check_IsConvertedOrNoted(string service, string server, string lines, string notes) =>
-        (await ImportAsync(service, server)).Has(lines, notes);
+    [MemberData(nameof(Checks))]
+    public Task Import_Check_IsConvertedOrNoted(Check check) => check.VerifyAsync();
 
-    [Fact]
-    public async Task Import_AliasInPlaceOfAnInterface_NamesTheLine() =>
-        (await ImportAsync("#", "};};vrrp_instance a {;interface eth0:1;virtual_ipaddress {;203.0.113.10")).Has(
-            "", "9: ! interface eth0:1");
+    [Theory]
+    [MemberData(nameof(Instances))]
+    public Task Import_VrrpInstance_IsConvertedOrNoted(Instance instance) => instance.VerifyAsync();
 
-    /// <summary>With NAT, keepalived also moves the address of the servers' gateway.</summary>
-    [Fact]
-    public async Task Import_AddressWithoutAService_DoesNotDecideTheInterface() =>
-        (await ImportAsync("#", "};};vrrp_instance a {;interface eth1;virtual_ipaddress {;10.0.0.254;203.0.113.10 dev eth2")).Has(
-            "net_interface_public = \"eth2\"", "11: 10.0.0.254: no service");
+    private static string[] VirtualServer(string[] service, params string[] servers) =>
+        ["virtual_server 203.0.113.10 80 {", "lb_kind DR", "lb_algo wrr", .. service, .. servers, "}"];
 
-    private static Task<ImportedFiles> ImportAsync(string service, string server) => ImportedFiles.OfAsync((
-        "keepalived.conf",
-        $"virtual_server 203.0.113.10 80 {{;lb_kind DR;lb_algo wrr;{service};real_server 10.0.0.1 80 {{;{server};}};}}".Replace(
-            ';', '\n')));
+    public sealed class Setting : ImportCase
+    {
+        /// <summary>Lines of a virtual server, from line 4 on.</summary>
+        public string[] Service { get; init; } = ["# nothing"];
+
+        /// <summary>Lines of the first real server. The second one has only the weight 20.</summary>
+        public string[] FirstServer { get; init; } = ["# nothing"];
+
+        protected override string[] Input =>
+            VirtualServer(Service, ["real_server 10.0.0.1 80 {", .. FirstServer, "}", "real_server 10.0.0.2 80 {", "weight 20", "}"]);
+    }
+
+    public sealed class Check : ImportCase
+    {
+        /// <summary>Lines of a virtual server, from line 4 on.</summary>
+        public string[] Service { get; init; } = ["# nothing"];
+
+        /// <summary>Lines of its only real server.</summary>
+        public string[] Server { get; init; } = [];
+
+        protected override string[] Input => VirtualServer(Service, ["real_server 10.0.0.1 80 {", .. Server, "}"]);
+    }
+
+    public sealed class Instance : ImportCase
+    {
+        /// <summary>Lines of a VRRP instance, from line 9 on.</summary>
+        public string[] Lines { get; init; } = [];
+
+        protected override string[] Input =>
+            [.. VirtualServer(["# nothing"], "real_server 10.0.0.1 80 {", "}"), "vrrp_instance a {", .. Lines, "}"];
+    }
 }

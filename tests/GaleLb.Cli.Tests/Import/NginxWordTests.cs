@@ -1,32 +1,48 @@
 namespace GaleLb.Cli.Tests.Import;
 
-/// <summary>What becomes of the settings of nginx. In the notes, "!" marks one that must be resolved.</summary>
+/// <summary>What becomes of the settings of nginx.</summary>
 public sealed class NginxWordTests
 {
-    /// <param name="upstream">Stands on line 2, before two servers.</param>
-    /// <param name="server">Stands on line 3, before proxy_pass.</param>
+    public static TheoryData<Setting> Settings =>
+    [
+        new()
+        {
+            Server = "listen 6443;",
+            Writes = ["name = \"pool\"", "port = 6443", "target_port = 80", "idle_timeout = \"10m\"", "flow_grace = \"forever\""],
+        },
+        new()
+        {
+            Upstream = "least_conn;",
+            Server = "listen 1; proxy_timeout 90;",
+            Writes = ["scheduler = \"least_connections\"", "idle_timeout = \"1m30s\""],
+        },
+        new()
+        {
+            Upstream = "hash $remote_addr consistent;",
+            Server = "listen 203.0.113.1:1 reuseport;",
+            Writes = ["hash = \"source\"", "addresses = [\"203.0.113.1\"]"],
+        },
+        new()
+        {
+            Upstream = "server 10.0.0.3:80 backup max_conns=7;",
+            Server = "listen 1;",
+            Writes = ["backup_nodes = [\"10.0.0.3\"]", "max_connections = 7"],
+        },
+        new() { Upstream = "server 10.0.0.3:80 down;", Server = "listen 1;", Writes = ["nodes = [{ name = \"10.0.0.3\", weight = 0 }"] },
+        new() { Server = "listen 53 udp; listen 53;", Writes = ["protocol = \"udp\"", "check = { type = \"udp\" }", "name = \"pool-2\""] },
+        new() { Server = "listen 1; allow 10.1.0.0/16; deny all;", Writes = ["allow = [\"10.1.0.0/16\"]"] },
+        new() { Server = "listen 1; allow 10.1.0.0/16;", Omits = ["allow ="] },
+        new() { Server = "listen 1; deny 10.1.0.1;", Omits = ["allow ="], Notes = ["3: must be resolved: deny 10.1.0.1"] },
+        new() { Server = "listen 1; limit_conn addr 5;", Writes = ["client_limits = { connections = 5 }"] },
+        new() { Server = "listen 1; proxy_protocol on;", Writes = ["proxy_protocol = true"], Notes = ["3: proxy_protocol: *version 2"] },
+        new() { Server = "listen 1 ssl; ssl_certificate '/a b';", Notes = ["3: must be resolved: ssl"] },
+        new() { Upstream = "magic;", Server = "listen 1; frobnicate;", Notes = ["2: magic: *not know*line 3 (frobnicate)"] },
+        new() { Server = "listen 53 udp; proxy_responses 1;", Notes = ["3: proxy_responses: "] },
+    ];
+
     [Theory]
-    [InlineData("", "listen 6443;", "name = \"pool\"|port = 6443|target_port = 80|idle_timeout = \"10m\"|flow_grace = \"forever\"", "")]
-    [InlineData("least_conn;", "listen 1; proxy_timeout 90;", "scheduler = \"least_connections\"|idle_timeout = \"1m30s\"", "")]
-    [InlineData("hash $remote_addr consistent;", "listen 203.0.113.1:1 reuseport;", "hash = \"source\"|addresses = [\"203.0.113.1\"]", "")]
-    [InlineData("server 10.0.0.3:80 backup max_conns=7;", "listen 1;", "backup_nodes = [\"10.0.0.3\"]|max_connections = 7", "")]
-    [InlineData("server 10.0.0.3:80 down;", "listen 1;", "nodes = [{ name = \"10.0.0.3\", weight = 0 }", "")]
-    [InlineData("", "listen 53 udp; listen 53;", "protocol = \"udp\"|check = { type = \"udp\" }|name = \"pool-2\"", "")]
-    [InlineData("", "listen 1; allow 10.1.0.0/16; deny all;", "allow = [\"10.1.0.0/16\"]", "")]
-    [InlineData("", "listen 1; allow 10.1.0.0/16;", "no allow =", "")]
-    [InlineData("", "listen 1; deny 10.1.0.1;", "no allow =", "3: ! deny 10.1.0.1")]
-    [InlineData("", "listen 1; limit_conn addr 5;", "client_limits = { connections = 5 }", "")]
-    [InlineData("", "listen 1; proxy_protocol on;", "proxy_protocol = true", "3: proxy_protocol: *version 2")]
-    [InlineData("", "listen 1 ssl; ssl_certificate '/a b';", "", "3: ! ssl")]
-    [InlineData("magic;", "listen 1; frobnicate;", "", "2: magic: *not know*line 3 (frobnicate)")]
-    [InlineData("", "listen 53 udp; proxy_responses 1;", "", "3: proxy_responses: ")]
-    public async Task Import_Setting_IsConvertedOrNoted(string upstream, string server, string lines, string notes) =>
-        (await ImportedFiles.OfAsync(("nginx.conf", $$"""
-            stream { limit_conn_zone $binary_remote_addr zone=addr:1m; # a comment; with {
-              upstream pool { {{upstream}} server 10.0.0.1:80 max_fails=2; server 10.0.0.2:80; }
-              server { {{server}} proxy_pass pool; }
-            }
-            """))).Has(lines, notes);
+    [MemberData(nameof(Settings))]
+    public Task Import_Setting_IsConvertedOrNoted(Setting setting) => setting.VerifyAsync();
 
     [Fact]
     public async Task Import_WholeFile_FollowsTheIncludesOfStreamAlone()
@@ -35,6 +51,33 @@ public sealed class NginxWordTests
             ("nginx.conf", "include modules-enabled/*.conf;\nevents {}\nhttp { include missing; }\nstream {\n include stream.d/*.conf;\n}"),
             ("stream.d/a.conf", "server {\n listen 1;\n proxy_pass 10.0.0.1:2;\n}\nserver {\n listen 3;\n proxy_pass ${name};\n}"));
 
-        files.Has("port = 1\ntarget_port = 2", "3: http: |7: ! this server was left out");
+        files.Run.Output.Should().Contain("\nport = 1\ntarget_port = 2");
+        files.ShouldHaveNotes("3: http: ", "7: must be resolved: this server was left out");
+    }
+
+    [Fact]
+    public async Task Import_FileOfAWebSite_IsNotReadAsHaproxys()
+    {
+        GalectlRun run = await ImportedFiles.RunAsync(("default", "server {\n listen 80;\n root /srv;\n}\n"));
+
+        (run.ExitCode, run.Output).Should().Be((2, ""));
+        run.Error.Should().StartWith("galectl: default: expected keepalived.conf, haproxy.cfg, nginx.conf");
+    }
+
+    public sealed class Setting : ImportCase
+    {
+        /// <summary>Stands on line 2, before two servers.</summary>
+        public string Upstream { get; init; } = "";
+
+        /// <summary>Stands on line 3, before proxy_pass.</summary>
+        public string Server { get; init; } = "";
+
+        protected override string[] Input =>
+        [
+            "stream { limit_conn_zone $binary_remote_addr zone=addr:1m; # a comment; with {",
+            $"  upstream pool {{ {Upstream} server 10.0.0.1:80 max_fails=2; server 10.0.0.2:80; }}",
+            $"  server {{ {Server} proxy_pass pool; }}",
+            "}",
+        ];
     }
 }
