@@ -66,6 +66,10 @@ def wait_for_roles(servers: set[int], former: int = 0) -> int:
     return primary
 
 
+def has_table(server: int) -> bool:
+    return next(session(node(server), 5432, "SELECT count(*)::text FROM pg_tables WHERE tablename = 'written'")) == "1"
+
+
 def start_servers(lab: Lab) -> None:
     etcd = f"http://{node(AUXILIARY)}:2379"
     lab.start(f"node-{AUXILIARY}", "etcd", "etcd", "--data-dir", lab.data / "etcd", "--log-level", "error",
@@ -81,6 +85,8 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
     alive = set(SERVERS)
     primary = wait_for_roles(alive)
     next(session(node(primary), 5432, "CREATE TABLE written (at timestamptz); SELECT ''"))
+    # Patroni calls a standby healthy before it has begun to stream, and promotes it with what it has.
+    wait("all servers have the table", lambda: all(has_table(n) for n in alive))
     haproxy = HAProxy(lab, "postgresql")
     haproxy.start()
     gale.start()
