@@ -90,7 +90,8 @@ class Cluster:
             (data / f"lb-{n}").mkdir()
         self.replicas = {n: self.replica(n) for n in range(1, replicas + 1)}
         self.nodes = [self.start(f"node-{n}", "gale-node") for n in (1, 2, 3)]
-        wait(lambda: all(is_ready(n) and status(n)["nodes"]["routable"] == 3 for n in self.replicas), "not every replica was ready with three nodes")
+        wait(lambda: all(is_ready(n) and status(n)["nodes"]["routable"] == 3 for n in self.replicas),
+             "not every replica was ready with three nodes")
 
     def start(self, namespace, program):
         return Process(self.prefix, namespace, self.data / "log", self.binaries / program, "--config", self.data / f"{namespace}.toml")

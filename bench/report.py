@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """report.py BENCH RESULTS FIRST [JSON]: the table of a benchmark that compares contenders, and its records as of every bench.
 
-RESULTS has lines of round, contender, metric ("NAME, UNIT") and value, by tabs. A cell is minimum / median / maximum over the rounds and, in
-brackets, the median of the ratio to the contender FIRST in the same round: what disturbed a round disturbed both.
+RESULTS has lines of round, contender, metric ("NAME, UNIT") and value, by tabs. A cell is minimum / median / maximum over the rounds and,
+in brackets, the median of the ratio to the contender FIRST in the same round: what disturbed a round disturbed both.
 """
 import json
 import statistics

@@ -51,7 +51,7 @@ def fields(message):
         key = read()
         if key & 7 == 2:
             length = read()
-            result[key >> 3] = message[at : at + length]
+            result[key >> 3] = message[at:at + length]
             at += length
         else:
             result[key >> 3] = read()

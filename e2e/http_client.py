@@ -4,7 +4,8 @@
     http_client.py [--count N | --seconds S] [--rate R] [--parallel P] ADDRESS[:PORT]...
 
 Prints "MILLISECONDS ADDRESS NODE", the time (Unix) when the request was begun and the name that answered; instead of a
-name "!REASON" when none did within --timeout seconds. With --lines, a connection stays open for a tenth of a second a line. Exits 0 whether or not requests failed: judging is the caller's.
+name "!REASON" when none did within --timeout seconds. With --lines, a connection stays open for a tenth of a second a line. Exits 0 whether
+or not requests failed: judging is the caller's.
 """
 
 import argparse

@@ -52,7 +52,7 @@ class Connection(asyncio.Protocol):
         """Returns what follows the PROXY protocol header, if there is one."""
         data, self.received = self.received + data, b""
         if data.startswith(PROXY_SIGNATURE[: len(data)]):
-            end = PROXY_HEADER + int.from_bytes(data[PROXY_HEADER - 2 : PROXY_HEADER], "big")
+            end = PROXY_HEADER + int.from_bytes(data[PROXY_HEADER - 2:PROXY_HEADER], "big")
             if len(data) < max(end, PROXY_HEADER):
                 self.received = data
                 return b""
@@ -76,7 +76,7 @@ class Connection(asyncio.Protocol):
 
     def take(self, data):
         """Takes the body that is still to come; returns what follows it."""
-        rest = data[self.taking :]
+        rest = data[self.taking:]
         self.taking -= len(data) - len(rest)
         if self.kept is not None:
             self.kept += data[: len(data) - len(rest)]

@@ -21,10 +21,10 @@ def answer(query, addresses):
     end = 12
     while query[end]:
         end += query[end] + 1
-    kind = int.from_bytes(query[end + 1 : end + 3])
+    kind = int.from_bytes(query[end + 1:end + 3])
     records = [OWNER + bytes([0, A, 0, 1, 0, 0, 0, 1, 0, 4]) + a.packed for a in addresses if kind == A]
     header = query[:2] + RESPONSE.to_bytes(2) + bytes([0, 1, 0, len(records), 0, 0, 0, 0])
-    return header + query[12 : end + QUESTION_REST] + b"".join(records)
+    return header + query[12:end + QUESTION_REST] + b"".join(records)
 
 
 def serve(address, path):

@@ -3,7 +3,8 @@
 
     udp_node.py NAME PORT ADDRESS...
 
-The answer is "NAME DATAGRAM", from the address that was asked. To "whence" it is "NAME ADDRESS PORT" of the sender. An address may come to this machine later. SIGTERM ends it.
+The answer is "NAME DATAGRAM", from the address that was asked. To "whence" it is "NAME ADDRESS PORT" of the sender. An address may come to
+this machine later. SIGTERM ends it.
 """
 
 import ipaddress

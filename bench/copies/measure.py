@@ -35,7 +35,8 @@ def measure(site, options, copies):
         for action in ("open", "close"):
             before = {role: site.replicas[n].cpu() for role, n in followers.items()}
             flows = Process(
-                options.prefix, f"lb-{followers['sender']}", options.data / "log", options.flows, pins(options.prefix, followers["sender"]), action,
+                options.prefix, f"lb-{followers['sender']}", options.data / "log", options.flows, pins(options.prefix, followers["sender"]),
+                action,
                 f"198.18.{window}.0", ADDRESS, PORT, options.rate, options.seconds)
             if flows.child.wait():
                 raise SystemExit(f"bench copies: {action} failed")
@@ -63,7 +64,8 @@ def main():
         options.rounds, options.seconds, options.settle, options.windows = 1, 1, 0, 1
     builds = [path.resolve() for path in options.binaries] or [options.root / "bin"]
     services = [
-        Process(options.prefix, f"node-{n}", options.data / "log", options.root / "e2e/http_node.py", f"node-{n}", f"10.98.2.{10 + n}", PORT)
+        Process(options.prefix, f"node-{n}", options.data / "log", options.root / "e2e/http_node.py", f"node-{n}", f"10.98.2.{10 + n}",
+                PORT)
         for n in (1, 2, 3)]
     measured = {}
     for _ in range(options.rounds):

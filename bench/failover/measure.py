@@ -33,7 +33,8 @@ class Gale(Cluster):
         for n in self.replicas:
             status, body = get(n, "/api/v1/addresses") or (0, "")
             if status == 200:
-                return {a["address"]: int((a["holder_address"] or "0:").split(":")[0].split(".")[-1]) for a in json.loads(body)["addresses"]}
+                return {a["address"]: int((a["holder_address"] or "0:").split(":")[0].split(".")[-1])
+                        for a in json.loads(body)["addresses"]}
         return {}
 
     def holder(self):
@@ -51,7 +52,8 @@ class Gale(Cluster):
         holder = leader if leads else next(n for n in self.machines if n != leader)
         if self.holder() != holder:
             subprocess.run(
-                ["nsenter", f"--net=/run/netns/{self.prefix}lb-1", self.binaries / "galectl", "addresses", "move", self.address, f"10.98.2.{holder}"],
+                ["nsenter", f"--net=/run/netns/{self.prefix}lb-1", self.binaries / "galectl", "addresses", "move", self.address,
+                 f"10.98.2.{holder}"],
                 stdout=subprocess.DEVNULL, check=True)
             wait(lambda: self.holder() == holder, "the address did not move")
 
@@ -109,7 +111,8 @@ class Faults:
         others = [n for n in self.balancers.machines if n != self.holder]
         for n, peers in [(self.holder, others), *((n, [self.holder]) for n in others)]:
             addresses = ", ".join(f"10.98.{side}.{peer}" for side in (1, 2) for peer in peers)
-            self.nft(n, f"add table ip cut; add chain ip cut in {{ type filter hook input priority 0; }}; add rule ip cut in ip saddr {{ {addresses} }} drop")
+            self.nft(n, "add table ip cut; add chain ip cut in { type filter hook input priority 0; }; "
+                        f"add rule ip cut in ip saddr {{ {addresses} }} drop")
         yield
         for n in self.balancers.machines:
             self.nft(n, "delete table ip cut")

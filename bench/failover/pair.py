@@ -16,7 +16,8 @@ RULES = f"""
 table ip balancer {{
     chain before {{
         type nat hook prerouting priority dstnat
-        ip daddr {INTERFACES["pub"]} tcp dport 8080 dnat to jhash ip saddr . tcp sport mod 3 map {{ 0 : 10.98.2.11, 1 : 10.98.2.12, 2 : 10.98.2.13 }}
+        ip daddr {INTERFACES["pub"]} tcp dport 8080 dnat to jhash ip saddr . tcp sport mod 3 \\
+            map {{ 0 : 10.98.2.11, 1 : 10.98.2.12, 2 : 10.98.2.13 }}
     }}
     chain after {{
         type nat hook postrouting priority srcnat
@@ -122,7 +123,8 @@ class Pair:
         (self.data / f"keepalived-{n}").write_text(text)
 
     def run(self, n, *command):
-        return subprocess.run(["nsenter", f"--net=/run/netns/{self.prefix}lb-{n}", *command], check=True, capture_output=True, text=True).stdout
+        return subprocess.run(["nsenter", f"--net=/run/netns/{self.prefix}lb-{n}", *command], check=True, capture_output=True,
+                              text=True).stdout
 
     def start(self, n, program, *arguments):
         # In a session of its own, so that its children can be signalled too.

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 """Cases of services that are only for some networks of clients."""
+import ipaddress
+import struct
+
 from scapy.layers.inet import TCP, UDP
 from scapy.packet import Raw
 
-from world import *
 from fragments import PAYLOAD, SENDERS_ID, pieces
 from icmp import ROUTER, error_frame, quote
 from l4 import ANSWER, DATA, FORWARDED, REQUEST, RESPONSE, SYN, SYN_ACK, Conversation, both, opened
 from proxy import SERVICE_PROXY
 from stateless import L2, L3, out_l2, out_l3
+from world import (MAC_CLIENT, MAC_NODE, MAC_PRIVATE, MAC_PUBLIC, PUBLIC, TCP_NUMBER, UDP_NUMBER, V4, V6, Case, address, entry, service,
+                   world)
 
 SERVICE_ALLOW = 16
 DROPPED = {"DROP_NOT_ALLOWED": 1}
@@ -29,7 +33,8 @@ def cases_of(f):
     def restricted(protocol=TCP_NUMBER, forwarding=0, networks=(inside,), flags=SERVICE_ALLOW):
         return world(f, protocol, extra=[service(f.vip, 80, protocol, forwarding=forwarding, flags=flags), *networks])
 
-    for forwarding, name, out, reason in ((0, "l4", None, FORWARDED), (L3, "l3", lambda data: out_l3(data, f, f.nodes[0]), {"FORWARDED_L3": 1}),
+    for forwarding, name, out, reason in ((0, "l4", None, FORWARDED),
+                                          (L3, "l3", lambda data: out_l3(data, f, f.nodes[0]), {"FORWARDED_L3": 1}),
                                           (L2, "l2", out_l2, {"FORWARDED_L2": 1})):
         for transport, number, fields in ((TCP, TCP_NUMBER, SYN), (UDP, UDP_NUMBER, {})):
             one, two = Conversation(f, transport=transport), Conversation(f, client=f.other_client, transport=transport)
@@ -53,7 +58,8 @@ def cases_of(f):
     case = Case("networks of another service or of the other family do not matter",
                 restricted(networks=[allowed("0.0.0.0/0" if f is V6 else "::/0"), allowed("0.0.0.0/0", 2), allowed("::/0", 2)]))
     case.step(PUBLIC, talk.from_client(**SYN), "drop", None, DROPPED, half_open=[])
-    case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED, given=[allowed("0.0.0.0/0" if f is V4 else "::/0")])
+    case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED,
+              given=[allowed("0.0.0.0/0" if f is V4 else "::/0")])
     yield case
 
     case = Case("fragments of a client that is not allowed", restricted(UDP_NUMBER))
@@ -63,8 +69,10 @@ def cases_of(f):
     yield case
 
     case = opened(Case("error of a router that is in no allowed network reaches the node", restricted()), talk)
-    case.step(PUBLIC, error_frame(f, (MAC_CLIENT, MAC_PUBLIC), ROUTER[f.name], f.vip, "too big", quote(talk.to_client(RESPONSE, **ANSWER))), "redirect",
-              error_frame(f, (MAC_PRIVATE, MAC_NODE[0]), f.source, f.nodes[0], "too big", quote(talk.from_node(RESPONSE, ttl=63, **ANSWER)), ttl=63),
+    case.step(PUBLIC, error_frame(f, (MAC_CLIENT, MAC_PUBLIC), ROUTER[f.name], f.vip, "too big", quote(talk.to_client(RESPONSE, **ANSWER))),
+              "redirect",
+              error_frame(f, (MAC_PRIVATE, MAC_NODE[0]), f.source, f.nodes[0], "too big", quote(talk.from_node(RESPONSE, ttl=63, **ANSWER)),
+                          ttl=63),
               {"FORWARDED_ICMP": 1})
     yield case
 

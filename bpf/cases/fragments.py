@@ -5,10 +5,10 @@ from scapy.layers.inet6 import IPv6, IPv6ExtHdrFragment
 from scapy.layers.l2 import Ether
 from scapy.packet import Raw
 
-from world import *
 from icmp import ROUTER, error_frame, quote
-from l4 import FORWARDED, RETURNED, Conversation, V4, V6
+from l4 import FORWARDED, RETURNED, V4, V6, Conversation
 from stateless import L2, L3, out_l2, quoted_error, told_node
+from world import MAC_CLIENT, MAC_NODE, MAC_PRIVATE, MAC_PUBLIC, PRIVATE, PUBLIC, UDP_NUMBER, Case, world
 
 SENDERS_ID = 0x1234
 PAYLOAD = bytes(range(64))
@@ -43,7 +43,6 @@ def fragment_cases(f):
     case.step(PUBLIC, first, "redirect", out_l2(first), {"FORWARDED_L2": 1})
     case.step(PUBLIC, second, "redirect", out_l2(second), {"FORWARDED_L2": 1})
     yield case
-
 
     case = Case("fragments of a datagram that is not ours do not follow an older one of ours", world(f, UDP_NUMBER, forwarding=L2))
     other_first, other_second = pieces(f, Conversation(f, transport=UDP, vip_port=81).from_client(Raw(PAYLOAD)), SENDERS_ID)

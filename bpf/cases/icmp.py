@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 """Cases of ICMP and ICMPv6."""
 from scapy.layers.inet import ICMP, UDP, IPOption
-from scapy.layers.inet6 import (ICMPv6DestUnreach, ICMPv6EchoReply, ICMPv6EchoRequest, ICMPv6PacketTooBig,
-                                ICMPv6TimeExceeded)
+from scapy.layers.inet6 import ICMPv6DestUnreach, ICMPv6EchoReply, ICMPv6EchoRequest, ICMPv6PacketTooBig, ICMPv6TimeExceeded
 from scapy.layers.l2 import Ether
 from scapy.packet import Raw
 
-from world import *
-from l4 import (ACK, ANSWER, CLIENT_PORT, DATA, FORWARDED, REQUEST, RESPONSE, RETURNED, SYN, SYN_ACK, Conversation,
-                opened, V4, V6)
+from l4 import ANSWER, DATA, FORWARDED, REQUEST, RESPONSE, RETURNED, SYN, SYN_ACK, V4, V6, Conversation, opened
 from stateless import L2, L3, error_quote, out_l2, out_l3
+from world import (ICMPV6_NUMBER, ICMP_NUMBER, MAC_CLIENT, MAC_NODE, MAC_PRIVATE, MAC_PUBLIC, PRIVATE, PUBLIC, RING_NONE, TCP_NUMBER,
+                   UDP_NUMBER, Case, control_ports, cursor, frame, node, ring, service, world)
 
 ROUTER = {"ipv4": "192.0.2.1", "ipv6": "2001:db8:9::1"}
 
@@ -173,7 +172,8 @@ def to_client_cases(f):
               error_frame(f, (MAC_NODE[0], MAC_PRIVATE), f.vip, f.client, "expired", quote(udp.from_client(Raw(b"q"), ttl=63)), ttl=63),
               {"RETURNED_ICMP": 1}, flows=["UDP", "UDP"])
     case.step(PRIVATE, there, "redirect", back, {"RETURNED_ICMP": 1}, flows=[], half_open=[])
-    case.step(PUBLIC, udp.from_client(Raw(b"q")), "redirect", Conversation(f, transport=UDP, node=1, source_port=20000).to_node(Raw(b"q")), FORWARDED)
+    case.step(PUBLIC, udp.from_client(Raw(b"q")), "redirect", Conversation(f, transport=UDP, node=1, source_port=20000).to_node(Raw(b"q")),
+              FORWARDED)
     yield case
 
     case = Case("icmp error of the private side about no flow passes", world(f))

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 """Cases of stateful NAT."""
-from scapy.layers.inet import IP, TCP, UDP, IPOption
-from scapy.layers.inet6 import IPv6
-from scapy.layers.l2 import ARP, Dot1AD, Dot1Q, Ether
+import struct
+
+from scapy.layers.inet import TCP, UDP
+from scapy.layers.l2 import Dot1AD, Dot1Q, Ether
 from scapy.packet import Raw
 
-from world import *
+from world import (MAC_CLIENT, MAC_NODE, MAC_PRIVATE, MAC_PUBLIC, PRIVATE, PUBLIC, RING_NONE, SERVICE_CONTROL_PORTS, SERVICE_TARGET_PORT,
+                   TCP_NUMBER, UDP_NUMBER, V4, V6, Case, Family, address, config, control_ports, cursor, frame, idle_timeout, next_hop,
+                   node, padded, public_mac, ring, service, source_ports, world)
 
 CLIENT_PORT = 40001
 ISN_CLIENT, ISN_NODE = 1000, 9000
@@ -176,12 +179,14 @@ def tcp_cases(f):
     yield case
 
     challenge = dict(flags="A", seq=ISN_NODE + 99, ack=ISN_CLIENT + 7)
-    case = Case("tcp node has another connection at the source port: the kernel resets it, and the client's next SYN keeps the port", world(f))
+    case = Case("tcp node has another connection at the source port: the kernel resets it, and the client's next SYN keeps the port",
+                world(f))
     case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED)
     case.step(PRIVATE, talk.from_node(**challenge), "ok", None, {"PASS_NOT_OURS": 1}, half_open=both("SYN_SENT"))
     yield opened(case, talk)
 
-    case = Case("tcp node has another connection at the source port, which is the host's: the client's next SYN takes another port", world(f))
+    case = Case("tcp node has another connection at the source port, which is the host's: the client's next SYN takes another port",
+                world(f))
     case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED)
     case.step(PRIVATE, talk.from_node(RESPONSE, **challenge), "ok", None, {"PASS_NOT_OURS": 1}, half_open=both("SYN_SENT"))
     case.step(PRIVATE, talk.from_node(RESPONSE, **challenge), "ok", None, {"PASS_NOT_OURS": 1}, half_open=[])
@@ -592,7 +597,8 @@ def passing_cases(f):
     case.step(PUBLIC, Conversation(f, vip_port=81).from_client(**SYN), "pass", None, {"PASS_NOT_OURS": 1})
     yield case
 
-    case = Case("a frame for another machine is passed untouched, one for an address of VRRP is not", world(f, extra=[public_mac(MAC_PUBLIC)]))
+    case = Case("a frame for another machine is passed untouched, one for an address of VRRP is not",
+                world(f, extra=[public_mac(MAC_PUBLIC)]))
     case.step(PUBLIC, talk.from_client(macs=(MAC_CLIENT, MAC_NODE[0]), **SYN), "pass", None, {"PASS_NOT_OURS": 1})
     case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.to_node(**SYN), FORWARDED)
     case.step(PUBLIC, talk.from_client(macs=(MAC_CLIENT, "00:00:5e:00:01:07"), **SYN), "redirect", talk.to_node(**SYN), FORWARDED)

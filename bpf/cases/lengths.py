@@ -9,9 +9,10 @@ from scapy.packet import Raw
 
 from fragments import PAYLOAD, SENDERS_ID, pieces
 from icmp import ROUTER, error_frame, minimal, quote
-from l4 import ANSWER, DATA, ISN_CLIENT, REQUEST, RESPONSE, Conversation, V4, V6, opened
+from l4 import ANSWER, DATA, ISN_CLIENT, REQUEST, RESPONSE, V4, V6, Conversation, opened
 from stateless import L2, L3, out_l2
-from world import *
+from world import (ICMPV6_NUMBER, ICMP_NUMBER, MAC_CLIENT, MAC_NODE, MAC_PRIVATE, MAC_PUBLIC, PRIVATE, PUBLIC, UDP_NUMBER, Case, frame,
+                   next_hop, service, world)
 
 ETHERNET = 14
 TRAILER = b"\xee" * 12  # covers where the quoted TCP header would have its checksum

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 """Cases of least_connections, client_limits, and connections that were ended."""
-from world import *
-from l4 import (ANSWER, CLIENT_PORT, DATA, FORWARDED, ISN_CLIENT, ISN_NODE, REQUEST, RESPONSE, SYN, Conversation, both,
-                opened)
+import struct
+
+from l4 import ANSWER, CLIENT_PORT, DATA, FORWARDED, ISN_CLIENT, ISN_NODE, REQUEST, RESPONSE, SYN, Conversation, both, opened
+from world import PRIVATE, PUBLIC, TCP_NUMBER, V4, V6, Case, block, config, cursor, entry, node, ring, service, world
 
 SERVICE_LEAST, SERVICE_CLIENT_LIMITS = 32, 64
 CONFIG_POLICIES = 1024 | 2048

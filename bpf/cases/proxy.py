@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 """Cases of services whose nodes get a PROXY protocol header."""
-from l4 import (ACK, ANSWER, CLIENT_PORT, DATA, FIN_CLIENT, FIN_NODE, FORWARDED, ISN_CLIENT, ISN_NODE, REQUEST, RESPONSE, RETURNED, RST_CLIENT,
-                RST_NODE, SYN, SYN_ACK, Conversation, both)
+import ipaddress
+import struct
+
+from scapy.packet import Raw
+
 from fragments import pieces
-from icmp import error_frame, minimal, quote, ROUTER
-from world import *
+from icmp import ROUTER, error_frame, minimal, quote
+from l4 import (ACK, ANSWER, CLIENT_PORT, DATA, FIN_CLIENT, FIN_NODE, FORWARDED, ISN_CLIENT, ISN_NODE, REQUEST, RESPONSE, RETURNED,
+                RST_CLIENT, RST_NODE, SYN, SYN_ACK, Conversation, both)
+from world import MAC_CLIENT, MAC_NODE, MAC_PRIVATE, MAC_PUBLIC, PRIVATE, PUBLIC, TCP_NUMBER, V4, V6, Case, node, service, world
 
 SERVICE_PROXY = 8
 CONFIG_REMOVED = 256
@@ -40,13 +45,16 @@ def cases_of(f):
         return dict(fields, ack=fields["ack"] + by)
 
     def up(case, fields, *payload, **more):
-        return case.step(PUBLIC, talk.from_client(*payload, **fields), "redirect", talk.to_node(*payload, **higher(fields)), FORWARDED, **more)
+        return case.step(PUBLIC, talk.from_client(*payload, **fields), "redirect", talk.to_node(*payload, **higher(fields)), FORWARDED,
+                         **more)
 
     def down(case, fields, *payload, **more):
-        return case.step(PRIVATE, talk.from_node(*payload, **acknowledging(fields)), "redirect", talk.to_client(*payload, **fields), RETURNED, **more)
+        return case.step(PRIVATE, talk.from_node(*payload, **acknowledging(fields)), "redirect", talk.to_client(*payload, **fields),
+                         RETURNED, **more)
 
     def with_header(case, came, *payload, **more):
-        return case.step(PUBLIC, talk.from_client(*payload, **came), "redirect", talk.to_node(header(f), **dict(came, flags="PA", seq=FIRST)),
+        return case.step(PUBLIC, talk.from_client(*payload, **came), "redirect",
+                         talk.to_node(header(f), **dict(came, flags="PA", seq=FIRST)),
                          FORWARDED, **more)
 
     def probes(case, came, *payload, **more):
@@ -305,8 +313,10 @@ def cases_of(f):
     for size in (None, minimal(f)):
         case = opened("icmp error about a client's segment, %s quote" % ("minimal" if size else "whole"))
         up(case, DATA, REQUEST)
-        there = error_frame(f, (MAC_NODE[0], MAC_PRIVATE), ROUTER[f.name], f.source, "too big", quote(talk.to_node(REQUEST, **higher(DATA)), size))
-        back = error_frame(f, (MAC_NODE[0], MAC_PRIVATE), f.vip, f.client, "too big", quote(talk.from_client(REQUEST, ttl=63, **DATA), size), ttl=63)
+        there = error_frame(f, (MAC_NODE[0], MAC_PRIVATE), ROUTER[f.name], f.source, "too big",
+                            quote(talk.to_node(REQUEST, **higher(DATA)), size))
+        back = error_frame(f, (MAC_NODE[0], MAC_PRIVATE), f.vip, f.client, "too big",
+                           quote(talk.from_client(REQUEST, ttl=63, **DATA), size), ttl=63)
         case.step(PRIVATE, there, "redirect", back, {"RETURNED_ICMP": 1})
         yield case
         case = opened("icmp error about a node's segment, %s quote" % ("minimal" if size else "whole"))

@@ -3,10 +3,11 @@
 from scapy.layers.inet import UDP
 from scapy.packet import Raw
 
-from world import *
 from icmp import error_frame, quote
-from l4 import ACK, DATA, FORWARDED, RETURNED, REQUEST, SYN, SYN_ACK, V4, V6, Conversation, both, opened
+from l4 import ACK, DATA, FORWARDED, REQUEST, RETURNED, SYN, SYN_ACK, V4, V6, Conversation, both, opened
 from stateless import L2, L3, out_l2, out_l3
+from world import (CONFIG_RANGES, MAC_CLIENT, MAC_NODE, MAC_PRIVATE, MAC_PUBLIC, PRIVATE, PUBLIC, TCP_NUMBER, UDP_NUMBER, Case, node,
+                   service, service_range, world)
 
 FIRST, LAST = 10001, 10999
 

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 """Cases of nodes that do not answer SYNs."""
-from scapy.layers.inet import ICMP, TCP
+from scapy.layers.inet import ICMP
 from scapy.layers.inet6 import ICMPv6DestUnreach
 from scapy.layers.l2 import Ether
 from scapy.packet import Raw
 
-from ring import hash_flow, others, slot
-from world import *
-from l4 import (ACK, CLIENT_PORT, FIN_CLIENT, FORWARDED, ISN_CLIENT, ISN_NODE, REQUEST, DATA, RETURNED, RST_NODE, SYN, SYN_ACK, Conversation, V4, V6,
+from l4 import (ACK, CLIENT_PORT, DATA, FIN_CLIENT, FORWARDED, ISN_CLIENT, ISN_NODE, RETURNED, RST_NODE, SYN, SYN_ACK, V4, V6, Conversation,
                 both)
-from stateless import L2, L3, out_l2, out_l3, TUNNEL
+from ring import hash_flow, others, slot
+from stateless import L2, L3, out_l2, out_l3
+from world import MAC_NODE, MAC_PRIVATE, PRIVATE, PUBLIC, TCP_NUMBER, Case, cursor, frame, next_hop, node, ring, service, world
 
 SEED = 7
 REFUSED = {"DROP_NODE_REFUSED": 1}

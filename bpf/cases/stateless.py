@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 """Cases of L2 and L3: the node answers the client itself."""
 import socket
+import struct
 
-from scapy.layers.inet import ICMP, IP, TCP, UDP, IPOption
+from scapy.layers.inet import ICMP, IP, UDP, IPOption
 from scapy.layers.inet6 import ICMPv6DestUnreach, ICMPv6EchoRequest, ICMPv6PacketTooBig, IPv6
 from scapy.layers.l2 import Dot1Q, Ether
 from scapy.packet import Raw
 
-from world import *
-from l4 import ACK, CLIENT_PORT, DATA, ISN_CLIENT, ISN_NODE, REQUEST, SYN, Conversation, V4, V6, opened
+from l4 import ACK, DATA, ISN_CLIENT, ISN_NODE, REQUEST, SYN, V4, V6, Conversation, opened
+from world import (ICMPV6_NUMBER, ICMP_NUMBER, MAC_CLIENT, MAC_NODE, MAC_PRIVATE, MAC_PUBLIC, PRIVATE, PUBLIC, RING_NONE, TCP_NUMBER,
+                   UDP_NUMBER, Case, block, config, control_ports, entry, frame, next_hop, node, ring, service, world)
 
 L3, L2 = 1, 2
 TUNNEL = {"ipv4": "10.2.0.1", "ipv6": "fd02::1"}
@@ -93,8 +95,7 @@ def l2_cases(f):
     case.step(PUBLIC, talk.from_client(**SYN), "drop", None, {"DROP_UNRESOLVED": 1})
     yield case
 
-    case = Case("l2 service without nodes resets", world(f, extra=[service(f.vip, 80, TCP_NUMBER, ring=RING_NONE,
-                                                                             forwarding=L2)]))
+    case = Case("l2 service without nodes resets", world(f, extra=[service(f.vip, 80, TCP_NUMBER, ring=RING_NONE, forwarding=L2)]))
     case.step(PUBLIC, talk.from_client(**SYN), "redirect", talk.reset_to_client(flags="RA", seq=0, ack=ISN_CLIENT + 1),
               {"DROP_NO_NODES": 1, "RESET_SENT": 1})
     yield case

@@ -7,10 +7,9 @@ comments of maps/*_layout.h, not from the mirrors of user space.
 import ipaddress
 import struct
 
-from scapy.layers.inet import ICMP, IP, TCP, UDP
+from scapy.layers.inet import IP
 from scapy.layers.inet6 import IPv6
 from scapy.layers.l2 import Ether
-from scapy.packet import Raw
 
 PUBLIC, PRIVATE = "gale_xdp_public", "gale_tc_private"
 
