@@ -514,7 +514,7 @@ check_sources() {
 	check_files "$clang_format" "formatting of C" .clang-format check_c source_files '*.c' '*.h'
 	check_files dotnet "formatting of C#" .editorconfig check_cs source_files '*.cs'
 	check_files shellcheck "shell scripts" .shellcheckrc shellcheck shell_scripts
-	check_files mypy "Python" e2e/setup.cfg check_python python_suites
+	check_files mypy "Python" e2e/setup.cfg check_python source_files '*.py'
 	check_files ansible-playbook "playbooks" ansible/.yamllint check_playbooks playbooks
 }
 # check_files TOOL LABEL RULES CHECK LIST... : CHECK gets the files that LIST prints, if they have changed since they last passed
@@ -536,14 +536,13 @@ check_files() {
 		failed=$((failed + 1))
 	fi
 }
-python_suites() { find e2e/guides e2e/kubernetes -name '*.py' && printf '%s\n' tests/*.py; }
-check_python() { # each suite as a whole, since its modules import each other
+check_python() { # FILE... : the types of each suite as a whole, since its modules import each other
 	local suite
+	flake8 --config e2e/setup.cfg "$@" || return
 	for suite in e2e/guides e2e/kubernetes; do
-		flake8 --config e2e/setup.cfg "$suite" || return
 		MYPYPATH=$suite:e2e mypy --config-file e2e/setup.cfg --cache-dir ".build/mypy/$suite" "$suite" || return
 	done
-	flake8 --config e2e/setup.cfg tests/*.py && mypy --config-file e2e/setup.cfg --cache-dir .build/mypy/tests tests/*.py
+	mypy --config-file e2e/setup.cfg --cache-dir .build/mypy/tests tests/*.py
 }
 check_playbooks() { ansible/lint.sh; } # as a whole, since roles include each other
 playbooks() { find ansible -type f; }
