@@ -35,7 +35,7 @@ internal sealed class OwnPorts(
     public bool IsOfMember(IPAddress address)
     {
         IPAddress plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-        bool isEveryMachines = IPAddress.IsLoopback(plain) || plain.Equals(IPAddress.Any) || plain.Equals(IPAddress.IPv6Any);
+        bool isEveryMachines = IPAddress.IsLoopback(plain) || plain.Equals(IPAddress.Any);
         return isEveryMachines || _addresses.Contains(IpKey.Of(plain)) || isOfThisMachine(plain);
     }
 

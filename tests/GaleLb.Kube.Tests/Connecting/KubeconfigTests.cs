@@ -178,6 +178,39 @@ public sealed class KubeconfigTests : IDisposable
         (seen.Line, seen.Authorization).Should().Be(("GET /api/v1/version HTTP/1.1", "Bearer t"));
     }
 
+    [Fact]
+    public async Task OfReplica_WithoutATokenFile_SendsNoToken()
+    {
+        await using ScriptedApiServer server = await ScriptedApiServer.StartAsync();
+        KubeOptions options = new() { Api = server.Address, CaFile = Path.Combine(_folder, "ca.crt") };
+
+        (await RequestAsync(server, ServerAccess.OfReplica(options))).Authorization.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Load_ServerNameThatIsAnIpv6Address_IsTrusted()
+    {
+        await using ScriptedApiServer server =
+            await ScriptedApiServer.StartAsync(TestAuthority.Issue("server", TestAuthority.Root, address: "fd00::1"));
+        ServerAccess access = Load($"server: '{server.Address}', certificate-authority: ca.crt, tls-server-name: 'fd00::1'", "token: t");
+
+        (await RequestAsync(server, access)).Authorization.Should().Be("Bearer t");
+    }
+
+    [Fact]
+    public async Task Request_ThatItsCallerCancels_IsNoFailureOfTheServer()
+    {
+        await using ScriptedApiServer server = await ScriptedApiServer.StartAsync();
+        using HttpClient http = server.CreateClient();
+        using CancellationTokenSource stop = new();
+        Task answer = http.GetStringAsync("version", stop.Token);
+        await server.NextAsync("version");
+
+        await stop.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => answer);
+    }
+
     private static string Base64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
 
     private static async Task<ApiExchange> RequestAsync(ScriptedApiServer server, ServerAccess access)

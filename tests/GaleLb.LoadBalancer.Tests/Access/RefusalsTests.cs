@@ -24,6 +24,16 @@ public sealed class RefusalsTests
     }
 
     [Fact]
+    public void Add_ByEverNewCallers_CountsAllAndLogsABoundedNumber()
+    {
+        for (int i = 0; i <= Refusals.CallersMax; i++)
+            _refusals.Add(ListenerKind.Api, RefusalReason.Token, new IPAddress(i), "unknown");
+
+        _log.Lines.Should().HaveCount(Refusals.CallersMax);
+        _refusals.Count(ListenerKind.Api, RefusalReason.Token).Should().Be(Refusals.CallersMax + 1);
+    }
+
+    [Fact]
     public void Add_ByACallerWithEverNewReasons_IsBounded()
     {
         for (int i = 0; i < 100; i++)

@@ -162,6 +162,36 @@ public sealed class ApiAccessTests : IDisposable
     }
 
     [Fact]
+    public void Refuse_TokenThatNoFileAsksFor_ChangesNothing()
+    {
+        ApiAccess access = new(tokens: null, mutualTls: false, _refusals);
+
+        access.Refuse(Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Loopback, "Bearer secret")).Should().BeNull();
+        (access.Refuse(Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Parse("10.98.2.11"), "Bearer secret"))?.Status).Should().Be(403);
+    }
+
+    [Fact]
+    public void Refuse_ChangeByACallerWithoutAnAddress_IsNotFromLoopback() =>
+        (new ApiAccess(tokens: null, mutualTls: false, _refusals).Refuse(Request("DELETE", "/api/v1/nodes/a", null, null))?.Status)
+            .Should().Be(403);
+
+    [Theory]
+    [InlineData(false, "Certificate expected", "ClientCertificate realm=\"GaleLB\"")]
+    [InlineData(true, "Changes from loopback only", null)]
+    public void Refuse_ChangeByTlsWithoutTokens_NamesWhatWouldHelp(bool certified, string title, string? challenge)
+    {
+        using Certificates certificates = new();
+        HttpRequest request = Request("DELETE", "/api/v1/nodes/node-1", IPAddress.Parse("10.98.2.11"), authorization: null);
+        (request.Scheme, request.Host) = ("https", new HostString("lb-1.example:5555"));
+        request.HttpContext.Connection.ClientCertificate = certified ? certificates.Issue("node").Certificate : null;
+
+        Problem problem = new ApiAccess(tokens: null, mutualTls: true, _refusals).Refuse(request)!;
+
+        problem.Document.Title.Should().Be(title);
+        problem.Header.Should().Be(challenge is null ? null : ("WWW-Authenticate", challenge));
+    }
+
+    [Fact]
     public void Refuse_AWrongTokenBesideACertificate_IsNotHidden()
     {
         using Certificates certificates = new();
@@ -183,7 +213,7 @@ public sealed class ApiAccessTests : IDisposable
         _told.Lines.Should().ContainSingle().Which.Should().Contain("10.98.2.11").And.Contain("rest").And.NotContain("wrong-one");
     }
 
-    private static HttpRequest Request(string method, string path, IPAddress caller, string? authorization)
+    private static HttpRequest Request(string method, string path, IPAddress? caller, string? authorization)
     {
         DefaultHttpContext context = new();
         context.Request.Method = method;

@@ -42,6 +42,9 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
         """{"address":"127.0.0.9"}""", 422, "address", "127.0.0.9 is every machine's own address; expected the address of the node")]
     [InlineData(
         """{"address":"127.0.0.1"}""", 422, "address", "127.0.0.1 is a replica's own address; a node can share only that of a witness")]
+    [InlineData(
+        """{"address":"fe80::9"}""", 422, "address",
+        "fe80::9 is a link-local address, which is not unique; expected another address of the node")]
     [InlineData("""{"address":"10.98.2.101"}""", 409, "address", "address 10.98.2.101 is held by node 'node-1'")]
     [InlineData("""{"address":"db.example"}""", 422, "address", "an IP address such as \"10.0.0.21\" expected, not \"db.example\"")]
     [InlineData("""{}""", 422, "address", "an IP address such as \"10.0.0.21\" expected, not \"\"")]

@@ -36,6 +36,11 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public ImmutableArray<IPAddress> SelfAddresses => inner.SelfAddresses;
 
+    /// <summary>The machine's addresses on other interfaces.</summary>
+    public HashSet<IPAddress> OtherAddresses { get; } = [];
+
+    public bool IsOwnAddress(IPAddress address) => SelfAddresses.Contains(address) || OtherAddresses.Contains(address);
+
     public Task<string> Fatal => inner.Fatal;
 
     public TimeSpan LeaseClock => inner.LeaseClock;

@@ -19,6 +19,9 @@ internal sealed class TenantCluster : IAsyncDisposable
     /// <summary>The public address of the other balancer, its second private one, and the address of the witness.</summary>
     public const string Public = "10.98.1.2", Second = "10.98.2.102", Witness = "10.98.2.7";
 
+    /// <summary>An address of this replica's machine that no other replica is told of.</summary>
+    public const string Bridge = "172.17.0.1";
+
     /// <summary>All tokens but "operator" and "blog" are of the group shop.</summary>
     private const string Tokens = """
         operator
@@ -46,6 +49,7 @@ internal sealed class TenantCluster : IAsyncDisposable
         api.Sources.ResolverFile = cluster._file;
         api.Sources.DnsTimeout = TimeSpan.FromMinutes(2);
         api.Access.Allowed = null;
+        api.DataPlane.OtherAddresses.Add(IPAddress.Parse(Bridge));
         api.Replica.Apply(new RaiseStateVersion(version)).IsOk.Should().BeTrue();
         cluster.Introduce("10.98.2.2:9090", Public, Second, "fd00::2");
         cluster.Introduce($"{Witness}:9090", Witness);
