@@ -28,6 +28,9 @@ usage: ./build.sh VERB [arguments]
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
   coverage [NAME...] [COMMIT]   the conditions in src that no unit test takes both ways; with NAME, those of one project and its own
                                 tests; with COMMIT, only those changed since
+  mutants [NAME...] [--seed S] [--count N]
+                                plants a random sample of small faults, in the files whose path contains a NAME, and lists those that
+                                no unit test notices
   paused [NAME...]              the tests that need no root, while their processes are stopped for 3 s at random moments
   nightly [--list] [--part K/N] [TEXT...]
                                 every command of CONTRIBUTING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
@@ -590,6 +593,12 @@ verb_coverage() { # [NAME...] [COMMIT]
 	spawn tests/conditions.py "${options[@]}" --filter "$no_campaigns" "${selected[@]}"
 }
 
+verb_mutants() {
+	build_bpf
+	step "what plants the mutants" build-mutants dotnet build tests/GaleLb.Mutants -c Release -v quiet
+	spawn tests/mutants.py --filter "$no_campaigns" "$@"
+}
+
 # A test that fails here depends on the real clock.
 verb_paused() { # [NAME...]
 	local selected
@@ -897,7 +906,7 @@ trap leave EXIT
 trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
-deps | build | package | check | test | coverage | paused | nightly | demo | e2e | kernels | bench | guides | kubernetes | sim | soak | upgrade | fuzz | fmt | clean)
+deps | build | package | check | test | coverage | mutants | paused | nightly | demo | e2e | kernels | bench | guides | kubernetes | sim | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
 help | -h | --help) usage ;;
