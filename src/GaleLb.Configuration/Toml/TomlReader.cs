@@ -38,9 +38,9 @@ public static class TomlReader
     /// <summary>Parses a UTF-8 document that may be large. None of its sections may be larger than a part.</summary>
     /// <param name="betweenParts">Gets the beginning of the document each time it has grown.</param>
     /// <exception cref="TomlException">The bytes are not UTF-8 or not TOML.</exception>
-    public static TomlTable ReadInParts(ReadOnlySpan<byte> utf8, Action<TomlTable> betweenParts)
+    public static TomlTable ReadInParts(ReadOnlySpan<byte> utf8, Action<TomlTable> betweenParts, int valuesMax = TomlTreeBuilder.ValuesMax)
     {
-        TomlTreeBuilder tree = new();
+        TomlTreeBuilder tree = new(valuesMax);
         for (int linesBefore = 0; ;)
         {
             ReadOnlySpan<byte> part = FirstPart(utf8);

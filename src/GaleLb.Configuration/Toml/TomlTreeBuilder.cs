@@ -7,7 +7,7 @@ namespace GaleLb.Configuration.Toml;
 /// Tomlyn 2.11 can also check for duplicates, but it compares hash codes of keys. It misses some errors, such as <c>[a]</c>, <c>b = 1</c>,
 /// <c>c = 2</c>, <c>[a.b]</c>. It also rejects different keys with equal hash codes, which vary between processes.
 /// </remarks>
-internal sealed class TomlTreeBuilder
+internal sealed class TomlTreeBuilder(int valuesMax = TomlTreeBuilder.ValuesMax)
 {
     /// <summary>More than the largest export has. It limits the memory that a document takes.</summary>
     internal const int ValuesMax = 3_500_000;
@@ -227,9 +227,9 @@ internal sealed class TomlTreeBuilder
 
     private void CountValue(TomlPosition position)
     {
-        if (++_values > ValuesMax)
+        if (++_values > valuesMax)
         {
-            throw Fail(position, $"is one value too many; expected at most {ValuesMax} in a file");
+            throw Fail(position, $"is one value too many; expected at most {valuesMax} in a file");
         }
     }
 

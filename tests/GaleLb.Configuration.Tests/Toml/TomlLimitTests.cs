@@ -68,6 +68,18 @@ public sealed class TomlLimitTests
         read.Should().Throw<TomlException>().Which.Detail.Should().Contain($"nest more than {Depth} deep");
     }
 
+    [Theory]
+    [InlineData("a = [1, 2, 3]", 4)]
+    [InlineData("a = { b = 1, c = 2 }", 3)]
+    [InlineData("[[a]]\n[[a]]\n[b]", 3)]
+    public void ReadInParts_OneValueBeyondTheLimit_ReportsAnError(string text, int values)
+    {
+        TomlTable ReadUpTo(int valuesMax) => TomlReader.ReadInParts(Encoding.UTF8.GetBytes(text), _ => { }, valuesMax);
+
+        ReadUpTo(values).TryGet("a", out _).Should().BeTrue();
+        Assert.Throws<TomlException>(() => ReadUpTo(values - 1)).Detail.Should().Contain($"at most {values - 1} in a file");
+    }
+
     /// <summary>If any part of the parser needed quadratic time, each case would take minutes.</summary>
     [Theory]
     [MemberData(nameof(LargeCases))]

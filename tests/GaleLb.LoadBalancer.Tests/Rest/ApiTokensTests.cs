@@ -53,6 +53,11 @@ public sealed class ApiTokensTests : IDisposable
     [InlineData("group:a nodes:10.0.0.0/8 nodes:11.0.0.0/8 secret", 1)]
     [InlineData("group:a pools:a pools:b secret", 1)]
     [InlineData("group:a allow:all secret", 1)]
+    [InlineData("group:a allow:all allow:local secret", 1)]
+    [InlineData("group:a allow:local allow:local secret", 1)]
+    [InlineData("group:a nodes:10.0.0.0/x secret", 1)]
+    [InlineData("group:a/b secret", 1)]
+    [InlineData("group: secret", 1)]
     [InlineData("order allow:local secret", 1)]
     public void Load_BadLine_NamesFileAndLineAndNeverTheToken(string content, int line)
     {
@@ -60,6 +65,15 @@ public sealed class ApiTokensTests : IDisposable
 
         load.Should().Throw<StartException>().Which.Message
             .Should().StartWith($"{_path}:{line}: ").And.NotContain("secret").And.NotContain("secr\u00e9t");
+    }
+
+    [Fact]
+    public void Load_MoreNetworksThanASourceCanStore_NamesTheLimit()
+    {
+        static string Line(int count) => $"group:a nodes:{string.Join(',', Enumerable.Range(0, count).Select(n => $"10.{n}.0.0/16"))} t";
+
+        Load(Line(128)).GroupOf("t")!.Targets.Networks.Should().HaveCount(128);
+        Assert.Throws<StartException>(() => Load(Line(129))).Message.Should().EndWith("at most 128 networks expected, not 129");
     }
 
     [Theory]

@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Backups;
+using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 
@@ -54,6 +55,28 @@ public sealed class BackupApiTests
         (await response.Content.ReadAsStringAsync()).Should().Contain(words);
         ((int)response.StatusCode).Should().Be(status);
         api.State.Nodes.Should().HaveCount(status == 200 ? 2 : 1);
+    }
+
+    [Fact]
+    public async Task Restore_TooLargeForAnEntryOfTheStateVersion_NamesTheOfflineRestore()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        api.Replica.Apply(new RaiseStateVersion(7));
+        ClusterState state = api.State;
+        Random random = new(1);
+        byte[] reason = new byte[1200]; // cannot be compressed
+        for (int i = 0; i * reason.Length <= EntrySize.FormerBytesMax; i++)
+        {
+            random.NextBytes(reason);
+            ClientPrefix client = new(new IPAddress([10, 200, (byte)(i >> 8), (byte)i]), 32);
+            state = state with { Blocks = state.Blocks.Add(client, new(client, null, Convert.ToBase64String(reason), state.AppliedIndex)) };
+        }
+
+        using HttpResponseMessage response =
+            await api.SendRawAsync("POST", "/api/v1/restore?force=true", new ByteArrayContent(new Backup(state, 0).Encode()));
+
+        (await response.Content.ReadAsStringAsync()).Should().Contain("gale-lb --config FILE --restore");
+        api.State.Blocks.Should().BeEmpty();
     }
 
     [Fact]

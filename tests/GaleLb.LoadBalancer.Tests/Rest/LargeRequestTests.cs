@@ -83,6 +83,20 @@ public sealed class LargeRequestTests : IAsyncLifetime
         problem.Message.Should().Contain(detail);
     }
 
+    [Theory]
+    [InlineData(0, 200)]
+    [InlineData(1, 413)]
+    public async Task Post_BodyWithoutALength_HasTheSameLimit(int excess, int status)
+    {
+        string body = """{"cidr":"192.0.2.0/24"}""".PadRight(RequestBody.BytesMax + excess);
+
+        using HttpResponseMessage response = await _api.SendRawAsync(
+            "POST", "/api/v1/blocks", new StringContent(body, Encoding.UTF8, "application/json"), ("Transfer-Encoding", "chunked"));
+
+        ((int)response.StatusCode).Should().Be(status);
+        _api.State.Blocks.Should().HaveCount(1 - excess);
+    }
+
     [Fact]
     public void Read_LargeForm_IsRefused()
     {

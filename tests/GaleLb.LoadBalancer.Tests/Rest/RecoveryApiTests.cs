@@ -131,6 +131,31 @@ public sealed class RecoveryApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Recover_AMemberHasSeenTheRemovalOfThisReplica_IsRefusedWithThatCause()
+    {
+        AddVoters(Other, Third, Unknown);
+
+        Meet(new Introduction { MemberId = 0x22, Address = Other, LastIndex = 100, Members = { new MemberAddress { MemberId = 0x22 } } });
+
+        await ShouldBeRefusedAsync($"{Other} has a newer log, by which this replica is no member");
+    }
+
+    [Theory]
+    [InlineData(3, false, "galectl cluster recover")]
+    [InlineData(5, true, "the cluster has no quorum here, and galectl cluster says why")]
+    [InlineData(3, true, "galectl cluster replace")]
+    public void Introduction_OfAnEmptyReplicaAtAMembersAddress_AdvisesRecoveryOnlyIfNoOtherRuns(int voters, bool oneRuns, string advice)
+    {
+        AddVoters(new[] { Other, Third, Unknown, "10.98.2.5:9090" }[..(voters - 1)]);
+        if (oneRuns)
+            Meet(new Introduction { MemberId = 0x22, Address = Other });
+
+        Meet(new Introduction { MemberId = 0x99, Address = Third, Empty = true });
+
+        _api.Directory.Find(Third)!.Refusal.Should().Contain(advice);
+    }
+
+    [Fact]
     public async Task Recover_SoonAfterTheLastContact_WaitsForCallsOfUnknownMembers()
     {
         await using ApiHarness api = await ApiHarness.StartAsync();

@@ -118,6 +118,24 @@ public sealed class SourceOwnerTests
     }
 
     [Fact]
+    public void Define_WithTheNameOfARemovedNodeOfTheFiles_IsRefused()
+    {
+        Put("", [], Node);
+        _cluster.Apply(new RemoveNode(Name, Force: true)).IsOk.Should().BeTrue();
+        Put("shop", [Db]);
+
+        _cluster.Apply(Of("shop", new DefineNode(Node))).Message.Should().Be($"node '{Name}' exists outside of groups");
+    }
+
+    [Fact]
+    public void Remove_OfANodeThatHasGone_IsNotFound()
+    {
+        Put("shop", [Db]);
+
+        _cluster.Apply(Of("shop", new RemoveNode(Name, Force: true))).Outcome.Should().Be(CommandOutcome.NotFound);
+    }
+
+    [Fact]
     public void Command_AtVersion7_IsUnreadable()
     {
         _cluster = Cluster.BootstrappedAt(7);
