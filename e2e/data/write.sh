@@ -30,7 +30,8 @@ left() { # MEMBER
 	local members
 	members=$( (in_ns lb-1 "$bin/galectl" cluster -o json) 2>/dev/null) && ! grep -q "$1" <<<"$members"
 }
-trap 'topology down; rm -rf "$work"' EXIT
+listed=/run/${prefix}nodes # its path is part of the state
+trap 'topology down; rm -rf "$work" "$listed"' EXIT
 
 topology -l 2 up
 GALE_XDP_MODE=$([[ -n ${FAILOVER:-} ]] && echo auto || echo off) topology lb-config 1 "$work" >"$work/lb.toml"
@@ -112,8 +113,8 @@ if [[ -n ${CHECKS:-} ]]; then
 	within 30 shows nodes '.nodes[0].suspect | not'
 fi
 if [[ -n ${SOURCES:-} ]]; then
-	echo 10.98.2.77 >"$work/nodes"
-	printf 'services = []\n[[nodes]]\nname = "listed"\nfile = "%s"\n' "$work/nodes" >"$work/group.toml"
+	echo 10.98.2.77 >"$listed"
+	printf 'services = []\n[[nodes]]\nname = "listed"\nfile = "%s"\n' "$listed" >"$work/group.toml"
 	api groups/found -X PUT -H 'Content-Type: application/toml' --data-binary "@$work/group.toml"
 	within 30 shows nodes 'any(.nodes[]; .id == "listed-10.98.2.77")'
 fi
