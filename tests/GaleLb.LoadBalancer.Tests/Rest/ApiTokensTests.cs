@@ -55,7 +55,7 @@ public sealed class ApiTokensTests : IDisposable
     [InlineData("group:a allow:all secret", 1)]
     [InlineData("group:a allow:all allow:local secret", 1)]
     [InlineData("group:a allow:local allow:local secret", 1)]
-    [InlineData("group:a nodes:10.0.0.0/x secret", 1)]
+    [InlineData("group:a nodes:0.0.0.0/x secret", 1)]
     [InlineData("group:a/b secret", 1)]
     [InlineData("group: secret", 1)]
     [InlineData("order allow:local secret", 1)]
@@ -66,6 +66,9 @@ public sealed class ApiTokensTests : IDisposable
         load.Should().Throw<StartException>().Which.Message
             .Should().StartWith($"{_path}:{line}: ").And.NotContain("secret").And.NotContain("secr\u00e9t");
     }
+
+    [Fact]
+    public void Load_GroupTokenInBase64_IsNoOption() => Load("group:a Zm9v/YmFy+w==").GroupOf("Zm9v/YmFy+w==")!.Name.Should().Be("a");
 
     [Fact]
     public void Load_MoreNetworksThanASourceCanStore_NamesTheLimit()

@@ -50,6 +50,64 @@ public sealed class GroupApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Put_UnchangedWithANewKeyOrAsADryRun_WritesNothingAndSaysSo()
+    {
+        string? index = (await _api.SendAsync("PUT", "groups/prod", Shop)).Being(200)["index"];
+
+        (await _api.SendAsync("PUT", "groups/prod", Shop, key: "new")).Being(200)["outcome"].Should().Be("unchanged");
+        ApiAnswer dryRun = (await _api.SendAsync("PUT", "groups/prod?dry_run=true", Shop)).Being(200);
+
+        dryRun.Json.GetProperty("dry_run").GetBoolean().Should().BeTrue();
+        $"{_api.State.AppliedIndex}".Should().Be(index);
+    }
+
+    [Theory]
+    [InlineData(4, null, 200)]
+    [InlineData(5, null, 412)]
+    [InlineData(1, "*", 412)]
+    public async Task Put_WhileTheGroupChanges_IsTriedFiveTimesUnlessItHasACondition(int changes, string? ifMatch, int status)
+    {
+        (await _api.SendAsync("PUT", "groups/prod", Shop)).Being(200);
+        _api.Replica.Delays = _ =>
+        {
+            if (changes-- > 0)
+                _api.Replica.Apply(new ReplaceService(_api.State.Services["shop"].Definition with { SlowStartMs = 1000 * (1 + changes) }));
+            return false;
+        };
+
+        (await _api.SendAsync("PUT", "groups/prod?force=true", """{"services":[]}""", ifMatch: ifMatch)).Being(status);
+
+        _api.State.Services.ContainsKey("shop").Should().Be(status != 200);
+    }
+
+    [Theory]
+    [InlineData("""{"nodes":[]}""", "services", "the services of the group expected")]
+    [InlineData("""{"services":[null]}""", "services", "null")]
+    [InlineData("""{"services":[{"name":"a","port":1},{"name":"a","port":2}]}""", "services[1].name", "is given twice")]
+    public async Task Put_WithoutAClearListOfServices_ChangesNothing(string body, string field, string detail)
+    {
+        (await _api.SendAsync("PUT", "groups/prod", Shop)).Being(200);
+
+        ApiAnswer answer = (await _api.SendAsync("PUT", "groups/prod?force=true", body)).Being(422);
+
+        answer["field"].Should().StartWith(field);
+        answer["detail"].Should().Contain(detail);
+        _api.State.Services.Keys.Should().Equal("default", "shop");
+    }
+
+    [Fact]
+    public async Task Put_FileThatIsLargerThanJsonMayBe_IsTaken()
+    {
+        string comment = new('#', 1_000_000);
+        string file = string.Concat(Enumerable.Range(1, 17).Select(n => $"[[services]]\nname = 's{n}'\nport = {n}0\n{comment}\n"));
+
+        using HttpResponseMessage response =
+            await _api.SendRawAsync("PUT", "/api/v1/groups/prod", new StringContent(file, Encoding.UTF8, "application/toml"));
+
+        (await response.Content.ReadAsStringAsync()).Should().Contain("added service s17");
+    }
+
+    [Fact]
     public async Task Put_WrongServicesInALargeBody_AreReportedAndBlockNoOther()
     {
         (await _api.SendAsync("PUT", "groups/prod", Shop)).Being(200);

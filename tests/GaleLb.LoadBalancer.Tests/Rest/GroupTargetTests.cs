@@ -78,6 +78,40 @@ public sealed class GroupTargetTests
         cluster.State.Nodes.Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData("""[{"name":"shop","port":0}]""", false)]
+    [InlineData("[]", true)]
+    public async Task Node_BesideItsServiceAtAnOwnPort_IsTakenOnlyIfTheServiceGoes(string services, bool isTaken)
+    {
+        await using TenantCluster cluster = await StartAsync();
+        await cluster.PutAsync("plain", Service("shop", 81, OwnPort));
+
+        await cluster.PutAsync("plain", $$"""{"services":{{services}},"nodes":[{"name":"n","address":"{{Witness}}"}]}""");
+
+        cluster.State.Nodes.ContainsKey("n").Should().Be(isTaken);
+        cluster.State.Services.ContainsKey("shop").Should().Be(!isTaken);
+    }
+
+    /// <summary>The other node may be gone when the rules apply the request.</summary>
+    [Fact]
+    public async Task Node_LikeOneOfAnotherOwner_HasTheLimitsOfItsToken()
+    {
+        await using TenantCluster cluster = await StartAsync();
+        await cluster.PutAsync("blog", Node("n", "10.98.6.1"), group: "blog");
+
+        (await cluster.PutAsync("strict", Node("n", "10.98.6.1"))).Should().ContainSingle().Which.Should().Contain("none of the networks");
+    }
+
+    [Fact]
+    public async Task Source_ThatReadsAFile_IsTakenFromTheOperator()
+    {
+        await using TenantCluster cluster = await StartAsync();
+
+        (await cluster.PutAsync("operator", "[[nodes]]\nname = 'n'\nfile = '/nodes'")).Should().BeEmpty();
+
+        cluster.State.Sources.Should().ContainSingle().Which.Location.Should().Be("/nodes");
+    }
+
     [Fact]
     public async Task Node_WhileItsServiceStillForwardsToAnOwnPort_IsRefused()
     {

@@ -204,6 +204,22 @@ public sealed class PoolApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Token_OfAPool_UsesAnAddressThatWasJustAssignedThroughAnotherReplica()
+    {
+        await using ApiHarness api = await StartAsync("group:prod pools:public prod");
+        api.Replica.Delays = claim =>
+        {
+            api.Replica.NotYetApplied.Enqueue(claim);
+            return true;
+        };
+        await SendAsync(api, "prod", "PUT", "prod/addresses", Web);
+        api.Replica.Delays = _ => false;
+        api.State.Pools.Assigned.Should().BeEmpty();
+
+        (await SendAsync(api, "prod", "PUT", "prod", Shop("10.98.0.1"))).Should().Contain("added service shop");
+    }
+
+    [Fact]
     public async Task Token_OfOnePool_CannotUseItsGroupsAddressFromAnother()
     {
         await using ApiHarness api = await StartAsync("group:prod pools:public,secret wide\ngroup:prod pools:public narrow");

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.Consensus.Wire;
@@ -34,6 +35,9 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     /// Returns true for a proposal that is not committed now; its outcome is then unknown. A test can apply it later.
     /// </summary>
     public Func<CommandEnvelope, bool> Delays { get; set; } = _ => false;
+
+    /// <summary>Commands that were committed through another replica. The next read barrier applies them.</summary>
+    public ConcurrentQueue<CommandEnvelope> NotYetApplied { get; } = [];
 
     /// <summary>
     /// Whether a leader confirms that this replica is up to date. If not, waiting for the confirmation ends with a timeout.
@@ -112,9 +116,14 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
         ? Task.FromResult(new ProposalResult(ProposalOutcome.Committed, machine.AppliedIndex, Id, Commit(EntryKind.Command, command)))
         : Task.FromResult(new ProposalResult(ProposalOutcome.NotLeader, LogIndex.Zero, MemberId.None, default));
 
-    public Task<ReadResult> ReadBarrierAsync(CancellationToken cancellation) => Confirms && ConfirmedBefore == TimeSpan.Zero
-        ? Task.FromResult(new ReadResult(machine.AppliedIndex))
-        : Task.FromCanceled<ReadResult>(new CancellationToken(canceled: true));
+    public Task<ReadResult> ReadBarrierAsync(CancellationToken cancellation)
+    {
+        if (!Confirms || ConfirmedBefore != TimeSpan.Zero)
+            return Task.FromCanceled<ReadResult>(new CancellationToken(canceled: true));
+        while (NotYetApplied.TryDequeue(out CommandEnvelope? committed))
+            Apply(committed);
+        return Task.FromResult(new ReadResult(machine.AppliedIndex));
+    }
 
     public Task<ProposalResult> ChangeMembershipAsync(Func<Membership, Membership> change, CancellationToken cancellation)
     {
