@@ -127,6 +127,55 @@ public sealed class SourceOwnerTests
         _cluster.Apply(Of("shop", new DefineNode(Node))).Message.Should().Be($"node '{Name}' exists outside of groups");
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("blog")]
+    public void Define_AfterAnotherOwnerHasReservedTheName_ChangesOnlyTheNodeThatExists(string ownerOfDb)
+    {
+        NodeSource longer = Db with { Name = "db-fd00" };
+        Put("shop", [longer]);
+        Define("fd00::5", weight: 100).IsOk.Should().BeTrue();
+        Put(ownerOfDb, [Db]).IsOk.Should().BeTrue();
+
+        Define("fd00::5", weight: 7).IsOk.Should().BeTrue();
+        Define("fd00::6", weight: 7).IsOk.Should().BeFalse();
+        _cluster.Apply(Of(ownerOfDb, new DefineNode(Db.Define(IPAddress.Parse("fd00:fd00::6"), 0, 100)))).IsOk.Should().BeTrue();
+
+        CommandAnswer Define(string address, ushort weight) =>
+            _cluster.Apply(Of("shop", new DefineNode(longer.Define(IPAddress.Parse(address), 0, weight))) with { Source = longer.Name });
+    }
+
+    [Fact]
+    public void Names_ThatAGroupsSourceCouldGive_AreFreeForTheOperatorsNodesAndForSources()
+    {
+        Put("shop", [Db]);
+
+        Put("", [], Node).IsOk.Should().BeTrue();
+        Put("blog", [Db with { Name = "db-10.0.5.7" }]).Items.Should().BeEmpty();
+
+        _cluster.Node(Name).Group.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Define_OfASourceThatItsOwnerLacks_IsRefused()
+    {
+        Put("shop", [Db]);
+
+        _cluster.Apply(Of("shop", new DefineNode(Node)) with { Source = "other" }).Outcome.Should().Be(CommandOutcome.PreconditionFailed);
+    }
+
+    [Fact]
+    public void Define_AtAMemberThatIsRefused_OutdatesNothing()
+    {
+        _cluster.Route("agent", "10.0.5.1");
+        Put("shop", [Db]);
+        ChangeGroup compared = Change("shop", []);
+
+        _cluster.Apply(Of("shop", new DefineNode(Node)) with { IsAtMember = true }).IsOk.Should().BeFalse();
+
+        _cluster.Apply(compared).IsOk.Should().BeTrue();
+    }
+
     [Fact]
     public void Remove_OfANodeThatHasGone_IsNotFound()
     {

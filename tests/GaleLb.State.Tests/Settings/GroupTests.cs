@@ -124,6 +124,48 @@ public sealed class GroupTests
         _cluster.State.Sources.Should().BeEmpty();
     }
 
+    [Fact]
+    public void Put_AfterAForcedChangeOfANode_IsStale()
+    {
+        ChangeGroup compared = Command("a", [Shop], Node("a-1"), Node("a-2", host: 2));
+
+        _cluster.Apply(new DefineNode(Node("a-1") with { Weight = 7 })).IsOk.Should().BeTrue();
+
+        _cluster.Apply(compared).Outcome.Should().Be(CommandOutcome.PreconditionFailed);
+    }
+
+    [Fact]
+    public void Put_WhenNoFurtherGroupFits_ChangesOnlyThoseThatExist()
+    {
+        while (_cluster.State.Groups.Count < GroupRecord.GroupsMax)
+            Put($"g{_cluster.State.Groups.Count}", []).IsOk.Should().BeTrue();
+
+        Put("further", []).Message.Should().Be($"at most {GroupRecord.GroupsMax} groups are possible");
+        Put("a", [Shop], Node("a-1"), Node("a-2", host: 2)).IsOk.Should().BeTrue();
+    }
+
+    [Fact]
+    public void Put_MoreSourcesThanAllGroupsMayHave_IsRefused()
+    {
+        PutSources("c", NodeSource.SourcesMax - 1).IsOk.Should().BeTrue();
+
+        PutSources("d", 2).Message.Should().StartWith($"all groups together can have at most {NodeSource.SourcesMax}");
+        PutSources("c", NodeSource.SourcesMax).IsOk.Should().BeTrue("its present sources are replaced");
+
+        CommandAnswer PutSources(string group, int count)
+        {
+            ClusterSettings wanted = new(new NodeHealthSettings(), [])
+            {
+                Sources = [.. Enumerable.Range(0, count).Select(n => new NodeSource($"{group}{n}", "/nodes", [], 0, 100, []))],
+            };
+            return _cluster.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _cluster.State, group, 0, force: false));
+        }
+    }
+
+    [Fact]
+    public void Remove_AGroupThatDoesNotExist_IsNotFound() =>
+        _cluster.Apply(new RemoveGroup("c", Force: true)).Outcome.Should().Be(CommandOutcome.NotFound);
+
     private static NodeDefinition Node(string name, int host = 1) => new(name, IPAddress.Parse($"10.0.5.{host}"), 30080, 100, []);
 
     private ChangeGroup Command(string group, ServiceDefinition[] services, params NodeDefinition[] nodes) => ChangeGroup.To(
