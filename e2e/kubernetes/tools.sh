@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # tools.sh DIRECTORY - links the programs of the test clusters into DIRECTORY/bin, and builds the image of their pods.
 #
-# A program comes from KUBE_TOOLS (at any depth). Otherwise Kubernetes comes from conda-forge by micromamba, so that all its parts have
-# one version. The others come from PATH, or from packages of the distribution, which are only unpacked. Nothing is installed outside .build.
+# A program comes from KUBE_TOOLS (at any depth), otherwise from PATH. If it is in neither, Kubernetes comes from conda-forge
+# by micromamba, and the others from packages of the distribution, which are only unpacked. Nothing is installed outside .build.
+# Kubernetes comes from PATH only if kube-apiserver does: a kubectl alone can have any version.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=${here%/e2e/kubernetes}
@@ -22,9 +23,12 @@ die() {
 # find_below DIRECTORY PROGRAM : packages have init scripts with the names of their programs
 find_below() { find "$1/" -name init.d -prune -o -name "$2" -xtype f -executable -print -quit; }
 
-find_in_conda() { # PROGRAM
+find_in_path() { PATH=${PATH//"$tools/bin:"/}:/usr/lib/cni:/opt/cni/bin command -v "$1"; } # PROGRAM
+
+find_in_kubernetes() { # PROGRAM
+	find_in_path kube-apiserver >/dev/null && find_in_path "$1" && return
 	if [[ ! -x $tools/conda/bin/$1 ]]; then
-		command -v micromamba >/dev/null || die "$1 is missing. Put ${from_conda[*]} into the directory KUBE_TOOLS," \
+		command -v micromamba >/dev/null || die "$1 is missing. Put ${from_conda[*]} into PATH or into the directory KUBE_TOOLS," \
 			"or install micromamba, which gets them from conda-forge"
 		echo "kubernetes: getting Kubernetes $version from conda-forge" >&2
 		micromamba create --yes --quiet --prefix "$tools/conda" --override-channels --channel conda-forge \
@@ -38,7 +42,7 @@ unpacked() { unpack_packages kubernetes "${packages[@]}"; }
 
 find_in_system() { # PROGRAM
 	local directory
-	PATH=${PATH//"$tools/bin:"/}:/usr/lib/cni:/opt/cni/bin command -v "$1" && return
+	find_in_path "$1" && return
 	directory=$(unpacked) || exit
 	find_below "$directory" "$1"
 }
@@ -47,7 +51,7 @@ link() { # PROGRAM FALLBACK
 	local path=''
 	[[ -z ${KUBE_TOOLS:-} ]] || path=$(find_below "$KUBE_TOOLS" "$1")
 	[[ -n $path ]] || path=$("$2" "$1")
-	[[ -n $path ]] || die "$1 is missing; put it into the directory KUBE_TOOLS"
+	[[ -n $path ]] || die "$1 is missing; put it into PATH or into the directory KUBE_TOOLS"
 	ln -sfn "$(realpath "$path")" "$tools/bin/$1"
 }
 
@@ -92,7 +96,7 @@ fi
 cd "$root"
 mkdir -p "$tools/bin"
 for program in "${from_conda[@]}"; do
-	link "$program" find_in_conda
+	link "$program" find_in_kubernetes
 done
 for program in "${from_packages[@]}"; do
 	link "$program" find_in_system
