@@ -103,6 +103,19 @@ public sealed class GroupTargetTests
     }
 
     [Fact]
+    public async Task Service_WhileANodeHasLostItsAddress_IsTaken()
+    {
+        await using TenantCluster cluster = await StartAsync();
+        NodeDescription place = new(1, IPAddress.Parse(Ordinary), 0, 100, []);
+        LogIndex registered = cluster.Api.Replica.Apply(new NodeRegister("old", LogIndex.Zero, place, true)).Index;
+        cluster.Api.Replica.Apply(new NodeDown("old", registered, DownReason.Timeout));
+        cluster.Api.Replica.Apply(new NodeRegister("new", LogIndex.Zero, place, true));
+        cluster.State.Nodes["old"].Place.Should().BeNull();
+
+        (await cluster.PutAsync("plain", Service("shop", 81))).Should().BeEmpty();
+    }
+
+    [Fact]
     public async Task Source_ThatReadsAFile_IsTakenFromTheOperator()
     {
         await using TenantCluster cluster = await StartAsync();
