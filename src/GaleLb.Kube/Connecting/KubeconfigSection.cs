@@ -87,9 +87,11 @@ internal sealed class KubeconfigSection(string file, YamlMappingNode mapping)
         return new InvalidDataException($"{file}:{at.Line}:{at.Column}: {key}: {detail}");
     }
 
-    private YamlNode? Find(string key) =>
-        mapping.Children.TryGetValue(new YamlScalarNode(key), out YamlNode? value)
-        && value is not (YamlScalarNode { Value: null or "" } or YamlScalarNode { Style: ScalarStyle.Plain, Value: "null" or "~" })
-            ? value
-            : null;
+    private YamlNode? Find(string key)
+    {
+        _ = mapping.Children.TryGetValue(new YamlScalarNode(key), out YamlNode? value);
+        return value is YamlScalarNode { Value: null or "" } or YamlScalarNode { Style: ScalarStyle.Plain, Value: "null" or "~" }
+            ? null
+            : value;
+    }
 }

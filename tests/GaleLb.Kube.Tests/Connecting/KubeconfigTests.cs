@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using GaleLb.Configuration.Options;
@@ -148,6 +150,9 @@ public sealed class KubeconfigTests : IDisposable
     [InlineData("", "token: secret", "3:*: server: is missing*")]
     [InlineData(Server, "token: secret, token: b", "4:*: is not valid YAML: Duplicate key*")]
     [InlineData(Server, "token: \"secret", "*is not valid YAML*")]
+    [InlineData("server: 'https://['", "token: secret", "3:*: server: is no URL*")]
+    [InlineData(Server + ", proxy-url: 'ftp://a:secret@p'", "token: secret", "3:*: proxy-url: is no URL*")]
+    [InlineData(Server, "token: ~", "4:*: user: has no credentials*")]
     public void Load_WrongEntry_NamesLineAndKeyButNoSecret(string cluster, string user, string error) =>
         FluentActions.Invoking(() => Load(cluster, user)).Should().Throw<InvalidDataException>().WithMessage($"{_folder}/config:{error}")
             .Which.Message.Should().NotContain("secret");
@@ -158,6 +163,10 @@ public sealed class KubeconfigTests : IDisposable
     [InlineData("current-context: \"\"\ncontexts: null", "*current-context: is missing*")]
     [InlineData("current-context: a\ncontexts: [a]", "*contexts: expected a list of items*")]
     [InlineData("current-context: a\ncontexts: [{name: a}, {name: a}]", "*a second context is named*")]
+    [InlineData("[a]", "*has no keys; expected a kubeconfig*")]
+    [InlineData("current-context: a", "*contexts: no context is named \"a\"")]
+    [InlineData("current-context: a\ncontexts: [{name: a}]", "*context: has no keys; expected the settings of the context \"a\"")]
+    [InlineData("current-context: a\ncontexts: [{name: a, context: {user: u}}]", "*cluster: is missing; expected the name of a cluster")]
     public void Load_NoKubeconfig_SaysSo(string text, string error) =>
         FluentActions.Invoking(() => Kubeconfig.Load(Write("config", text), null)).Should().Throw<InvalidDataException>()
             .WithMessage(error);
@@ -208,8 +217,65 @@ public sealed class KubeconfigTests : IDisposable
 
         await stop.CancelAsync();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => answer);
+        OperationCanceledException error = await Assert.ThrowsAnyAsync<OperationCanceledException>(() => answer);
+        error.ToString().Should().NotContain("no answer to the attempt to connect");
     }
+
+    [Fact]
+    public async Task Request_FaultOfTheProgram_IsNoFailureOfTheServer()
+    {
+        await using ScriptedApiServer server = await ScriptedApiServer.StartAsync();
+        using HttpClient http = new ServerAccess(server.Address, new()) { Token = () => throw new NotSupportedException() }.CreateClient();
+
+        await Assert.ThrowsAsync<NotSupportedException>(() => http.GetStringAsync("version"));
+    }
+
+    [Fact]
+    public async Task Request_ProxyWithAPassword_GetsItWithoutEscapes()
+    {
+        using TcpListener proxy = new(IPAddress.Loopback, 0);
+        proxy.Start();
+        Task<string> failure = FailureAsync(
+            Load($"server: 'https://{proxy.LocalEndpoint}', proxy-url: 'socks5://a%40b:c%2F:d@{proxy.LocalEndpoint}'", "token: t"));
+        using TcpClient client = await proxy.AcceptTcpClientAsync().WaitAsync(ScriptedApiServer.Limit);
+        byte[] greeting = new byte[4], login = new byte[10], wantsPassword = [5, 2], refusal = [1, 1];
+
+        await client.GetStream().ReadExactlyAsync(greeting);
+        await client.GetStream().WriteAsync(wantsPassword);
+        await client.GetStream().ReadExactlyAsync(login);
+        await client.GetStream().WriteAsync(refusal);
+
+        Encoding.ASCII.GetString(login).Should().Be("\u0001\u0003a@b\u0004c/:d");
+        (await failure).Should().Contain("SOCKS").And.NotContain("c/:d").And.NotContain("c%2F");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Request_ExpiredCertificateOfTheTrustedAuthority_IsRefused(bool isIntermediate)
+    {
+        using X509Certificate2 authority = TestAuthority.Issue("kubernetes", isIntermediate ? TestAuthority.Root : null, isAuthority: true);
+        Write("ca.crt", authority.ExportCertificatePem());
+        await using ScriptedApiServer server = await ScriptedApiServer.StartAsync(TestAuthority.Issue("server", authority, hoursLeft: -12));
+
+        (await FailureAsync(Load($"server: '{server.Address}', certificate-authority: ca.crt", "token: t")))
+            .Should().Contain("TLS failed: the server's certificate is only valid from");
+    }
+
+    [Theory]
+    [InlineData("true Yes y ON", true)]
+    [InlineData("False no n off null ~", false)]
+    public void Load_WordsOfYamlForAFlag_DecideWhetherTheServerIsVerified(string words, bool isUnverified) =>
+        words.Split(' ').Select(word => Load($"{Server}, insecure-skip-tls-verify: {word}", "token: t").IsUnverified)
+            .Should().AllBeEquivalentTo(isUnverified);
+
+    [Fact]
+    public void Load_NullInQuotes_IsText() => Load(Server, "token: 'null'").Token!().Should().Be("null");
+
+    [Fact]
+    public void OfReplica_WithoutTls_ReadsNoAuthority() =>
+        ServerAccess.OfReplica(new() { Api = new Uri("http://127.0.0.1:1"), CaFile = Path.Combine(_folder, "gone") })
+            .Address.Should().Be(new Uri("http://127.0.0.1:1/api/v1/"));
 
     private static string Base64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
 

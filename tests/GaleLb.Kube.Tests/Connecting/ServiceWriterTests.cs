@@ -54,6 +54,7 @@ public sealed class ServiceWriterTests : IAsyncLifetime
     [InlineData(422, """{"kind":"Status","message":"ipMode: Unsupported value"}""", "*422: ipMode: Unsupported value")]
     [InlineData(404, "default backend", "*404: default backend")]
     [InlineData(503, "", "the API server answered 503: Service Unavailable")]
+    [InlineData(404, """{"message":"no route"}""", """*404: {"message":"no route"}""")]
     public async Task PatchStatusAsync_Refused_ThrowsTheMessageOfTheServer(int status, string body, string message)
     {
         Task<Service?> patched = PatchAsync();
@@ -71,6 +72,17 @@ public sealed class ServiceWriterTests : IAsyncLifetime
         _time.Advance(KubeApi.RequestLimit);
 
         await FluentActions.Awaiting(() => patched).Should().ThrowAsync<HttpRequestException>().WithMessage("*no answer within 15s");
+    }
+
+    [Theory]
+    [InlineData("""{"kind":"Status"}""", false)]
+    [InlineData("default backend", true)]
+    public async Task RecordEventAsync_NotFound_FailsUnlessTheApiServerSaysIt(string body, bool fails)
+    {
+        Task recorded = _writer.RecordEventAsync(Web, isWarning: false, "Served", "Served.", CancellationToken.None);
+        (await _server.NextAsync("events")).Answer(404, body);
+
+        (await Record.ExceptionAsync(() => recorded) is HttpRequestException).Should().Be(fails);
     }
 
     [Fact]

@@ -12,7 +12,8 @@ internal static class TestAuthority
     public static X509Certificate2 Root { get; } = Issue("root", null, isAuthority: true);
 
     /// <summary>A certificate for 127.0.0.1 and kubernetes.default.</summary>
-    public static X509Certificate2 Issue(string name, X509Certificate2? issuer, bool isAuthority = false, string address = "127.0.0.1")
+    public static X509Certificate2 Issue(
+        string name, X509Certificate2? issuer, bool isAuthority = false, string address = "127.0.0.1", int hoursLeft = 24)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = new($"CN={name}", key, HashAlgorithmName.SHA256);
@@ -22,8 +23,8 @@ internal static class TestAuthority
         names.AddDnsName("kubernetes.default");
         request.CertificateExtensions.Add(names.Build());
         if (issuer is null)
-            return request.CreateSelfSigned(Now.AddDays(-1), Now.AddDays(1));
-        using X509Certificate2 issued = request.Create(issuer, Now.AddDays(-1), Now.AddDays(1), Guid.NewGuid().ToByteArray());
+            return request.CreateSelfSigned(Now.AddDays(-1), Now.AddHours(hoursLeft));
+        using X509Certificate2 issued = request.Create(issuer, Now.AddDays(-1), Now.AddHours(hoursLeft), Guid.NewGuid().ToByteArray());
         return issued.CopyWithPrivateKey(key);
     }
 }
