@@ -160,6 +160,8 @@ public sealed class ClusterMirrorTests : IAsyncLifetime
     [InlineData(200, "{}")]
     [InlineData(200, "null")]
     [InlineData(502, "<html>Bad Gateway</html>")]
+    [InlineData(200, """{"kind":"NodeList","metadata":{"resourceVersion":"10"},"items":[]}""")]
+    [InlineData(200, """{"kind":"ServiceList","metadata":{"resourceVersion":""},"items":[]}""")]
     public async Task List_WhoseSecondPageFails_ReplacesNothing(int status, string page)
     {
         ClusterSnapshot first = await StartAsync();
@@ -178,6 +180,7 @@ public sealed class ClusterMirrorTests : IAsyncLifetime
     [Theory]
     [InlineData(401, "does not accept the credentials")]
     [InlineData(403, "(403): no way; the account needs the role")]
+    [InlineData(410, "answered 410: no way")]
     public async Task List_RefusedAgainAndAgain_PausesAtMostFourSecondsAndLogsOnce(int status, string logged)
     {
         await ServeOthersAsync();
@@ -299,6 +302,91 @@ public sealed class ClusterMirrorTests : IAsyncLifetime
             "\"loadBalancer\":{}", $$"""  "conditions":[{"type":"{{condition}}","lastTransitionTime":null}]""", StringComparison.Ordinal));
 
         Names(await NextAsync(first)).Contains("a").Should().Be(stays);
+    }
+
+    [Theory]
+    [InlineData("""{"type":7,"object":{}}""")]
+    [InlineData("""{"kind":"ADDED","object":{}}""")]
+    [InlineData("""{"type":"ADDED","object":7}""")]
+    [InlineData("""{"type":"ADDED","other":{}}""")]
+    public async Task Event_WithoutTypeOrObject_EndsTheWatch(string line)
+    {
+        await StartAsync();
+
+        _services.Send(line + "\n").End();
+        await PauseAsync(FirstPause);
+
+        _log.ToString().Should().Contain("An event has no type or no object.");
+    }
+
+    [Fact]
+    public async Task Watch_QuietAndWithoutNewVersions_ResumesAtTheLastOne()
+    {
+        await StartAsync();
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        _services.Event("BOOKMARK", "{}");
+
+        (await ResumeAsync(_services, "services")).Line.Should().Contain("resourceVersion=10 ");
+    }
+
+    [Theory]
+    [InlineData(10, 0, 500)]
+    [InlineData(11, 0, 250)]
+    [InlineData(10, 4, 250)]
+    public async Task Watch_FailsAgain_PausesLongerUnlessItHasWorked(int version, int seconds, int pause)
+    {
+        await StartAsync();
+        _services.Break();
+        await PauseAsync(FirstPause);
+        _services = await ServeAsync("services", List("Service", []));
+        await NextAsync(null);
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+
+        _services.Event("BOOKMARK", Service("a", version));
+        _services.Event("ERROR", ApiExchange.Status(410, "expired"));
+        await _time.UntilAsync(() => _time.NextDue < TimeSpan.FromSeconds(5)).WaitAsync(_stop.Token);
+
+        _time.NextDue.Should().Be(TimeSpan.FromMilliseconds(pause));
+    }
+
+    [Fact]
+    public async Task List_ServiceHasGotAnotherType_DropsIt()
+    {
+        await StartAsync();
+        _services.Break();
+        await PauseAsync(FirstPause);
+
+        await ServeAsync("services", List("Service", [Service("a", 3, "ClusterIP"), Service("b", 2)]));
+
+        Names(await NextAsync(null)).Should().Equal("b");
+    }
+
+    [Fact]
+    public async Task Service_UnreadableAndCreatedAgain_IsNamedAgain()
+    {
+        await StartAsync();
+
+        _services.Event("MODIFIED", Service("a", 11, port: "0"));
+        _services.Event("DELETED", Service("a", 12, port: "0"));
+        _services.Event("ADDED", Service("a", 13, port: "0"));
+        _services.Event("MODIFIED", Service("b", 14, port: "0"));
+        await ResumeAsync(_services, "services");
+
+        _log.ToString().Should().Contain("Service default/a cannot be read", Exactly.Twice());
+        _mirror.Current!.Services.Values.Should().HaveCount(2).And.OnlyContain(service => service.Fault != null);
+    }
+
+    [Fact]
+    public async Task Node_BecomesReadableWithoutAnotherChange_LosesItsFault()
+    {
+        await StartAsync();
+
+        _nodes.Event("ADDED", """{"metadata":{"name":"w2","resourceVersion":"11"},"status":null}""");
+        _nodes.Event("MODIFIED", """{"metadata":{"name":"w2","resourceVersion":"12"}}""");
+        await ResumeAsync(_nodes, "nodes");
+
+        _mirror.Current!.Nodes[new("", "w2")].Fault.Should().BeNull();
     }
 
     private static string Slice(string service, int version, string endpoints = """[{"nodeName":"w1"}]""") =>

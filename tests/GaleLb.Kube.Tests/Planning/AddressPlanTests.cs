@@ -132,4 +132,62 @@ public sealed class AddressPlanTests
             .Should().Equal("grown 1 LimitReached", "wide 0 LimitReached", "fits 1 Served");
         _cluster.Claims.Select(claim => claim.Key).Should().Equal("default/grown", "default/fits");
     }
+
+    [Fact]
+    public void Plan_FieldAndAnnotationAgree_IsServedThere()
+    {
+        _cluster.Add("web", spec => spec.LoadBalancerIp = "203.0.113.7", "addresses=203.0.113.7");
+
+        _cluster.Plan("web").Services.Single().Addresses.Should().Equal("203.0.113.7");
+    }
+
+    [Fact]
+    public void Claims_ServiceWithoutFamilies_AsksForIpv4()
+    {
+        _cluster.Add("web", spec => (spec.IpFamilies, spec.LoadBalancerIp) = ([], ""));
+
+        _cluster.Claims.Should().Equal(new ClaimRequest("default/web", "ipv4"));
+    }
+
+    [Theory]
+    [InlineData("addresses=203.0.113.1", "Served", 1)]
+    [InlineData("pool=public", "Served", 1)]
+    [InlineData("pool=other", "AddressUnavailable", 0)]
+    public void Plan_SharerHasAWish_IsServedIfTheAddressMeetsIt(string wish, string reason, int services)
+    {
+        _cluster.Add("first", null, "share-address=k");
+        _cluster.Add("second", spec => spec.Ports = [Port(81)], "share-address=k", wish);
+
+        ServicePlan plan = _cluster.Plan("second");
+
+        (plan.Verdict.Reason.ToString(), plan.Services.Length).Should().Be((reason, services));
+    }
+
+    [Fact]
+    public void Plan_WishOfTheFirstSharerIsRefused_ServesTheOtherAtThePresentAddress()
+    {
+        _cluster.Add("first", null, "share-address=k", "addresses=203.0.113.7");
+        _cluster.Add("second", spec => spec.Ports = [Port(81)], "share-address=k");
+        _cluster.Refuse("share:k", "it is taken", kept: "203.0.113.9");
+
+        _cluster.Plan().Services.Select(plan => plan.Verdict.Reason).Should().Equal(Reason.AddressUnavailable, Reason.Served);
+        _cluster.Plan().Group.Services!.Single().Addresses.Should().Equal("203.0.113.9");
+    }
+
+    [Fact]
+    public void Plan_GaleLbGrantsAnAddressOfAnotherPool_IsServedThere()
+    {
+        _cluster.Add("web", null, "pool=public");
+        _cluster.Answer(new ClaimRequest("default/web", "ipv4", Pool: "renamed"));
+
+        _cluster.Plan("web").Verdict.Reason.Should().Be(Reason.Served);
+        _cluster.Plan("web").Ingress.Single().Ip.Should().Be("203.0.113.1");
+    }
+
+    [Theory]
+    [InlineData("prod.shop.web.80-tcp", "shop/web")]
+    [InlineData("staging.shop.web.80-tcp", null)]
+    [InlineData("prod.web", null)]
+    public void ServiceOf_Name_IsAServiceOnlyInTheOwnGroup(string name, string? service) =>
+        (new GroupNames("prod").ServiceOf(name)?.ToString()).Should().Be(service);
 }

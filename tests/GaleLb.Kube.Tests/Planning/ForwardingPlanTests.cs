@@ -165,6 +165,17 @@ public sealed class ForwardingPlanTests
     [InlineData(128, "10.0.0.0/8", "TooManySourceRanges")]
     [InlineData(1, "10.1/8", "InvalidAnnotation")]
     [InlineData(0, "10.0.0.0/33", "InvalidAnnotation")]
+    [InlineData(0, "10.0.0.0", "InvalidAnnotation")]
+    [InlineData(0, "10.0.0.0/", "InvalidAnnotation")]
+    [InlineData(0, "10.0.0.0/+8", "InvalidAnnotation")]
+    [InlineData(0, "10.0.0.0/256", "InvalidAnnotation")]
+    [InlineData(0, "10.0.0.0/8/8", "InvalidAnnotation")]
+    [InlineData(0, "10.0.256.0/24", "InvalidAnnotation")]
+    [InlineData(0, "10.0.0.0.1/8", "InvalidAnnotation")]
+    [InlineData(0, "fe80::1%1/64", "InvalidAnnotation")]
+    [InlineData(0, "[fd00::1]/64", "InvalidAnnotation")]
+    [InlineData(0, "fd00:::1/64", "InvalidAnnotation")]
+    [InlineData(0, "", "InvalidAnnotation")]
     public void Plan_SourceRangesThatCannotBeEnforced_CloseTheServiceAndKeepItsAddress(int others, string last, string reason)
     {
         _cluster.Add("web", spec => spec.LoadBalancerSourceRanges = [.. Enumerable.Range(0, others).Select(i => $"11.{i}.0.0/16"), last]);
@@ -187,6 +198,7 @@ public sealed class ForwardingPlanTests
     [InlineData("forwarding=l3", "*expected \"l4\" or \"l2\".")]
     [InlineData("proxy-protocol=v2", "*expected \"true\" or \"false\".")]
     [InlineData("proxy-protocol=true;forwarding=l2", "*forwarding is \"l2\"; expected \"l4\"*")]
+    [InlineData("share-address=kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk", "*expected a key of 1 to 63*")]
     public void Plan_WrongAnnotation_HoldsANewServiceBackAndEndsNoServedOne(string annotations, string message)
     {
         _cluster.Add("new", null, annotations.Split(';'));
@@ -212,6 +224,77 @@ public sealed class ForwardingPlanTests
         _cluster.Plan("web").Verdict.Should().Be(new Verdict(Reason.Rejected, "GaleLB refuses port 81/TCP: it is taken."));
         _cluster["web"].Spec.LoadBalancerSourceRanges = ["10.0.0.0/8"];
         _cluster.Plan("web").Services.Should().HaveCount(2);
+    }
+
+    [Theory]
+    [InlineData("10.0.0.0/8", "0.0.0.0/0")]
+    [InlineData("10.0.0.0/8", "wrong")]
+    [InlineData(null, " ")]
+    public void Plan_AnnotatedSourceRangesBesideTheFieldOrBlank_AreIgnored(string? field, string annotation)
+    {
+        Service service = _cluster.Add("web", spec => spec.LoadBalancerSourceRanges = field is null ? [] : [field]);
+        service.Metadata.Annotations = new Dictionary<string, string> { [KnownKeys.SourceRanges] = annotation };
+
+        _cluster.Plan("web").Services.Single().Allow.Should().Equal(service.Spec.LoadBalancerSourceRanges);
+    }
+
+    [Fact]
+    public void Plan_MostSourceRangesAndARepeatedOne_AreEnforced()
+    {
+        _cluster.Add("web", spec => spec.LoadBalancerSourceRanges = [.. Enumerable.Range(0, 129).Select(i => $"11.{i % 128}.0.0/16")]);
+
+        _cluster.Plan("web").Services.Single().Allow.Should().HaveCount(128);
+    }
+
+    [Fact]
+    public void Plan_WrongSourceRangeAndNoAddress_NamesTheRange()
+    {
+        _cluster.Add("web", spec => spec.LoadBalancerSourceRanges = ["wrong"]);
+        _cluster.Publish("web", "203.0.113.9");
+        _cluster.Refuse("web", "it is taken");
+
+        _cluster.Plan("web").Verdict.Message.Should().StartWith("The source range \"wrong\"");
+    }
+
+    [Theory]
+    [InlineData("local", "proxy-protocol=false", "* in the group prod, with L2.")]
+    [InlineData("local", "proxy-protocol=true", "*with L4. TCP connections begin with a PROXY protocol header.")]
+    [InlineData("no node ports", "forwarding=l4", "Its annotations need L4. L4 needs allocateLoadBalancerNodePorts: true.")]
+    public void Plan_Forwarding_IsNamedInTheMessage(string field, string annotation, string message)
+    {
+        _cluster.Add("web", spec => Set(spec, field), annotation);
+        _cluster.Publish("web", "203.0.113.9", "VIP");
+
+        _cluster.Plan("web").Verdict.Message.Should().Match(message);
+    }
+
+    [Theory]
+    [InlineData("local", "Proxy", "l4", false, 1)]
+    [InlineData("local", "VIP", "l2", false, 0)]
+    [InlineData("no node ports", "Proxy", "l2", true, 0)]
+    public void Plan_ServedServiceWantsL2_WaitsWithoutNodesOnlyIfL4IsImpossible(
+        string field, string mode, string forwarding, bool waits, int nodePorts)
+    {
+        _cluster.Add("web", spec => Set(spec, field));
+        _cluster.Publish("web", "203.0.113.9", mode);
+
+        ServicePlan plan = _cluster.Plan("web");
+
+        (plan.Services.Single().Forwarding, plan.AwaitsStatus, plan.NodePorts.Length).Should().Be((forwarding, waits, nodePorts));
+        plan.WithNodes.Should().HaveCount(waits ? 0 : 1);
+        plan.Services[0].Nodes!.Single().Name.Should().Be(waits ? "(none)" : "prod.ipv4.w1");
+    }
+
+    [Fact]
+    public void Plan_SeveralPorts_TriesTheFirstTcpPortWithPods()
+    {
+        Service service = _cluster.Add("web", spec => spec.Ports = [Port(53, "UDP"), Port(80), Port(81)]);
+        service.Spec.Ports = [Port(22), .. service.Spec.Ports];
+
+        ServicePlan plan = _cluster.Plan("web");
+
+        plan.NodePorts.Select(nodePort => nodePort.Port).Distinct().Should().Equal(30080);
+        plan.WithNodes.Select(one => one.TargetPort).Should().Equal(30053, 30080, 30081);
     }
 
     private static void Set(ServiceSpec spec, string field)

@@ -64,6 +64,7 @@ public sealed class LargeObjectTests
         plan.Services.Select(service => $"{service.Services.Length} {service.Verdict.Reason}")
             .Should().Equal($"{ports} {reason}", "2 Served");
         plan.Services[1].Services[0].Nodes.Should().HaveCount(200);
+        plan.Services[0].Verdict.Message.Should().EndWith(reason == "Served" ? "with L4." : "because the Service has so many ports.");
     }
 
     [Fact]
@@ -80,6 +81,12 @@ public sealed class LargeObjectTests
     [InlineData("""[{"port":80}],"ipFamilies":["IPv6","IPv6"]""",
         "spec.ipFamilies has other items than IPv4 and IPv6, or one of them twice")]
     [InlineData("""[{"port":80,"name":"\ud800"}]""", "spec.ports[0].name has a value of an unexpected type or form")]
+    [InlineData("[]", "spec.ports is empty")]
+    [InlineData("""[{"port":0}]""", "spec.ports has the port 0; expected 1 to 65535")]
+    [InlineData("""[{"port":65536}]""", "spec.ports has the port 65536; expected 1 to 65535")]
+    [InlineData("""[{"port":80,"nodePort":65536}]""", "spec.ports has the node port 65536; expected 1 to 65535")]
+    [InlineData("""[{"port":65535,"nodePort":65535}],"ipFamilies":["IPv6","IPv4"]""", null)]
+    [InlineData("""[{"port":80}],"loadBalancerSourceRanges":[null]""", "spec.loadBalancerSourceRanges has an item that is null")]
     public void Read_WhatAnApiServerWouldRefuse_IsAFault(string ports, string? fault)
     {
         string json = $$$"""{"metadata":{"name":"web"},"spec":{"type":"LoadBalancer","ports":{{{ports}}}}}""";

@@ -169,6 +169,39 @@ public sealed class NodePlanTests
         _cluster.Plan("web").Services.Single().Check.Should().Be(new CheckFields("tcp", 10250, Interval: "1s", Rise: 1));
     }
 
+    [Fact]
+    public void Plan_PolicyClusterWithAHealthCheckPort_ChecksKubeProxy()
+    {
+        _cluster.Add("web", spec => spec.HealthCheckNodePort = 31000);
+
+        _cluster.Plan("web").Services.Single().Check!.Port.Should().Be(10256);
+    }
+
+    [Theory]
+    [InlineData("l2", "only-ipv4", "*with L2.")]
+    [InlineData("l4", "only-ipv4", "No node with a pod can get connections over ipv6.")]
+    [InlineData("l2", "gone", "No node with a pod can get connections over ipv4.")]
+    public void Plan_NodesLackAFamily_AreEnoughOnlyForL2(string forwarding, string node, string message)
+    {
+        _cluster.AddNode("only-ipv4", "10.0.0.9");
+        _cluster.Add(
+            "web", spec => (spec.ExternalTrafficPolicy, spec.IpFamilies) = ("Local", ["IPv4", "IPv6"]), $"forwarding={forwarding}");
+        _cluster.SetPods("web", node);
+
+        _cluster.Plan("web").Verdict.Message.Should().Match(message);
+    }
+
+    [Fact]
+    public void Plan_NoNodeAndAnIgnoredLabel_DoesNotBlameTheLabel()
+    {
+        _cluster.Options = _cluster.Options with { IgnoreExcludeLabel = true };
+        Label("w1", "");
+        AddLocal("web");
+        _cluster.SetPods("web", "gone");
+
+        _cluster.Plan("web").Verdict.Message.Should().Be("No node with a pod can get connections over ipv4.");
+    }
+
     private static string Listed(ServicePlan plan) =>
         string.Join(' ', plan.Services.Single().Nodes!.Select(node => $"{node.Name}={node.Weight}")).Replace("prod.ipv4.", "");
 

@@ -62,4 +62,33 @@ public sealed class ServiceStatusPatchTests
 
         ServiceStatusPatch.NeedsRelease(service, _cluster.Options, wasInGroup).Should().Be(expected);
     }
+
+    [Theory]
+    [InlineData("LoadBalancer", false)]
+    [InlineData("ClusterIP", true)]
+    public void NeedsRelease_DeletedServiceWithNothingOfThisInstance_IsFalse(string type, bool hasFinalizer)
+    {
+        Service service = _cluster.Add("web", spec => (spec.Type, spec.LoadBalancerClass) = (type, null));
+        service.Metadata.Finalizers = hasFinalizer ? [ServiceStatusPatch.Finalizer] : [];
+        service.Metadata.DeletionTimestamp = DateTimeOffset.UnixEpoch;
+
+        ServiceStatusPatch.NeedsRelease(service, _cluster.Options with { WithoutClass = true }, wasInGroup: false).Should().BeFalse();
+    }
+
+    [Theory]
+    [InlineData("Served", "", null)]
+    [InlineData("Served", "Another message.", "earlier")]
+    [InlineData("ServedWithL4", "", "earlier")]
+    [InlineData("NoPods", "", "1970-01-01T00:00:00Z")]
+    public void Annotate_ServedService_PatchesAnyChangeAndDatesOnlyThatOfTheStatus(string reason, string message, string? since)
+    {
+        _cluster.Add("web");
+        _cluster.Publish("web", "203.0.113.1");
+        _cluster["web"].Status.Conditions[0].LastTransitionTime = "earlier";
+
+        JsonObject? patch =
+            ServiceStatusPatch.Annotate(_cluster["web"], new(Enum.Parse<Reason>(reason), message), DateTimeOffset.UnixEpoch);
+
+        (patch?["status"]!["conditions"]![0]!["lastTransitionTime"]!.ToString()).Should().Be(since);
+    }
 }
