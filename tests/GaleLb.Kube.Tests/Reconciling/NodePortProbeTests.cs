@@ -20,6 +20,14 @@ public sealed class NodePortProbeTests
         (await probe.AnswersAsync(nodePorts, CancellationToken.None)).Should().BeTrue();
     }
 
+    [Fact]
+    public async Task AnswersAsync_NoNodeAccepts_IsFalse()
+    {
+        using NodePortProbe probe = new(new ManualTime());
+
+        (await probe.AnswersAsync([], CancellationToken.None)).Should().BeFalse();
+    }
+
     private static Socket Bind()
     {
         Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
