@@ -31,6 +31,9 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
 
     public int Puts { get; private set; }
 
+    /// <summary>The number of requests that wait for the kernels of all replicas.</summary>
+    public int Waits { get; private set; }
+
     /// <summary>Whether nodes pass their checks.</summary>
     public bool Passes
     {
@@ -45,8 +48,9 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
     {
         string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
         Requests++;
+        Waits += request.RequestUri!.Query.Contains("wait=applied") ? 1 : 0;
         Puts += request.Method == HttpMethod.Put ? 1 : 0;
-        return $"{request.Method} {request.RequestUri!.AbsolutePath}" switch
+        return $"{request.Method} {request.RequestUri.AbsolutePath}" switch
         {
             ['P', ..] when Failure is { } failure => Problem(failure),
             "GET /status" => Ok(new StatusDocument

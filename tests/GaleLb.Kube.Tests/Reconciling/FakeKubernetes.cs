@@ -15,7 +15,7 @@ internal sealed class FakeKubernetes(TestCluster cluster, List<string> writes) :
     /// <summary>What a dead watch shows until the next list.</summary>
     public ClusterSnapshot? Outdated { get; set; }
 
-    /// <summary>"patch" or "event" if these fail.</summary>
+    /// <summary>"patch", "event" or "list" if these fail.</summary>
     public string? Fails { get; set; }
 
     /// <summary>The name of a Service whose patches never end.</summary>
@@ -27,6 +27,8 @@ internal sealed class FakeKubernetes(TestCluster cluster, List<string> writes) :
 
     public Task RefreshAsync(CancellationToken cancellation)
     {
+        if (Fails == "list")
+            throw new OperationCanceledException();
         Outdated = null;
         return Task.CompletedTask;
     }

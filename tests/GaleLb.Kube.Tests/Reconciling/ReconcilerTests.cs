@@ -275,4 +275,88 @@ public sealed class ReconcilerTests : IDisposable
         (await _test.RunAsync(60)).Should().BeEmpty();
         _test.Log.Should().ContainSingle().Which.Should().Contain("no private interface");
     }
+
+    [Fact]
+    public async Task Round_NewService_WaitsForTheKernelsOnceAndLogsEachStep()
+    {
+        _test.NodePortsAnswer = false;
+        await _test.ServeAsync();
+        _test.Balancer.Waits.Should().Be(0);
+
+        _test.NodePortsAnswer = true;
+        await _test.RunAsync(10);
+
+        _test.Balancer.Waits.Should().Be(1);
+        _test.Log.Select(line => line.Split(' ', 2)[1]).Should().Equal(
+            "this instance writes the group prod, because its replica leads",
+            "index 2: changed",
+            "Service default/web 203.0.113.1: Served: GaleLB serves the Service in the group prod, with L4.");
+    }
+
+    [Fact]
+    public async Task Round_AfterAFailure_SaysThatGaleLbAnswersOnlyOnceItWasAsked()
+    {
+        _test.Balancer.Failure = HttpStatusCode.ServiceUnavailable;
+        await _test.RunAsync(1);
+        (_test.Balancer.Failure, _test.Kubernetes.IsAway) = (null, true);
+        int requests = _test.Balancer.Requests;
+
+        await _test.RunAsync(3);
+        _test.Balancer.Requests.Should().Be(requests);
+        _test.Log.Should().NotContain(line => line.EndsWith("GaleLB answers again"));
+
+        _test.Kubernetes.IsAway = false;
+        await _test.RunAsync(3);
+        _test.Log.Should().ContainSingle(line => line.EndsWith("GaleLB answers again"));
+    }
+
+    [Theory]
+    [InlineData(false, "galelb.io/lb")]
+    [InlineData(true, "other")]
+    public async Task Round_GaleLbRefusesAllWrites_TellsNoServiceOfAnotherInstance(bool isLeader, string named)
+    {
+        Cluster.Add("web", spec => spec.LoadBalancerClass = named);
+        Cluster["web"].Status.Conditions = [new() { Type = Condition.Ready, Reason = "NoPods" }];
+        (_test.Balancer.IsLeader, _test.Balancer.Failure) = (isLeader, HttpStatusCode.Forbidden);
+
+        (await _test.RunAsync(10)).Should().BeEmpty();
+        _test.Log[^1].Should().EndWith("with 403: no");
+    }
+
+    [Fact]
+    public async Task Round_OnlyTheSegmentChanges_ChangesToL4()
+    {
+        Cluster.Add("web", spec => spec.ExternalTrafficPolicy = "Local");
+        await _test.RunAsync(5);
+
+        _test.Balancer.Networks = ["10.8.0.0/24"];
+
+        (await _test.RunAsync(1)).Should().StartWith("group prod.default.web.80-tcp l4 prod.ipv4.w1");
+    }
+
+    [Fact]
+    public async Task Round_AddressBecomesFreeWithALogEntry_IsClaimedAtOnce()
+    {
+        Cluster.Refuse("web", "it is taken");
+        await _test.ServeAsync();
+        await _test.RunAsync(2);
+
+        Cluster.Answers.Clear();
+        _test.Balancer.Replace(_test.Balancer.Group);
+
+        (await _test.RunAsync(1)).Should().EndWith("event web Served");
+    }
+
+    [Fact]
+    public async Task Round_ReleasedServiceIsTakenByAnotherInstance_LeavesItAlone()
+    {
+        await _test.ServeAsync();
+        Cluster.Put(Cluster["web"] with { Spec = Cluster["web"].Spec with { LoadBalancerClass = "other" } });
+        await _test.RunAsync(3);
+        _test.Log[^1].Should().EndWith("Service default/web: released");
+
+        Cluster.Publish("web", "198.51.100.1");
+
+        (await _test.RunAsync(3)).Should().BeEmpty();
+    }
 }

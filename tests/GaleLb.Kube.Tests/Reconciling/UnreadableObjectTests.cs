@@ -136,6 +136,58 @@ public sealed class UnreadableObjectTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("w1", "w1", "")]
+    [InlineData("w1 terminating", "(none)", "w1")]
+    [InlineData("w1 starting", "w2", "")]
+    public async Task Round_OneOfTwoSlicesCannotBeRead_KeepsTheNodesUnlessThereAreNone(string pod, string listed, string backups)
+    {
+        Cluster.Add("web", spec => spec.ExternalTrafficPolicy = "Local");
+        Cluster.SetPods("web", pod);
+        await _test.RunAsync(10);
+
+        Cluster.Receive(Change(Cluster.Snapshot.Slices.Values.Single(), "endpoints", 7), typeof(EndpointSlice));
+        Cluster.SetSlice(
+            "web", """{"addressType":"IPv4","ports":[{"name":"TCP-80"}],"endpoints":[{"addresses":["a"],"nodeName":"w2"}]}""", "second");
+        await _test.RunAsync(2);
+
+        _test.Balancer.Group.Services![0].Nodes!.Single().Name.Should().EndWith(listed);
+        string.Concat(_test.Balancer.Group.Services[0].BackupNodes!).Replace("prod.ipv4.", "").Should().Be(backups);
+    }
+
+    [Fact]
+    public async Task Round_OnlyANodeCannotBeRead_ChangesNothing()
+    {
+        await _test.ServeAsync();
+
+        Cluster.Receive(Change(Cluster.Node("w1"), "status/addresses", 7), typeof(KubeNode));
+
+        (await _test.RunAsync(3)).Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Round_ClosedServiceWithASharedAddressCannotBeRead_KeepsTheAddress()
+    {
+        Cluster.Add("web", spec => spec.LoadBalancerSourceRanges = ["wrong"], "share-address=k");
+        Cluster.Publish("web", "203.0.113.9");
+        await _test.RunAsync(2);
+
+        Cluster.Put(Spoil(Cluster["web"], "spec/ports"));
+        await _test.RunAsync(2);
+
+        _test.Balancer.Claims.Select(claim => claim.Address).Should().Equal("203.0.113.9");
+    }
+
+    [Theory]
+    [InlineData("spec/ports", true)]
+    [InlineData("spec/type", false)]
+    public async Task Round_NewServiceCannotBeRead_IsToldOnlyIfItIsALoadBalancer(string field, bool isTold)
+    {
+        Cluster.Put(Spoil(Cluster.Add("web"), field));
+
+        (await _test.RunAsync(2)).Contains("status web Unreadable").Should().Be(isTold);
+    }
+
     private static Service Spoil(Service service, string field) =>
         Change(service, field, 7).Deserialize(WireJson.Default.ReceivedService)!.Object;
 
