@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using GaleLb.Consensus.Bootstrapping;
@@ -98,6 +99,126 @@ public sealed class DurableLogTests : IDisposable
         await observer.AppliedAsync(new LogIndex(9)).WaitAsync(TimeSpan.FromSeconds(30));
 
         log.LastIndex.Should().Be(new LogIndex(9), "what follows the snapshot is appended to this log");
+    }
+
+    [Theory]
+    [InlineData(1, 1, true)]
+    [InlineData(2, 2, true)]
+    [InlineData(2, 1, false)]
+    [InlineData(3, 2, false)]
+    public async Task WriteAsync_EarlierTermOrASecondVote_IsRefused(ulong term, ulong vote, bool isRefused)
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = Open(disk);
+        await log.WriteAsync(new HardState(new Term(2), log.Self));
+
+        Exception? error = await Record.ExceptionAsync(() => log.WriteAsync(new HardState(new Term(term), new MemberId(vote))));
+
+        (error?.GetType()).Should().Be(isRefused ? typeof(InvalidOperationException) : null);
+    }
+
+    [Theory]
+    [InlineData(2, 1, true)]
+    [InlineData(3, 1, false)]
+    [InlineData(2, 2, false)]
+    public async Task TryAppend_TermAndVote_MustBeThoseOfTheLeadership(ulong term, ulong vote, bool isAppended)
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = await OpenAsync(disk);
+        await log.WriteAsync(new HardState(new Term(term), new MemberId(vote)));
+
+        (log.TryAppend(new Term(2), EntryKind.Empty, default) is not null).Should().Be(isAppended);
+    }
+
+    [Theory]
+    [InlineData(2, "Entry 2 of term 2 contradicts the committed entry of term 1.")]
+    [InlineData(5, "Entry 5 does not follow the last one, 3.")]
+    public async Task AppendAsync_OverACommittedEntryOrAfterAGap_IsRefused(ulong index, string message)
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = await OpenAsync(disk);
+
+        await log.Awaiting(l => l.AppendAsync(Entries(term: 2, index), committed: new LogIndex(2)))
+            .Should().ThrowAsync<InvalidDataException>().WithMessage(message);
+    }
+
+    [Fact]
+    public async Task AppendAsync_EntriesThatASnapshotCovers_AreSkipped()
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = await OpenAsync(disk);
+        await log.ReplaceAsync(SnapshotAt(9));
+
+        await log.AppendAsync(Entries(term: 1, 8, 9, 10), committed: new LogIndex(9));
+
+        log.LastIndex.Should().Be(new LogIndex(10));
+        log.LastCommonWith(new LogIndex(4), new Term(1)).Should().Be((new LogIndex(4), Term.Zero));
+    }
+
+    [Fact]
+    public async Task ReplaceAsync_LogHasTheLastEntryOfTheSnapshot_KeepsLaterOnes()
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = await OpenAsync(disk);
+
+        await log.ReplaceAsync(SnapshotAt(2));
+
+        log.LastIndex.Should().Be(new LogIndex(3));
+    }
+
+    [Fact]
+    public async Task Bootstrap_WithALog_ChangesNoMembers()
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = await OpenAsync(disk);
+
+        log.Bootstrap(new Membership([new Member(log.Self, Options.Address, MemberRole.Voter)]));
+
+        log.Members.Membership.Should().Be(Membership.Empty);
+    }
+
+    [Fact]
+    public async Task IsOnDisk_AnotherTermOfTheMemberOrOfTheEntry_IsFalse()
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = await OpenAsync(disk);
+        bool IsOnDisk(ulong present, ulong entry) => log.IsOnDisk(new Term(present), new LogIndex(3), new Term(entry));
+
+        (IsOnDisk(2, 1), IsOnDisk(1, 1), IsOnDisk(2, 2)).Should().Be((true, false, false));
+        log.Adopt(new Term(3));
+        IsOnDisk(3, 1).Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Agree_EntriesAreReplacedBeforeTheyAreOnDisk_CommitsNoneOfTheNewOnes()
+    {
+        using FileDisk disk = FileDisk.Open(Data);
+        using DurableLog log = DurableLog.Open(disk, Options, TimeProvider.System, () => new MemberId(1), static _ => { }, Fail);
+        List<LogIndex> committable = [];
+        log.Committable = committable.Add;
+        log.Adopt(new Term(2));
+        _ = log.AppendAsync(Entries(term: 1, 1, 2, 3), LogIndex.Zero);
+        log.Agree(new LogIndex(2));
+        Task durable = log.DurableAsync(new LogIndex(3));
+        Task replaced = log.AppendAsync(Entries(term: 2, 2), LogIndex.Zero);
+
+        log.Start();
+        await replaced;
+
+        committable.Should().Equal(LogIndex.Zero);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => durable.WaitAsync(TestCluster.Patience));
+    }
+
+    private static ImmutableArray<Entry> Entries(ulong term, params ulong[] indexes) =>
+        [.. indexes.Select(index => ScriptedMember.Command(index, term, "a"))];
+
+    /// <summary>Opens the log of a member in term 2, with three entries of term 1.</summary>
+    private static async Task<DurableLog> OpenAsync(IDisk disk)
+    {
+        DurableLog log = Open(disk);
+        log.Adopt(new Term(2));
+        await log.AppendAsync(Entries(term: 1, 1, 2, 3), LogIndex.Zero);
+        return log;
     }
 
     private static Snapshot SnapshotAt(ulong index) =>

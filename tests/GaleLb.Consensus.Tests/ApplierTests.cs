@@ -1,0 +1,87 @@
+using GaleLb.Consensus.Bootstrapping;
+using GaleLb.State.Log;
+using GaleLb.Storage;
+using GaleLb.TestKit;
+
+namespace GaleLb.Consensus.Tests;
+
+public sealed class ApplierTests : IDisposable
+{
+    private static readonly Entry First = ScriptedMember.Command(1, 1, "a"), Second = ScriptedMember.Command(2, 1, "b");
+
+    private readonly MemoryLog _test = new();
+    private readonly RecordingMachine _machine = new();
+
+    public void Dispose() => _test.Dispose();
+
+    [Fact]
+    public async Task Start_MachineIsFurtherThanTheSnapshot_ContinuesThere()
+    {
+        await AppendAsync();
+        _test.Log.TrySave(SnapshotOf(First));
+        _machine.Apply(First);
+        _machine.Apply(Second);
+
+        using Applier applier = Start();
+
+        (applier.Applied, _machine.Restored).Should().Be((Second.Index, 0));
+    }
+
+    [Fact]
+    public void Start_MachineIsFurtherThanTheLog_IsRefused()
+    {
+        _machine.Apply(First);
+
+        FluentActions.Invoking(() => Start()).Should().Throw<InvalidDataException>().WithMessage("*entry 1, which is not in the log.");
+    }
+
+    [Fact]
+    public async Task RestoreAsync_SnapshotOfAppliedEntries_ChangesNothing()
+    {
+        await AppendAsync();
+        using Applier applier = Start();
+        applier.Commit(Second.Index);
+        await applier.AppliedAsync(Second.Index, CancellationToken.None).WaitAsync(TestCluster.Patience);
+
+        await applier.RestoreAsync(SnapshotOf(First)).WaitAsync(TestCluster.Patience);
+
+        _machine.Commands.Should().Equal("a", "b");
+    }
+
+    [Fact]
+    public async Task Expect_IndexIsUsedAgain_EndsTheEarlierProposalAsUnknown()
+    {
+        using Applier applier = Start();
+        TaskCompletionSource<ProposalResult> earlier = new();
+
+        applier.Expect(First, earlier);
+        applier.Expect(ScriptedMember.Command(1, 3, "c"), new());
+
+        (await earlier.Task.WaitAsync(TestCluster.Patience)).Outcome.Should().Be(ProposalOutcome.Unknown);
+    }
+
+    [Fact]
+    public async Task Commit_SnapshotIsDueBySizeAndTheDiskFails_StopsTheReplica()
+    {
+        await AppendAsync();
+        _test.Fault = StorageFault.Failed;
+        _test.Refuses = operation => operation.Kind == DiskOperationKind.Write && operation.File.StartsWith("snapshot-");
+        using Applier applier = Start(snapshotBytes: 2);
+
+        applier.Commit(Second.Index);
+
+        (await _test.NextMessageAsync()).Should().Be("A snapshot could not be saved: refused");
+    }
+
+    private static Snapshot SnapshotOf(Entry entry) => new(new SnapshotMetadata(entry.Index, entry.Term, Membership.Empty), entry.Payload);
+
+    private Task AppendAsync() => _test.Log.AppendAsync([First, Second], LogIndex.Zero).WaitAsync(TestCluster.Patience);
+
+    private Applier Start(long snapshotBytes = 1000)
+    {
+        ReplicaOptions options = MemoryLog.Options with { Snapshots = new SnapshotPolicy { BytesMax = snapshotBytes } };
+        Applier applier = new(_test.Log, _machine, options, new AwaitableObserver(), new VacantMembers(), _test.Time, _test.Report);
+        applier.Start();
+        return applier;
+    }
+}
