@@ -139,6 +139,23 @@ public sealed class BootstrapPolicyTests
         policy.Decide(Long).Membership.Should().BeNull();
     }
 
+    [Fact]
+    public void Decide_ClusterKnowsAnotherReplicaAtTheOwnAddress_Waits() =>
+        Policy(A, IdA, Empty(A, IdC) with { Empty = false }, Empty(B, IdB)).Decide(Long).Reason.Should().Contain("belongs to a cluster");
+
+    [Fact]
+    public void Decide_HearsItself_IsNoCopy() =>
+        Policy(A, IdA, Empty(A, IdA), Empty(B, IdB), Empty(C, IdC)).Decide(Long).Membership.Should().NotBeNull();
+
+    [Fact]
+    public void Decide_PeerWithoutAnId_DoesNotBlameItsList() =>
+        Policy(A, IdA, Empty(B, MemberId.None)).Decide(Long).Reason.Should().EndWith($"waits for {B}, {C}");
+
+    [Fact]
+    public void Members_EmptyReplicaAndACopyOfThisOne_AreLeftOut() =>
+        Policy(A, IdA, Empty(B, IdB), Empty(C, IdC) with { Empty = false }, Empty(Stranger, IdA) with { Empty = false })
+            .Members.Voters.Should().Equal(IdC);
+
     private static PeerIntroduction Empty(string address, MemberId id) => new(id, address, Empty: true, List);
 
     private static BootstrapPolicy Policy(string address, MemberId self, params PeerIntroduction[] heard)

@@ -51,4 +51,19 @@ public sealed class VacantMembersTests
 
         vacant.Next(left).Should().BeNull();
     }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void Next_ReplicaWithoutAnIdOfItsOwnOrAtARealMember_IsNotAdded(ulong id, bool isVacant)
+    {
+        VacantMembers vacant = new();
+        Membership present = new([First, Placeholder with { Vacant = isVacant }]);
+        vacant.Apply(present);
+
+        vacant.Introduced(Fresh with { Id = new MemberId(id) });
+
+        vacant.Next(present).Should().BeNull();
+    }
 }

@@ -141,6 +141,9 @@ public sealed class MessageCodecTests
     [InlineData("010b" + "0000000000000000" + "0000000000000000" + "8000", "shortest form")]
     [InlineData("010b" + "0000000000000000" + "0000000000000000" + "ffffffffffffffffff02", "beyond 64 bits")]
     [InlineData("0103" + "0000000000000000" + "0000000000000000" + "01" + "000000" + "ffffffff0f", "entries")]
+    [InlineData("0103" + "0000000000000000" + "0000000000000000" + "01" + "ffffffffffffffffff01" + "000001000000", "beyond the last index")]
+    [InlineData("0103" + "0000000000000000" + "0000000000000000" + "01" + "00ffffffffffffffffff01" + "0001000100", "term beyond 64 bits")]
+    [InlineData("010c" + "0000000000000000" + "0000000000000000" + "01" + "0000000000000000" + "000101", "the message ends")]
     public void Decode_Malformed_NamesWhat(string hexadecimal, string what)
     {
         Action decode = () => MessageCodec.Decode(Convert.FromHexString(hexadecimal));
@@ -156,6 +159,31 @@ public sealed class MessageCodecTests
         Action decode = () => MessageCodec.Decode(MessageCodec.Encode(call));
 
         decode.Should().Throw<InvalidDataException>().WithMessage("*found a call*");
+    }
+
+    [Theory]
+    [InlineData(9, 5)]
+    [InlineData(8, 4)]
+    public void Encode_EntryThatDoesNotFollowThePreviousOne_Refused(ulong index, ulong term)
+    {
+        AppendRequest append = new(One, Two, Five, new LogIndex(7), Five, [ScriptedMember.Command(index, term, "a")], LogIndex.Zero);
+
+        FluentActions.Invoking(() => MessageCodec.Encode(append)).Should().Throw<ArgumentException>().WithMessage("*where entry 8 *");
+    }
+
+    [Fact]
+    public void Decode_AboveTheLimit_Refused() =>
+        FluentActions.Invoking(() => MessageCodec.Decode(new byte[MessageCodec.MessageBytesMax + 1]))
+            .Should().Throw<InvalidDataException>().WithMessage("*more than the * allowed.");
+
+    [Fact]
+    public void Decode_CallAroundAMessageOfOtherMembers_Refused()
+    {
+        foreach (Message body in (Message[])[new TimeoutNow(Two, Two, Five), new TimeoutNow(One, One, Five)])
+        {
+            Action decode = () => MessageCodec.Decode(MessageCodec.Encode(new CalledMessage(One, Two, Five, 1, IsAnswer: false, body)));
+            decode.Should().Throw<InvalidDataException>().WithMessage($"*a message from {One} to {Two} expected*");
+        }
     }
 
     private static Message Find(string name) => Messages.Single(m => m.Name == name).Message;
