@@ -103,6 +103,90 @@ public sealed class DotNextReplicaTests
         observer.Notes.Should().ContainMatch("*11 bytes*at most 10*");
     }
 
+    [Fact]
+    public async Task Receive_CallForAnotherMember_IsDropped()
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        TimeoutNow request = new(ScriptedMember.Second, ScriptedMember.Third, new Term(1));
+
+        member.Replica.Receive(new CalledMessage(request.From, request.To, request.Term, 0, IsAnswer: false, request)).Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Open_DirectoryOfAnotherAddress_IsRefused()
+    {
+        await using TestCluster cluster = new(1, time: new ManualTime());
+        cluster.StartAll();
+        await cluster.WriteAsync("one");
+        await cluster.StopAsync(0);
+
+        FluentActions.Invoking(() => Open(cluster, new ReplicaOptions { Address = TestCluster.AddressOf(1), Addresses = [] }))
+            .Should().Throw<StorageException>().WithMessage($"*belongs to member * at {TestCluster.AddressOf(0)}, but*");
+    }
+
+    [Fact]
+    public async Task ChangeMembershipAsync_NoChangeOrAnAddressInUse_WritesNothing()
+    {
+        await using TestCluster cluster = new(1);
+        IReplica leader = (await cluster.StartAllAsync()).Replica;
+        await cluster.WriteAsync("one");
+        Member twin = new(new MemberId(2), TestCluster.AddressOf(0), MemberRole.Observer);
+
+        ProposalResult same = await leader.ChangeMembershipAsync(members => members, CancellationToken.None);
+        ProposalResult taken = await leader.ChangeMembershipAsync(members => members.With(twin), CancellationToken.None);
+
+        same.Outcome.Should().Be(ProposalOutcome.MembershipChangePending);
+        taken.Outcome.Should().NotBe(ProposalOutcome.Committed);
+        leader.Status.Membership.Members.Should().ContainSingle();
+    }
+
+    [Fact]
+    public async Task ChangeMembershipAsync_RemovalOfTheLeader_LeavesThatToTheNextOne()
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        await member.LeadAsync();
+        IReplica leader = member.Replica;
+        await member.UntilAsync(() => leader.IsLeading);
+
+        ProposalResult result = await leader.ChangeMembershipAsync(members => members.Without(leader.Self), CancellationToken.None)
+            .WaitAsync(TestCluster.Patience);
+
+        (result.Outcome, leader.IsLeading, member.Node.Engine.IsYielding).Should().Be((ProposalOutcome.NotLeader, false, true));
+        leader.Status.Membership.Voters.Should().HaveCount(3);
+    }
+
+    [Fact]
+    public async Task Status_OfAFollowerWhoseLeaderIsSilent_HasNoContact()
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        member.Replica.Status.LeaderContact.Should().BeTrue();
+
+        for (int beat = 0; beat <= member.Replica.ElectionTimeoutMax / TestCluster.Heartbeat; beat++)
+            member.Beat();
+
+        member.Replica.Status.LeaderContact.Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task SinceLeaderBefore_AtAFollower_IsKnownOnlyForThePresentTerm()
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        TimeSpan? Since(ulong term) => member.Replica.SinceLeaderBefore(new Term(term));
+        member.Beat();
+        Since(2).Should().BeNull("the leader of term 1 may still be heard");
+
+        await member.VoteAsync(ScriptedMember.Third, term: 2, last: (1, 1));
+        Since(2).Should().Be(TestCluster.Heartbeat);
+
+        for (int beat = 0; beat < 2; beat++)
+        {
+            await member.AppendAsync(ScriptedMember.Third, term: 2, previous: (1, 1));
+            member.Beat();
+        }
+        Since(2).Should().Be(3 * TestCluster.Heartbeat);
+        Since(1).Should().BeNull();
+    }
+
     private static void Export(string from, string to, ConsensusKind engine)
     {
         using FileDisk source = FileDisk.Open(from), target = FileDisk.Open(to);
@@ -112,12 +196,4 @@ public sealed class DotNextReplicaTests
     private static DotNextReplica Open(TestCluster cluster, ReplicaOptions options) =>
         DotNextReplica.Open(
             options, FileDisk.Open(cluster.DirectoryOf(0)), new TestKit.RecordingMachine(), TimeProvider.System, new SystemRandomness());
-
-    private sealed class NoTransport : IPeerTransport
-    {
-        public void Send(Message message)
-        {
-            // The replica is not reachable.
-        }
-    }
 }

@@ -59,4 +59,23 @@ public sealed class LeaseReadTests
 
         (await answered.Task.WaitAsync(TestCluster.Patience)).Granted.Should().BeFalse("it may have promised a leader not to vote");
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ReadBarrierAsync_TransferWasRequestedOrTheLeaseIsOver_WaitsForAQuorum(bool transfers)
+    {
+        ManualTime time = new();
+        await using TestCluster cluster = new(3, time: time) { Configure = options => options with { LeaseReads = true } };
+        TestCluster.Node leader = await cluster.StartAllAsync();
+        await cluster.WriteAsync("one");
+        cluster.Cut(leader.Number);
+
+        if (transfers)
+            _ = leader.Replica.TransferLeadershipAsync(cluster.Running.Last().Replica.Self, CancellationToken.None);
+        else
+            time.Advance(TestCluster.ElectionTimeout - TestCluster.Heartbeat);
+
+        leader.Replica.ReadBarrierAsync(CancellationToken.None).IsCompleted.Should().BeFalse();
+    }
 }

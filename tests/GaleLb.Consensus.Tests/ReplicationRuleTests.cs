@@ -200,4 +200,77 @@ public sealed class ReplicationRuleTests
         member.Accept(Heartbeats()[before.Length]);
         (await Task.WhenAll(later).WaitAsync(Patience)).Should().OnlyContain(read => read.Index != null, "they share one heartbeat");
     }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Append_RepeatsCommittedEntries_IsAccepted(int count)
+    {
+        await using ScriptedMember member = await StartAsync();
+        Entry[] entries = [Command(2, 1, "a"), Command(3, 2, "b"), Command(4, 2, "c")];
+        await member.AppendAsync(Second, term: 2, previous: (1, 1), commit: 3, entries[..2]);
+
+        AppendResponse answer = await member.AppendAsync(Second, term: 2, previous: (1, 1), commit: 3, entries[..count]);
+
+        (answer.Accepted, answer.Index).Should().Be((true, entries[count - 1].Index));
+    }
+
+    [Fact]
+    public async Task Append_ContradictsACommittedEntry_IsRejectedIfItIsOutdatedAndOtherwiseReported()
+    {
+        await using ScriptedMember member = await StartAsync();
+        await member.AppendAsync(Third, term: 2, previous: (1, 1), commit: 2, Command(2, 2, "a"));
+
+        (await member.AppendAsync(Second, term: 1, previous: (1, 1), commit: 0, Command(2, 1, "b"))).Accepted.Should().BeFalse();
+
+        AppendRequest later = new(Second, member.Replica.Self, new Term(3), new LogIndex(1), new Term(1), [Command(2, 3, "b")], default);
+        member.Replica.Receive(new CalledMessage(later.From, later.To, later.Term, 0, IsAnswer: false, later));
+        member.Node.Observer.Notes.Should().ContainMatch("*Entry 2 of term 3 contradicts the committed entry of term 2.");
+    }
+
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 3)]
+    public async Task ReadIndex_OfAFollower_IsWhatIsAppliedForAReadAndTheWholeLogForARecovery(ulong purpose, ulong index)
+    {
+        await using ScriptedMember member = await StartAsync();
+        ReadIndexRequest request = new(Third, member.Replica.Self, new Term(2), purpose);
+        (await member.CallAsync<ReadIndexResponse>(request)).Index.Should().BeNull("only a leader knows it");
+        await member.LeadAsync();
+        await member.UntilAsync(() => member.Replica.IsLeading);
+        _ = member.Replica.ProposeAsync("a"u8.ToArray(), CancellationToken.None);
+        await member.UntilAsync(() => member.Replica.Status.LastIndex == new LogIndex(3));
+
+        Task<ReadIndexResponse> answer = member.CallAsync<ReadIndexResponse>(request);
+        foreach (CalledMessage heartbeat in member.Sent.Where(call => call.To == Second && call.Body is AppendRequest { Entries: [] }))
+            member.Accept(heartbeat);
+
+        (await answer).Index.Should().Be(new LogIndex(index));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task SinceConfirmed_NewestHeartbeatIsAnsweredFirst_CountsFromItOnlyIfItIsAccepted(bool isAccepted)
+    {
+        await using ScriptedMember member = await StartAsync();
+        await member.LeadAsync();
+        await member.UntilAsync(() => member.Replica.IsLeading);
+        ClusterPeer peer = member.Node.Engine.Cluster.Members.Single(one => one.Member.Id == Second);
+        CalledMessage earlier = Ask(commit: 101), later = Ask(commit: 102);
+
+        member.Answer(later, new AppendResponse(Second, later.From, later.Term, isAccepted, new LogIndex(2), default, default));
+        member.Accept(earlier);
+
+        (member.Replica.SinceConfirmed(new Term(2)) < TestCluster.Heartbeat).Should().Be(isAccepted);
+
+        // The commit index tells this heartbeat from the regular ones.
+        CalledMessage Ask(ulong commit)
+        {
+            member.Beat();
+            peer.AskForConfirmation(new Term(2), new LogIndex(commit));
+            return member.Sent.Single(call => call.Body is AppendRequest append && append.Commit.Value == commit);
+        }
+    }
 }

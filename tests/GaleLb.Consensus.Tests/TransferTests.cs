@@ -92,4 +92,42 @@ public sealed class TransferTests
         await cluster.UntilAsync("it hears the successor", () => leader.Replica.Status.Leader == next);
         (await cluster.BeatUntilAsync(transfer)).Should().BeTrue();
     }
+
+    [Fact]
+    public async Task TransferLeadershipAsync_AtAFollower_IsRefused()
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+
+        Task<bool> transfer = member.Replica.TransferLeadershipAsync(ScriptedMember.Third, CancellationToken.None);
+
+        (await transfer.WaitAsync(TestCluster.Patience)).Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task TransferLeadershipAsync_SuccessorLacksEntriesAndIsSilent_WaitsForItAndThenStepsDown()
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        await member.LeadAsync();
+        await member.UntilAsync(() => member.Replica.IsLeading);
+
+        Task<bool> transfer = member.Replica.TransferLeadershipAsync(ScriptedMember.Third, CancellationToken.None);
+
+        member.Sent.Should().NotContain(call => call.Body is TimeoutNow);
+        await member.UntilAsync(() => transfer.IsCompleted, ticks: true);
+        (await transfer, member.Replica.IsLeading).Should().Be((false, false));
+    }
+
+    [Theory]
+    [InlineData(2, 0)]
+    [InlineData(3, 1)]
+    public async Task TimeoutNow_OfAnotherTermOrMember_IsIgnored(ulong from, ulong term)
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        TimeoutNow request = new(new MemberId(from), member.Replica.Self, new Term(term));
+
+        member.Replica.Receive(new CalledMessage(request.From, request.To, request.Term, 0, IsAnswer: false, request));
+
+        member.Node.Engine.IsSuccessorIn(new Term(1), preVote: true).Should().BeFalse();
+        (await member.AppendAsync(ScriptedMember.Second, term: 1, previous: (1, 1))).Accepted.Should().BeTrue();
+    }
 }

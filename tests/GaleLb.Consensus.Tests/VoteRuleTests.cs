@@ -127,4 +127,24 @@ public sealed class VoteRuleTests
 
         member.Replica.Status.Term.Should().Be(new Term(1));
     }
+
+    [Fact]
+    public async Task Vote_TransferByTheLeaderOfAnotherTerm_IsRefusedSoonAfterAHeartbeat()
+    {
+        await using ScriptedMember member = await StartAsync();
+
+        (await member.VoteAsync(Third, term: 3, last: (1, 1))).Granted.Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Campaign_VoterKnowsALaterTerm_BeginsAfterThat()
+    {
+        await using ScriptedMember member = await StartAsync();
+        await member.Node.Engine.CampaignAsync();
+        CalledMessage asked = await member.RequestAsync<VoteRequest>(vote => vote.PreVote);
+
+        member.Answer(asked, new VoteResponse(Second, asked.From, new Term(7), PreVote: true, Granted: true));
+
+        (await member.RequestAsync<VoteRequest>(vote => !vote.PreVote)).Term.Should().Be(new Term(8));
+    }
 }
