@@ -77,4 +77,34 @@ public sealed class CertificateHealthTests : IDisposable
         health.IsAccepted.Should().BeTrue();
         health.Warnings.Should().Equal(warning is null ? [] : [$"{path}: every user of this host {warning}{path}"]);
     }
+
+    [Theory]
+    [InlineData(false, "or replicas reject it from then on")]
+    [InlineData(true, "or nodes, replicas and clients reject it from then on")]
+    public void Of_InTheLastHour_SaysWhoWillRejectIt(bool isCalled, string who)
+    {
+        TlsIdentity own = _certificates.Issue("own");
+
+        CertificateHealth.Of(own, new DateTimeOffset(own.Certificate.NotAfter).AddHours(-1), isCalled ? IPAddress.Loopback : null)
+            .Warnings.Should().ContainSingle().Which.Should().EndWith($"in less than a day: renew it, {who}");
+    }
+
+    [Fact]
+    public void Of_AShortLivedCertificateBeforeItsLastQuarter_HasNoWarning()
+    {
+        TlsIdentity node = _certificates.Issue("node", validFor: TimeSpan.FromDays(7));
+
+        CertificateHealth.Of(node, new DateTimeOffset(node.Certificate.NotAfter).AddDays(-3), address: null).Warnings.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Of_AClientOnlyCertificate_IsRejectedWhereOthersCall()
+    {
+        TlsIdentity own = _certificates.Issue("own", usage: "1.3.6.1.5.5.7.3.2");
+        DateTimeOffset now = new DateTimeOffset(own.Certificate.NotBefore).AddDays(1);
+
+        CertificateHealth.Of(own, now, IPAddress.Loopback).Warnings
+            .Should().ContainSingle().Which.Should().EndWith("its extended key usage does not allow this use");
+        CertificateHealth.Of(own, now, address: null).IsAccepted.Should().BeTrue();
+    }
 }

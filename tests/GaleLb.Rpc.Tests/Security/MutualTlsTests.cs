@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;
@@ -74,7 +75,7 @@ public sealed class MutualTlsTests : IDisposable
         RpcException e = await FailureOf(CallAsync(channel, "abc"));
 
         e.StatusCode.Should().Be(StatusCode.Unavailable);
-        e.Status.Describe().Should().Contain("TLS");
+        e.Status.Describe().Should().StartWith("TLS failed: its certificate CN=replica is not accepted: ");
     }
 
     [Fact]
@@ -146,6 +147,30 @@ public sealed class MutualTlsTests : IDisposable
         Action load = () => TlsIdentity.Load("/nonexistent/ca.pem", "/nonexistent/a.pem", "/nonexistent/a.key", TimeProvider.System);
 
         load.Should().Throw<InvalidDataException>().WithMessage("/nonexistent/ca.pem: *");
+    }
+
+    [Theory]
+    [InlineData("ca.pem")]
+    [InlineData("node.pem")]
+    public void Reload_FileWithoutACertificate_NamesIt(string name)
+    {
+        TlsIdentity node = _certificates.Issue("node");
+        string path = Path.Combine(_certificates.Folder, name);
+        File.WriteAllText(path, "");
+
+        node.Invoking(n => n.Reload()).Should().Throw<InvalidDataException>().WithMessage($"{path}: it holds no certificate");
+    }
+
+    [Fact]
+    public void CheckServer_WithoutAChain_DependsOnTheCertificateAlone()
+    {
+        TlsIdentity node = _certificates.Issue("node"), replica = _certificates.Issue("replica");
+
+        node.CheckServer("lb", replica.Certificate, chain: null, SslPolicyErrors.None).Should().BeNull();
+        node.CheckServer("lb", replica.Certificate, chain: null, SslPolicyErrors.RemoteCertificateNameMismatch)
+            .Should().Be("its certificate CN=replica is not accepted: it does not name lb");
+        node.CheckServer("lb", certificate: null, chain: null, SslPolicyErrors.RemoteCertificateNotAvailable)
+            .Should().Be("it shows no certificate");
     }
 
     private static RpcServerOptions Options(TlsIdentity identity) =>

@@ -295,4 +295,53 @@ public sealed class RpcServerTests
             (await Replica.CallAsync(channel, "abc")).Index.Should().Be(3);
         }
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Call_FailsBecauseItsClientHasGone_IsNotReported(bool isCancelled)
+    {
+        Exception? reported = null;
+        await using RpcServer server = await new Replica
+        {
+            Proposed = async (_, context) =>
+            {
+                if (!isCancelled)
+                    throw new IOException("the stream was reset");
+                context.GetHttpContext().Abort();
+                await Task.Delay(Timeout.Infinite, context.CancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                throw new InvalidOperationException("the call is complete");
+            },
+        }.StartAsync(new RpcServerOptions { EndPoints = [Replica.AnyPort], Time = new ManualTime(), Failed = (_, e) => reported = e });
+        using RpcChannel channel = Replica.ChannelTo(server);
+
+        await FailureOf(Replica.CallAsync(channel));
+        await server.StopAsync();
+
+        reported.Should().BeNull();
+    }
+
+    [Fact]
+    public void Constructor_WithoutAnAddress_Throws() =>
+        Assert.Throws<ArgumentException>(() => new RpcServer(new RpcServerOptions { EndPoints = [], Time = new ManualTime() }));
+
+    [Fact]
+    public async Task StartAsync_Twice_Throws()
+    {
+        await using RpcServer server = await new Replica().StartAsync();
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => server.StartAsync());
+    }
+
+    [Fact]
+    public void Refresh_BeforeTheServerStarts_LeavesNewAddressesForLater()
+    {
+        ListenAddresses addresses = new([], () => [Replica.AnyPort]);
+        List<IPEndPoint> listening = [];
+
+        addresses.Refresh();
+        addresses.Follow(listening.Add);
+
+        listening.Should().Equal(Replica.AnyPort);
+    }
 }

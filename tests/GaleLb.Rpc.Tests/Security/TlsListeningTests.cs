@@ -1,0 +1,71 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using GaleLb.Rpc.Security;
+using GaleLb.Rpc.Server;
+using GaleLb.Rpc.Tests.Support;
+using static GaleLb.Rpc.Tests.Support.Failures;
+
+namespace GaleLb.Rpc.Tests.Security;
+
+/// <summary>The reasons that a server reports for failed handshakes.</summary>
+public sealed class TlsListeningTests : IDisposable
+{
+    private readonly Certificates _certificates = new();
+    private readonly TaskCompletionSource<TlsRefusal> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public void Dispose() => _certificates.Dispose();
+
+    [Theory]
+    [InlineData("", "it connected and began no TLS handshake")]
+    [InlineData("474554202f20", "it sent plaintext")]
+    [InlineData("160301", "it broke off the TLS handshake")]
+    public async Task Connection_EndsBeforeTheHandshake_IsReportedByItsFirstByte(string sent, string reason)
+    {
+        await using RpcServer server = await StartAsync(_certificates.Issue("replica"));
+        using TcpClient client = new();
+        await client.ConnectAsync(server.EndPoints[0]);
+
+        await client.Client.SendAsync(Convert.FromHexString(sent));
+        client.Close();
+
+        TlsRefusal refusal = await _refused.Task.WaitAsync(Watchdog);
+        refusal.Reason.Should().StartWith(reason);
+        refusal.IsCertificate.Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Handshake_WithoutAClientCertificate_IsRefused()
+    {
+        TlsIdentity replica = _certificates.Issue("replica");
+        await using RpcServer server = await StartAsync(replica);
+        using TcpClient client = new();
+        await client.ConnectAsync(server.EndPoints[0]);
+        await using SslStream tls = new(client.GetStream());
+
+        try
+        {
+            await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+            {
+                ApplicationProtocols = [SslApplicationProtocol.Http2],
+                RemoteCertificateValidationCallback = (_, shown, _, _) => replica.Certificate.Equals(shown),
+            });
+            await tls.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray());
+            (await tls.ReadAsync(new byte[1])).Should().Be(0, "the server must not send its HTTP/2 settings");
+        }
+        catch (Exception error) when (error is IOException or AuthenticationException)
+        {
+            // The client sees an alert, a reset or the end of the stream.
+        }
+
+        (await _refused.Task.WaitAsync(Watchdog)).Should().Be(new TlsRefusal(IsCertificate: true, "it shows no certificate"));
+    }
+
+    private Task<RpcServer> StartAsync(TlsIdentity identity) => new Replica().StartAsync(new RpcServerOptions
+    {
+        EndPoints = [Replica.AnyPort],
+        Tls = identity,
+        Time = new ManualTime(),
+        TlsRefused = (_, refusal) => _refused.TrySetResult(refusal),
+    });
+}
