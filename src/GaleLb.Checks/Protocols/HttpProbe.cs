@@ -32,7 +32,7 @@ internal static class HttpProbe
                 : CheckResult.Failed($"{url} answered {connection.Text.Quote(connection.Received)}, which is not HTTP");
         }
 
-        if (status == check.DrainStatus)
+        if (check.DrainStatus != 0 && status == check.DrainStatus)
             return new CheckResult(CheckOutcome.Draining, $"{url} answered {status}, which is drain_status");
         if (status < check.StatusFirst || status > check.StatusLast)
         {

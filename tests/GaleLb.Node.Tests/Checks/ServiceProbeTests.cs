@@ -120,6 +120,17 @@ public sealed class ServiceProbeTests : IDisposable
         (await check).Should().Be(new CheckResult(CheckOutcome.Failed, $"{Target} accepted a connection, but did not answer in time"));
     }
 
+    [Fact]
+    public async Task Run_StatusZeroWithoutADrainStatus_Fails()
+    {
+        Task<string> served = ServeAsync("HTTP/1.1 000 \r\n\r\n");
+
+        CheckResult result = await RunAsync(new ServiceCheck { Type = CheckType.Http });
+
+        result.Should().Be(new CheckResult(CheckOutcome.Failed, $"http://{Target}/ answered 0; 200 to 399 was expected"));
+        await served;
+    }
+
     private Task<CheckResult> RunAsync(ServiceCheck check) => _probe.RunAsync(new ProbeTarget(check, Target), CancellationToken.None);
 
     /// <summary>Answers one request, and returns it.</summary>
