@@ -176,4 +176,42 @@ public sealed class CheckPlanTests
     [Fact]
     public void Ports_ServicePortOfServicesNotKnownYet_IsThatOne() =>
         CheckPlan.Ports(TestOptions.Create(servicePort: 9000, services: ["later"]), Services, NodeOne).Should().ContainSingle();
+
+    [Theory]
+    [InlineData("send", CheckType.Https, "HEAD")]
+    [InlineData("of a later release", CheckType.Tcp, "GET")]
+    public void Ports_StepOfAnExtendedCheck_MustBeKnown(string kind, CheckType type, string method)
+    {
+        ServiceConfig service = new(Services[0]) { ExtendedCheck = new CheckConfig { Type = "https", Method = "HEAD" } };
+        service.ExtendedCheck.Steps.Add(item: new() { Kind = kind });
+
+        ServiceCheck check = CheckPlan.Ports(TestOptions.Create(), [service], NodeOne).Single().Check;
+
+        (check.Type, check.Method).Should().Be((type, method));
+    }
+
+    [Theory]
+    [InlineData(0u)]
+    [InlineData(65_536u)]
+    public void Ports_ImpossibleTargetPort_IsLeftOut(uint port)
+    {
+        ServiceConfig service = new(Services[0]) { TargetPort = port, ProxyProtocol = true };
+
+        CheckPlan.Ports(TestOptions.Create(), [service], NodeOne).Should().BeEmpty();
+        CheckPlan.ProxyPorts(TestOptions.Create(), [service]).Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Ports_L4ServiceAtAnAddressThatTheNodeHolds_IsCheckedAtTheNodesOwn()
+    {
+        ServiceConfig l4 = new(Services[0]) { Forwarding = "l4", Addresses = { "203.0.113.10" } };
+        NodeOptions options = TestOptions.Create() with { Forwarding = new NodeForwardingOptions { Mode = NodeForwardingMode.L2 } };
+
+        CheckPlan.Ports(options, [l4, new(l4) { Name = "direct", Forwarding = "l2" }], NodeOne).Select(port => $"{port.EndPoint}")
+            .Should().Equal("203.0.113.10:8080", "192.0.2.11:8080");
+    }
+
+    [Fact]
+    public void IsElsewhere_NodeWithoutAServicePort_IsFalse() =>
+        CheckPlan.IsElsewhere(TestOptions.Create().Node, new(Services[0]) { Forwarding = "l4", TargetPortSet = true }).Should().BeFalse();
 }

@@ -22,6 +22,7 @@ public sealed class CheckSecretsTests : IDisposable
     [InlineData("", "cannot be used: a regular file of 1 byte to 1 MiB expected")]
     [InlineData("hidden\nFLUSHALL\n", "cannot be used: a password of at most 8 KiB on one line, in UTF-8, expected")]
     [InlineData("-----BEGIN PRIVATE KEY-----hidden-----END PRIVATE KEY-----", "cannot be used: a password of*")]
+    [InlineData("\r\n", "cannot be used: a password of*")]
     public async Task Run_FileIsNoPassword_SaysNothingAboutTheNode(string? content, string detail)
     {
         if (content is not null)
@@ -108,6 +109,41 @@ public sealed class CheckSecretsTests : IDisposable
 
         _server.Probe.Secrets.FindFault(new ServiceCheck { Type = CheckType.Tls, CertFile = "one.pem", KeyFile = "other.key" })
             .Should().EndWith("cannot be used: a certificate, and in other.key its key without a passphrase, in PEM format expected");
+    }
+
+    [Theory]
+    [InlineData(0x61, 8192, "usable")]
+    [InlineData(0x61, 8193, "*at most 8 KiB*")]
+    [InlineData(0xE4, 5, "*in UTF-8, expected")]
+    [InlineData(0x61, 1_048_577, "*1 byte to 1 MiB expected")]
+    public void FindFault_PasswordTooLongOrInAnotherEncoding_IsReported(byte value, int count, string fault)
+    {
+        File.WriteAllBytes(_server.PathOf("password"), [.. Enumerable.Repeat(value, count)]);
+
+        (_server.Probe.Secrets.FindFault(Login) ?? "usable").Should().Match(fault);
+    }
+
+    [Fact]
+    public void FindFault_AuthorityFileWithoutACertificate_IsReported()
+    {
+        _server.WriteSecret("ca.pem", "text");
+
+        _server.Probe.Secrets.FindFault(new ServiceCheck { Type = CheckType.Tls, CaFile = "ca.pem" })
+            .Should().EndWith("ca.pem cannot be used: certificates in PEM format expected");
+    }
+
+    [Fact]
+    public async Task Run_TlsServerRejectsTheClientAfterTheHandshake_Fails()
+    {
+        using X509Certificate2 own = Create("server");
+        await _server.BeginAsync(new ServiceCheck { Type = CheckType.Tls, Verify = false });
+        await using SslStream secure = new(_server.Stream);
+        await secure.AuthenticateAsServerAsync(own);
+
+        // SslStream cannot send an alert on request. This is the record of a fatal one, certificate_required.
+        await _server.WriteAsync("\u0015\u0003\u0003\0\u0002\u0002\u0074");
+
+        (await _server.Result).Outcome.Should().Be(CheckOutcome.Failed);
     }
 
     /// <summary>Writes a self-signed certificate for db.test and its key.</summary>

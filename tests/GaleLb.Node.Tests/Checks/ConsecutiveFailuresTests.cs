@@ -82,4 +82,14 @@ public sealed class ConsecutiveFailuresTests
         _log.Should().Equal(
             Enumerable.Repeat("service check failed: port closed; the node is reported as not serving after 3 consecutive failures", 2));
     }
+
+    [Fact]
+    public void Count_FirstFailureAfterADrainHasEnded_IsNotReported()
+    {
+        ConsecutiveFailures failures = new(3, _log.Add);
+        failures.Count(new(ServingStatus.Serving, ["web"], "503") { Draining = ["web"] }, ["web"]);
+        failures.Count(ServiceReport.Serving, ["web"]);
+
+        failures.Count(Failed, ["web"]).Should().Be(ServiceReport.Serving);
+    }
 }

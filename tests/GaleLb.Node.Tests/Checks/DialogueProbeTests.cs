@@ -58,7 +58,7 @@ public sealed class DialogueProbeTests : IDisposable
         CheckStep[] steps = [new(CheckStepKind.Expect, "a"), new(CheckStepKind.Expect, "+PONG")];
         await _server.BeginAsync(new ServiceCheck { Steps = [.. steps] });
         await _server.WriteAsync("a-NOAUTH");
-        await UntilReadAsync();
+        await _server.UntilReadAsync();
 
         (await _server.TimeOutAsync()).Should().Be(
             new CheckResult(CheckOutcome.Failed, $"{_server.EndPoint} answered \"-NOAUTH\"; \"+PONG\" was expected in step 2"));
@@ -95,6 +95,15 @@ public sealed class DialogueProbeTests : IDisposable
     [InlineData("correct horse battery", "-ERR 'battery'", "-ERR '***'")]
     [InlineData("Xq7Zr2wK9aa", "-ERR ...r2wK9", "-ERR ...***")]
     [InlineData("a<b c&d", "a%3Cb%20c%26d, a&lt;b c&amp;d", "***, ***")]
+    [InlineData("xq7", "xq7 axq7 xq7a", "*** axq7 xq7a")]
+    [InlineData("hunter", "-ERR hunterX", "-ERR ***X")]
+    [InlineData("author", "authorization failed", null)]
+    [InlineData("Xq7Zr2wK9aa", "-ERR Xq7 aXq7Zr Xq7Zra", null)]
+    [InlineData("my-password-1", "-ERR 'password' is unknown", null)]
+    [InlineData("password123", "password is unknown", null)]
+    [InlineData("password123", "-ERR `password`", "-ERR `***`")]
+    [InlineData("password123", "-ERR password\u00e2\u0080\u00a6", "-ERR ***…")]
+    [InlineData("hunter", "a\tb\u001b[2J", "a.b.[2J")]
     public async Task Run_AnswerHasPiecesOfThePassword_HidesEchoesButNotTheServersWords(string password, string answer, string? shown)
     {
         _server.WriteSecret("other", password);
@@ -109,6 +118,8 @@ public sealed class DialogueProbeTests : IDisposable
     [InlineData("a1 LOGIN me \"s3cret\"\n", "a1 BAD s3cr", "a1 BAD ***")]
     [InlineData("AUTH TLS\n", "500 AUTH TLS is unknown", null)]
     [InlineData("INFO replication\n", "# Replication", null)]
+    [InlineData("AUTH *\n", "* BAD", null)]
+    [InlineData("AUTH {password}\n", "-ERR {password}", null)]
     public async Task Run_ServerRepeatsAnArgument_HidesThatOfALogin(string send, string answer, string? shown)
     {
         await _server.BeginAsync(new ServiceCheck { Send = send, Expect = "+OK" });
@@ -120,6 +131,7 @@ public sealed class DialogueProbeTests : IDisposable
     [Theory]
     [InlineData("\u0000\u00fe\u0080", "")]
     [InlineData("\u00fe" + Password, "answered the bytes fe2a2a2a; \"FE 80\" (hexadecimal) was expected in step 3")]
+    [InlineData("", "answered nothing; \"FE 80\" (hexadecimal) was expected in step 3")]
     public async Task Run_Bytes_AreSentAndCompared(string answer, string detail)
     {
         await _server.BeginAsync(Redis with
@@ -171,17 +183,60 @@ public sealed class DialogueProbeTests : IDisposable
             new CheckResult(CheckOutcome.Failed, $"sending to {closed.Client.LocalEndPoint}: Connection refused"));
     }
 
+    [Fact]
+    public async Task Run_EndlessAnswer_FailsAtTheLimitAndShowsItsStart()
+    {
+        await _server.BeginAsync(new ServiceCheck { Steps = [new(CheckStepKind.ExpectHex, "00")] });
+
+        CheckResult result = await _server.EndAsync(new string('w', 65_536) + "\0");
+
+        result.Detail.Should().Contain($"answered the bytes {new string('7', 64)}…;");
+    }
+
+    [Fact]
+    public async Task Run_LongAnswer_IsSearchedToItsEnd()
+    {
+        await _server.BeginAsync(new ServiceCheck { Expect = "ready" });
+
+        (await _server.EndAsync(new string('x', 60_000) + "ready")).Should().Be(CheckResult.Passed);
+    }
+
+    [Fact]
+    public async Task Run_MarkWithoutAPasswordFile_IsSentAsItIs()
+    {
+        await _server.BeginAsync(new ServiceCheck { Send = "{password}" });
+
+        (await _server.ReadAsync()).Should().Be("{password}");
+    }
+
+    [Theory]
+    [InlineData("", "*reset*")]
+    [InlineData("-DENIED", "*answered \"-DENIED\"; *")]
+    public async Task Run_ServerResetsTheConnection_ShowsWhatItSaidBefore(string answer, string detail)
+    {
+        await _server.BeginAsync(Redis);
+        await _server.ReadAsync("\n");
+        await _server.WriteAsync(answer);
+
+        _server.Stream.Socket.Close(timeout: 0);
+
+        (await _server.Result).Detail.Should().Match(detail);
+    }
+
+    [Fact]
+    public async Task Run_UdpAtAPortWithProxyProtocol_SendsNoHeader()
+    {
+        using UdpClient server = new(new IPEndPoint(IPAddress.Loopback, 0));
+        ProbeTarget target = new(new ServiceCheck { Type = CheckType.Udp, Send = "ping" }, (IPEndPoint)server.Client.LocalEndPoint!);
+        Task<CheckResult> check = _server.Probe.RunAsync(target with { ExpectsHeader = true, AsksByTcp = true }, CancellationToken.None);
+
+        UdpReceiveResult request = await server.ReceiveAsync();
+        await server.SendAsync(request.Buffer, request.RemoteEndPoint);
+
+        request.Buffer.Should().Equal("ping"u8.ToArray());
+        (await check).Should().Be(CheckResult.Passed);
+    }
+
     private Task<CheckResult> RunUdpAsync(Socket server, ServiceCheck check, CancellationToken timeout) =>
         _server.Probe.RunAsync(new ProbeTarget(check with { Type = CheckType.Udp }, (IPEndPoint)server.LocalEndPoint!), timeout);
-
-    /// <summary>Waits until nothing is queued in either direction of the connection.</summary>
-    private async Task UntilReadAsync()
-    {
-        string port = $":{((IPEndPoint)_server.Stream.Socket.RemoteEndPoint!).Port:X4} ", own = $":{_server.EndPoint.Port:X4} ";
-        while ((await File.ReadAllLinesAsync("/proc/self/net/tcp")).Count(line => line.Contains(port, StringComparison.Ordinal)
-            && line.Contains(own, StringComparison.Ordinal) && line.Contains(" 01 00000000:00000000 ", StringComparison.Ordinal)) < 2)
-        {
-            await Task.Delay(5);
-        }
-    }
 }

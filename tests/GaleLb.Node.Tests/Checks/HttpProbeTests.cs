@@ -27,6 +27,15 @@ public sealed class HttpProbeTests : IDisposable
         Ok + "X: green\r\nContent-Length: 3\r\n\r\nredgreen", "green", "answered 200 with the body \"red\"; \"green\" was expected")]
     [InlineData("HTTP/1.1 204 No Content\r\n\r\n", "green", "answered 204 with no body; \"green\" was expected")]
     [InlineData("HTTP/1.1 500 Oh\r\n\r\ngreen", "green", "answered 500; 200 to 399 was expected")]
+    [InlineData("HTTP/1.0 200", "", "")]
+    [InlineData("RTSP/1.0 200 OK\r\n", "", "answered \"RTSP/1.0 200 OK\", which is not HTTP")]
+    [InlineData("HTTP/1.1 OK\r\n", "", "answered \"HTTP/1.1 OK\", which is not HTTP")]
+    [InlineData("", "", "answered nothing, which is not HTTP")]
+    [InlineData("HTTP/1.0 200 green", "green", "answered 200 with no body; \"green\" was expected")]
+    [InlineData("HTTP/1.1 304 Not Modified\r\n\r\ngreen", "green", "answered 304 with no body; \"green\" was expected")]
+    [InlineData(Ok + "Age: 0\r\nX: chunked\r\nTransfer-Encoding: identity\r\nContent-Length: many\r\n\r\ngreen", "green", "")]
+    [InlineData(Chunked + "0\r\n\r\n5\r\ngreen\r\n", "green", "answered 200 with no body; \"green\" was expected")]
+    [InlineData(Chunked + "2\r\nred\r\n5\r\ngreen\r\n", "green", "answered 200 with the body \"re\"; \"green\" was expected")]
     public async Task Run_Answer_DecidesByTheFinalStatusAndTheBody(string answer, string expect, string detail)
     {
         await _server.BeginAsync(Http with { Expect = expect });
@@ -101,5 +110,30 @@ public sealed class HttpProbeTests : IDisposable
         await _server.WriteAsync(Ok + "\r\n" + new string('x', 70_000));
 
         (await _server.Result).Detail.Should().EndWith("x…\"; \"up\" was expected within 64 KiB");
+    }
+
+    [Theory]
+    [InlineData(103, 103, CheckOutcome.Passed)]
+    [InlineData(100, 399, CheckOutcome.Failed)]
+    public async Task Run_InterimAnswer_CountsOnlyIfNoFinalOneIsExpected(ushort first, ushort last, CheckOutcome outcome)
+    {
+        await _server.BeginAsync(Http with { StatusFirst = first, StatusLast = last });
+        await _server.ReadAsync("\r\n\r\n");
+
+        (await _server.EndAsync("HTTP/1.1 100\r\n\r\nHTTP/1.1 103\r\n\r\nHTTP/1.1 500\r\n\r\n")).Outcome.Should().Be(outcome);
+    }
+
+    [Theory]
+    [InlineData("HTTP/1.1 200", "answered \"HTTP/1.1 200\", which is not HTTP")]
+    [InlineData(Ok + "\r\nred", "with the body \"red\" until the timeout; \"green\" was expected")]
+    public async Task Run_AnswerStaysIncomplete_ShowsItAtTheTimeout(string answer, string detail)
+    {
+        await _server.BeginAsync(Http with { Expect = "green" });
+        await _server.ReadAsync("\r\n\r\n");
+        await _server.WriteAsync(answer);
+        await _server.UntilReadAsync();
+
+        (await _server.TimeOutAsync()).Detail.Should().EndWith(detail);
+        (await _server.ReadAsync()).Should().BeEmpty("a check that has timed out does not wait for the rest");
     }
 }

@@ -65,6 +65,7 @@ public sealed class MySqlProbeTests : IDisposable
     [Theory]
     [InlineData("Access denied for mypass", "Access denied for ***")]
     [InlineData("Access denied for 'mypa' (using password: YES)", null)]
+    [InlineData("Access denied for mypas", null)]
     public async Task Run_LoginRefused_ShowsWhy(string message, string? shown)
     {
         await GreetAsync(Login, Native);
@@ -214,6 +215,8 @@ public sealed class MySqlProbeTests : IDisposable
     [InlineData("\u0007Primary", "")]
     [InlineData("\u000bnon-Primary", "answered the query with NULL, \"non-Primary\"; \"Primary\" was expected")]
     [InlineData("\u0020short", "a packet of MySQL was expected")]
+    [InlineData("\u00fc\u0007\0Primary", "")]
+    [InlineData("\u00fc\u0007", "a packet of MySQL was expected")]
     public async Task Run_Query_ComparesWholeValuesAndLogsOut(string value, string detail)
     {
         await GreetAsync(Login with { Query = "SHOW STATUS", Expect = "Primary" }, Native);
@@ -253,6 +256,89 @@ public sealed class MySqlProbeTests : IDisposable
         await _server.BeginAsync(Login);
 
         (await _server.EndAsync("SSH-2.0")).Detail.Should().EndWith("answered \"SSH-2.0\"; a packet of MySQL was expected");
+    }
+
+    [Theory]
+    [InlineData("\t8.0\0", 60)]
+    [InlineData("\n8.0", 60)]
+    [InlineData("\n8.0\0", 43)]
+    [InlineData("", 0)]
+    public async Task Run_WrongGreeting_GetsNoLogin(string start, int rest)
+    {
+        await _server.BeginAsync(Login);
+
+        (await _server.EndAsync(Packet(start + new string('x', rest), 0))).Detail.Should().EndWith("a packet of MySQL was expected");
+        (await _server.ReadAsync()).Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("\u0007\0\0\0\u00ff\u0010\u0004Full", "answered with error 1040, \"Full\"")]
+    [InlineData("\u0050\0\0\0\n8.0", "a packet of MySQL was expected")]
+    public async Task Run_ErrorOrHalfAPacketForAGreeting_Fails(string answer, string detail)
+    {
+        await _server.BeginAsync(Login);
+
+        (await _server.EndAsync(answer)).Detail.Should().EndWith(detail);
+    }
+
+    [Fact]
+    public async Task Run_UserWithoutAPassword_SendsNoProof()
+    {
+        (await GreetAsync(Login with { PasswordFile = "" }, Native)).Should().Be($"check\0\0{Native}\0");
+        await SendAsync(Error(1045));
+
+        (await _server.Result).Detail.Should().EndWith("error 1045, \"No\"");
+    }
+
+    [Theory]
+    [InlineData(1, CheckOutcome.Passed)]
+    [InlineData(32, CheckOutcome.Failed)]
+    public async Task Run_PasswordInTheServersCache_LogsInUnlessTheStepsHaveNoEnd(int steps, CheckOutcome outcome)
+    {
+        await GreetAsync(Login, Sha2);
+
+        await SendAsync([.. Enumerable.Repeat("\u0001\u0003", steps), Ok]);
+
+        (await _server.Result).Outcome.Should().Be(outcome);
+    }
+
+    [Theory]
+    [InlineData("", "")]
+    [InlineData("1", "answered the query with no row; \"1\" was expected")]
+    public async Task Run_StatementWithoutAResult_PassesOnlyIfNothingIsExpected(string expect, string detail)
+    {
+        await GreetAsync(Login with { Query = "DO 1", Expect = expect }, Native);
+        await SendAsync(Ok);
+        await ReceiveAsync(isCommand: true);
+
+        CheckResult result = await _server.EndAsync(Packet(Ok, 1));
+
+        result.Should().Be(detail.Length == 0 ? CheckResult.Passed : new(CheckOutcome.Failed, $"{_server.EndPoint} {detail}"));
+    }
+
+    [Fact]
+    public async Task Run_QueryWithoutAnAnswer_IsGivenUpSoonAfterTheTimeout()
+    {
+        await GreetAsync(Login with { Query = "DO 1" }, Native);
+        await SendAsync(Ok);
+        await ReceiveAsync(isCommand: true);
+        await _server.TimeOutAsync();
+
+        _time.Advance(TimeSpan.FromSeconds(5));
+
+        (await _server.ReadAsync()).Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Run_CountedErrorAfterAnUncountedOne_BeginsNoPause()
+    {
+        foreach (int code in (int[])[4150, 4150, 1045, 4150])
+        {
+            await GreetAsync(Login, Native);
+            await SendAsync(Error(code));
+
+            (await _server.Result).Detail.Should().NotContain("max_connect_errors");
+        }
     }
 
     private static byte[] Bytes(string text) => Encoding.Latin1.GetBytes(text);

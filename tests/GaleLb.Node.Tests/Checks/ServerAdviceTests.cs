@@ -20,6 +20,7 @@ public sealed class ServerAdviceTests
     [InlineData("127.0.0.1:8080 10.0.0.1:8080", false)]
     [InlineData("[::]:8080", false)]
     [InlineData("127.0.0.1:80", false)]
+    [InlineData("[::ffff:127.0.0.2]:8080", true)]
     public void Find_ServerOnlyOnLoopback_Warns(string listeners, bool warns)
     {
         _listeners = listeners;
@@ -61,6 +62,28 @@ public sealed class ServerAdviceTests
 
         Listeners.Read("tcp").Should().Contain((IPEndPoint)tcp.LocalEndpoint);
         Listeners.Read("udp").Should().Contain((IPEndPoint)udp.Client.LocalEndPoint!);
+    }
+
+    [Fact]
+    public void Find_NodeThatIsReachedByLoopback_DoesNotWarn()
+    {
+        _listeners = "127.0.0.1:8080";
+        ServerAdvice advice = Advice(Web);
+
+        advice.Use([Web], IPAddress.Loopback);
+
+        advice.Find(passes: true).Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Find_ManyServicesWithoutACheck_NamesThreeOfUdp()
+    {
+        ServerAdvice advice = Advice(Web);
+        ServiceConfig[] udp = [.. "abcde".Select(name => new ServiceConfig { Name = $"{name}", Protocol = "udp" })];
+
+        advice.Use([new(Web) { LastPort = 90 }, .. udp], IPAddress.Loopback);
+
+        advice.Find(passes: true).Should().StartWith("the UDP service a, b, c and 2 more has no check");
     }
 
     private ServerAdvice Advice(ServiceConfig service, TcpCheckTarget? own = null)

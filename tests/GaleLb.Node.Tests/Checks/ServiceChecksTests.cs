@@ -217,6 +217,19 @@ public sealed class ServiceChecksTests : IDisposable
         await program.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(60));
     }
 
+    [Fact]
+    public async Task Http_UrlWithHttps_AcceptsAnyCertificate()
+    {
+        using CertificatesWithUrls urls = new(withIntermediate: false);
+
+        (await CheckAsync(new HttpServiceCheck(new Uri($"https://{urls.Serve("up")}/"), Probe(), []))).Should().Be(ServiceReport.Serving);
+    }
+
+    [Fact]
+    public async Task Http_UnspecifiedAddress_StandsForLoopback() =>
+        (await CheckAsync(new HttpServiceCheck(new Uri($"http://0.0.0.0:{_closed.Port}/"), Probe(), [])))
+            .Detail.Should().StartWith($"connecting to {_closed}:");
+
     private static Task<ServiceReport> CheckAsync(IServiceCheck check) =>
         check.CheckAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60));
 }

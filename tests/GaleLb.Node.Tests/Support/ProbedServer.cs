@@ -68,6 +68,17 @@ internal sealed class ProbedServer : IDisposable
         return await Result;
     }
 
+    /// <summary>Waits until nothing is queued in either direction of the connection.</summary>
+    public async Task UntilReadAsync()
+    {
+        string port = $":{((IPEndPoint)Stream.Socket.RemoteEndPoint!).Port:X4} ", own = $":{EndPoint.Port:X4} ";
+        while ((await File.ReadAllLinesAsync("/proc/self/net/tcp")).Count(line => line.Contains(port, StringComparison.Ordinal)
+            && line.Contains(own, StringComparison.Ordinal) && line.Contains(" 01 00000000:00000000 ", StringComparison.Ordinal)) < 2)
+        {
+            await Task.Delay(5);
+        }
+    }
+
     /// <summary>Ends the time of the check, and returns its result.</summary>
     public async Task<CheckResult> TimeOutAsync()
     {
