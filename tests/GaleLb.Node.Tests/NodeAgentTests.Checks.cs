@@ -99,4 +99,27 @@ public sealed partial class NodeAgentTests
 
         (await _first.NextAsync()).Status.Should().Be(ServingStatus.NotServing);
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task RunAsync_ServiceSetsAnotherTargetPort_LogsThatOnce(bool staysAtTheNextReplica)
+    {
+        using LocalPort own = new();
+        uint port = (uint)_service.Number;
+        ServiceConfig web = new() { Name = "web", Protocol = "tcp", Forwarding = "l4", TargetPort = port, TargetPortSet = true };
+        _first.Config.Services.Add(web);
+        if (staysAtTheNextReplica)
+            _second.Config.Services.Add(web);
+        await using Running node = Start(TestOptions.Create([_first.Port, _second.Port], servicePort: (ushort)own.Number));
+        await _first.NextAsync();
+
+        await _first.DisposeAsync();
+        await _second.NextAsync();
+        node.Stop();
+        await node.Run.WaitAsync(Watchdog);
+
+        Lines().Where(line => line.StartsWith("service_port", StringComparison.Ordinal))
+            .Should().Equal($"service_port {own.Number} is ignored for services that set target_port: web ({port})");
+    }
 }

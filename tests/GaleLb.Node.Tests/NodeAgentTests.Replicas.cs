@@ -82,4 +82,59 @@ public sealed partial class NodeAgentTests
         Lines().Count(line => line.EndsWith("Unavailable: no leader", StringComparison.Ordinal))
             .Should().Be(2, "once for each replica, not for each attempt");
     }
+
+    [Fact]
+    public async Task RunAsync_ReplicaRefusesForAnotherReason_LogsThatToo()
+    {
+        _first.Refusal = new Status(StatusCode.Unavailable, "no leader");
+        await using Running node = Start(_first);
+        await UntilAsync(() => _time.NextDue == ReplicaSelector.BackoffMin / 2);
+
+        _first.Refusal = new Status(StatusCode.PermissionDenied, "not allowed");
+        _time.Advance(ReplicaSelector.BackoffMin / 2);
+        await UntilAsync(() => _time.NextDue == ReplicaSelector.BackoffMin);
+
+        Lines().Should().ContainMatch("*: no leader").And.ContainMatch("*: not allowed");
+    }
+
+    [Fact]
+    public async Task RunAsync_OnlyReplicaClosesAStreamThatHasWorked_IsAskedAgainAtOnce()
+    {
+        await using Running node = Start(_first);
+        await node.AnsweredAsync(1);
+        await _time.UntilDueAsync(Second).WaitAsync(Watchdog);
+        _time.Advance(Second);
+        await node.AnsweredAsync(2);
+
+        _first.Refusal = new Status(StatusCode.Unavailable, "no leader");
+        _first.End(Status.DefaultSuccess);
+        await UntilAsync(() => _time.NextDue == ReplicaSelector.BackoffMin / 2);
+
+        _first.Calls.Should().Be(2);
+        Lines().Should().ContainMatch("switching from *: the replica closed the stream");
+    }
+
+    [Theory]
+    [InlineData(400u, 1000)]
+    [InlineData(700u, 1400)]
+    [InlineData(60_000u, 4000)]
+    public async Task RunAsync_NextReplicaDoesNotAnswer_WaitsTwoIntervalsWithinLimits(uint intervalMs, int limitMs)
+    {
+        TaskCompletionSource asked = new(TaskCreationOptions.RunContinuationsAsynchronously), never = new();
+        _second.Configuring = () =>
+        {
+            asked.TrySetResult();
+            return never.Task;
+        };
+        _first.Config.HeartbeatIntervalMs = intervalMs;
+        _first.End(new Status(StatusCode.Unavailable, "no leader"));
+        await using Running node = Start(_first, _second);
+        await asked.Task.WaitAsync(Watchdog);
+
+        await _time.UntilDueAsync(TimeSpan.FromMilliseconds(limitMs)).WaitAsync(Watchdog);
+        _time.Advance(TimeSpan.FromMilliseconds(limitMs));
+        await _time.UntilDueAsync(ReplicaSelector.BackoffMin / 2).WaitAsync(Watchdog);
+
+        Lines().Should().Contain($"127.0.0.1:{_second.Port} did not answer in time.");
+    }
 }

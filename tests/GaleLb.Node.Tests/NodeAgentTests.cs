@@ -162,6 +162,19 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
         (await _first.NextAsync()).Sequence.Should().Be(2);
     }
 
+    [Fact]
+    public async Task RunAsync_OnlyTheReasonChanges_IsLogged()
+    {
+        _first.Answer = h => new HeartbeatResponse { Sequence = h.Sequence, State = NodeState.Refused, Reason = $"rule {h.Sequence}" };
+        await using Running node = Start(_first);
+        await node.AnsweredAsync(1);
+
+        node.Stop();
+        await node.Run.WaitAsync(Watchdog);
+
+        Lines().Should().EndWith(["state refused because rule 1", "state refused because rule 2"]);
+    }
+
     /// <summary>Advances the time in steps of one second until the node has repeated its attempts successfully.</summary>
     private async Task UntilAllIsServedAsync(Running node, HeartbeatRequest last)
     {

@@ -187,6 +187,20 @@ public sealed class NodeServiceAddressesTests
         _network.Addresses.Should().Equal((six, "lo"));
     }
 
+    [Fact]
+    public void Hold_OnlyIpv6_LeavesArpAloneAndLogsEachChange()
+    {
+        using NodeServiceAddresses held = Create();
+
+        held.Hold([VipSix]);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        held.Hold([]);
+
+        _network.Steps.Should().Equal("add 2001:db8::10 lo", "remove 2001:db8::10 lo");
+        _output.ToString().TrimEnd().Split('\n').Select(line => line.Split(' ', 2)[1])
+            .Should().Equal("service address 2001:db8::10 is on lo", "service address 2001:db8::10 was removed from lo");
+    }
+
     private NodeServiceAddresses Create() => new(Options(), _network, new NodeLog(_output, _time), _time);
 
     private static NodeOptions Options(NodeForwardingMode mode = NodeForwardingMode.L2, IPAddress[]? addresses = null) =>

@@ -178,6 +178,39 @@ public sealed class TunnelDecapsulationTests
         end.Invoking(e => e.Hold(IPAddress.Parse("10.9.9.9"), Vips)).Should().Throw<HostNetworkException>();
     }
 
+    [Fact]
+    public void Hold_LastServiceIsGone_DetachesTheChosenProgram()
+    {
+        using TunnelDecapsulation end = Create(NodeDecapsulation.Xdp);
+        end.Hold(Own, Vips);
+
+        end.Hold(Own, []);
+
+        _host.Steps.Should().EndWith("detach eth0");
+    }
+
+    [Fact]
+    public void Hold_DecapsulationKernelWithoutAnyDevice_SaysSo()
+    {
+        using TunnelDecapsulation end = Create(NodeDecapsulation.Kernel);
+
+        end.Invoking(e => e.Hold(Own, Vips)).Should().Throw<HostNetworkException>().WithMessage("*(there is none)*");
+    }
+
+    [Fact]
+    public void Hold_ReversePathChangedMeanwhile_StaysChanged()
+    {
+        _network.Settings["net/ipv4/conf/all/rp_filter"] = 1;
+        TunnelDecapsulation end = Create();
+        end.Hold(Own, Vips);
+        _network.Settings["net/ipv4/conf/eth0/rp_filter"] = 1;
+
+        end.Hold(Own, Vips);
+        end.Dispose();
+
+        _network.Steps.Should().Equal("rp_filter=2");
+    }
+
     private TunnelDecapsulation Create(
         NodeDecapsulation decapsulation = NodeDecapsulation.Auto, NodeForwardingMode mode = NodeForwardingMode.L3) =>
         new(

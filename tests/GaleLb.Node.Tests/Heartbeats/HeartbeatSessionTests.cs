@@ -197,6 +197,47 @@ public sealed class HeartbeatSessionTests
         session.Answer(Response(session, 1)).End.Should().Be(SessionEnd.Left);
     }
 
+    [Fact]
+    public void Due_AnswerIsOverdueBeforeTheNextHeartbeat_IsThen()
+    {
+        HeartbeatSession session = Opened();
+        session.Tick(At(1.5));
+        session.Due.Should().Be(At(2));
+
+        session.Answer(Response(session, 2));
+        session.Due.Should().Be(At(2.5));
+    }
+
+    [Fact]
+    public void Leave_AnswerArrivesAfterTheRepetition_EndsTheSession()
+    {
+        HeartbeatSession session = Opened();
+        session.Leave(At(0.4));
+        session.Tick(At(0.6));
+
+        session.Answer(Response(session, 2)).End.Should().Be(SessionEnd.Left);
+    }
+
+    [Fact]
+    public void Leave_VeryShortInterval_KeepsIt()
+    {
+        HeartbeatSession session = new(TimeSpan.FromMilliseconds(20), ServiceReport.Serving, isLeaving: false);
+        session.Open(At(0));
+
+        session.Leave(At(0));
+
+        session.Due.Should().Be(TimeSpan.FromMilliseconds(20));
+    }
+
+    [Fact]
+    public void Report_OnlyADrainTheIndexOrAWarningChanges_IsSentAtOnce()
+    {
+        ServiceReport before = new(ServingStatus.Serving, ["web"], "503");
+        ServiceReport[] changed = [before with { Draining = ["web"] }, before with { ChecksIndex = 7 }, before with { Warning = "new" }];
+
+        changed.Select(report => Opened(before).Report(report, At(0.3)).Send?.Report).Should().Equal(changed);
+    }
+
     private static HeartbeatSession Session() => new(TimeSpan.FromSeconds(1), ServiceReport.Serving, isLeaving: false);
 
     private static HeartbeatSession Opened(ServiceReport? report = null)

@@ -30,6 +30,8 @@ public sealed class NodeLogTests
         NodeState.Probing, NodeState.Routable, 0ul, "another process uses this name",
         "state probing → routable: another process uses this name")]
     [InlineData(NodeState.Routable, (NodeState)99, 0ul, "", "state routable → unknown (99)")]
+    [InlineData(NodeState.Routable, NodeState.Unspecified, 0ul, "", "state routable → unknown (0)")]
+    [InlineData(NodeState.Routable, NodeState.Refused, 0ul, "", "state routable → refused")]
     public void StateChanged_FromTo_SaysBoth(NodeState before, NodeState now, ulong left, string reason, string words)
     {
         Log.StateChanged(before, new HeartbeatResponse { State = now, BlacklistedMsLeft = left, Reason = reason });
@@ -61,6 +63,14 @@ public sealed class NodeLogTests
         using StreamWriter full = new(new FileStream("/dev/full", FileMode.Open, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0));
 
         new NodeLog(full, new ManualTime()).Invoking(log => log.Write("words")).Should().NotThrow();
+    }
+
+    [Fact]
+    public void Checked_WarningAndFailure_SaysBoth()
+    {
+        Log.Checked(null, new ServiceReport(ServingStatus.NotServing, [], "port closed") { Warning = "only loopback" });
+
+        _output.ToString().Should().EndWith("service check: not serving: warning: only loopback; port closed\n");
     }
 
     private NodeLog Log => new(_output, new ManualTime());

@@ -88,6 +88,18 @@ public sealed class SystemdWatchdogTests : IDisposable
         _time.Pending.Should().Be(0);
     }
 
+    [Fact]
+    public void Timer_SystemdDoesNotListen_SaysSoOnce()
+    {
+        using SystemdNotifier notifier = Notifier("10000000");
+        using SystemdWatchdog watch = Watch(notifier);
+        _systemd.Shutdown(SocketShutdown.Receive);
+
+        _time.Advance(3 * Second);
+
+        _output.ToString().Should().Contain("systemd cannot be notified", Exactly.Once());
+    }
+
     private SystemdNotifier Notifier(string? microseconds) =>
         SystemdNotifier.FromEnvironment(v => v == "NOTIFY_SOCKET" ? $"@{_name}" : v == "WATCHDOG_USEC" ? microseconds : null, 1)!;
 

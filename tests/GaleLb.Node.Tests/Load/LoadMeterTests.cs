@@ -77,6 +77,33 @@ public sealed class LoadMeterTests
         _log.Should().ContainSingle().Which.Should().Contain("cannot be counted").And.Contain("not supported");
     }
 
+    [Fact]
+    public async Task Read_SamePortsAgain_KeepsTheLastCount()
+    {
+        LoadMeter meter = Meter();
+        meter.Ports = [new(80, 80)];
+        await ReadAsync(meter);
+
+        meter.Ports = [new(80, 80)];
+
+        (await ReadAsync(meter)).Should().Be(7);
+    }
+
+    [Fact]
+    public async Task Read_WhileAMeasurementRuns_StartsNoOther()
+    {
+        TaskCompletionSource<uint> count = new();
+        LoadMeter meter = new(new FakeSource(count.Task.GetAwaiter().GetResult), _time, _log.Add) { Ports = [new(80, 80)] };
+        meter.Read();
+        Task first = meter.Measuring;
+
+        meter.Read();
+        count.SetResult(7);
+
+        Assert.Same(first, meter.Measuring);
+        await first;
+    }
+
     private LoadMeter Meter(TimeSpan takes = default) => new(
         new FakeSource(() =>
         {

@@ -21,6 +21,7 @@ public sealed class NodeLoadTests
     [InlineData("printf '\\033[2J\\n'", "/bin/sh returned \"?[2J\"; expected a whole number from 0 to 4294967295")]
     [InlineData("true", "/bin/sh returned nothing; expected a whole number from 0 to 4294967295")]
     [InlineData("echo 5; exit 3", "/bin/sh exited with 3")]
+    [InlineData("printf x%070dy 0", "/bin/sh returned \"x0*0…\"; expected *")]
     public async Task Measure_ProgramFails_NamesTheReason(string script, string reason)
     {
         Func<Task> measure = () => MeasureAsync(new NodeLoadOptions { Exec = ["/bin/sh", "-c", script] });

@@ -1,0 +1,60 @@
+using System.Runtime.Versioning;
+using GaleLb.Configuration.Options;
+using GaleLb.Node.Hosting;
+
+namespace GaleLb.Node.Tests;
+
+[SupportedOSPlatform("linux")]
+public sealed class ReplicaCredentialsTests : IDisposable
+{
+    private readonly string _file = Path.GetTempFileName();
+    private readonly ManualTime _time = new();
+
+    public void Dispose() => File.Delete(_file);
+
+    [Fact]
+    public void Metadata_TokenIsRenewed_HasTheNewOne()
+    {
+        ReplicaCredentials credentials = Load("first");
+
+        File.WriteAllText(_file, "# renewed\nsecond\n");
+
+        credentials.Metadata().GetValue("authorization").Should().Be("Bearer second");
+    }
+
+    [Theory]
+    [InlineData("# none\n", "contains no token; expected one")]
+    [InlineData("first\nsecond\n", "contains several tokens; expected one")]
+    [InlineData("s\u00e9cret", "is not one line of printable ASCII; expected a token")]
+    public void Load_FileWithoutOneToken_SaysSo(string text, string message) =>
+        FluentActions.Invoking(() => Load(text)).Should().Throw<InvalidDataException>().WithMessage($"{_file}: {message}");
+
+    [Theory]
+    [InlineData(UnixFileMode.None, false)]
+    [InlineData(UnixFileMode.OtherRead, true)]
+    public void Watch_TokenThatOthersCanRead_Warns(UnixFileMode others, bool warns)
+    {
+        using StringWriter output = new();
+        File.SetUnixFileMode(_file, UnixFileMode.UserRead | UnixFileMode.UserWrite | others);
+
+        Load("token").Watch(_time, new NodeLog(output, _time)).Should().BeNull();
+
+        output.ToString().Contains("warning: ", StringComparison.Ordinal).Should().Be(warns);
+    }
+
+    [Fact]
+    public void Watch_WithoutCredentials_LogsNothing()
+    {
+        using StringWriter output = new();
+
+        ReplicaCredentials.Load(new NodeSecurityOptions(), _time).Watch(_time, new NodeLog(output, _time)).Should().BeNull();
+
+        output.ToString().Should().BeEmpty();
+    }
+
+    private ReplicaCredentials Load(string text)
+    {
+        File.WriteAllText(_file, text);
+        return ReplicaCredentials.Load(new NodeSecurityOptions { NodeTokenFile = _file }, _time);
+    }
+}
