@@ -22,7 +22,8 @@ internal sealed class LocalHttp(Uri target) : IDisposable
 #pragma warning restore CA5359
     });
 
-    public Uri Target => target;
+    /// <summary>The URL for messages. It lacks user and query, which can contain secrets.</summary>
+    public string Name { get; } = target.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
 
     /// <exception cref="HttpRequestException">The service cannot be reached.</exception>
     public async Task<HttpResponseMessage> GetAsync(CancellationToken cancellationToken)

@@ -18,7 +18,7 @@ internal sealed class NodeLoad(NodeLoadOptions options) : ILoadSource, IDisposab
 
     public async Task<uint> MeasureAsync(ImmutableArray<PortRange> ports, CancellationToken cancellationToken)
     {
-        string source = _http?.Target.ToString() ?? options.Exec[0];
+        string source = _http?.Name ?? options.Exec[0];
         try
         {
             string text = _http is null ? await RunAsync(cancellationToken) : await GetAsync(_http, cancellationToken);
@@ -52,7 +52,7 @@ internal sealed class NodeLoad(NodeLoadOptions options) : ILoadSource, IDisposab
     {
         using HttpResponseMessage response = await http.GetAsync(cancellationToken);
         if (!response.IsSuccessStatusCode)
-            throw new LoadException($"{http.Target} answered {(int)response.StatusCode}; 200 to 299 was expected");
+            throw new LoadException($"{http.Name} answered {(int)response.StatusCode}; 200 to 299 was expected");
         await using Stream body = await response.Content.ReadAsStreamAsync(cancellationToken);
         byte[] start = new byte[BytesMax];
         int length = await body.ReadAtLeastAsync(start, BytesMax, throwOnEndOfStream: false, cancellationToken);

@@ -62,14 +62,14 @@ public sealed class NodeLoadTests
             await socket.ReceiveAsync(new byte[4096]);
             await socket.SendAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
         });
-        NodeLoadOptions options = new() { Http = new Uri($"http://{server.LocalEndpoint}/load") };
+        NodeLoadOptions options = new() { Http = new Uri($"http://{server.LocalEndpoint}/load?token=secret") };
 
         Func<Task<uint>> measure = () => MeasureAsync(options);
 
         if (reason is null)
             (await measure()).Should().Be(load);
         else
-            (await measure.Should().ThrowAsync<LoadException>()).Which.Message.Should().Contain(reason);
+            (await measure.Should().ThrowAsync<LoadException>()).WithMessage($"http://{server.LocalEndpoint}/load {reason}*");
         await served;
     }
 
