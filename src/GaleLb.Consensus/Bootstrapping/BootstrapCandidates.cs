@@ -37,17 +37,6 @@ internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnu
             _heard[peer.Address] = peer;
     }
 
-    public PeerIntroduction? Find(MemberId id)
-    {
-        foreach (PeerIntroduction peer in _heard.Values)
-        {
-            if (peer.Id == id)
-                return peer;
-        }
-
-        return null;
-    }
-
     public bool Agrees(PeerIntroduction peer) => Addresses.SequenceEqual(peer.Peers.Order(StringComparer.Ordinal), StringComparer.Ordinal);
 
     /// <summary>

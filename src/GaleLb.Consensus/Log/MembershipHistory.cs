@@ -15,18 +15,6 @@ internal sealed class MembershipHistory
     public Membership Current => _changes[^1].Membership;
     public LogIndex CurrentIndex => _changes[^1].Index;
 
-    /// <summary>The configuration that applies at <paramref name="index"/>, which must be retained.</summary>
-    public Membership At(LogIndex index)
-    {
-        for (int i = _changes.Count - 1; i > 0; i--)
-        {
-            if (_changes[i].Index <= index)
-                return _changes[i].Membership;
-        }
-
-        return _changes[0].Membership;
-    }
-
     public void Append(LogIndex index, Membership membership) => _changes.Add((index, membership));
 
     /// <summary>Removes the configurations after <paramref name="last"/>. Returns true if there were any.</summary>
