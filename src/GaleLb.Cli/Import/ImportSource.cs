@@ -50,13 +50,28 @@ internal sealed class ImportSource(ImportedSetup setup)
         {
             if (_open.Contains(Path.GetFullPath(file)))
                 throw new UsageException($"{at}: include {pattern}: {file} includes itself this way; expected no circle");
-            // A pipe or a device has no length, and could keep the reader waiting.
-            if ((File.ResolveLinkTarget(file, returnFinalTarget: true) ?? new FileInfo(file)) is FileInfo { Exists: true, Length: > 0 })
+            if (HasContent(file, at))
                 read(file, ReadLines(file));
         }
 
         _open.RemoveAt(_open.Count - 1);
         return files.Length > 0;
+    }
+
+    /// <summary>Follows links, and reports a broken one. A pipe or a device has no length, and could keep the reader waiting.</summary>
+    private bool HasContent(string file, SourceLine at)
+    {
+        try
+        {
+            // Given a name without a directory, .NET would look for the target of a relative link in the root directory.
+            string path = Path.GetFullPath(file);
+            return new FileInfo(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path).Length > 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            setup.Block(at, $"include {file}: its content is missing: {e.Message}");
+            return false;
+        }
     }
 
     private string[] Find(string pattern, string directory, SourceLine at)
