@@ -98,14 +98,17 @@ internal sealed class HaproxyRules(HaproxySection proxy, ImportedSetup setup)
         if (!isTracked || limit < 1 || (service.ClientLimits is { } former && !former.Except.SequenceEqual(admitted)))
             return null;
         if (counter.EndsWith("_conn_cur", StringComparison.Ordinal))
-            return service with { ClientLimits = limits with { Connections = (uint)limit } };
+            return service with { ClientLimits = limits with { Connections = Stricter(limits.Connections, (uint)limit) } };
         if (!counter.EndsWith("_conn_rate", StringComparison.Ordinal) || RatePeriod() is not { TotalSeconds: > 0 and double seconds })
             return null;
-        uint perSecond = (uint)Math.Min(Math.Ceiling(limit / seconds), ClientLimits.LimitMax);
+        uint perSecond = Stricter(limits.PerSecond, (uint)Math.Min(Math.Ceiling(limit / seconds), ClientLimits.LimitMax));
         setup.Note(
             rule.At, $"GaleLB counts in each second, and admits {perSecond} connections; a client that opens more must repeat them");
         return service with { ClientLimits = limits with { PerSecond = perSecond } };
     }
+
+    /// <summary>Returns the lower limit, because a client must pass all rules. A former limit of 0 stands for none.</summary>
+    private static uint Stricter(uint former, uint limit) => former == 0 ? limit : Math.Min(former, limit);
 
     /// <summary>When HAProxy runs a rule: by its stage, and then by its line.</summary>
     private (int Stage, int Line) Turn(HaproxyLine rule) =>
