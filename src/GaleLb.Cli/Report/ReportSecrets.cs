@@ -46,10 +46,12 @@ internal static partial class ReportSecrets
             }
         }
 
+        // One text can contain another. Removing the shorter one first would leave the rest of the longer one.
+        string[] longestFirst = [.. secrets.OrderByDescending(secret => secret.Length)];
         // Messages quote checks that fail, and settings in which replicas differ.
         foreach (JsonNode node in Descendants(report).Where(node => TextOf(node) is not null).ToList())
         {
-            string text = secrets.Aggregate(TextOf(node)!, (rest, secret) => rest.Replace(secret, Removed, StringComparison.Ordinal));
+            string text = longestFirst.Aggregate(TextOf(node)!, (rest, secret) => rest.Replace(secret, Removed, StringComparison.Ordinal));
             text = AnswerOfServer().Replace(text, "${before}" + Removed);
             text = QueryOfUrl().Replace(text, "${before}" + Removed);
             text = UserOfUrl().Replace(text, Removed);
