@@ -136,7 +136,8 @@ internal sealed class ApiClient : IDisposable
     /// <exception cref="ApiException">The request was rejected, and other replicas would reject it too.</exception>
     public async Task<string> StreamAsync(Uri address, string path, Action<ServerEvent> receive, CancellationToken cancellation)
     {
-        using TimeLimit deadline = new(_timeout, _time, cancellation);
+        TimeSpan silence = _timeout;
+        using TimeLimit deadline = new(silence, _time, cancellation);
         try
         {
             using HttpRequestMessage message = Message(new ApiRequest(HttpMethod.Get, path), address);
@@ -154,7 +155,7 @@ internal sealed class ApiClient : IDisposable
                 throw new ApiException("this gale-lb does not support event streams");
             }
 
-            TimeSpan silence = _timeout > SilenceMin ? _timeout : SilenceMin;
+            silence = _timeout > SilenceMin ? _timeout : SilenceMin;
             using StreamReader lines = new(await response.Content.ReadAsStreamAsync(deadline.Token));
             await ServerEvent.ReadAllAsync(
                 () =>
@@ -175,7 +176,7 @@ internal sealed class ApiClient : IDisposable
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return $"no data received for {DurationText.Format(_timeout > SilenceMin ? _timeout : SilenceMin)}";
+            return $"no data received for {DurationText.Format(silence)}";
         }
     }
 
