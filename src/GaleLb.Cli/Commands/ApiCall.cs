@@ -45,11 +45,11 @@ internal sealed class ApiCall(ApiClient api, Display display)
     }
 
     /// <summary>Writes a response with all fields, including those that this version does not know.</summary>
-    public void WriteJson(byte[] body, bool isIndented = true)
+    public void WriteJson(byte[] body)
     {
         try
         {
-            display.WriteJson(body, isIndented);
+            display.WriteJson(body);
         }
         catch (JsonException e)
         {

@@ -9,13 +9,13 @@ internal sealed record Display(OutputFormat Format, TextOutput Output, TextOutpu
 {
     private static readonly JsonWriterOptions Indented = new() { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Writes JSON without changing values, indented or on one line.</summary>
+    /// <summary>Writes indented JSON without changing values.</summary>
     /// <exception cref="JsonException">The text is not valid JSON.</exception>
-    public void WriteJson(byte[] json, bool isIndented = true)
+    public void WriteJson(byte[] json)
     {
         using JsonDocument document = JsonDocument.Parse(json);
         using MemoryStream text = new();
-        using (Utf8JsonWriter writer = new(text, isIndented ? Indented : Indented with { Indented = false }))
+        using (Utf8JsonWriter writer = new(text, Indented))
         {
             document.WriteTo(writer);
         }
