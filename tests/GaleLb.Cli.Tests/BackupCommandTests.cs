@@ -186,6 +186,68 @@ public sealed class BackupCommandTests : IDisposable
         run.ExitCode.Should().Be(0, run.Error);
     }
 
+    [Fact]
+    public async Task Restore_IntactFile_SendsIt()
+    {
+        using ReplicaDirectory saved = ReplicaDirectory.WithNineEntries();
+        await File.WriteAllBytesAsync(Saved, new Backup(saved.States[9], 0).Encode());
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("POST /api/v1/restore", """{"index":3,"outcome":"committed"}""");
+
+        GalectlRun run = await GalectlRun.OfAsync("restore", Saved, "--api", replica.Url);
+
+        (run.ExitCode, run.Output).Should().Be((0, "committed at index 3\n"));
+        replica.Received.Single().Body.Should().Be(await File.ReadAllTextAsync(Saved));
+    }
+
+    [Theory]
+    [InlineData("""{"leader_contact":false,"snapshot_index":10}""")]
+    [InlineData("""{"leader_contact":true,"snapshot_index":9}""")]
+    public async Task Recover_ReplicaIsNotTheNewClusterYet_WaitsForIt(string raft)
+    {
+        GalectlRun run = await RecoverAsync(
+            $$"""{"replica":{"cluster_id":"c1"},"raft":{{raft}}}""",
+            """{"replica":{"cluster_id":"d1"},"raft":{"leader_contact":true,"snapshot_index":10}}""");
+
+        run.Error.Should().Contain("recovered as cluster d1.");
+        run.Lines.Should().Equal("{", "\"index\": 10", "}");
+    }
+
+    [Fact]
+    public async Task Recover_ReplicaNeverBecomesTheNewCluster_Fails()
+    {
+        GalectlRun run = await RecoverAsync("{}");
+
+        (run.ExitCode, run.Output).Should().Be((1, ""));
+        run.Error.Should().Contain("the replica has not recovered: it is not the new cluster");
+    }
+
+    [Fact]
+    public async Task Recover_SeveralReplicas_AsksNone()
+    {
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+        using ClosedPort other = new();
+
+        GalectlRun run = await GalectlRun.OfAsync("cluster", "recover", "--yes", "--api", replica.Url, "--api", other.Url);
+
+        (run.ExitCode, replica.Received.Count).Should().Be((2, 0));
+        run.Error.Should().Contain("expected the address of one replica");
+    }
+
+    /// <summary>Recovers at index 10, with JSON output. The replica then reports the statuses in turn.</summary>
+    private static async Task<GalectlRun> RecoverAsync(params string[] statuses)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("POST /api/v1/cluster/recover?dry_run=true", Plan)
+            .Answer("POST /api/v1/cluster/recover?force=true", """{"index":10}""");
+        foreach (string status in statuses)
+            replica.Answer("GET /api/v1/status", status);
+        using StringWriter output = new(), error = new();
+        GalectlEnvironment environment = GalectlRun.EnvironmentOf(new Dictionary<string, string>(), false, output, error);
+        return await GalectlRun.OfAsync(
+            environment with { Delay = (_, _) => Task.CompletedTask }, "cluster", "recover", "--yes", "-o", "json", "--api", replica.Url);
+    }
+
     /// <summary>Returns a state that cannot be compressed much: each block has a reason of 1,200 random bytes.</summary>
     private static ClusterState WithRandomBlocks(int count)
     {

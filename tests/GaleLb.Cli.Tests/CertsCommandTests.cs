@@ -128,6 +128,10 @@ public sealed class CertsCommandTests : IDisposable
     [InlineData("--ip", "lb", "--ip", "10.98.2.256")]
     [InlineData("--dns", "lb", "--dns", "a b")]
     [InlineData("--days", "lb", "--days", "0")]
+    [InlineData("--days", "lb", "--days", "36501")]
+    [InlineData("NAME", "a/b")]
+    [InlineData("NAME", ".lb")]
+    [InlineData("NAME", "a-name-with-65-characters-012345678901234567890123456789012345678")]
     public async Task Issue_BadValue_IsNamed(string what, params string[] args)
     {
         string directory = await AuthorityAsync("own");
@@ -145,6 +149,45 @@ public sealed class CertsCommandTests : IDisposable
 
         run.ExitCode.Should().Be(1);
         run.Error.Should().Contain(Path.Combine(_folder, "ca"));
+    }
+
+    [Theory]
+    [InlineData(0, 2)]
+    [InlineData(64, 0)]
+    [InlineData(65, 2)]
+    public async Task Init_Name_MustHave1To64Characters(int length, int exitCode)
+    {
+        GalectlRun run = await GalectlRun.OfAsync("certs", "init", _folder, "--name", new string('a', length));
+
+        run.ExitCode.Should().Be(exitCode, run.Error);
+        File.Exists(Path.Combine(_folder, "ca.pem")).Should().Be(exitCode == 0);
+    }
+
+    [Theory]
+    [InlineData("lb-1", "new.test", "--dns", "new.test")]
+    [InlineData("lb-1", "10.98.2.2", "--ip", "10.98.2.2")]
+    [InlineData("lb_2.test", "lb_2.test")]
+    public async Task Issue_RenewWithNewNamesOrWithoutACertificate_HasOnlyTheNewName(string name, string only, params string[] options)
+    {
+        string directory = await AuthorityAsync("own", LongAgo);
+        await IssueAsync(directory, "lb-1", LongAgo, "--ip", "10.98.2.1");
+
+        TlsIdentity renewed = await IssueAsync(directory, name, LongAgo, ["--renew", .. options]);
+
+        var names = renewed.Certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().Single();
+        names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => ip.ToString())).Should().Equal(only);
+    }
+
+    [Theory]
+    [InlineData(10, 10)]
+    [InlineData(-1, 0)]
+    public async Task Issue_AnyTime_BeginsFiveMinutesEarlierButNotBeforeTheAuthority(int issuedOnDay, int beginsOnDay)
+    {
+        string directory = await AuthorityAsync("own", LongAgo);
+
+        TlsIdentity one = await IssueAsync(directory, "lb-1", LongAgo.AddDays(issuedOnDay));
+
+        new DateTimeOffset(one.Certificate.NotBefore).Should().Be(LongAgo.AddDays(beginsOnDay).AddMinutes(-5));
     }
 
     private static UnixFileMode Mode(string directory, string file) => new FileInfo(Path.Combine(directory, file)).UnixFileMode;

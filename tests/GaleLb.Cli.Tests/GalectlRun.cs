@@ -30,6 +30,25 @@ internal sealed record GalectlRun(int ExitCode, string Output, string Error)
         return new GalectlRun(code, environment.Output.ToString()!, environment.Error.ToString()!);
     }
 
+    /// <summary>Runs a command on a terminal, against a replica that has one answer. Colours are written as in "red(text)".</summary>
+    /// <param name="request">The method and the path below /api/v1/, such as "GET status".</param>
+    public static async Task<GalectlRun> WithAnswerAsync(string command, string request, string answer, int status = 200)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer(request.Replace(" ", " /api/v1/", StringComparison.Ordinal), answer, status);
+        GalectlRun run = await OfAsync(new Dictionary<string, string>(), true, ["--api", replica.Url, .. command.Split(' ')]);
+        return run with { Output = string.Concat(run.Output.Split('\e').Select(NameColour)) };
+
+        static string NameColour(string part) => part.Split('m', 2) switch
+        {
+            ["[31", string text] => $"red({text})",
+            ["[32", string text] => $"green({text})",
+            ["[33", string text] => $"yellow({text})",
+            ["[0" or "[2", string text] => text,
+            _ => part,
+        };
+    }
+
     /// <summary>The lines of the output, with each run of blanks replaced by one blank.</summary>
     public IReadOnlyList<string> Lines =>
     [

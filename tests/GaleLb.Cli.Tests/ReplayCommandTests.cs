@@ -145,6 +145,20 @@ public sealed class ReplayCommandTests : IDisposable
         (run.ExitCode, run.Error).Should().Be((1, $"galectl: {other} is not the data directory of a replica: it has no file identity\n"));
     }
 
+    [Theory]
+    [InlineData(LogLoss.Possible, "may have lost")]
+    [InlineData(LogLoss.Certain, "has lost")]
+    public async Task Replay_OfALogThatIsMarkedAsIncomplete_Warns(LogLoss loss, string words)
+    {
+        byte[] marker = [.. "GALEINC\n"u8, 1, 0, 0, 0, (byte)loss, 0, 0, 0];
+        await File.WriteAllBytesAsync(Path.Combine(_directory.Path, "incomplete"), marker);
+
+        GalectlRun run = await GalectlRun.OfAsync("replay", _directory.Path);
+
+        run.ExitCode.Should().Be(0);
+        run.Error.Should().Contain($"this member {words} entries at the end of its log");
+    }
+
     /// <summary>Appends some bytes of an incomplete write to the log.</summary>
     private void Tear()
     {

@@ -108,4 +108,43 @@ public sealed class ReportCommandTests : IDisposable
         (await GalectlRun.OfAsync("--api", replica.Url, "report", Report)).ExitCode.Should().Be(2);
         (await File.ReadAllTextAsync(Report)).Should().Be("mine");
     }
+
+    [Fact]
+    public async Task Report_MetricsCannotBeRead_AssumesThatOthersUseTls()
+    {
+        await using ReplicaDouble first = await ReplicaDouble.StartAsync(), second = await ReplicaDouble.StartAsync();
+        first.Answer("GET /api/v1/status", """{"replica":{"id":"0"}}""")
+            .Answer("GET /api/v1/cluster", $$"""{"members":[{"id":"1","api_address":"{{new Uri(second.Url).Authority}}"}]}""");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", first.Url, "report", Report);
+
+        run.Lines[0].Should().Be($"wrote {Report}, from 1 replica");
+        second.Received.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Report_MembersThatAreVacantKnownOrWithoutAddress_AreNotAsked()
+    {
+        await using ReplicaDouble first = await ReplicaDouble.StartAsync(), second = await ReplicaDouble.StartAsync();
+        string other = new Uri(second.Url).Authority;
+        first.Answer("GET /api/v1/status", """{"replica":{"id":"0"}}""").Answer("GET /metrics", "galelb_ready 1\n").Answer(
+            "GET /api/v1/cluster",
+            $$"""{"members":[{"id":"0","api_address":"{{other}}"},{"id":"1","vacant":true,"api_address":"{{other}}"},{"id":"2"}]}""");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", first.Url, "report", Report, "-o", "json");
+
+        JsonNode summary = JsonNode.Parse(run.Output)!;
+        ((string?)summary["file"], (int?)summary["replicas"]).Should().Be((Report, 1));
+        second.Received.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Report_ReplicaWithoutAStatus_IsAskedNothingElse()
+    {
+        await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "report", Report);
+
+        (run.ExitCode, replica.Received.Count).Should().Be((1, 1));
+    }
 }

@@ -113,6 +113,37 @@ public sealed class TlsTests : IDisposable
         run.Error.Should().StartWith($"galectl: {what}");
     }
 
+    [Theory]
+    [InlineData("not a key")]
+    [InlineData(null)]
+    public async Task Status_KeyIsNotThatOfTheCertificate_IsBadUsageAndNamed(string? content)
+    {
+        string ca = await AuthorityAsync("own"), key = Path.Combine(_folder, "key.pem");
+        await RunAsync("certs", "issue", ca, "operator");
+        await File.WriteAllTextAsync(key, content ?? await File.ReadAllTextAsync($"{ca}/ca-key.pem"));
+        using ClosedPort closed = new();
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", closed.Url, "--cert", $"{ca}/operator.pem", "--key", key, "status");
+
+        run.ExitCode.Should().Be(2);
+        run.Error.Should().StartWith($"galectl: --key: {key} cannot be used");
+    }
+
+    [Fact]
+    public async Task Report_ByHttps_SendsNothingInPlainTextToOthers()
+    {
+        string ca = await AuthorityAsync("own");
+        await using ReplicaDouble first = await ReplicaAsync(ca, "--ip", "127.0.0.1"), second = await ReplicaDouble.StartAsync();
+        string other = new Uri(second.Url).Authority;
+        first.Answer("GET /metrics", "galelb_ready 1\n")
+            .Answer("GET /api/v1/cluster", $$"""{"members":[{"id":"1","api_address":"{{other}}"}]}""");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", first.Url, "--ca", $"{ca}/ca.pem", "report", $"{_folder}/report.json");
+
+        run.Error.Should().Contain($"status of https://{other}");
+        second.Received.Should().BeEmpty();
+    }
+
     private async Task<string> AuthorityAsync(string name)
     {
         string directory = Path.Combine(_folder, name);
