@@ -60,11 +60,44 @@ public sealed class ApplyCommandTests : IDisposable
     [InlineData("node add db-1 10.0.0.21", "PUT nodes/db-1", "", "defined node db-1, address 10.0.0.21; committed at index 43")]
     [InlineData("unblock 203.0.113.0/24", "DELETE blocks/203.0.113.0%2F24", "", "unblocked 203.0.113.0/24; committed at index 43")]
     [InlineData("node weight a 5", "PUT nodes/a/weight", "nothing to change", "committed at index 43: nothing to change")]
+    [InlineData("node drain a", "POST nodes/a/drain", "it is already draining", "committed at index 43: it is already draining")]
+    [InlineData("node undrain a", "POST nodes/a/undrain", "it is not draining", "committed at index 43: it is not draining")]
+    [InlineData("node weight a 5", "PUT nodes/a/weight", "", "node a has weight 5; committed at index 43")]
+    [InlineData("node weight a default", "PUT nodes/a/weight", "", "node a has its own weight; committed at index 43")]
+    [InlineData("ban a --for 1m", "POST blacklist", "", "banned node a for 1m; committed at index 43")]
+    [InlineData("groups remove shop", "DELETE groups/shop", "", "removed group shop; committed at index 43")]
     public async Task Command_SaysWhatItDid(string line, string request, string detail, string said)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
             .Answer(request.Replace(" ", " /api/v1/"), $$"""{"index":43,"outcome":"committed","detail":"{{detail}}"}""");
 
         (await GalectlRun.OfAsync([.. line.Split(' '), "--api", replica.Url])).Lines.Should().Equal(said);
+    }
+
+    [Theory]
+    [InlineData("", "", "yellow(removed db)")]
+    [InlineData(" -o json", "", "{")]
+    [InlineData(" --dry-run", "?dry_run=true", "yellow(removed db)")]
+    [InlineData(" --dry-run -o json", "?dry_run=true", "{")]
+    public async Task Apply_GroupWithARejectedPart_ShowsTheRestAndFails(string options, string query, string firstLine)
+    {
+        const string answer = """
+            {"dry_run":true,"report":{"changes":[{"action":"removed","summary":"removed db"}],"warnings":["no nodes"],
+             "rejected":[{"field":"services[1]","detail":"in use"}]}}
+            """;
+
+        GalectlRun run = await GalectlRun.WithAnswerAsync($"apply {_file} --group shop{options}", $"PUT groups/shop{query}", answer);
+
+        (run.ExitCode, run.Lines[0]).Should().Be((1, firstLine));
+        run.Error.Should().Be(firstLine == "{" ? "" : "warning: no nodes\nnot taken: services[1]: in use\n");
+    }
+
+    [Fact]
+    public async Task Apply_RefusedByAGuard_IsNotBadUsage()
+    {
+        GalectlRun run = await GalectlRun.WithAnswerAsync(
+            $"apply {_file}", "PUT config", """{"title":"Refused","detail":"last node"}""", 409);
+
+        (run.ExitCode, run.Error).Should().Be((1, "galectl: Refused: last node\n"));
     }
 }

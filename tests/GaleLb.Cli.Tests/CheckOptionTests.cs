@@ -40,4 +40,17 @@ public sealed class CheckOptionTests
     [InlineData("headers={ A = 1 }")]
     public void Read_WrongStepsOrHeaders_ShowsAnExample(string field) =>
         FluentActions.Invoking(() => CheckOption.Read([field], null)).Should().Throw<UsageException>().WithMessage("*as in lb.toml*");
+
+    [Fact]
+    public void Read_TheSameTypeAndOtherFields_KeepsTheRest()
+    {
+        CheckFields present = new("https", Path: "/up", Headers: new Dictionary<string, string> { ["A"] = "b" });
+        string[] fields = ["type=https", "port=1", "host=h", "verify=false", "status=204", "expect=ok", "headers=", "rise=2", "fall=3"];
+
+        CheckOption.Read(fields, present).Should()
+            .Be(new CheckFields("https", 1, Path: "/up", Host: "h", Verify: false, Status: "204", Expect: "ok", Rise: 2, Fall: 3));
+    }
+
+    [Fact]
+    public void Read_None_RemovesAllFields() => CheckOption.Read(["none"], new("http", 81)).Should().Be(new CheckFields());
 }

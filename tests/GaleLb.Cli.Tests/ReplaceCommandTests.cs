@@ -132,6 +132,17 @@ public sealed class ReplaceCommandTests
         replica.Received.Should().ContainSingle();
     }
 
+    [Theory]
+    [InlineData("""{"id":"a1","address":"10.0.0.1:9090"}""")]
+    [InlineData("""{"id":"b2","address":"10.0.0.2:9090"}""")]
+    public async Task Replace_OnlyTheMemberItselfOrAReplicaElsewhereIsRefused_RemovesNobody(string refused)
+    {
+        GalectlRun run = await GalectlRun.WithAnswerAsync(
+            "cluster replace a1", "GET cluster", $$"""{"members":[{"id":"a1","address":"10.0.0.1:9090"}],"refused":[{{refused}}]}""");
+
+        run.Error.Should().StartWith("galectl: no empty replica waits at 10.0.0.1:9090");
+    }
+
     /// <summary>
     /// Starts a cluster of a1 at 10.0.0.1 and b2 at 10.0.0.2. A third replica, d4, waits for admission or is rejected at the given address.
     /// </summary>

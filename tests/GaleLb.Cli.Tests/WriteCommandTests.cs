@@ -64,6 +64,8 @@ public sealed class WriteCommandTests
         "addresses move 2001:db8::10 0000000000000012", "PUT", "/api/v1/addresses/2001:db8::10/holder",
         """{"replica":"0000000000000012"}""")]
     [InlineData("unblock 203.0.113.0/24", "DELETE", "/api/v1/blocks/203.0.113.0%2F24", "")]
+    [InlineData("block 2001:db8::7", "POST", "/api/v1/blocks", """{"cidr":"2001:db8::7/128"}""")]
+    [InlineData("groups remove shop", "DELETE", "/api/v1/groups/shop", "")]
     public async Task Write_OnTheCommandLine_BecomesItsRequest(string line, string method, string pathAndQuery, string body)
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer($"{method} {pathAndQuery}", Committed);
@@ -374,6 +376,27 @@ public sealed class WriteCommandTests
     [InlineData("explain --dst 10.0.0.2:80", "--src")]
     [InlineData("top --interval 1ms", "--interval: \"1ms\"")]
     [InlineData("completion fish", "fish")]
+    [InlineData("status --api http://", "--api: \"http://\" is not the address")]
+    [InlineData("status --timeout 0s", "--timeout: \"0s\" is not a duration")]
+    [InlineData("status --timeout 25h", "--timeout: \"25h\" is not a duration")]
+    [InlineData("status --token-file /nonexistent/token", "--token-file: /nonexistent/token")]
+    [InlineData("node drain node-1 --idempotency-key ", "--idempotency-key: expected printable ASCII")]
+    [InlineData("nodes node-1 --service web", "use either them or ID")]
+    [InlineData("cluster add 10.0.0.4", "\"10.0.0.4\" is not the address of a replica")]
+    [InlineData("cluster remove a1 --if-match 7", "--if-match")]
+    [InlineData("explain --src client --dst 10.0.0.2:80", "--src: \"client\" is not an address and port")]
+    [InlineData("addresses move web a1", "ADDRESS: \"web\" is not an IP address")]
+    [InlineData("groups remove ..", "group")]
+    [InlineData("apply lb.toml --group shop --prune", "--prune is not for --group")]
+    [InlineData("config export -o json", "config export prints TOML")]
+    [InlineData("restore /nonexistent/backup", "/nonexistent/backup cannot be read")]
+    [InlineData("services add web --port 0", "--port: \"0\" is not a port")]
+    [InlineData("services add web --port 80 --node a=heavy", "--node: \"a=heavy\" has no whole number")]
+    [InlineData("services add web --port 80 --client-limit speed=1", "\"speed=1\" is not a limit")]
+    [InlineData("services add web --port 80 --check http", "\"http\" is not a field")]
+    [InlineData("services add web --port 80 --check colour=red", "there is no field colour")]
+    [InlineData("services add web --port 80 --check verify=maybe", "verify=maybe; expected true or false")]
+    [InlineData("services add web --port 80 --check rise=-1", "rise=-1; expected a number")]
     public async Task Write_BadUsage_AsksNobody(string line, string expected)
     {
         await using ReplicaDouble replica = await ReplicaDouble.StartAsync();
@@ -383,5 +406,38 @@ public sealed class WriteCommandTests
         run.ExitCode.Should().Be(2);
         run.Error.Should().Contain(expected);
         replica.Received.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("cluster hold", "the cluster is held at state version 7; releases that support it can return")]
+    [InlineData("cluster hold -o json", "}")]
+    [InlineData("cluster hold --dry-run", "the request would succeed: nothing to change")]
+    public async Task ClusterHold_UnlessJsonOrDryRun_NamesTheVersion(string line, string lastLine)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("PUT /api/v1/cluster/hold", Committed).Answer("GET /api/v1/state", """{"state_version":7}""")
+            .Answer("PUT /api/v1/cluster/hold?dry_run=true", """{"dry_run":true,"detail":"nothing to change"}""");
+
+        GalectlRun run = await GalectlRun.OfAsync([.. line.Split(' '), "--api", replica.Url]);
+
+        (run.ExitCode, run.Lines[^1]).Should().Be((0, lastLine));
+    }
+
+    [Fact]
+    public async Task Write_NotAppliedSomewhereWithoutWait_Succeeds() =>
+        (await GalectlRun.WithAnswerAsync("unban a", "DELETE blacklist/a", """{"missing":["10.0.0.2:9090"]}""")).ExitCode.Should().Be(0);
+
+    [Theory]
+    [InlineData("cluster replace a1 --force")]
+    [InlineData("cluster replace a1 10.0.0.9:9090 --force")]
+    public async Task ClusterReplace_Forced_DoesNotAskWhetherAReplicaWaits(string line)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/cluster", Recorded.Cluster)
+            .Answer("DELETE /api/v1/cluster/members/a1?force=true", Committed).Answer("POST /api/v1/cluster/members?force=true", Committed);
+
+        GalectlRun run = await GalectlRun.OfAsync([.. line.Split(' '), "--api", replica.Url]);
+
+        run.ExitCode.Should().Be(0, run.Error);
+        replica.Received.Select(request => request.Method).Should().Equal("GET", "DELETE", "POST");
     }
 }
