@@ -86,4 +86,15 @@ public sealed class ConnectionCommandTests
 
         run.Lines[1].Should().StartWith("db-1 10.0.0.11 routable, failing ").And.EndWith("does not serve write");
     }
+
+    [Theory]
+    [InlineData("table", "ended 1 connection", "yellow(only NAT)")]
+    [InlineData("json", "{", "\"connections\": 1,", "\"note\": \"only NAT\"", "}")]
+    public async Task Disconnect_AnswerWithANote_PrintsIt(string format, params string[] lines)
+    {
+        GalectlRun run = await GalectlRun.WithAnswerAsync(
+            $"disconnect --node a -o {format}", "DELETE connections?node=a", """{"connections":1,"note":"only NAT"}""");
+
+        run.Lines.Should().Equal(lines);
+    }
 }

@@ -99,4 +99,15 @@ public sealed class PacketCommandTests
         run.ExitCode.Should().Be(0);
         run.Lines.Should().Contain("tcp 198.51.100.7:40000 node-1");
     }
+
+    [Fact]
+    public async Task Trace_WideOnATerminal_MarksADropAndAddsDetails()
+    {
+        const string packet = """{"reason":"drop_no_nodes","service":"dns","side":"public","verdict":"drop","length":60}""";
+
+        GalectlRun run = await GalectlRun.WithAnswerAsync(
+            "trace -o wide", "GET trace", $"retry: 1000\n\ndata: {packet}\n\nevent: end\ndata: {{}}\n\n");
+
+        run.Lines.Single().Should().EndWith("red( drop_no_nodes) dns public drop 60 bytes");
+    }
 }

@@ -223,6 +223,37 @@ public sealed class WatchCommandTests
         run.Error.Should().BeEmpty();
     }
 
+    [Fact]
+    public async Task Top_ACounterWasReset_ShowsNoRate()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("GET /api/v1/status", "{}").Answer("GET /api/v1/cluster", "{}").Answer("GET /api/v1/nodes?consistency=local", "{}")
+            .Answer(
+                "GET /api/v1/services?consistency=local",
+                """{"services":[{"name":"a","connections":9},{"name":"b","packets":9},{"name":"c","bytes":9}]}""")
+            .Answer("GET /api/v1/services?consistency=local", """{"services":[{"name":"a"},{"name":"b"},{"name":"c"}]}""");
+
+        GalectlRun run = await FollowAsync(looks: 9, "--api", replica.Url, "top", "--count", "2");
+
+        run.Lines.SkipLast(1).Should().EndWith(["a 0 0 - - 0 B", "b 0 0 - - 0 B", "c 0 0 - - 0 B"]);
+        replica.Received.Should().HaveCount(8);
+    }
+
+    [Theory]
+    [InlineData("true", false)]
+    [InlineData("false", true)]
+    public async Task Top_OnATerminal_ClearsTheScreenAndWarnsOfDifferentTables(string agree, bool warns)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("GET /api/v1/status", "{}").Answer("GET /api/v1/cluster", $$"""{"digests_agree":{{agree}}}""")
+            .Answer("GET /api/v1/nodes?consistency=local", "{}").Answer("GET /api/v1/services?consistency=local", Recorded.Services);
+
+        GalectlRun run = await GalectlRun.OfAsync(new Dictionary<string, string>(), true, "--api", replica.Url, "top", "--count", "1");
+
+        run.Output.Should().StartWith("\e[H\e[2J").And.Contain("\e[32m3\e[0m");
+        run.Output.Contains("Replicas have different tables.", StringComparison.Ordinal).Should().Be(warns);
+    }
+
     private static string Change(ulong index, string kind) =>
         $$"""{"applied_index":{{index}},"events":[{"index":{{index}},"kind":"{{kind}}","subject":"node-1","cause":"why"}]}""";
 
