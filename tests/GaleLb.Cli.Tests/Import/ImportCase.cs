@@ -9,6 +9,9 @@ public abstract class ImportCase
     /// <summary>Beginnings of lines that the result must not have.</summary>
     public string[] Omits { get; init; } = [];
 
+    /// <summary>Parts that the only check of the result must have.</summary>
+    public string[] CheckHas { get; init; } = [];
+
     /// <summary>All notes, as for <see cref="ImportedFiles.ShouldHaveNotes"/>.</summary>
     public string[] Notes { get; init; } = [];
 
@@ -23,6 +26,8 @@ public abstract class ImportCase
             files.Run.Output.Should().Contain($"\n{line}");
         foreach (string line in Omits)
             files.Run.Output.Should().NotContain($"\n{line}");
+        foreach (string part in CheckHas)
+            files.Run.Lines.Single(line => line.StartsWith("check =", StringComparison.Ordinal)).Should().Contain(part);
         files.ShouldHaveNotes(Notes);
     }
 
