@@ -37,6 +37,40 @@ public sealed class KeepalivedWordTests
             Notes = ["8: must be resolved: this server has another forwarding method"],
         },
         new() { Service = ["frobnicate"], FirstServer = ["magic"], Notes = ["4: frobnicate: *not know*line 6 (magic)"] },
+        new() { Service = ["lb_algo fo"], Writes = ["backup_nodes = [\"10.0.0.1\"]"] },
+        new() { Service = ["lb_kind TUN type gue"], Writes = ["forwarding = \"l3\""], Notes = ["4: must be resolved: tunnel type gue"] },
+        new() { Service = ["lb_kind MAGIC"], Omits = ["forwarding"], Notes = ["1: NAT", "4: must be resolved: lb_kind MAGIC"] },
+        new() { Service = ["persistence_timeout 0"], Omits = ["hash"] },
+        new()
+        {
+            Service = ["persistence_timeout", "persistence_granularity 255.255.255.0"],
+            Notes = ["4: persistence:", "4: persistence for networks"],
+        },
+        new()
+        {
+            Service = ["inhibit_on_failure"],
+            FirstServer = ["inhibit_on_failure off"],
+            Writes = ["flow_grace = \"0s\""],
+            Notes = ["8: inhibit_on_failure: the servers differ"],
+        },
+        new() { Service = ["sorry_server 10.0.0.9 80", "sorry_server_lvs_method DR"], Writes = ["backup_nodes = [\"10.0.0.9\"]"] },
+        new()
+        {
+            Service = ["sorry_server 10.0.0.9 80", "sorry_server_lvs_method NAT"],
+            Notes = ["5: must be resolved: this server has another forwarding"],
+        },
+        new() { Service = ["protocol UDP", "lb_kind NAT"], Writes = ["idle_timeout = \"5m\""], Notes = ["1: NAT"] },
+        new() { Service = ["protocol UDP"], Omits = ["idle_timeout"] },
+        new()
+        {
+            FirstServer = ["weight 4000"],
+            Writes = ["nodes = [{ name = \"10.0.0.1\", weight = 1000 }, { name = \"10.0.0.2\", weight = 5 }]"],
+        },
+        new() { Service = ["$ALGO=lb_algo sh", "$ALGO ! a comment"], Writes = ["hash = \"source\""] },
+        new() { Service = ["$UNKNOWN"], Notes = ["4: $UNKNOWN"] },
+        new() { Service = ["@backup lb_algo sh"], Omits = ["hash"], Notes = ["4: must be resolved: @backup"] },
+        new() { Service = ["include missing.conf"], Notes = ["4: must be resolved: include missing.conf"] },
+        new() { Service = ["includew missing/*.conf"], Notes = ["4: include missing/*there is no such file"] },
     ];
 
     public static TheoryData<Check> Checks =>
@@ -92,6 +126,43 @@ public sealed class KeepalivedWordTests
         new() { Server = ["TCP_CHECK {", "}", "HTTP_GET {", "}"], Writes = ["check = { type = \"http\", "] },
         new() { Server = ["TCP_CHECK {", "}", "MISC_CHECK {", "misc_path /bin/true", "}"], Notes = ["8: must be resolved: MISC_CHECK"] },
         new() { Server = ["TCP_CHECK {", "connect_ip 10.0.0.7", "}"], Notes = ["7: must be resolved: connect_ip"] },
+        new() { Server = ["PING_CHECK { }"], Omits = ["check"], Notes = ["6: PING_CHECK"] },
+        new() { Server = ["PING_CHECK { }", "TCP_CHECK { connect_ip 10.0.0.1 }"], CheckHas = ["fall = 2"] },
+        new()
+        {
+            Server = ["HTTP_GET { }", "TCP_CHECK { connect_port 81 }"],
+            CheckHas = ["type = \"http\""],
+            Notes = ["7: must be resolved: TCP_CHECK"],
+        },
+        new() { Server = ["MISC_CHECK { }"], Omits = ["check"], Notes = ["6: must be resolved: MISC_CHECK"] },
+        new() { Server = ["SMTP_CHECK { helo_name lb.example }"], CheckHas = ["HELO lb.example"] },
+        new() { Server = ["SMTP_CHECK { }"], CheckHas = ["HELO localhost"] },
+        new()
+        {
+            Server = ["DNS_CHECK {", "type mx", "name a.example", "}"],
+            CheckHas = ["query = \"a.example\", query_type = \"MX\"", "fall = 4"],
+            Notes = ["6: DNS_CHECK"],
+        },
+        new() { Server = ["HTTP_GET { url { regex a.b } }"], Notes = ["6: must be resolved: regex"] },
+        new() { Server = ["HTTP_GET { url { regex \"a \\\"#b\" } }"], CheckHas = ["expect = \"a \\\"#b\""] },
+        new() { Server = ["HTTP_GET { url { regex \"\" } }"], Notes = ["6: must be resolved: regex"] },
+        new() { Service = ["$A=up"], Server = ["HTTP_GET { url { path /${A}/${B}/$c/d$", "} }"], CheckHas = ["path = \"/up/${B}/$c/d$\""] },
+        new()
+        {
+            Service = ["virtualhost a.example"],
+            Server = ["HTTP_GET { url { virtualhost b.example } }"],
+            CheckHas = ["host = \"b.example\""],
+        },
+        new() { Server = ["HTTP_GET { nb_get_retry 5 }"], CheckHas = ["fall = 6"] },
+        new() { Server = ["TCP_CHECK { retry 0 }"], CheckHas = ["interval = \"1m\"", "fall = 1"] },
+        new() { Server = ["TCP_CHECK { delay_before_retry 9 }"], CheckHas = ["interval = \"9s\""] },
+        new()
+        {
+            Service = ["protocol UDP"],
+            Server = ["UDP_CHECK {", "payload 01", "require_reply 02 03", "}"],
+            CheckHas = ["steps = [{ send_hex = \"01\" }, { expect_hex = \"0203\" }]"],
+        },
+        new() { Service = ["protocol UDP"], Server = ["UDP_CHECK { require_reply }"], Notes = ["6: must be resolved: require_reply"] },
     ];
 
     public static TheoryData<Instance> Instances =>
@@ -108,6 +179,25 @@ public sealed class KeepalivedWordTests
             Writes = ["net_interface_public = \"eth2\""],
             Notes = ["11: 10.0.0.254: no service"],
         },
+        new() { Lines = ["virtual_ipaddress { lb.example }"], Notes = ["9: must be resolved: lb.example is not an IP address"] },
+        new()
+        {
+            Lines = ["virtual_ipaddress { 203.0.113.10 dev sixteen-letters0 }"],
+            Notes = ["9: must be resolved: interface sixteen-letters0"],
+        },
+        new() { Lines = ["virtual_ipaddress { 203.0.113.10 dev .. }"], Notes = ["9: must be resolved: interface .."] },
+        new()
+        {
+            Lines = ["virtual_ipaddress {", "203.0.113.10 dev eth1", "203.0.113.10 dev eth2", "}"],
+            Writes = ["net_interface_public = \"eth1\""],
+            Notes = ["11: must be resolved: interface eth2: GaleLB has one public interface"],
+        },
+        new()
+        {
+            Lines = ["unicast_src_ip fd00::1", "}", "vrrp_instance b {", "unicast_src_ip fd00::2"],
+            Writes = ["addresses = [{ ip = \"fd00::1\", port = 9090 }, { ip = \"2001:db8::1\""],
+        },
+        new() { Lines = ["virtual_ipaddress {"], Notes = ["8: must be resolved: this block is not closed"] },
     ];
 
     [Theory]
