@@ -38,7 +38,111 @@ public sealed class NginxWordTests
         new() { Server = "listen 1 ssl; ssl_certificate '/a b';", Notes = ["3: must be resolved: ssl"] },
         new() { Upstream = "magic;", Server = "listen 1; frobnicate;", Notes = ["2: magic: *not know*line 3 (frobnicate)"] },
         new() { Server = "listen 53 udp; proxy_responses 1;", Notes = ["3: proxy_responses: "] },
+        new() { Server = "listen 1; allow 10.1.0.0/16; allow all; deny all;", Omits = ["allow ="] },
+        new() { Server = "listen 1; allow all; deny 10.1.0.1;", Omits = ["allow ="] },
+        new() { Server = "listen 1; deny all;", Notes = ["3: must be resolved: deny all"] },
+        new() { Server = "listen 1; allow unix:;", Notes = ["3: must be resolved: allow unix:"] },
+        new() { Server = "listen 1; allow 10.1.0.1; allow 10.2.0.1; deny all;", Writes = ["allow = [\"10.1.0.1/32\", \"10.2.0.1/32\"]"] },
+        new()
+        {
+            Stream = "allow 10.1.0.1; deny all; limit_conn addr 5;",
+            Server = "listen 1;",
+            Writes = ["allow = [\"10.1.0.1/32\"]", "client_limits = { connections = 5 }"],
+        },
+        new()
+        {
+            Stream = "allow 10.1.0.1; deny all;",
+            Server = "listen 1; allow 10.2.0.1; deny all;",
+            Writes = ["allow = [\"10.2.0.1/32\"]"],
+        },
+        new()
+        {
+            Stream = "limit_conn_zone $server_port zone=port:1m;",
+            Server = "listen 1; limit_conn port 5;",
+            Omits = ["client_limits"],
+            Notes = ["3: limit_conn"],
+        },
+        new() { Server = "listen 1; limit_conn addr;", Omits = ["client_limits"], Notes = ["3: limit_conn"] },
+        new() { Server = "listen 1; limit_conn addr 0;", Omits = ["client_limits"], Notes = ["3: limit_conn"] },
+        new()
+        {
+            Server = "listen 1; limit_conn addr 5; limit_conn addr 9;",
+            Writes = ["client_limits = { connections = 5 }"],
+            Notes = ["3: limit_conn"],
+        },
+        new()
+        {
+            Server = "listen 1 udp; limit_conn addr 5;",
+            Omits = ["client_limits"],
+            Notes = ["3: must be resolved: *left out for UDP"],
+        },
+        new() { Server = "listen 1; proxy_ssl on;", Notes = ["3: must be resolved: proxy_ssl"] },
+        new()
+        {
+            Stream = "proxy_ssl on; proxy_protocol on;",
+            Server = "listen 1; proxy_ssl off; proxy_protocol off;",
+            Omits = ["proxy_protocol"],
+        },
+        new() { Server = "listen 1; proxy_timeout long;", Writes = ["idle_timeout = \"168h\""], Notes = ["3: proxy_timeout"] },
+        new() { Server = "listen 1; listen unix:/run/a;", Notes = ["3: must be resolved: listen unix:/run/a"] },
+        new() { Server = "listen 1; listen 127.0.0.1:2;", Omits = ["port = 2"], Notes = ["3: must be resolved: 127.0.0.1"] },
+        new() { Upstream = "random two;", Server = "listen 1;", Writes = ["scheduler = \"least_connections\""] },
+        new() { Upstream = "hash $server_port;", Server = "listen 1;", Omits = ["hash"], Notes = ["2: hash"] },
+        new()
+        {
+            Upstream = "server 10.0.0.3;",
+            Server = "listen 1;",
+            Notes = ["2: must be resolved: server: expected an address and a port"],
+        },
+        new()
+        {
+            Stream = "resolver 10.0.0.53 10.0.0.54:54 valid=5s;",
+            Upstream = "server a.example:80 resolve;",
+            Server = "listen 1;",
+            Writes = ["name_servers = [\"10.0.0.53:53\", \"10.0.0.54:54\"]"],
+        },
+        new()
+        {
+            Upstream = "resolver 10.0.0.53; server a.example:80;",
+            Server = "listen 1;",
+            Omits = ["name_servers"],
+            Notes = ["2: a.example"],
+        },
+        new()
+        {
+            Stream = "server{ listen 2; return a; }",
+            Server = "listen 1;",
+            Omits = ["port = 2"],
+            Notes = ["1: must be resolved: this server was left out"],
+        },
+        new() { Stream = "map a b { default c }", Server = "listen 1;", Notes = ["1: must be resolved: default: expected ;"] },
+        new() { Stream = @"log_format a 'b; \' {'; ;", Server = "listen \"1\";", Writes = ["port = 1"] },
+        new() { Server = "listen 1; include modules.conf;", Notes = ["3: must be resolved: include modules.conf"] },
+        new() { Server = "listen 1; include missing/*;", Notes = ["3: include missing/"] },
     ];
+
+    public static TheoryData<WholeFile> Files =>
+    [
+        new()
+        {
+            Lines = ["server {", "listen 1 udp;", "proxy_pass 10.0.0.1:2;", "} } # the end"],
+            Writes = ["name = \"udp-1\""],
+            Omits = ["check"],
+        },
+        new()
+        {
+            Lines = ["include missing.conf;", "stream {", "server { listen 1; proxy_pass 10.0.0.1:2; }", @"rest\"],
+            Notes =
+            [
+                "1: must be resolved: include missing.conf", "2: must be resolved: this block is not closed",
+                "4: must be resolved: rest*expected ;",
+            ],
+        },
+    ];
+
+    [Theory]
+    [MemberData(nameof(Files))]
+    public Task Import_PartOfAFile_IsConvertedOrNoted(WholeFile file) => file.VerifyAsync();
 
     [Theory]
     [MemberData(nameof(Settings))]
@@ -66,6 +170,9 @@ public sealed class NginxWordTests
 
     public sealed class Setting : ImportCase
     {
+        /// <summary>Stands on line 1, in the stream block.</summary>
+        public string Stream { get; init; } = "";
+
         /// <summary>Stands on line 2, before two servers.</summary>
         public string Upstream { get; init; } = "";
 
@@ -74,7 +181,7 @@ public sealed class NginxWordTests
 
         protected override string[] Input =>
         [
-            "stream { limit_conn_zone $binary_remote_addr zone=addr:1m; # a comment; with {",
+            $"stream {{ {Stream} limit_conn_zone $binary_remote_addr zone=addr:1m; # a comment; with {{",
             $"  upstream pool {{ {Upstream} server 10.0.0.1:80 max_fails=2; server 10.0.0.2:80; }}",
             $"  server {{ {Server} proxy_pass pool; }}",
             "}",

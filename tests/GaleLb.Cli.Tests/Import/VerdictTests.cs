@@ -46,6 +46,14 @@ public sealed class VerdictTests
     [InlineData("circle", "includes itself")]
     [InlineData("definitions", "at most 4 MiB of text")]
     [InlineData("own definition", "at most 16 deep")]
+    [InlineData("binds", "f:1: the proxies up to here have more than 2000 addresses and ports")]
+    [InlineData("rules", "f:1: expected at most 1000 lines with tcp-request")]
+    [InlineData("defaults", "f:1: expected at most 1000 lines in defaults")]
+    [InlineData("options", "expected at most 200 different options")]
+    [InlineData("host names", "f:68: is one host name too many")]
+    [InlineData("servers", "more than 100000 servers together")]
+    [InlineData("group", "has more than 2000 addresses and ports")]
+    [InlineData("includes", "f:2001: include missing/2001: expected at most 2000 includes")]
     public async Task Import_BeyondALimit_IsRefusedInOneLine(string what, string message)
     {
         string content = what switch
@@ -53,6 +61,14 @@ public sealed class VerdictTests
             "services" => string.Concat(Enumerable.Range(1, 600).Select(port => $"-A -t 10.1.0.1:{port}\n")),
             "nodes" or "size" => "-A -t 10.1.0.1:1\n" + string.Concat(
                 Enumerable.Range(0, what == "size" ? 16_000 : 17_000).Select(n => $"-a -t 10.1.0.1:1 -r 10.2.{n / 256}.{n % 256}\n")),
+            "binds" => Listen + Lines(2000, n => $"bind :{n}"),
+            "rules" => Listen + Lines(1001, _ => "tcp-request content accept"),
+            "defaults" => "defaults\n" + Lines(1001, _ => "retries 1") + Listen,
+            "options" => Listen + Lines(201, n => $"default-server option{n}"),
+            "host names" => Listen + Lines(65, n => $"server s{n} s{n}.example"),
+            "servers" => Listen + Lines(200, n => $"bind :{n}") + Lines(500, n => $"server s{n} 10.0.0.1:{n}"),
+            "group" => "virtual_server_group g {\n" + Lines(32, n => $"10.1.0.1-64 {n}") + "}\nvirtual_server group g\n",
+            "includes" => Lines(2001, n => $"include missing/{n}"),
             "circle" => "include *\n" + Service,
             "definitions" =>
                 string.Concat(Enumerable.Range(1, 12).Select(n => $"$V{n}={string.Concat(Enumerable.Repeat($"${{V{n + 1}}}", 10))}\n"))
@@ -89,4 +105,58 @@ public sealed class VerdictTests
             run.ExitCode.Should().BeInRange(0, 2);
         }
     }
+
+    [Theory]
+    [InlineData("IP Virtual Server version 1.2.1 (size=4096)", 2, "this is the output of ipvsadm -L")]
+    [InlineData("ipvsadm", 2, "expected keepalived.conf")]
+    [InlineData("server {\n location / {\n proxy_pass http://a;\n }\n}", 1, "these are servers of an http block")]
+    public async Task Import_SimilarKindOfFile_SaysWhatItIs(string content, int exitCode, string message)
+    {
+        GalectlRun run = await ImportedFiles.RunAsync(("f", content));
+
+        (run.ExitCode, run.Output).Should().Be((exitCode, ""));
+        run.Error.Should().Contain(message);
+    }
+
+    [Theory]
+    [InlineData(3, "b: makes the files together larger than 4 MiB")]
+    [InlineData(4, "a: is larger than 4 MiB")]
+    public async Task Import_TooMuchText_NamesTheFile(int mebibytes, string message)
+    {
+        string content = "global_defs " + new string('#', mebibytes << 20);
+
+        (await ImportedFiles.RunAsync(["a", "b"], ("a", content), ("b", content))).Error.Should().StartWith($"galectl: {message}");
+    }
+
+    [Fact]
+    public async Task Import_IncludesTooDeep_IsRefused()
+    {
+        GalectlRun run = await ImportedFiles.RunAsync([.. Enumerable.Range(0, 18).Select(n => ($"f{n}", $"include f{n + 1}"))]);
+
+        run.Error.Should().Match("galectl: f16:1: include f17: *at most 16 deep\n");
+    }
+
+    [Fact]
+    public async Task Import_ManyLinesWithOneConsequence_ListsTheFirstOnes()
+    {
+        ImportedFiles files = await ImportedFiles.OfAsync(("f", Listen + Lines(23, _ => "maxconn 5")));
+
+        files.ShouldHaveNotes("4: maxconn: *Also in lines 5, 6, *, 24 and 2 more");
+    }
+
+    [Theory]
+    [InlineData("bind :1\nserver a 10.0.0.1", "\"10.0.0.50\"")]
+    [InlineData("bind :1\nserver a [fd00::1]", "\"fd00::50\"")]
+    [InlineData("bind :1\nserver a ipv6@a.example", "\"fd00::50\"")]
+    [InlineData("bind :1", "\"10.0.0.50\", \"fd00::50\"")]
+    public async Task Import_KeepalivedMovesBothIpVersions_GivesAProxyThoseOfItsServers(string proxy, string addresses)
+    {
+        const string vrrp = "vrrp_instance a { virtual_ipaddress {\n10.0.0.50\nfd00::50\n} }";
+
+        GalectlRun run = await ImportedFiles.RunAsync(["k", "h"], ("k", vrrp), ("h", $"listen web\n{proxy}"));
+
+        run.Lines.Should().Contain($"addresses = [{addresses}]");
+    }
+
+    private static string Lines(int count, Func<int, string> line) => string.Concat(Enumerable.Range(1, count).Select(n => line(n) + "\n"));
 }
