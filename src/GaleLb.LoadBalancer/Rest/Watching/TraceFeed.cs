@@ -22,17 +22,16 @@ internal sealed class TraceFeed(
 
     public IEnumerable<WatchMessage> Next()
     {
-        bool last = time.GetElapsedTime(_started) >= length;
+        bool isOver = time.GetElapsedTime(_started) >= length;
         TableNames names = new(table());
         foreach (PacketDocument packet in trace.Take().Select(p => Describe(p, names)).Where(p => service is null || p.Service == service))
         {
             yield return WatchMessage.Of("packet", id: null, packet, RestJson.Answers.PacketDocument);
-            last = ++_sent == limit;
-            if (last)
+            if (++_sent == limit)
                 break;
         }
 
-        if (!last)
+        if (!isOver && _sent < limit)
             yield break;
         trace.Dispose();
         yield return WatchMessage.Of("end", id: null, new TraceEndDocument
