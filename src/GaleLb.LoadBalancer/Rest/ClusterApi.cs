@@ -144,12 +144,17 @@ internal sealed class ClusterApi(
             : Problem.Invalid("role", $"voter or observer expected, not \"{body.Role}\"");
     }
 
-    private async Task<IResult> ExpelAsync(HttpRequest request, string id) => MemberId.TryParse(id, out MemberId member)
-        ? await RunAsync(request, "committed", terms => new MembersRequest
-        {
-            Expel = new ExpelMember { MemberId = member.Value, Force = terms.Force },
-        })
-        : Problem.NotFound("member", id);
+    private async Task<IResult> ExpelAsync(HttpRequest request, string id)
+    {
+        if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
+            return misplaced;
+        return MemberId.TryParse(id, out MemberId member)
+            ? await RunAsync(request, "committed", terms => new MembersRequest
+            {
+                Expel = new ExpelMember { MemberId = member.Value, Force = terms.Force },
+            })
+            : Problem.NotFound("member", id);
+    }
 
     private async Task<IResult> TransferAsync(HttpRequest request)
     {

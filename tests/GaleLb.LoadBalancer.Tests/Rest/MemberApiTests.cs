@@ -136,6 +136,18 @@ public sealed class MemberApiTests : IAsyncLifetime
         _api.Replica.Transfers.Should().BeEmpty();
     }
 
+    [Fact]
+    public async Task Delete_WithADryRunInTheBody_RemovesNobody()
+    {
+        SetPeer(Two, active: true);
+
+        using HttpResponseMessage response =
+            await _api.SendRawAsync("DELETE", $"/api/v1/cluster/members/{Two}", new StringContent("""{"dry_run":true}"""));
+
+        (await response.Content.ReadAsStringAsync()).Should().Contain("dry_run belongs in the query");
+        _api.Replica.Membership.Members.Should().HaveCount(2);
+    }
+
     private Task<ApiAnswer> TransferTo(string id) => _api.SendAsync("POST", "cluster/transfer-leadership", $$"""{"to":"{{id}}"}""");
 
     private void SetPeer(MemberId id, bool active)
