@@ -93,7 +93,7 @@ internal sealed class GroupGuard(SelfPorts selfPorts, Func<ClusterState, OwnPort
         ServiceDefinition[] services =
         [
             .. content.Settings.Services.Select(service => service with { Group = group }),
-            .. state.Services.Values.Where(service => service.Definition.Group == group && Stays(service)).SelectMany(OwnPorts.InUse),
+            .. state.Services.Values.Where(Stays).SelectMany(OwnPorts.InUse),
         ];
         KeepNodes(content, node => Invalid("ip", [FindInNode(node with { Group = group })]));
 

@@ -69,7 +69,7 @@ internal sealed class GroupRequestParser(
         HashSet<string> names = new(StringComparer.Ordinal);
         foreach (T item in items)
         {
-            if (item is null || nameOf(item) is not { Length: > 0 } name)
+            if (nameOf(item) is not { Length: > 0 } name)
                 throw Problem.Invalid($"{section}[{names.Count}].name", "a name expected");
             if (!names.Add(name))
                 throw Problem.Invalid($"{section}[{names.Count}].name", $"\"{name}\" is given twice; expected every name once");

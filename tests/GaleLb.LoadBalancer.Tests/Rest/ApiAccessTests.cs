@@ -213,6 +213,19 @@ public sealed class ApiAccessTests : IDisposable
         _told.Lines.Should().ContainSingle().Which.Should().Contain("10.98.2.11").And.Contain("rest").And.NotContain("wrong-one");
     }
 
+    [Theory]
+    [InlineData(null, "Bearer realm=\"GaleLB\"")]
+    [InlineData("Bearer wrong", "Bearer realm=\"GaleLB\", error=\"invalid_token\"")]
+    public void Refuse_ChangeWithoutAKnownToken_SaysWhetherOneWasSent(string? authorization, string challenge)
+    {
+        ApiAccess access = new(ApiTokens.Load(_path), mutualTls: false, _refusals);
+
+        Problem problem = access.Refuse(Request("PUT", "/api/v1/groups/shop", IPAddress.Loopback, authorization))!;
+
+        problem.Status.Should().Be(401);
+        problem.Header.Should().Be(("WWW-Authenticate", challenge));
+    }
+
     private static HttpRequest Request(string method, string path, IPAddress? caller, string? authorization)
     {
         DefaultHttpContext context = new();

@@ -59,6 +59,7 @@ public sealed class ApiTokensTests : IDisposable
     [InlineData("group:a/b secret", 1)]
     [InlineData("group: secret", 1)]
     [InlineData("order allow:local secret", 1)]
+    [InlineData("secret\u0001", 1)]
     public void Load_BadLine_NamesFileAndLineAndNeverTheToken(string content, int line)
     {
         Action load = () => Load(content);

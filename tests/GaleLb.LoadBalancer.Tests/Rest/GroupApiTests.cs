@@ -84,6 +84,7 @@ public sealed class GroupApiTests : IAsyncLifetime
     [InlineData("""{"nodes":[]}""", "services", "the services of the group expected")]
     [InlineData("""{"services":[null]}""", "services", "null")]
     [InlineData("""{"services":[{"name":"a","port":1},{"name":"a","port":2}]}""", "services[1].name", "is given twice")]
+    [InlineData("""{"services":[{"port":1}]}""", "services[0].name", "a name expected")]
     public async Task Put_WithoutAClearListOfServices_ChangesNothing(string body, string field, string detail)
     {
         (await _api.SendAsync("PUT", "groups/prod", Shop)).Being(200);
@@ -163,6 +164,50 @@ public sealed class GroupApiTests : IAsyncLifetime
         ((int)response.StatusCode).Should().Be(status);
         api.State.Services.ContainsKey("shop").Should().Be(part.StartsWith("added", StringComparison.Ordinal));
     }
+
+    [Fact]
+    public async Task Put_FileWithANodeOutsideTheAllowedNetworks_RejectsOnlyThatNode()
+    {
+        using StringContent file = new(ShopFile + TenantCluster.Node("far", "10.7.0.1"), Encoding.UTF8, "application/toml");
+
+        using HttpResponseMessage response = await _api.SendRawAsync("PUT", "/api/v1/groups/prod", file);
+
+        (await response.Content.ReadAsStringAsync()).Should().Contain("\"field\":\"nodes.far.ip\"").And.Contain("added service shop");
+        _api.State.Nodes.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Delete_WithADryRunInTheBody_RemovesNothing()
+    {
+        (await _api.SendAsync("PUT", "groups/prod", Shop)).Being(200);
+
+        using HttpResponseMessage response =
+            await _api.SendRawAsync("DELETE", "/api/v1/groups/prod", new StringContent("""{"dry_run":true}"""));
+
+        (await response.Content.ReadAsStringAsync()).Should().Contain("dry_run belongs in the query");
+        _api.State.Groups.Should().ContainKey("prod");
+    }
+
+    [Fact]
+    public async Task Put_WithoutALeader_IsNotAnsweredAsUnchanged()
+    {
+        (await _api.SendAsync("PUT", "groups/prod", Shop)).Being(200);
+        _api.Replica.Confirms = false;
+
+        (await _api.SendAsync("PUT", "groups/prod", Shop)).Being(503);
+    }
+
+    [Fact]
+    public async Task Put_BeforeThisReplicaHasAppliedTheNewStateVersion_CatchesUp()
+    {
+        await using ApiHarness behind = await ApiHarness.StartAsync();
+        behind.Replica.NotYetApplied.Enqueue(new CommandEnvelope(new RaiseStateVersion(ClusterState.StateVersionMax)));
+
+        (await behind.SendAsync("PUT", "groups/prod", Shop)).Being(200);
+    }
+
+    [Fact]
+    public async Task Export_OfAnUnknownGroup_IsNotFound() => (await ExportAsync("?group=prod")).Should().Contain("\"status\":404");
 
     private async Task<string> ExportAsync(string query)
     {

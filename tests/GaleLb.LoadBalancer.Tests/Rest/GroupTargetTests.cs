@@ -1,4 +1,9 @@
 using System.Net;
+using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Rest;
+using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
@@ -7,7 +12,7 @@ using static GaleLb.LoadBalancer.Tests.Support.TenantCluster;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
-/// <summary>The nodes, checks and name servers that a group's token may name. No source is followed, and no check runs.</summary>
+/// <summary>The nodes, checks and name servers that a group's token may name. No check runs.</summary>
 public sealed class GroupTargetTests
 {
     private const string Ordinary = "10.98.5.1", OwnPort = "target_port = 5555";
@@ -200,5 +205,72 @@ public sealed class GroupTargetTests
 
         (await cluster.PutAsync("plain", Node("db", "10.98.5.2"))).Should().Equal("nodes.db.name: node 'db' exists outside of the group");
         (await cluster.PutAsync("narrow", cluster.Source("new"))).Should().ContainSingle().Which.Should().Contain("later state version");
+    }
+
+    [Fact]
+    public async Task Version7_OwnNodeWithTheNameOfASource_IsNotForeign()
+    {
+        const string name = $"db-{Ordinary}";
+        await using TenantCluster cluster = await StartAsync(version: 7);
+        cluster.Dns.Set("db.example", Ordinary);
+        await cluster.PutAsync("local", cluster.Source("db"));
+        await cluster.FollowAsync();
+        (await cluster.PutAsync("local", cluster.Source("db") + cluster.Source(name))).Should().BeEmpty();
+        cluster.State.Nodes[name].Group.Should().Be("shop");
+
+        (await cluster.PutAsync("local", Node(name, Ordinary, "weight = 5"))).Should().BeEmpty();
+
+        cluster.State.Nodes[name].Weight.Should().Be(5);
+    }
+
+    [Fact]
+    public async Task Service_WhoseSourceHasFoundAMember_GetsAnOwnPortOnlyIfTheSourceGoes()
+    {
+        await using TenantCluster cluster = await StartAsync();
+        cluster.Dns.Set("db.example", Witness);
+        await cluster.PutAsync("local", Service("shop", 81) + cluster.Source("db"));
+        await cluster.FollowAsync();
+        string changed = Service("shop", 81, OwnPort);
+
+        (await cluster.PutAsync("local", changed + cluster.Source("db"))).Should().ContainMatch("services.shop.target_port: *");
+        (await cluster.PutAsync("plain", changed + cluster.Source("db", "127.0.0.9")))
+            .Should().ContainMatch("nodes.db.name_servers: *").And.ContainMatch("services.shop.target_port: *");
+        (await cluster.PutAsync("local", changed)).Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Node_BesideAServiceWithTheNameOfAnotherOwners_IsNotComparedWithThatOne()
+    {
+        await using TenantCluster cluster = await StartAsync();
+        await cluster.PutAsync("blog", Service("web", 82, OwnPort), "blog");
+
+        (await cluster.PutAsync("plain", Service("web", 81) + Node("n", Witness)))
+            .Should().ContainSingle().Which.Should().StartWith("services.web");
+
+        cluster.State.Nodes.Should().ContainKey("n");
+    }
+
+    /// <summary>Otherwise, the work for a request would be the product of its services and all nodes of the cluster.</summary>
+    [Fact]
+    public async Task Admit_SeveralServices_LooksUpEachOrdinaryNodeOnce()
+    {
+        await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(3);
+        MachineAddresses machines = MachineAddressesTests.Of(api, movesAddresses: false);
+        DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
+        List<IPAddress> asked = [];
+        GroupGuard guard = new(
+            new SelfPorts(machines, () => []), state => new OwnPorts(state, machines, options, IsOwn), api.Sources.MachineServers);
+        GroupContent wanted = new() { Settings = SampleOptions.Of(services: Service("a", 81) + Service("b", 82)).ToClusterSettings() };
+
+        GroupContent admitted = await guard.AdmitAsync(wanted, "shop", new GroupScope("shop"), api.State, CancellationToken.None);
+
+        admitted.Settings.Services.Should().HaveCount(2);
+        asked.Should().HaveCount(3);
+
+        bool IsOwn(IPAddress address)
+        {
+            asked.Add(address);
+            return false;
+        }
     }
 }

@@ -57,4 +57,25 @@ public sealed class SelfPortsTests
         (await cluster.SendAsync("operator", "PUT", "services/default", """{"port":8080,"target_port":80}""")).Being(200);
         (await cluster.PutAsync("plain", Service("shop", 8080, $"addresses = ['10.98.1.4', '{Public}']"))).Should().ContainSingle();
     }
+
+    [Fact]
+    public async Task Group_AtAnotherAddressThanAServiceThatNamesAReplica_CanHaveTheSamePort()
+    {
+        await using TenantCluster cluster = await StartAsync();
+        (await cluster.PutAsync("plain", Service("shop", 81, $"addresses = ['{Public}']"))).Should().BeEmpty();
+
+        (await cluster.PutAsync("blog", Service("blog", 81, "addresses = ['10.98.1.50']"), "blog")).Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Service_AtAReplicasAddress_CannotMoveToThePortOfTheOperator()
+    {
+        await using TenantCluster cluster = await StartAsync();
+        await cluster.PutAsync("plain", Service("shop", 81, $"addresses = ['{Public}']"));
+
+        (await cluster.PutAsync("plain", Service("shop", 8080, $"addresses = ['{Public}']")))
+            .Should().ContainSingle().Which.Should().Contain("'default' of another owner");
+
+        cluster.State.Services["shop"].Definition.Port.Should().Be(81);
+    }
 }

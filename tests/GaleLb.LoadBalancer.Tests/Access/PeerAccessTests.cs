@@ -1,0 +1,77 @@
+using System.Net;
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Access;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.Tests.Support;
+using GaleLb.State.Log;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+
+namespace GaleLb.LoadBalancer.Tests.Access;
+
+public sealed class PeerAccessTests
+{
+    private const string Listed = "10.98.2.2", Joined = "10.98.2.3", Guest = "10.98.2.4", Unknown = "10.98.2.9";
+
+    private readonly Refusals _refusals = new(new ToldLogger<Refusals>());
+    private readonly List<MemberClaim> _claims = [];
+
+    [Theory]
+    [InlineData(Listed)]
+    [InlineData("::ffff:" + Listed)]
+    [InlineData(Joined)]
+    [InlineData(Guest)]
+    public void Check_FromAKnownAddress_IsAllowed(string caller) =>
+        Create(mutualTls: false).Check(From(caller)).StatusCode.Should().Be(StatusCode.OK);
+
+    [Theory]
+    [InlineData(Unknown, true)]
+    [InlineData("10.98.2.8", false)]
+    public void Check_FromAnUnknownAddress_IsDeniedAndReportsOnlyAClaimToThatAddress(string claimed, bool isReported)
+    {
+        MemberClaim claim = new(SoleReplica.Id, $"{claimed}:9090", new LogEnd(new LogIndex(7), new Term(2)));
+        DefaultHttpContext call = From(Unknown);
+        call.Request.Headers[MemberClaim.Header] = claim.ToString();
+
+        Status status = Create(mutualTls: false).Check(call);
+
+        (status.StatusCode, status.Detail).Should()
+            .Be((StatusCode.PermissionDenied, $"{Unknown} is neither listed in load_balancer_quorum.addresses nor a member"));
+        _claims.Should().Equal(isReported ? [claim] : []);
+        _refusals.Count(ListenerKind.Peer, RefusalReason.Address).Should().Be(1);
+    }
+
+    [Fact]
+    public void Check_CertificateNamesAReplica_IsAllowedFromAnyAddress()
+    {
+        using Certificates certificates = new();
+        DefaultHttpContext call = From(Unknown);
+        call.Connection.ClientCertificate = certificates.Issue("replica", IPAddress.Parse(Listed)).Certificate;
+
+        Create(mutualTls: true).Check(call).StatusCode.Should().Be(StatusCode.OK);
+    }
+
+    [Fact]
+    public void Check_WithoutTheCertificateOfAReplica_IsDeniedAlsoFromItsAddress()
+    {
+        using Certificates certificates = new();
+        DefaultHttpContext call = From(Listed);
+        Create(mutualTls: true).Check(call).StatusCode.Should().Be(StatusCode.PermissionDenied);
+        call.Connection.ClientCertificate = certificates.Issue("node", IPAddress.Parse(Unknown)).Certificate;
+
+        Create(mutualTls: true).Check(call).Detail.Should().StartWith("the replica that the certificate CN=node names is neither");
+
+        _refusals.Count(ListenerKind.Peer, RefusalReason.Certificate).Should().Be(2);
+    }
+
+    private PeerAccess Create(bool mutualTls)
+    {
+        ReplicaIdentity identity = new(IPEndPoint.Parse("10.98.2.1:9090"), ["10.98.2.1:9090", $"{Listed}:9090"], "10.98.2.1:5555", "1.0");
+        Membership members = new([new Member(new MemberId(0x33), $"{Joined}:9090", MemberRole.Voter)]);
+        return new PeerAccess(identity, () => members, () => [$"{Guest}:9090"], mutualTls, _refusals) { Claimed = _claims.Add };
+    }
+
+    private static DefaultHttpContext From(string caller) => new() { Connection = { RemoteIpAddress = IPAddress.Parse(caller) } };
+}
