@@ -123,6 +123,36 @@ public sealed class BackupApiTests
             .Should().Be(!isRefused);
     }
 
+    [Fact]
+    public async Task RestoreAndLocalBackup_WithoutALeaderOrADirectory_AreRefused()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        byte[] file = await SaveAsync(api);
+        api.Replica.Confirms = false;
+
+        using HttpResponseMessage response = await api.SendRawAsync("POST", "/api/v1/restore?force=true", new ByteArrayContent(file));
+
+        (await response.Content.ReadAsStringAsync()).Should().Contain("Start a majority of the replicas first");
+        (await api.GetAsync("backup?consistency=local")).Being(503);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task BackupAndRestore_BeforeTheBootstrapIsComplete_AreRefused(bool hasBegun)
+    {
+        await using ApiHarness former = await ApiHarness.StartAsync();
+        await using ApiHarness api = await ApiHarness.StartAsync(new ReplicaSetup(IsBootstrapped: false));
+        if (hasBegun)
+            api.BeginBootstrap();
+
+        using HttpResponseMessage response =
+            await api.SendRawAsync("POST", "/api/v1/restore?force=true", new ByteArrayContent(await SaveAsync(former)));
+
+        (await response.Content.ReadAsStringAsync()).Should().Contain("The cluster is still being created");
+        (await api.GetAsync("backup")).Being(503)["detail"].Should().Be("the cluster is still being created");
+    }
+
     private static void LoseQuorum(ApiHarness api)
     {
         api.Replica.Membership = api.Replica.Membership.With(new Member(new MemberId(0x22), Other, MemberRole.Voter));

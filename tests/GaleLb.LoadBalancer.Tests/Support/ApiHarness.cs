@@ -43,7 +43,7 @@ internal sealed class ApiHarness : IAsyncDisposable
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private bool _isDisposed;
 
-    private ApiHarness(WatchOptions watching, ApiTokens? tokens, TlsIdentity? tls)
+    private ApiHarness(WatchOptions watching, ApiTokens? tokens, TlsIdentity? tls, ReplicaSetup setup)
     {
         Refusals = new Refusals(Told);
         Machine = new ClusterMachine(new LogClock(Time));
@@ -56,12 +56,17 @@ internal sealed class ApiHarness : IAsyncDisposable
             PrivateInterface = "priv",
             XdpMode = XdpMode.Off,
             MovesAddresses = true,
+            RoutesAddresses = setup.RoutesAddresses,
             ControlPorts = [ControlPort],
             ProtectedPorts = [22],
         };
         DataPlane = new ScriptedDataPlane(new MemoryDataPlane(options, Time));
         _plane = new DataPlaneModule(DataPlane, options, Machine, Time, NullLoggerFactory.Instance);
-        ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0");
+        ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0")
+        {
+            IsWitness = setup.IsWitness,
+        };
+        Recovery = setup.DataDirectory is { } directory ? new Recovery(directory, identity, Time) : null;
         PeerNetwork network = new(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
         _cluster = new ClusterModule(
             identity, new FileSettings(SampleOptions.Of()), Machine, Replica, network, _plane, Time, NullLoggerFactory.Instance)
@@ -87,10 +92,12 @@ internal sealed class ApiHarness : IAsyncDisposable
             Fitness = () => Fitness,
             IsStopping = () => IsStopping,
             Watching = watching,
+            Recovery = Recovery,
         };
         _rest = new RestModule(rest, _cluster, _plane, _nodes, Time, NullLoggerFactory.Instance);
         _cluster.Connect();
-        Replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, _cluster.File.Cluster)).IsOk.Should().BeTrue();
+        if (setup.IsBootstrapped)
+            Replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, _cluster.File.Cluster)).IsOk.Should().BeTrue();
     }
 
     public ManualTime Time { get; } = new();
@@ -102,6 +109,9 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     /// <summary>The result of the certificate check, or null if the replica has no certificate.</summary>
     public CertificateHealth? Certificate { get; set; }
+
+    /// <summary>Null if the replica has no data directory.</summary>
+    public Recovery? Recovery { get; }
 
     public bool IsStopping { get; set; }
 
@@ -146,11 +156,22 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     public static Task<ApiHarness> StartAsync() => StartAsync(new WatchOptions());
 
-    public static async Task<ApiHarness> StartAsync(WatchOptions watching, ApiTokens? tokens = null, TlsIdentity? tls = null)
+    public static Task<ApiHarness> StartAsync(ReplicaSetup setup) => StartAsync(new WatchOptions(), setup: setup);
+
+    public static async Task<ApiHarness> StartAsync(
+        WatchOptions watching, ApiTokens? tokens = null, TlsIdentity? tls = null, ReplicaSetup? setup = null)
     {
-        ApiHarness harness = new(watching, tokens, tls);
+        ApiHarness harness = new(watching, tokens, tls, setup ?? new ReplicaSetup());
         await harness._rest.Server.StartAsync();
         return harness;
+    }
+
+    /// <summary>Applies the first of two bootstrap entries, as for a file that needs a later state version.</summary>
+    public void BeginBootstrap()
+    {
+        Bootstrap first = new(new ClusterId(0xC1), 42, _cluster.File.Cluster);
+        Replica.Apply(new CommandEnvelope(first) { Origin = Bootstrap.PartialOrigin }).IsOk.Should().BeTrue();
+        Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax)).IsOk.Should().BeTrue();
     }
 
     /// <summary>Registers the nodes node-1 to node-n and makes them routable.</summary>
@@ -165,6 +186,13 @@ internal sealed class ApiHarness : IAsyncDisposable
         }
 
         return this;
+    }
+
+    /// <summary>Stores a handshake of another replica that has just happened. No connection is opened.</summary>
+    public void Meet(Rpc.V1.Introduction theirs, string? refusal = null)
+    {
+        Time.Advance(TimeSpan.FromMilliseconds(1));
+        Directory.Update(theirs.Address, p => p with { Introduction = theirs, IntroducedAt = Time.GetTimestamp(), Refusal = refusal });
     }
 
     /// <summary>Lets the data plane count open TCP connections of services to nodes, at the target port of each service.</summary>
@@ -244,6 +272,10 @@ internal sealed class ApiHarness : IAsyncDisposable
     }
 }
 
+/// <summary>The kind of replica behind an <see cref="ApiHarness"/>.</summary>
+internal sealed record ReplicaSetup(
+    bool IsBootstrapped = true, bool IsWitness = false, bool RoutesAddresses = false, string? DataDirectory = null);
+
 /// <summary>An answer of the API. <paramref name="Json"/> is always an object.</summary>
 internal sealed record ApiAnswer(int Status, string? ETag, TimeSpan? RetryAfter, JsonElement Json)
 {
@@ -253,6 +285,10 @@ internal sealed record ApiAnswer(int Status, string? ETag, TimeSpan? RetryAfter,
     public string? this[string name] => Json.TryGetProperty(name, out JsonElement value)
         ? value.ValueKind == JsonValueKind.String ? value.GetString() : value.GetRawText()
         : null;
+
+    /// <summary>Returns a field of each item of a list as text. The text of null is empty.</summary>
+    public string[] Column(string list, string field) =>
+        [.. Json.GetProperty(list).EnumerateArray().Select(item => item.GetProperty(field).ToString())];
 
     /// <summary>Fails the test and shows the whole answer if it has another status.</summary>
     public ApiAnswer Being(int status)

@@ -16,6 +16,7 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public const string Address = "127.0.0.1:9090";
 
     private readonly Lock _log = new();
+    private MemberId? _successor;
 
     public MemberId Self => Id;
 
@@ -50,8 +51,6 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public List<MemberProgress> Progress { get; } = [];
 
     /// <summary>The targets of all leadership transfers, in order.</summary>
-    private MemberId? _successor;
-
     public List<MemberId> Transfers { get; } = [];
 
     /// <summary>The member that leads after a transfer; none for its target.</summary>
@@ -60,6 +59,8 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public bool HasLeaderContact { get; set; } = true;
 
     public BootstrapStatus Bootstrap { get; set; } = new(false, "");
+
+    public bool DirectoryEmpty { get; set; }
 
     public LogLoss Loss { get; set; }
 
@@ -70,7 +71,7 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
 
     public ReplicaStatus Status => new(
         Id, Role, new Term(1), Leader, new LogIndex(1), machine.AppliedIndex, machine.AppliedIndex, machine.AppliedIndex,
-        LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty: false, Bootstrap, Loss)
+        LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty, Bootstrap, Loss)
     {
         DiskFailure = DiskFailure,
     };
