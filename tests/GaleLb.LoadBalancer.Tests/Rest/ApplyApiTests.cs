@@ -1,8 +1,13 @@
+using System.Net;
 using System.Text.Json;
 using GaleLb.Configuration;
+using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
@@ -98,6 +103,60 @@ public sealed class ApplyApiTests : IAsyncLifetime
         Changes((await _api.SendAsync("PUT", "config", SampleOptions.Text())).Being(200)).Should().BeEmpty();
         Changes((await _api.SendAsync("PUT", "config?prune=true", SampleOptions.Text())).Being(200))
             .Should().Equal("removed service db, port 5432");
+    }
+
+    [Theory]
+    [InlineData("port = '80-82'", "10.98.2.21", 0)]
+    [InlineData("port = '80-81'", "10.98.2.21", 1)]
+    [InlineData("port = '81-82'", "10.98.2.21", 1)]
+    [InlineData("port = '80-82'", "10.98.2.22", 3)]
+    [InlineData("port = '80-82'\nprotocol = 'udp'", "10.98.2.21", 3)]
+    [InlineData("port = '80-82'\naddresses = ['192.0.2.1']", "10.98.2.21", 3)]
+    public async Task Put_AsADryRun_CountsTheOpenConnectionsThatWouldEnd(string keys, string node, int ending)
+    {
+        (await _api.SendAsync("PUT", "config", Web.Replace("80", "'80-82'") + Node)).Being(200);
+        _api.DataPlane.Flows =
+        [
+            To(80), To(81), To(82), To(80) with { State = "time_wait" }, To(80) with { NodeIndex = new(999) },
+            To(80) with { ServiceId = new(999) },
+        ];
+
+        ApiAnswer preview = await _api.SendAsync(
+            "PUT", "config?dry_run=true&force=true", Web.Replace("port = 80", keys) + Node.Replace("10.98.2.21", node));
+
+        preview.Being(200).Json.GetProperty("report").GetProperty("ending").GetRawText()
+            .Should().Be(ending == 0 ? "[]" : $$"""[{"service":"web","node":"web-1","connections":{{ending}}}]""");
+
+        FlowRow To(int port)
+        {
+            IPEndPoint end = new(IPAddress.Loopback, port);
+            return new FlowRow(
+                Protocol.Tcp, end, end, end, end, _api.State.Nodes["web-1"].Place!.Index, _api.State.Services["web"].Endpoints[0].Id,
+                "established", TimeSpan.Zero, TimeSpan.Zero);
+        }
+    }
+
+    [Fact]
+    public void Report_WithoutOneOfItsStates_LeavesTheChangesUnknown()
+    {
+        CommandAnswer answer = _api.Replica.Apply(new RemoveService("default"));
+        ChangeReport report = new(_api.Machine, _api.DataPlane, state => state.Baseline);
+
+        report.Of(answer, before: null, _api.State).Changes.Should().BeNull();
+        report.Of(answer, _api.State, after: null).Changes.Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Put_DefinitionsThatCouldNotBeAddedAnyMore_AreTakenOnlyIfUnchanged()
+    {
+        const string direct = Web + "forwarding = 'l3'\naddresses = ['10.98.2.4']\n";
+        (await _api.SendAsync("PUT", "config", direct + Node)).Being(200);
+        _api.Access.Allowed = [];
+        _api.Replica.Membership = _api.Replica.Membership.With(new(new(0x22), "10.98.2.4:9090", MemberRole.Observer));
+
+        (await _api.SendAsync("PUT", "config", direct + Node)).Being(200);
+        (await _api.SendAsync("PUT", "config", direct.Replace("80", "81") + Node)).Being(409)["field"]
+            .Should().Be("services.web.addresses");
     }
 
     internal static IEnumerable<string?> Changes(ApiAnswer answer) =>

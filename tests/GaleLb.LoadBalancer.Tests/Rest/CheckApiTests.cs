@@ -27,6 +27,7 @@ public sealed class CheckApiTests : IAsyncLifetime
         [
             """{"steps":[{"send":"A {password}"},{"expect":"+"},{"send_hex":"00"},{"expect_hex":"01"}],"password_file":"p"}""",
             """{"type":"https","method":"POST","headers":{"X-A":"1"},"expect":"up","ca_file":"a","cert_file":"c","key_file":"k"}""",
+            """{"type":"https","port":8443,"host":"db.example","verify":false,"status":"200-204","drain_status":503,"rise":4}""",
             """{"type":"dns","query":"example.com","query_type":"SOA"}""",
             """{"type":"mysql","user":"u","query":"SELECT 1","expect":"1"}""",
         ];
@@ -90,5 +91,15 @@ public sealed class CheckApiTests : IAsyncLifetime
             service.ExtendedCheck.Type.Should().Be(check.TypeName);
             (service.Check is { } basic ? $"{basic.Type} {basic.Port}{basic.Expect}" : null).Should().Be(substitute);
         }
+    }
+
+    [Fact]
+    public async Task Check_OfTcp_ShowsNoFieldsOfOtherTypes()
+    {
+        (await _api.SendAsync("POST", "services", """{"name":"db","port":53,"check":{"rise":4}}""")).Being(200);
+
+        (await _api.GetAsync("services/db")).Json.GetProperty("check").EnumerateObject()
+            .Where(field => field.Value.ValueKind != JsonValueKind.Null).Select(field => field.Name)
+            .Should().BeEquivalentTo("type", "interval", "timeout", "rise", "fall");
     }
 }

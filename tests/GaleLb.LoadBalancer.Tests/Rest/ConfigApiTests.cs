@@ -135,6 +135,32 @@ public sealed class ConfigApiTests : IAsyncLifetime
         _api.State.AppliedIndex.Should().Be(before);
     }
 
+    [Theory]
+    [InlineData("[[nodes]]\nname = 'db'\nfile = '/nodes'", "nodes")]
+    [InlineData("[[services]]\nname = 'rtp'\nport = '10000-10999'", "services.rtp")]
+    public async Task Put_ASourceOrRangeThatEarlierReleasesCannotRead_IsRefused(string part, string field) =>
+        (await _api.SendAsync("PUT", "config/staged", SampleOptions.Text(services: part))).Being(409)["field"].Should().Be(field);
+
+    [Fact]
+    public async Task Get_DuringARollout_SaysWhichFileEachReplicaHas()
+    {
+        (await _api.SendAsync("PUT", "config/staged", SampleOptions.Text(checksTimeout: "7s"))).Being(200);
+        string? staged = Text((await _api.GetAsync("config")).Json.GetProperty("staged"), "digest");
+
+        _api.Meet(new() { Address = "10.98.2.2:9090", ConfigDigest = staged });
+        _api.Meet(new() { Address = "10.98.2.3:9090", ConfigDigest = "edited" });
+
+        (await _api.GetAsync("config")).Column("replicas", "is").Should().BeEquivalentTo("baseline", "staged", "other");
+    }
+
+    [Fact]
+    public async Task Export_BeforeTheBootstrap_IsNoEmptyFile()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync(new ReplicaSetup(IsBootstrapped: false));
+
+        (await api.GetAsync("config/export")).Being(503);
+    }
+
     private static string? Text(JsonElement element, string name) =>
         element.GetProperty(name) is { ValueKind: JsonValueKind.String } text ? text.GetString() : element.GetProperty(name).GetRawText();
 }

@@ -7,6 +7,8 @@ namespace GaleLb.LoadBalancer.Tests.Rest;
 
 public sealed class DefinedNodeApiTests : IAsyncLifetime
 {
+    private const string PortExpected = "1 to 65535, or nothing for the port of each service, expected; not ";
+
     private ApiHarness _api = null!;
 
     public async Task InitializeAsync()
@@ -52,6 +54,10 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
     [InlineData(
         """{"address":"10.98.2.21","max_connections":0}""", 422, "max_connections",
         "1 to 1000000, or nothing for no limit, expected; not 0")]
+    [InlineData("""{"address":"10.98.2.21","port":0}""", 422, "port", PortExpected + "0")]
+    [InlineData("""{"address":"10.98.2.21","port":65616}""", 422, "port", PortExpected + "65616")]
+    [InlineData("""{"address":"10.98.2.21","weight":-1}""", 422, "weight", "0 to 1000 expected, not -1")]
+    [InlineData("""{"name":"db-2"}""", 422, "name", "\"db-1\" or nothing expected, as in the path; not \"db-2\"")]
     public async Task Put_WrongNode_IsRefusedAndChangesNothing(string body, int status, string field, string detail)
     {
         ApiAnswer answer = await _api.SendAsync("PUT", "nodes/db-1", body);
@@ -88,6 +94,10 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
     [InlineData("""{"fall":"many"}""", 422, "check.fall", "a whole number expected, not \"many\"")]
     [InlineData("""{"address":"10.0.0.9"}""", 400, "address", "There is no field address here; expected type, port, path*")]
     [InlineData("\"http\"", 422, "check", "an object with fields expected, not \"http\"")]
+    [InlineData("""{"port":65616}""", 422, "check.port", "1 to 65535, *")]
+    [InlineData("""{"rise":257}""", 422, "check.rise", "1 to * expected, not 257")]
+    [InlineData("""{"type":"http","status":"ok"}""", 422, "check.status", "* expected, not \"ok\"")]
+    [InlineData("""{"type":"http","drain_status":0}""", 422, "check.drain_status", "a status from 100 to 599 expected, not 0")]
     public async Task Check_Wrong_IsRefusedByField(string check, int status, string field, string detail)
     {
         ApiAnswer answer = await _api.SendAsync("POST", "services", $$"""{"name":"pg","port":5432,"check":{{check}}}""");
@@ -95,5 +105,27 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
         answer.Being(status);
         answer["field"].Should().Be(field);
         answer["detail"].Should().Match(detail);
+    }
+
+    [Fact]
+    public async Task Put_BeforeAllReplicasAreUpgraded_IsRefused()
+    {
+        await using ApiHarness old = await ApiHarness.StartAsync();
+
+        (await old.SendAsync("PUT", "nodes/db-1", """{"address":"10.98.2.21"}""")).Being(409)["title"].Should().Be("Not yet");
+        (await old.GetAsync("nodes/db-1")).Being(404);
+    }
+
+    [Fact]
+    public async Task State_OfAFailedNodeWithALimit_HasBoth()
+    {
+        (await _api.SendAsync("PUT", "nodes/db-1", """{"address":"10.98.2.21","max_connections":500}""")).Being(200);
+        _api.Replica.Apply(new NodeDown("db-1", _api.State.Nodes["db-1"].LastChange, DownReason.NotServing)).IsOk.Should().BeTrue();
+
+        ApiAnswer state = await _api.GetAsync("state");
+
+        state.Column("nodes", "reason").Should().Equal("not_serving", "");
+        state.Json.GetProperty("nodes")[0].GetProperty("max_connections").GetInt32().Should().Be(500);
+        (await _api.GetAsync("nodes/db-1"))["reason"].Should().Be("not_serving");
     }
 }

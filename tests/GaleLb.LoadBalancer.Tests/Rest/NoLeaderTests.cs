@@ -38,4 +38,12 @@ public sealed class NoLeaderTests : IAsyncLifetime
 
         answer.RetryAfter.Should().Be(TimeSpan.FromSeconds(1));
     }
+
+    [Fact]
+    public async Task Write_WithAnUnknownOutcome_SaysHowToRepeatIt()
+    {
+        _api.Replica.Delays = _ => true;
+
+        (await _api.SendAsync("POST", "nodes/node-1/drain")).Being(503)["detail"].Should().EndWith("with the same Idempotency-Key.");
+    }
 }

@@ -6,6 +6,7 @@ using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Pools;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
@@ -239,6 +240,51 @@ public sealed class PoolApiTests : IAsyncLifetime
     [InlineData("order pools:public s3cret", "expected TOKEN")]
     public void TokenFile_WithAWrongLimit_IsRefusedWithoutShowingTheToken(string line, string error) =>
         Assert.Throws<StartException>(() => Load(line)).Message.Should().Contain($":1: {error}").And.NotContain("s3cret");
+
+    [Fact]
+    public async Task Put_TooManyPoolsOrAWrongGroup_IsRefused()
+    {
+        string pools = string.Join(',', Enumerable.Range(0, AddressPool.PoolsMax + 1).Select(n => $"\"p{n}\""));
+
+        (await _api.SendAsync("PUT", "groups/prod/addresses", $$"""{"pools":[{{pools}}],"claims":[]}""")).Being(422)["field"]
+            .Should().Be("pools");
+        (await _api.SendAsync("PUT", "groups/a%20b/addresses", Web)).Being(422)["field"].Should().Be("name");
+    }
+
+    [Fact]
+    public async Task Put_BeforeTheBootstrapIsComplete_IsUnavailable()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync(new ReplicaSetup(IsBootstrapped: false));
+        api.BeginBootstrap();
+
+        (await api.SendAsync("PUT", "groups/prod/addresses", Web)).Being(503)["detail"].Should().Contain("may not have its pools yet");
+    }
+
+    [Theory]
+    [InlineData(9, 200)]
+    [InlineData(10, 503)]
+    public async Task Put_WhileOtherGroupsTakeTheChosenAddress_IsTriedTenTimes(int others, int status)
+    {
+        _api.Replica.Delays = envelope =>
+        {
+            if (others-- > 0)
+                _api.Replica.Apply((ChangeClaims)envelope.Command with { Group = $"other-{others}" });
+            return false;
+        };
+
+        (await _api.SendAsync("PUT", "groups/prod/addresses", Web.Replace("ipv4", "ipv6"))).Being(status);
+    }
+
+    [Fact]
+    public async Task Put_UnchangedAsADryRunOrUnderItsKey_IsAnsweredAsSuch()
+    {
+        ApiAnswer first = (await _api.SendAsync("PUT", "groups/prod/addresses", Web, key: "k")).Being(200);
+
+        ApiAnswer again = await _api.SendAsync("PUT", "groups/prod/addresses", Web, key: "k");
+
+        (again["outcome"], again["addresses"]).Should().Be(("committed", first["addresses"]));
+        (await _api.SendAsync("PUT", "groups/prod/addresses?dry_run=true", Web))["outcome"].Should().Be("would_commit");
+    }
 
     /// <summary>Sends a request about a group, and returns the status and the body of the answer.</summary>
     private static async Task<string> SendAsync(ApiHarness api, string token, string method, string path, string body)

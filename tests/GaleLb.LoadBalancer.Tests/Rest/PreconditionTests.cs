@@ -1,5 +1,7 @@
 using System.Net;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
+using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
@@ -25,6 +27,8 @@ public sealed class PreconditionTests : IAsyncLifetime
     [InlineData("If-None-Match", "TAG", 412)]
     [InlineData("If-None-Match", "W/TAG", 412)]
     [InlineData("If-None-Match", "\"1\"", 200)]
+    [InlineData("If-Match", "1", 412)]
+    [InlineData("If-None-Match", "no tag", 422)]
     public async Task Put_UnderACondition_IsCarriedOutWhereItHolds(string header, string value, int status)
     {
         string tag = (await _api.GetAsync("nodes/node-1")).ETag!;
@@ -88,6 +92,61 @@ public sealed class PreconditionTests : IAsyncLifetime
 
             answer.StatusCode.Should().Be(HttpStatusCode.NotFound);
         }
+    }
+
+    [Fact]
+    public async Task Post_WithBothHeaders_MustMeetBoth()
+    {
+        string tag = (await _api.GetAsync("nodes/node-1")).ETag!;
+
+        using HttpResponseMessage answer =
+            await _api.SendRawAsync("POST", "/api/v1/nodes/node-1/drain", null, ("If-Match", tag), ("If-None-Match", tag));
+
+        answer.StatusCode.Should().Be(HttpStatusCode.PreconditionFailed);
+    }
+
+    [Fact]
+    public async Task IfMatch_OfAnOldOrMissingResource_SaysWhich()
+    {
+        (await _api.SendAsync("GET", "nodes/node-1", ifMatch: "\"1\"")).Being(412)["detail"].Should().Contain("last changed at index 3");
+        (await _api.SendAsync("POST", "services", """{"name":"web","port":443}""", ifMatch: "*")).Being(412)["detail"]
+            .Should().Contain("it does not exist");
+    }
+
+    [Theory]
+    [InlineData("If-Match", "*", 200)]
+    [InlineData("If-None-Match", "\"1\"", 200)]
+    [InlineData("If-Match", "\"1\", \"3\"", 412)]
+    public async Task Post_ResourceChangesAfterTheCheck_FailsOnlyIfItsTagWasNamed(string header, string value, int status)
+    {
+        _api.Replica.Delays = _ => !_api.Replica.Apply(new SetNodeWeight("node-1", 7, Force: false)).IsOk;
+
+        using HttpResponseMessage answer = await SendAsync(HttpMethod.Post, "nodes/node-1/drain", header, value);
+
+        ((int)answer.StatusCode, _api.State.Nodes["node-1"].EffectiveWeight).Should().Be((status, 7));
+    }
+
+    [Fact]
+    public async Task Put_WithATagFromAReplicaThatIsAhead_KeepsTheOmittedFieldsOfThatVersion()
+    {
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        _api.Replica.NotYetApplied.Enqueue(new(new ReplaceService(_api.State.Services["default"].Definition with { SlowStartMs = 5000 })));
+
+        (await _api.SendAsync("PUT", "services/default", """{"port":81}""", ifMatch: $"\"{_api.State.AppliedIndex.Next()}\"")).Being(200);
+
+        _api.State.Services["default"].Definition.SlowStartMs.Should().Be(5000);
+    }
+
+    [Theory]
+    [InlineData(null, 200)]
+    [InlineData("\"3\"", 200)]
+    [InlineData("\"99\"", 503)]
+    [InlineData("*", 503)]
+    public async Task Post_WhileReadsAreNotConfirmed_FailsOnlyIfItsConditionNeedsARead(string? ifMatch, int status)
+    {
+        _api.Replica.Confirms = false;
+
+        (await _api.SendAsync("POST", "nodes/node-1/drain", ifMatch: ifMatch)).Being(status);
     }
 
     private Task<HttpResponseMessage> SendAsync(

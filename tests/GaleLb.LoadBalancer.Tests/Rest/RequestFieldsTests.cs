@@ -3,8 +3,10 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using GaleLb.Api;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State.Commands;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
@@ -74,6 +76,8 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
     [InlineData("""{"weight":50""", 400, null, "Line 1")]
     [InlineData("", 400, null, "The body is empty; expected a JSON object with weight")]
     [InlineData("[50]", 400, null, "not [50]")]
+    [InlineData("""{"weight":-1}""", 422, "weight", "0 to 1000")]
+    [InlineData("""{"weight":-99999999999}""", 422, "weight", "at most nine digits")]
     public async Task Put_AWeightThatIsNotClear_IsRefusedByFieldWithWhatWasExpected(string body, int status, string? field, string detail)
     {
         ApiAnswer answer = await _api.SendAsync("PUT", "nodes/node-1/weight", body);
@@ -128,6 +132,39 @@ public sealed partial class RequestFieldsTests : IAsyncLifetime
         }
         refused.Should().BeGreaterThan(500);
     }
+
+    [Fact]
+    public async Task Post_AFormThatRepeatsAField_GivesAList()
+    {
+        await SendAsync(HttpMethod.Post, "/api/v1/services", Form, [.. "name=web&port=443&addresses=192.0.2.1&addresses=192.0.2.2"u8]);
+
+        (await _api.GetAsync("services/web")).Being(200)["addresses"].Should().Be("""["192.0.2.1","192.0.2.2"]""");
+    }
+
+    [Theory]
+    [InlineData("text/plain", "{\"weight\":", "Malformed JSON")]
+    [InlineData("application/xml", "<weight/>", "Unsupported media type")]
+    [InlineData("application/json", "{\"größe\":1}", "The body is not UTF-8")]
+    public async Task Put_AnUnreadableBody_NamesTheLikelyCause(string type, string body, string cause) =>
+        (await SendAsync(HttpMethod.Put, "/api/v1/nodes/node-1/weight", type, Encoding.Latin1.GetBytes(body))).Answer
+            .Should().Contain(cause);
+
+    [Fact]
+    public async Task Put_ALongUnknownField_IsShortenedInTheAnswer() =>
+        (await _api.SendAsync("PUT", "nodes/node-1/weight", $$"""{"{{new string('x', 99)}}🙂🙂":1}""")).Being(400)["field"]
+            .Should().HaveLength(101).And.EndWith("…");
+
+    [Theory]
+    [InlineData(CommandEnvelope.IdempotencyKeyMax, 200, null)]
+    [InlineData(CommandEnvelope.IdempotencyKeyMax + 1, 422, "Idempotency-Key")]
+    public async Task Post_ALongIdempotencyKey_IsTakenUpToItsLimit(int length, int status, string? field) =>
+        (await _api.SendAsync("POST", "nodes/node-1/drain", key: new string('k', length))).Being(status)["field"].Should().Be(field);
+
+    [Theory]
+    [InlineData("443")]
+    [InlineData("\"80-90\"")]
+    public void Port_IsWrittenAsItWasRead(string json) =>
+        JsonSerializer.Serialize(JsonSerializer.Deserialize<PortRequest>(json)).Should().Be(json);
 
     /// <summary>Returns every request that changes something, with the fields of its body.</summary>
     private static List<(HttpMethod Method, string Path, string[] Fields)> Writes()

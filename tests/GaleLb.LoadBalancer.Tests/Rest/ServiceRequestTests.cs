@@ -12,6 +12,8 @@ namespace GaleLb.LoadBalancer.Tests.Rest;
 
 public sealed class ServiceRequestTests : IAsyncLifetime
 {
+    private const string FirstBackup = "\"backup_nodes\":[\"page\"],\"backup_use\":\"first\"";
+
     private ApiHarness _api = null!;
 
     public async Task InitializeAsync() => _api = (await ApiHarness.StartAsync()).WithRoutable(2);
@@ -260,6 +262,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [Theory]
     [InlineData("""{"name":"rtp","port":"10000-10999","protocol":"udp"}""")]
     [InlineData("""{"name":"rtp","port":10000,"last_port":10999,"protocol":"udp"}""")]
+    [InlineData("""{"name":"rtp","port":"10000-10999","last_port":10999}""")]
     public async Task Post_ARange_IsShownByItsFirstAndLastPort(string body)
     {
         (await _api.SendAsync("POST", "services", body)).Being(409)["detail"].Should().Contain("upgrade all of them first");
@@ -359,7 +362,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [InlineData("""{"port":80}""", 422, "name", "name expected")]
     [InlineData("""{"name":"w e b","port":80}""", 422, "name", "w e b")]
     [InlineData("""{"name":"web"}""", 422, "port", "1 to 65535")]
-    [InlineData("""{"name":"web","port":0}""", 422, "port", "not 0")]
+    [InlineData("""{"name":"web","port":0}""", 422, "port", "1 to 65535 expected, not 0")]
     [InlineData("""{"name":"web","port":80,"target_port":65536}""", 422, "target_port", "not 65536")]
     [InlineData("""{"name":"web","port":80,"addresses":["lb"]}""", 422, "addresses", "not \"lb\"")]
     [InlineData("""{"name":"web","port":80,"addresses":["203.0.113"]}""", 422, "addresses", "not \"203.0.113\"")]
@@ -380,6 +383,12 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     [InlineData("""{"name":"web","port":8080}""", 409, "port", "'default' is already at")]
     [InlineData("""{"name":"web","port":80,"forwarding":"l3","addresses":["10.98.2.2"]}""", 409, "addresses", "a replica's own address")]
     [InlineData("""{"name":"web","prot":80}""", 400, null, "prot")]
+    [InlineData("""{"name":"web","port":80,"min_nodes":65537}""", 422, "min_nodes", "not 65537")]
+    [InlineData("""{"name":"web","port":80,"last_port":65616}""", 422, "last_port", "not 65616")]
+    [InlineData("""{"name":"web","port":80,"idle_timeout":"0s"}""", 422, "idle_timeout", "not \"0s\"")]
+    [InlineData("""{"name":"web","port":80,"addresses":["2001:db8::1%1"]}""", 422, "addresses", "IP addresses such as")]
+    [InlineData("""{"name":"web","port":80,"proxy_protocol":"yes"}""", 422, "proxy_protocol", "true or false expected")]
+    [InlineData("""{"name":"web","port":"80-90"}""", 409, "port", "later state version")]
     public async Task Post_ABadService_IsRefusedByFieldAndChangesNothing(string body, int status, string? field, string detail)
     {
         _api.Replica.Membership = _api.Replica.Membership.With(new Member(new MemberId(0x22), "10.98.2.2:9090", MemberRole.Voter));
@@ -390,5 +399,69 @@ public sealed class ServiceRequestTests : IAsyncLifetime
         if (field is not null)
             answer["field"].Should().Be(field);
         _api.State.Services.Keys.Should().Equal("default");
+    }
+
+    [Fact]
+    public async Task Post_ALongNameBeforeItsStateVersion_NamesTheField() =>
+        (await _api.SendAsync("POST", "services", $$"""{"name":"{{new string('a', NameRules.ShortNameMax + 1)}}","port":80}"""))
+            .Being(409)["field"].Should().Be("name");
+
+    [Theory]
+    [InlineData("\"scheduler\":\"first\",\"failback\":false", "", "failback", "false")]
+    [InlineData("\"scheduler\":\"first\",\"failback\":false", "\"scheduler\":\"maglev\"", "failback", "true")]
+    [InlineData("\"scheduler\":\"first\"", "", "failback", "true")]
+    [InlineData(FirstBackup, "", "backup_use", "\"first\"")]
+    [InlineData(FirstBackup, "\"backup_use\":\"all\"", "backup_use", "\"all\"")]
+    [InlineData(FirstBackup, "\"backup_nodes\":[]", "backup_use", "\"all\"")]
+    [InlineData("\"flow_grace\":\"forever\"", "", "flow_grace", "\"forever\"")]
+    [InlineData("\"idle_timeout\":\"90s\"", "\"idle_timeout\":\"default\"", "idle_timeout", "null")]
+    public async Task Put_APartOfThePolicy_KeepsTheRestWhereItStillApplies(string before, string change, string field, string value)
+    {
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        ApiAnswer added = (await _api.SendAsync("POST", "services", $$"""{"name":"db","port":80,"nodes":["a"],{{before}} }""")).Being(200);
+
+        (await _api.SendAsync("PUT", "services/db", $$"""{"port":81,{{change}} }""", added["index"])).Being(200);
+
+        (await _api.GetAsync("services/db")).Json.GetProperty("policy").GetProperty(field).GetRawText().Should().Be(value);
+    }
+
+    [Theory]
+    [InlineData("connections")]
+    [InlineData("per_second")]
+    public async Task Put_OneClientLimitAsItIsShown_IsTaken(string limit)
+    {
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        (await _api.GetAsync("services/default"))["policy"].Should().Be("null");
+        (await _api.SendAsync("PUT", "services/default", $$"""{"port":80,"client_limits":{"{{limit}}":5} }""")).Being(200);
+        string shown = (await _api.GetAsync("services/default")).Json.GetProperty("policy").GetProperty("client_limits").GetRawText();
+
+        (await _api.SendAsync("PUT", "services/default", $$"""{"port":81,"client_limits":{{shown}} }""")).Being(200);
+
+        shown.Should().Contain($"\"{limit}\":5");
+    }
+
+    [Theory]
+    [InlineData("""{"port":8080}""", 80)]
+    [InlineData("""{"port":8080,"target_port":8080}""", 8080)]
+    public async Task Put_ATargetPortThatIsNewOrWasSet_IsSet(string before, int port)
+    {
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        (await _api.SendAsync("PUT", "services/default", before)).Being(200);
+        string? tag = (await _api.GetAsync("services/default")).ETag;
+
+        (await _api.SendAsync("PUT", "services/default", $$"""{"port":{{port}},"target_port":{{port}} }""", tag)).Being(200);
+
+        (await _api.GetAsync("services/default"))["target_port_set"].Should().Be("true");
+    }
+
+    [Fact]
+    public async Task Ring_OfAServiceWithoutNodesOrAnUnknownOne_HasNoSlots()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+
+        ApiAnswer ring = (await api.GetAsync("services/default/ring")).Being(200);
+
+        (ring["slots"], ring["shares"]).Should().Be(("0", "[]"));
+        (await api.GetAsync("services/web/ring")).Being(404);
     }
 }
