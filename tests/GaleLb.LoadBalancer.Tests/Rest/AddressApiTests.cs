@@ -84,6 +84,58 @@ public sealed class AddressApiTests : IAsyncLifetime
         (await _api.SendAsync("PUT", path, body)).Being(status)["detail"].Should().Contain(detail);
     }
 
+    [Theory]
+    [InlineData("127.0.0.2:9090", false, 0, null)]
+    [InlineData("127.0.0.2:9090", true, 0, "is a witness")]
+    [InlineData("127.0.0.2:9090", false, 60, "a replica that responds expected")]
+    [InlineData("127.0.0.2:9091", false, 0, "a replica that responds expected")]
+    [InlineData("127.0.0.2", false, 0, "the id or the address of a replica expected")]
+    public async Task Put_OneOfTwoReplicasOnAMachine_NeedsABalancerThatResponds(string to, bool isWitness, int silentFor, string? refusal)
+    {
+        Assign();
+        _api.Replica.Membership = _api.Replica.Membership.With(new Member(Other, "127.0.0.2:9090", MemberRole.Voter))
+            .With(new Member(new MemberId(0x13), "127.0.0.2:9091", MemberRole.Voter));
+        _api.Meet(new() { MemberId = Other.Value, Address = "127.0.0.2:9090", Witness = isWitness });
+        _api.Time.Advance(TimeSpan.FromSeconds(silentFor));
+
+        ApiAnswer answer = await _api.SendAsync("PUT", "addresses/192.0.2.1/holder", $$"""{"replica":"{{to}}"}""");
+
+        answer.Json.GetRawText().Should().Contain(refusal ?? "committed");
+        (await Addresses()).Single().GetProperty("next").GetString().Should().Be(refusal is null ? $"{Other}" : null);
+    }
+
+    [Fact]
+    public async Task Put_TheAskedWitnessItself_IsRefused()
+    {
+        await using ApiHarness witness = await ApiHarness.StartAsync(new ReplicaSetup(IsWitness: true));
+
+        (await witness.SendAsync("PUT", "addresses/192.0.2.1/holder", $$"""{"replica":"{{SoleReplica.Id}}"}""")).Being(422)["detail"]
+            .Should().EndWith("is a witness");
+    }
+
+    [Fact]
+    public async Task Get_ASourceAddress_NamesItsReplica()
+    {
+        Assign();
+        _api.Replica.Apply(new SetSourceAddresses(Other, [IPAddress.Parse("192.0.2.9")])).IsOk.Should().BeTrue();
+
+        (await _api.GetAsync("addresses")).Column("addresses", "source_of").Should().BeEquivalentTo("", $"{Other}");
+    }
+
+    [Fact]
+    public async Task Metrics_WithRoutedServiceAddresses_ShowOnlyWhoHoldsSourceAddresses()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync(new ReplicaSetup(RoutesAddresses: true));
+        api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        (await api.GetMetricsAsync()).Should().NotContain("galelb_service_address_held");
+        IPAddress source = IPAddress.Parse("192.0.2.9");
+        api.Replica.Apply(new SetSourceAddresses(SoleReplica.Id, [source])).IsOk.Should().BeTrue();
+
+        api.DataPlane.HoldAddresses([new(source, TimeSpan.MaxValue, IsSource: true)]);
+
+        (await api.GetMetricsAsync()).Should().Contain("galelb_service_address_held{address=\"192.0.2.9\"} 1\n");
+    }
+
     private void Assign() => _api.Replica.Apply(
         new AssignAddress(IPAddress.Parse("192.0.2.1"), LogIndex.Zero, SoleReplica.Id, AssignmentReason.First, new Term(1))).IsOk.Should()
             .BeTrue();

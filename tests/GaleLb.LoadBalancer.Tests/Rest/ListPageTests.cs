@@ -2,6 +2,7 @@ using System.Text.Json;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
+using Microsoft.AspNetCore.Http;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
@@ -31,6 +32,7 @@ public sealed class ListPageTests(ListPageTests.Replica replica) : IClassFixture
     [InlineData("services?state=no_nodes,on_backup", 0, "")]
     [InlineData("blocks?offset=1&limit=1", 3, "203.0.113.2/32")]
     [InlineData("blocks?search=scan", 1, "203.0.113.3/32")]
+    [InlineData("nodes?sort=-reason&limit=2", 11, "node-3 node-10")]
     public async Task List_WithAQuery_HasThatPageAndCountsAllMatches(string path, int total, string names)
     {
         JsonElement answer = (await _api.GetAsync(path)).Being(200).Json;
@@ -49,6 +51,7 @@ public sealed class ListPageTests(ListPageTests.Replica replica) : IClassFixture
     [InlineData("nodes?watch=true&limit=5", "limit")]
     [InlineData("services?state=up", "state")]
     [InlineData("traffic?top=many", "top")]
+    [InlineData("nodes?consistency=eventual", "consistency")]
     public async Task List_WithAWrongQuery_NamesTheParameter(string path, string field) =>
         (await _api.GetAsync(path)).Being(422)["field"].Should().Be(field);
 
@@ -62,6 +65,23 @@ public sealed class ListPageTests(ListPageTests.Replica replica) : IClassFixture
         string[] sorted = ["a", "a01", "a1", "a1-2", "a1-10", "a9", "a10", "a100000000000000000000", "b"];
 
         sorted.Reverse().Order(NaturalOrder.Instance).Should().Equal(sorted);
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("rates=true", true)]
+    [InlineData("sort=byte_rate", true)]
+    public async Task Nodes_HaveRatesOnlyIfTheQueryNeedsThem(string query, bool hasRates) =>
+        (await _api.GetAsync($"nodes?{query}"))["nodes"]!.Contains("\"rates\":{").Should().Be(hasRates);
+
+    [Theory]
+    [InlineData("", "default mail")]
+    [InlineData("?service=M*", "mail")]
+    public void OfNames_WithoutAPattern_SelectsAll(string query, string names)
+    {
+        DefaultHttpContext context = new() { Request = { QueryString = new QueryString(query) } };
+
+        _api.State.Services.Keys.Where(ListFilter.OfNames(context.Request, "service")).Should().Equal(names.Split(' '));
     }
 
     public sealed class Replica : IAsyncLifetime

@@ -142,6 +142,18 @@ public sealed partial class MetricsTests : IAsyncLifetime
             .Where(line => line.StartsWith("| `", StringComparison.Ordinal)).Select(line => line.Split('`')[1])
             .Should().BeEquivalentTo(PacketFilter.AllReasons, "docs/metrics.md has a row for each");
 
+    [Fact]
+    public async Task Metrics_OfAHealthyLeader_RaiseNoAlert() => (await _api.GetMetricsAsync()).Split('\n').Should().Contain(
+        ["galelb_raft_is_leader 1", "galelb_cluster_digests_agree 1", "galelb_table_in_kernel 1", "galelb_certificate_accepted 1"]);
+
+    [Fact]
+    public async Task Metrics_OfAWitness_DoNotMissThePacketPrograms()
+    {
+        await using ApiHarness witness = await ApiHarness.StartAsync(new ReplicaSetup(IsWitness: true));
+
+        (await witness.GetMetricsAsync()).Should().NotContain("galelb_data_plane_attached");
+    }
+
     /// <summary>Parses the text format, version 0.0.4, strictly: HELP, TYPE, then all samples of that metric.</summary>
     private static Family[] Parse(string text)
     {

@@ -121,6 +121,12 @@ public sealed class PacketApiTests : IAsyncLifetime
     [InlineData("trace?time=11m", 422, "time")]
     [InlineData("trace?limit=100001", 422, "limit")]
     [InlineData("trace?service=wep", 404, null)]
+    [InlineData("trace?time=0s", 422, "time")]
+    [InlineData("trace?time=soon", 422, "time")]
+    [InlineData("explain?src=client&dst=203.0.113.10:80", 422, "src")]
+    [InlineData("explain?src=198.51.100.7&dst=203.0.113.10:80", 422, "src")]
+    [InlineData("explain?src=198.51:40000&dst=203.0.113.10:80", 422, "src")]
+    [InlineData("explain?src=[2001:db8::7]:40000&dst=203.0.113.10:80", 422, "dst")]
     public async Task Query_ThatNamesWhatIsNot_IsRefusedByItsField(string path, int status, string? field)
     {
         (await _api.GetAsync(path)).Being(status)["field"].Should().Be(field);
@@ -199,6 +205,21 @@ public sealed class PacketApiTests : IAsyncLifetime
         (await full.GetAsync("trace")).Being(429);
 
         full.DataPlane.Running!.Ended.Should().BeTrue();
+    }
+
+    [Theory]
+    [InlineData("", 17, "udp", null)]
+    [InlineData("&service=web", 58, "icmpv6", "web")]
+    [InlineData("&service=web", 132, "132", "web")]
+    public async Task Trace_OfOtherProtocols_HasNoFlagsAndFiltersByService(string query, byte protocol, string name, string? service)
+    {
+        PacketDecision blocked = new("drop", "drop_blocked", null, null, null);
+        TracedPacket packet = new(TimeSpan.Zero, "public", protocol, Ends("198.51.100.7:1", "203.0.113.10:8080"), null, 60, 0, blocked);
+        _api.DataPlane.Told.Enqueue([packet, packet with { Decision = blocked with { Service = Service.Id } }]);
+
+        using EventReader stream = await _api.WatchAsync($"trace?reason=all&limit=1{query}");
+
+        Field((await stream.NextAsync())!, "protocol", "tcp_flags", "service").Should().Equal(name, null, service);
     }
 
     private ServiceRow Service => _api.Tables.View.Table.Services.Single(s => s.Name == "web");

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -67,6 +66,51 @@ public sealed class ServiceNodeApiTests : IAsyncLifetime
         (await _api.GetAsync("services/DB/nodes")).Being(404)["detail"].Should().Contain("\"db\" exists");
     }
 
-    private static string[] Column(ApiAnswer answer, string field) =>
-        [.. answer.Json.GetProperty("nodes").EnumerateArray().Select((JsonElement node) => node.GetProperty(field).ToString())];
+    [Theory]
+    [InlineData("""["node-1",{"name":"node-2","weight":0}]""", "|its weight is 0")]
+    [InlineData("""["node-1"],"backup_nodes":["node-2","page-*"]""", "|enough other nodes serve")]
+    [InlineData("""["gone"],"backup_nodes":["node-1","node-2"],"backup_use":"first" """, "there is no such node||node-1 is in use")]
+    [InlineData("""["node-1","db-1"]""", "|the node is for other services only")]
+    public async Task Get_ListedNodesWithoutTraffic_SayWhy(string nodes, string reasons)
+    {
+        (await _api.SendAsync("PUT", "nodes/db-1", """{"address":"10.98.2.21","services":["db"]}""")).Being(200);
+
+        (await _api.SendAsync("PUT", "services/default?force=true", $$"""{"port":8080,"nodes":{{nodes}} }""")).Being(200);
+
+        Column(await _api.GetAsync("services/default/nodes"), "reason").Should().Equal(reasons.Split('|'));
+    }
+
+    [Fact]
+    public async Task Get_NodeThatReportsWeightZero_DrainsDespiteItsListedWeight()
+    {
+        (await _api.SendAsync("PUT", "nodes/idle", """{"address":"10.98.2.21","weight":0}""")).Being(200);
+        (await _api.SendAsync("PUT", "services/default", """{"port":8080,"nodes":["node-1",{"name":"idle","weight":5}]}""")).Being(200);
+
+        Column(await _api.GetAsync("services/default/nodes?search=10.98.2.21"), "reason").Should().Equal("its weight is 0");
+    }
+
+    [Theory]
+    [InlineData(1, "it asks for a drain")]
+    [InlineData(6, "it asks for a drain, but no other node can serve")]
+    public async Task Get_NodesThatAskForADrain_StayActiveIfAllDo(int asking, string reason)
+    {
+        foreach (NodeRecord node in _api.State.Nodes.Values.Take(asking))
+            _api.Replica.Apply(new NodeDrainRequests(node.Name, node.LastChange, ["default"], ["default"])).IsOk.Should().BeTrue();
+
+        Column(await _api.GetAsync("services/default/nodes"), "reason")[0].Should().Be(reason);
+    }
+
+    [Fact]
+    public async Task Services_ByState_IncludeThoseOnBackupOrChecking()
+    {
+        (await _api.SendAsync("POST", "services", """{"name":"new","port":81}""")).Being(200);
+        foreach (string node in new[] { "node-1", "node-2", "node-3" })
+            _api.Replica.Apply(new DrainNode(node, Force: true));
+
+        (await _api.GetAsync("services?state=on_backup")).Column("services", "name").Should().Equal("db");
+        (await _api.GetAsync("services?state=checking")).Column("services", "name").Should().Equal("new");
+        (await _api.GetAsync("nodes?service=db"))["total"].Should().Be("4");
+    }
+
+    private static string[] Column(ApiAnswer answer, string field) => answer.Column("nodes", field);
 }

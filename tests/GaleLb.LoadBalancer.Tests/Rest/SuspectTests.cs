@@ -28,5 +28,19 @@ public sealed class SuspectTests
         (await api.GetMetricsAsync()).Split('\n').Should().Contain("galelb_nodes_suspect 0");
     }
 
+    [Fact]
+    public async Task Suspect_Node_IsFilteredSortedAndExplainedAsSuch()
+    {
+        await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(4);
+        foreach (NodeRecord node in api.State.Nodes.Values.Take(3))
+            api.Replica.Apply(new NodeDown(node.Name, node.LastChange, DownReason.Timeout));
+
+        (await api.GetAsync("nodes?state=suspect")).Column("nodes", "id").Should().Equal("node-3");
+        (await api.GetAsync("nodes?state=down")).Column("nodes", "id").Should().Equal("node-1", "node-2");
+        (await api.GetAsync("nodes?sort=state&limit=2")).Column("nodes", "id").Should().Equal("node-4", "node-3");
+        (await api.GetAsync("services/default/nodes")).Column("nodes", "reason")
+            .Should().Equal("it is silent", "it is silent", "suspect: it has failed, but too many others have too", "");
+    }
+
     private static int Number(JsonElement of, string name) => of.GetProperty(name).GetInt32();
 }

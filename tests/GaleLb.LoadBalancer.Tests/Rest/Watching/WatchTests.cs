@@ -264,6 +264,21 @@ public sealed class WatchTests : IAsyncLifetime
         (await _api.GetAsync("events?after=" + _api.State.AppliedIndex)).Being(200);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Nodes_WithANewLoadShare_AreSentOnce(bool isAlsoDrained)
+    {
+        LogIndex seen = _api.Replica.Apply(new RaiseStateVersion(SetLoadShare.VersionMin)).Index;
+        _api.Replica.Apply(new SetLoadShare("node-1", 50)).IsOk.Should().BeTrue();
+        if (isAlsoDrained)
+            await _api.SendAsync("POST", "nodes/node-1/drain");
+
+        using EventReader nodes = await _api.WatchAsync("nodes?watch=true", $"{seen}");
+
+        Names((await nodes.NextAsync())!).Should().Equal("node-1");
+    }
+
     private static async Task<SentEvent[]> ReadAsync(EventReader reader, int count)
     {
         SentEvent[] told = new SentEvent[count];
