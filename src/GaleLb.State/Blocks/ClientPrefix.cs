@@ -8,7 +8,10 @@ namespace GaleLb.State.Blocks;
 /// <summary>A range of client addresses in CIDR notation. Ranges are ordered by address, then by length.</summary>
 public sealed record ClientPrefix(IPAddress Address, byte Length) : IComparable<ClientPrefix>
 {
-    /// <summary>Returns what is wrong with the range; null if it is valid.</summary>
+    /// <summary>The first state version that refuses IPv6 ranges such as 2001:db8::/0.</summary>
+    internal const uint ZeroLengthVersionMin = 8;
+
+    /// <summary>Returns what is wrong with the range; null if a state can contain it. New ranges need <see cref="CheckAt"/>.</summary>
     public string? Check()
     {
         int bits = Address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;
@@ -29,6 +32,11 @@ public sealed record ClientPrefix(IPAddress Address, byte Length) : IComparable<
     }
 
     public override string ToString() => $"{Address}/{Length}";
+
+    /// <summary>Checks a new range. <see cref="Check"/> accepts any IPv6 address with the length 0, which covers all clients.</summary>
+    internal string? CheckAt(uint stateVersion) => stateVersion >= ZeroLengthVersionMin && Length == 0 && IpKey.Of(Address).Bits != 0
+        ? $"{Address} has bits set after its prefix length of 0"
+        : Check();
 
     /// <summary>Returns why a list of a service's networks is invalid; null if it is valid.</summary>
     internal static string? CheckList(ImmutableArray<ClientPrefix> networks, int countMax)
