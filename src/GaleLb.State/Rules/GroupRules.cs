@@ -17,7 +17,7 @@ internal static class GroupRules
 
     /// <summary>Refuses settings of files that have a name of a group's service, node or source.</summary>
     public static CommandAnswer? CheckFile(Transition t, ClusterSettings settings) =>
-        t.State.Groups.IsEmpty ? null : FindTaken(t, settings, owner: "").Select(taken => taken.Refusal).FirstOrDefault();
+        FindTaken(t, settings, owner: "").Select(taken => taken.Refusal).FirstOrDefault();
 
     /// <summary>Runs a request about one service or node. If that changes a definition of a group, the group gets a new ETag.</summary>
     public static CommandAnswer Follow(Transition t, Command command, Func<CommandAnswer> rule)

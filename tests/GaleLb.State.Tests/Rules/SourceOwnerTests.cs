@@ -251,6 +251,56 @@ public sealed class SourceOwnerTests
         _cluster.State.Nodes.ContainsKey(Name).Should().Be(stays);
     }
 
+    [Fact]
+    public void Group_WithAnInvalidSource_IsRefused() => Put("shop", [Db with { Location = "" }]).Field.Should().Be("nodes.db.file");
+
+    [Theory]
+    [InlineData("shop")]
+    [InlineData("")]
+    public void Put_WhileASourceHasNodes_RemovesThemOnlyWithTheSource(string group)
+    {
+        NodeDefinition listed = Node with { Name = "db-fixed", Port = 81 };
+        Put(group, [Db]);
+        _cluster.Apply(Of(group, new DefineNode(Node))).IsOk.Should().BeTrue();
+
+        Put(group, [Db], listed).IsOk.Should().BeTrue();
+        _cluster.State.Nodes.Keys.Should().Equal(Name, "db-fixed");
+        SettingsInEffect.Of(_cluster.State, group).Nodes.Should().Equal(listed);
+
+        Put(group, [], listed).IsOk.Should().BeTrue();
+        _cluster.State.Nodes.Keys.Should().Equal("db-fixed");
+    }
+
+    [Fact]
+    public void Export_ListedNodeThatIsNamedLikeThoseOfASource_HasIt()
+    {
+        Put("", [Db], Node).IsOk.Should().BeTrue();
+
+        SettingsInEffect.Of(_cluster.State).Nodes.Should().Equal(Node);
+    }
+
+    [Fact]
+    public void Define_NodeOfASourceAgain_OutdatesNothing()
+    {
+        Put("shop", [Db]);
+        ChangeGroup compared = Change("shop", []);
+
+        _cluster.Apply(Of("shop", new DefineNode(Node))).IsOk.Should().BeTrue();
+        _cluster.Apply(Of("shop", new DefineNode(Node with { Weight = 7 }))).IsOk.Should().BeTrue();
+
+        _cluster.Apply(compared).IsOk.Should().BeTrue();
+    }
+
+    [Fact]
+    public void Define_AfterTheFilesHaveChanged_IsStale()
+    {
+        Put("", [Db]);
+        ChangeSourceNode late = Of("", new DefineNode(Node));
+        Put("", [Db with { Location = "/others" }]);
+
+        _cluster.Apply(late).Outcome.Should().Be(CommandOutcome.PreconditionFailed);
+    }
+
     private ChangeSourceNode Of(string group, NodeCommand change) =>
         new(group, Db.Name, _cluster.State.LastChangeOfOwner(group), IsAtMember: false, change);
 

@@ -166,6 +166,91 @@ public sealed class GroupTests
     public void Remove_AGroupThatDoesNotExist_IsNotFound() =>
         _cluster.Apply(new RemoveGroup("c", Force: true)).Outcome.Should().Be(CommandOutcome.NotFound);
 
+    [Theory]
+    [InlineData('a', 63, "")]
+    [InlineData('a', 64, "name")]
+    [InlineData('a', 0, "name")]
+    [InlineData('.', 1, "name")]
+    [InlineData('/', 1, "name")]
+    public void PutAndClaim_WrongNameOfTheGroup_AreRefused(char letter, int length, string field)
+    {
+        string name = new(letter, length);
+
+        Put(name, []).Field.Should().Be(field);
+        _cluster.Apply(new ChangeClaims(name, default, 0, [], [])).Field.Should().Be(field);
+    }
+
+    [Fact]
+    public void Put_RemovesWhatOthersOwn_ChangesNothing()
+    {
+        ChangeGroup same = Command("a", [Shop], Node("a-1"));
+
+        _cluster.Apply(same with { RemovedServices = ["blog", "web", "none"], RemovedNodes = ["b-1", "node-1"], Force = true })
+            .Message.Should().Be("nothing to change");
+    }
+
+    [Fact]
+    public void Put_InvalidDefinitions_AreReportedOneByOne() =>
+        Put("c", [Cluster.Service("zero", 0)], Node("c 1")).Items.Select(item => item.Field)
+            .Should().Equal("services.zero.port", "nodes.c 1.name");
+
+    [Fact]
+    public void Put_TwoNodesAtOnePort_IsRefusedAsAWhole()
+    {
+        Put("a", [Shop], Node("a-1"), Node("a-2")).Field.Should().Be("nodes.a-2.port");
+
+        _cluster.State.Nodes.Keys.Should().NotContain("a-2");
+    }
+
+    [Fact]
+    public void Put_NodeThatNamesTheServicesOfOthers_DoesNotServeThem()
+    {
+        Put("c", [], Node("c-1", host: 3) with { Services = ["shop", "web"] }).Items.Should().BeEmpty();
+        _cluster.Apply(new NodeRoutable("c-1", _cluster.Seen("c-1"))).IsOk.Should().BeTrue();
+
+        _cluster.State.ServicesOf(_cluster.Node("c-1")).Should().BeEmpty();
+        _cluster.Shares("shop").Keys.Should().Equal("a-1");
+    }
+
+    [Fact]
+    public void AnswerIfUnchanged_ChangeOrRefusal_IsLeftToTheLog()
+    {
+        Command("a", [Shop], Node("a-1"), Node("a-2", host: 2)).AnswerIfUnchanged(_cluster.State).Should().BeNull();
+        Command("a.b", []).AnswerIfUnchanged(_cluster.State).Should().BeNull();
+    }
+
+    [Fact]
+    public void Put_AfterCommandsThatChangeNothing_IsNotStale()
+    {
+        ChangeGroup compared = Command("a", [Shop], Node("a-1"), Node("a-2", host: 2));
+
+        _cluster.Apply(new ReplaceService(Shop)).Message.Should().Be("nothing to change");
+        _cluster.Apply(new RemoveNode("a-1", Force: false)).Field.Should().Be("force");
+
+        _cluster.Apply(compared).IsOk.Should().BeTrue();
+    }
+
+    [Fact]
+    public void Put_AfterTheRemovalOfANodeInNoRing_IsStale()
+    {
+        Put("c", [], Node("c-1"));
+        ChangeGroup compared = Command("c", [], Node("c-1"));
+
+        _cluster.Apply(new RemoveNode("c-1", Force: true)).IsOk.Should().BeTrue();
+
+        _cluster.Apply(compared).Outcome.Should().Be(CommandOutcome.PreconditionFailed);
+    }
+
+    [Fact]
+    public void Remove_BelowMinRoutable_NeedsForce()
+    {
+        _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { NodeHealth = new() { MinRoutable = 4 } }, [], false, false))
+            .IsOk.Should().BeTrue("no node leaves");
+
+        _cluster.Apply(new RemoveGroup("a", Force: false)).Message.Should().StartWith("min_routable is 4, and 2 nodes would remain");
+        _cluster.Apply(new RemoveGroup("a", Force: true)).IsOk.Should().BeTrue();
+    }
+
     private static NodeDefinition Node(string name, int host = 1) => new(name, IPAddress.Parse($"10.0.5.{host}"), 30080, 100, []);
 
     private ChangeGroup Command(string group, ServiceDefinition[] services, params NodeDefinition[] nodes) => ChangeGroup.To(

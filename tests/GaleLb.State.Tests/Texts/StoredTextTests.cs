@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
+using GaleLb.State.Nodes;
 using GaleLb.State.Snapshots;
 using GaleLb.State.Texts;
 
@@ -51,7 +52,7 @@ public sealed class StoredTextTests
     public void Cause_OfACorrectedText_IsNewOnlyInEventsSinceVersion6(uint version, string cause)
     {
         Cluster cluster = Cluster.BootstrappedAt(version).WithRoutable(2);
-        cluster.Down("node-1", Nodes.DownReason.Leaving);
+        cluster.Down("node-1", DownReason.Leaving);
 
         cluster.State.Events[^1].Cause.Should().Be(cause);
     }
