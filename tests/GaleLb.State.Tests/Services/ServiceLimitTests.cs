@@ -49,6 +49,29 @@ public sealed class ServiceLimitTests
             .Should().Be("with those added at run time there would be 513 services; at most 512 are possible");
     }
 
+    [Theory]
+    [InlineData(40, 50, "services can have at most 2000 addresses in total")]
+    [InlineData(512, 1, "at most 512 services are possible")]
+    public void Put_ServiceOfAGroupInAFullCluster_IsRefused(int services, int addresses, string message)
+    {
+        Cluster cluster = Cluster.Bootstrapped();
+        cluster.Apply(new ApplySettings(new(Health, Many(services, addresses)), [], Prune: false, Force: false)).IsOk.Should().BeTrue();
+
+        cluster.Apply(new ChangeGroup("shop", false, default, 0, new(Health, [Cluster.Web]), [], [])).Items.Single().Message
+            .Should().Be(message);
+        cluster.Apply(new ReplaceService(Cluster.Service("s-0", 1))).IsOk.Should().BeTrue();
+    }
+
+    [Fact]
+    public void Stage_TooManyAddressesWithThoseAddedAtRunTime_IsRefused()
+    {
+        Cluster cluster = Cluster.Bootstrapped();
+        cluster.Apply(new AddService(Cluster.Service("more", 1)));
+
+        cluster.Apply(new StageSettings(new(Health, Many(40, addresses: 50)))).Message
+            .Should().Be("with the services added at run time there would be 2001 addresses; at most 2000 are possible");
+    }
+
     private static ImmutableArray<ServiceDefinition> Many(int services, int addresses) =>
     [
         .. Enumerable.Range(0, services).Select(i => Cluster.Service($"s-{i}", 80) with
