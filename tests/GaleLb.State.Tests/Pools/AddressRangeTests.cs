@@ -46,4 +46,12 @@ public sealed class AddressRangeTests
     [InlineData("fe80::/64", "includes link-local*")]
     public void Check_AddressesThatNoServiceCanHave_AreNamed(string text, string fault) =>
         AddressRange.Parse(text).Check().Should().Match(fault);
+
+    [Theory]
+    [InlineData("10.0.0.1-10.0.0.4", false)]
+    [InlineData("10.0.0.1-10.0.0.5", true)]
+    [InlineData("10.0.0.7-10.0.0.9", true)]
+    [InlineData("10.0.0.8-10.0.0.9", false)]
+    public void Overlaps_RangeOnEitherSide_NeedsACommonAddress(string other, bool overlaps) =>
+        AddressRange.Parse("10.0.0.5-10.0.0.7").Overlaps(AddressRange.Parse(other)).Should().Be(overlaps);
 }

@@ -151,4 +151,32 @@ public sealed class ClaimPlannerTests
             return [.. command.Assigned.Select(item => $"{item.Address.ToAddress()}")];
         }
     }
+
+    [Theory]
+    [InlineData("", "web", "no pool is given that the address could come from")]
+    [InlineData("", "web@a", "group 'prod' takes no addresses from pool 'a'")]
+    [InlineData("a b", "web/6", "there are no IPv6 addresses in pool 'a'; no pool is named 'b'")]
+    public void Plan_PoolsOfTheGroupAreMissing_SaysWhich(string from, string claim, string refusal) =>
+        new PoolCluster { From = from.Split(' ', StringSplitOptions.RemoveEmptyEntries) }.Claim("prod", claim).Should().Equal(refusal);
+
+    [Fact]
+    public void Plan_OnlyFreedAddressesOfAnotherFamilyOrPool_FindsNone()
+    {
+        PoolCluster pools = new() { From = ["a", "b"] };
+        pools.Define(Pool("a", "192.0.2.1", "2001:db8::1"), Pool("b", "192.0.2.2"));
+        pools.Claim("test", "x", "y", "z/6");
+        pools.Claim("test", "x");
+
+        pools.Claim("prod", "web@a").Should().Equal("no IPv4 address is free in pool 'a'");
+    }
+
+    [Fact]
+    public void Plan_AddressesOfASourceAndOfAStagedService_AreSkipped()
+    {
+        PoolCluster pools = new();
+        pools.Cluster.Apply(new SetSourceAddresses(new MemberId(1), [Ip("192.0.2.1").ToAddress()]));
+        pools.Cluster.Apply(new StageSettings(pools.State.Baseline with { Services = [Cluster.Service("next", 80, "192.0.2.2")] }));
+
+        pools.Claim("prod", "web").Should().Equal("192.0.2.3");
+    }
 }

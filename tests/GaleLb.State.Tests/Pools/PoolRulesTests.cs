@@ -3,6 +3,8 @@ using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.History;
 using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;
 using static GaleLb.State.Tests.Pools.PoolCluster;
@@ -179,4 +181,81 @@ public sealed class PoolRulesTests
         next.State.Pools.Defined.Select(pool => pool.Name).Should().Equal("b");
         next.Claim("prod", "web").Should().Equal("192.0.2.1");
     }
+
+    [Theory]
+    [InlineData("", "a key has 1 to 512 printable ASCII characters")]
+    [InlineData("a\n", "a key has 1 to 512 printable ASCII characters")]
+    [InlineData("web", "'web' already has an address")]
+    public void Assign_WrongKey_IsRefused(string key, string message)
+    {
+        _pools.Claim("prod", "web");
+
+        Assign("prod", new KeyAddress(key, Ip("192.0.2.2"))).Message.Should().Be(message);
+    }
+
+    [Fact]
+    public void Assign_NothingToANewGroup_DoesNotCreateIt()
+    {
+        Assign("prod").Message.Should().Be("nothing to change");
+
+        State.Groups.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Assign_ToANewGroup_ReportsItsCreationOnce()
+    {
+        _pools.Claim("prod", "web");
+        _pools.Claim("prod", "web", "db");
+
+        State.Events.Should().ContainSingle(e => e.Subject == "group prod");
+    }
+
+    [Fact]
+    public void Assign_WhenNoFurtherGroupFits_ServesOnlyThoseThatExist()
+    {
+        while (State.Groups.Count < GroupRecord.GroupsMax)
+            _pools.Put($"g{State.Groups.Count}").IsOk.Should().BeTrue();
+
+        Assign("further", new KeyAddress("web", Ip("192.0.2.1"))).Message.Should().Be("at most 512 groups are possible");
+        _pools.Claim("g0", "web").Should().Equal("192.0.2.1");
+    }
+
+    [Theory]
+    [InlineData(1, "g0")]
+    [InlineData(4, "further")]
+    public void Assign_BeyondTheLimitOfAGroupOrOfAll_IsRefused(int fullGroups, string group)
+    {
+        _pools.Define(Pool("a", "10.0.0.0/16"));
+        foreach (IpKey[] part in State.Pools.Defined[0].Ranges[0].Addresses().Chunk(PoolState.AssignedToGroupMax).Take(fullGroups))
+            Assign($"g{State.Groups.Count}", [.. part.Select((address, i) => new KeyAddress($"k{i}", address))]).IsOk.Should().BeTrue();
+
+        Assign(group, new KeyAddress("web", Ip("10.0.255.1"))).Message.Should().Be("the limit of assigned addresses is reached");
+        _pools.Plan(group, [.. State.Pools.Of(group).Select(held => held.Key), "web"]).Results[^1].Refusal
+            .Should().Be("a group can have at most 2048 addresses, and all groups together 8192");
+        _pools.Plan("g0", [.. State.Pools.Of("g0").Skip(1).Select(held => held.Key), "k0=10.0.255.1"]).Results[^1].Refusal
+            .Should().BeNull("a move needs no further address");
+    }
+
+    [Fact]
+    public void Check_WrongPools_NamesTheKey()
+    {
+        AddressPool pool = Pool("a", "192.0.2.1");
+
+        FieldOf(pool with { Name = "a.b_c-1" }).Should().BeNull();
+        foreach (string name in new[] { "", "-a", "a b", new('a', 64) })
+            FieldOf(pool with { Name = name }).Should().Be($"pools.{name}.name");
+        FieldOf(pool, Pool("a", "192.0.2.2")).Should().Be("pools.a.name");
+        FieldOf(Pool("a")).Should().Be("pools.a.addresses");
+        FieldOf(Pool("a", [.. Enumerable.Range(1, 65).Select(i => $"192.0.2.{i}")])).Should().Be("pools.a.addresses");
+        FieldOf([.. Enumerable.Range(1, 65).Select(i => Pool($"p{i}", $"192.0.2.{i}"))]).Should().Be("pools");
+
+        static string? FieldOf(params AddressPool[] pools) => AddressPool.Check(pools)?.Field;
+    }
+
+    [Fact]
+    public void Equals_PoolWithAnotherNameOrRange_IsFalse() =>
+        new[] { null, Pool("b", "192.0.2.1"), Pool("a", "192.0.2.2") }.Where(Pool("a", "192.0.2.1").Equals).Should().BeEmpty();
+
+    private CommandAnswer Assign(string group, params KeyAddress[] addresses) => _pools.Cluster.Apply(
+        new ChangeClaims(group, State.Groups.GetValueOrDefault(group)?.AddressesChange ?? LogIndex.Zero, 0, [], [.. addresses]));
 }

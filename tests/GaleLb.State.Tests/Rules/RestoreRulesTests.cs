@@ -159,6 +159,60 @@ public sealed class RestoreRulesTests
             .Should().Equal(StateSnapshotCodec.Encode(last));
     }
 
+    [Theory]
+    [InlineData(8u)]
+    [InlineData(99u)]
+    public void Restore_BackupOfALaterVersion_AsksForAnUpgrade(uint version) =>
+        Cluster.BootstrappedAt(7).Apply(RestoreState.Of(Old().State with { StateVersion = version }, force: true)).Message
+            .Should().Be($"the backup has state version {version}, and the cluster only 7: upgrade all replicas first");
+
+    [Fact]
+    public void Restore_StateWithoutAClusterOrWithAnInvalidService_IsRefused()
+    {
+        ClusterState saved = Old().State;
+        ServiceRecord invalid = saved.Services["web"] with { Definition = Cluster.Service("web", 0) };
+
+        Fresh().Apply(RestoreState.Of(ClusterState.Empty, force: true)).Message.Should().Be("the backup contains no cluster");
+        Fresh().Apply(RestoreState.Of(saved with { Services = saved.Services.SetItem("web", invalid) }, force: true)).Field
+            .Should().Be("services.web.port");
+    }
+
+    [Fact]
+    public void Restore_ClusterWithOnlyTheNodesOfItsFiles_NeedsNoForceAndNamesThem()
+    {
+        Cluster fresh = Fresh();
+        fresh.Apply(new ApplySettings(
+            fresh.State.Baseline with { Nodes = [new("own", IPAddress.Loopback, 0, 100, [])] }, [], false, false));
+
+        fresh.Apply(RestoreState.Of(Old().State, force: false)).Message.Should().EndWith("files: nodes.own");
+    }
+
+    [Fact]
+    public void Restore_OldClusterThatHasOnlyAdmittedMembers_NeedsNoForce()
+    {
+        Cluster fresh = Fresh().Wait(3_600_001);
+        fresh.Apply(new CommandEnvelope(new RecordMemberCommand("lb-2", "admit")) { Origin = "rest 127.0.0.1" }).IsOk.Should().BeTrue();
+
+        fresh.Apply(RestoreState.Of(Old().State, force: false)).IsOk.Should().BeTrue();
+    }
+
+    [Fact]
+    public void Restore_NodeThatTheClusterHasElsewhere_GetsTheAddressOfTheBackup()
+    {
+        Cluster fresh = Fresh();
+        fresh.Route("node-1", "10.0.9.9");
+
+        fresh.Apply(RestoreState.Of(Old().State, force: false)).IsOk.Should().BeTrue();
+
+        fresh.Node("node-1").Place!.Address.ToString().Should().Be("10.0.0.2");
+    }
+
+    [Theory]
+    [InlineData(RestoreState.InflatedBytesMax, true)]
+    [InlineData(RestoreState.InflatedBytesMax + 1, false)]
+    public void Fits_LargeFileThatCompressesWell_HoldsUpToTheLimit(int fileBytes, bool fits) =>
+        RestoreState.Fits(Old().State, fileBytes, ClusterState.StateVersionMax).Should().Be(fits);
+
     private static Cluster Old(uint version = ClusterState.StateVersionMax)
     {
         Cluster old = Cluster.BootstrappedAt(version, null, Cluster.Web, Cluster.Service("db", 5432, "198.51.100.1")).WithRoutable(4);
