@@ -126,6 +126,33 @@ public sealed class CommandCodecTests
             bytes[..length].Invoking(b => CommandAnswerCodec.Decode(b)).Should().Throw<InvalidDataException>();
     }
 
+    [Theory]
+    [InlineData("03" + "901f")]
+    [InlineData("11" + "00000000")]
+    [InlineData("21" + "000000000100")]
+    [InlineData("41" + "0000000000000000")]
+    [InlineData("81" + "00000000" + "010000" + "0000000000000000" + "00")]
+    public void Decode_FlagOfAServiceWithItsDefaultValue_IsRefused(string flagsAndValue)
+    {
+        byte[] plain = CommandCodec.Encode(new(new AddService(Cluster.Web with { TargetPortSet = true })));
+
+        Assert.Throws<InvalidDataException>(() => CommandCodec.Decode([.. plain[..^1], .. Convert.FromHexString(flagsAndValue)]))
+            .Message.Should().Contain("flags that add no information");
+    }
+
+    [Fact]
+    public void Encode_CommandThatNoReplicaCouldRead_Throws()
+    {
+        UndrainNode undrain = new("a");
+
+        Assert.Throws<ArgumentException>(() => CommandCodec.Encode(new(new Batch([.. Enumerable.Repeat(undrain, Batch.CommandsMax + 1)]))));
+        Assert.Throws<ArgumentException>(() => CommandCodec.Encode(new(new ChangeSourceNode("", "db", default, false, undrain))));
+    }
+
+    [Fact]
+    public void DecodeAnswer_AnotherFormat_IsRefused() =>
+        Assert.Throws<InvalidDataException>(() => CommandAnswerCodec.Decode([2])).Message.Should().Contain("version 1 expected, 2 found");
+
     private static CommandEnvelope Envelope(Command command) => new(command)
     {
         LogTime = new LogTime(12_345),

@@ -3,6 +3,7 @@ using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.History;
+using GaleLb.State.Nodes;
 using GaleLb.State.Settings;
 
 namespace GaleLb.State.Tests.History;
@@ -116,6 +117,47 @@ public sealed class StateDifferenceTests
             cluster.Apply(new SetNodeWeight("node-3", (ushort)(50 + cluster.State.AppliedIndex.Value), Force: false));
 
         StateDifference.Between(before, cluster.State).Slots.Should().ContainSingle();
+    }
+
+    [Fact]
+    public void Between_ServiceGetsOptions_NamesEach()
+    {
+        Cluster cluster = Cluster.Bootstrapped();
+        ClusterState before = cluster.State;
+
+        cluster.Apply(new ReplaceService(Cluster.Web with
+        {
+            TargetPortSet = true,
+            ProxyProtocol = true,
+            HealthCheck = new(),
+            SlowStartMs = 1000,
+            BackupNodes = ["b"],
+            Nodes = new([new("a")]),
+        }));
+
+        StateDifference.Between(before, cluster.State).Services.Single().Fields.Select(f => $"{f.Field}: {f.From}>{f.To}").Should().Equal(
+            "backup_nodes: >b", "check: >type = \"tcp\"", "listed_nodes: >a", "min_nodes: >1", "proxy_protocol: >true",
+            "slow_start_ms: >1000", "target_port_set: >true");
+    }
+
+    [Fact]
+    public void Between_NodesInEachCondition_NamesIt()
+    {
+        Cluster cluster = Cluster.Bootstrapped(new NodeHealthSettings { MinRoutable = 3 }).WithRoutable(3);
+        ClusterState before = cluster.State;
+
+        cluster.Down("node-1");
+        cluster.Apply(new SetLoadShare("node-1", 50));
+        cluster.Down("node-2", DownReason.AddressLost);
+        cluster.Apply(new BanNode("node-3", 1000, "", Force: true));
+        cluster.Apply(new DefineNode(new("db", IPAddress.Parse("10.0.9.9"), 0, 100, []) { MaxConnections = 5 }));
+
+        StateDifference difference = StateDifference.Between(before, cluster.State);
+        difference.Nodes.Concat(difference.Blacklist).SelectMany(n => n.Fields.Select(f => $"{n.Id} {f.Field}={f.To}")).Should().Contain(
+        [
+            "node-1 suspect=true", "node-1 load_share=50", "node-2 reason=address_lost", "node-2 address=", "node-3 flows_refused=true",
+            "node-3 ordered=true", "db defined=true", "db max_connections=5",
+        ]);
     }
 
     private static bool IsNothing(StateDifference difference) =>

@@ -1,5 +1,7 @@
+using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
 using GaleLb.State.Preview;
 
 namespace GaleLb.State.Tests.Preview;
@@ -60,5 +62,26 @@ public sealed class CommandPreviewTests
 
         preview.Answer.Outcome.Should().Be(CommandOutcome.Conflict);
         preview.Impacts.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Of_FileWithANewNode_AssumesThatOnlyThisOnePasses()
+    {
+        Cluster cluster = Cluster.Bootstrapped();
+        cluster.Register("probing", "10.0.0.1");
+        ApplySettings apply = new(cluster.State.Baseline with { Nodes = [new("new", IPAddress.Loopback, 0, 100, [])] }, [], false, false);
+
+        CommandPreview.Of(cluster.State, new(apply)).Impacts.Single().Moves.Select(move => move.To).Should().Equal("new");
+    }
+
+    [Fact]
+    public void Of_NewService_LeavesOutNodesThatFailItOrHaveNoAddress()
+    {
+        Cluster cluster = Cluster.Bootstrapped().WithRoutable(3);
+        cluster.Down("node-1", DownReason.AddressLost);
+        cluster.Apply(new NodeServiceHealth("node-2", cluster.Seen("node-2"), ["db"]));
+
+        CommandPreview.Of(cluster.State, new(new AddService(Cluster.Service("db", 5432)))).Impacts.Single().Moves.Select(move => move.To)
+            .Should().Equal("node-3");
     }
 }

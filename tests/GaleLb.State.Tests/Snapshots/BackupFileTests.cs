@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 using GaleLb.State.Backups;
 
 namespace GaleLb.State.Tests.Snapshots;
@@ -40,6 +41,25 @@ public sealed class BackupFileTests
         (GC.GetAllocatedBytesForCurrentThread() - before).Should().BeLessThan(1 << 20);
         error.Message.Should().Contain($"it has {words}{(words.Length > 0 ? stated : File.Length)} bytes; expected {stated}");
     }
+
+    [Fact]
+    public void Decode_LaterFormat_AsksForItsRelease()
+    {
+        byte[] content = File[..^SHA256.HashSizeInBytes];
+        content[8] = 2;
+
+        Assert.Throws<InvalidDataException>(() => Backup.Decode([.. content, .. SHA256.HashData(content)])).Message
+            .Should().StartWith("the backup has format version 2, and this program reads up to 1");
+    }
+
+    [Fact]
+    public void Decode_CutFile_NamesBothLengths() => Assert.Throws<InvalidDataException>(() => Backup.Decode(File.AsSpan(0, 100))).Message
+        .Should().Contain($"it has 100 bytes; expected {File.Length}");
+
+    [Fact]
+    public void Decode_StateBeforeTheBootstrap_IsRefused() =>
+        Assert.Throws<InvalidDataException>(() => Backup.Decode(new Backup(ClusterState.Empty, 0).Encode())).Message
+            .Should().Be("the backup contains no cluster");
 
     private static MemoryStream Open(byte[] content, bool isPipe) => isPipe ? new Pipe(content) : new MemoryStream(content);
 
