@@ -165,6 +165,52 @@ public sealed class ReplicaFitnessTests
         HolderOf(Source).Should().Be(One);
     }
 
+    [Theory]
+    [InlineData(0, 0, 0, 0, true)]
+    [InlineData(0, 0, 2, 0, true)]
+    [InlineData(0, 0, 2, 1, false)]
+    [InlineData(2, 0, 0, 0, true)]
+    [InlineData(2, 1, 4, 2, true)]
+    [InlineData(2, 1, 4, 3, false)]
+    public void Replaces_OutdatedHolder_NeedsAsLargeAShareOfNodes(int probed, int answering, int ofHolder, int toHolder, bool replaces)
+    {
+        ReplicaFitness none = ReplicaFitness.Unknown with { TakesAddresses = true };
+        ReplicaFitness holder = none with { IsOutdated = true, Services = none.Services.Add("web", new(ofHolder, toHolder, false)) };
+        ReplicaFitness other = none with { IsCurrent = true, Services = none.Services.Add("web", new(probed, answering, false)) };
+
+        other.Replaces(holder, ["web"]).Should().Be(replaces);
+        (other with { IsCurrent = false }).Replaces(holder, ["web"]).Should().BeFalse();
+        (other with { TakesAddresses = false }).Replaces(holder, ["web"]).Should().BeFalse();
+        other.Replaces(holder with { TableIndex = new LogIndex(1) }, ["web"]).Should().BeFalse();
+    }
+
+    /// <summary>A replica is a list of the services that it reaches (+) or not (-), and of its faults.</summary>
+    [Theory]
+    [InlineData("+a", "-a", true, true)]
+    [InlineData("+a stopping", "-a", false, false)]
+    [InlineData("+a", "+a", false, false)]
+    [InlineData("+a", "", false, false)]
+    [InlineData("-a", "-a", false, false)]
+    [InlineData("+a", "+a outdated", true, false)]
+    [InlineData("+a outdated", "+a outdated", false, false)]
+    [InlineData("+a -b", "-a -b", true, true)]
+    [InlineData("+a -b", "-a +b", false, false)]
+    [InlineData("+a", "-a +b", true, false)]
+    [InlineData("+a outdated", "-a +b", false, false)]
+    public void StillReplaces_AfterATakeover_HoldsWhileTheOtherServesWorse(string one, string other, bool keepsAddress, bool keepsSource)
+    {
+        Read(one).StillReplaces(Read(other), ["a", "b"]).Should().Be(keepsAddress);
+        Read(one).ReplacesSourceOf(Read(other), hasReplaced: true).Should().Be(keepsSource);
+
+        static ReplicaFitness Read(string text) => ReplicaFitness.Unknown with
+        {
+            TakesAddresses = !text.Contains("stopping", StringComparison.Ordinal),
+            IsOutdated = text.Contains("outdated", StringComparison.Ordinal),
+            Services = text.Split(' ').Where(word => word.Length == 2)
+                .ToImmutableSortedDictionary(word => word[1..], word => new ServiceReach(1, word[0] == '+' ? 1 : 0, IsUnreached: false)),
+        };
+    }
+
     private static ReplicaFitness With(ServiceReach web, ServiceReach db) => new(
         TakesAddresses: true, IsCurrent: true, IsOutdated: false,
         ImmutableSortedDictionary<string, ServiceReach>.Empty.Add("web", web).Add("db", db), new LogIndex(7));

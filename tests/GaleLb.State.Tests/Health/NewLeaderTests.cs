@@ -117,4 +117,33 @@ public sealed class NewLeaderTests
         simulation.Record("n4").Fails.Should().Be(1);
         simulation.Answer("n3").BlacklistedMsLeft.Should().BeInRange(46_000, 48_000, "log time stood still meanwhile");
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void BecomeLeader_NodeIsDown_CountsItsEarlierTimeOnlyIfItWasSilent(bool wasSilent)
+    {
+        HealthSimulation simulation = new HealthSimulation(new NodeHealthSettings { ForgetAfterMs = 20_000 }).AddRoutable(2);
+        (simulation["n1"].Silent, simulation["n1"].Status) = (wasSilent, ServingStatus.NotServing);
+        simulation.Run(18)["n1"].Silent = true;
+        simulation.Apply(new UndrainNode("n2")); // Any entry stores the replicated time.
+
+        simulation.ChangeLeader();
+
+        simulation.Run(10).State.Nodes.ContainsKey("n1").Should().Be(!wasSilent);
+        simulation.Run(16).State.Nodes.Keys.Should().Equal("n2");
+    }
+
+    [Fact]
+    public void BecomeLeader_ProbingNodeIsNeverHeard_IsDownWithoutAFailure()
+    {
+        HealthSimulation simulation = new();
+        simulation.Add("n1", "10.0.0.1");
+        simulation.Run(0.5)["n1"].Silent = true;
+
+        simulation.ChangeLeader();
+
+        NodeRecord node = simulation.Run(6).Record("n1");
+        (node.DownReason, node.Fails).Should().Be((DownReason.Silent, 0));
+    }
 }

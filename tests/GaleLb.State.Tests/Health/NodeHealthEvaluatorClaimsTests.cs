@@ -207,4 +207,108 @@ public sealed class NodeHealthEvaluatorClaimsTests
         simulation.Answer(name).State.Should().Be(AnsweredState.Refused);
         simulation.Answer(name).Reason.Should().Contain(reason);
     }
+
+    [Fact]
+    public void Answer_FiveProcessesOfOneName_RefusesTheLastAsOneTooMany()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        simulation.Check.Verdict("n1", 5, simulation.Now).Refusal.Should().BeNull();
+        for (ulong instance = 2; instance <= 5; instance++)
+            simulation.Add($"n1#{instance}", "10.0.0.9", instance);
+
+        simulation.Run(1);
+
+        simulation.Answer("n1").State.Should().Be(AnsweredState.Routable);
+        simulation.Answer("n1#4").Reason.Should().Contain("held by another process");
+        simulation.Answer("n1#5").Reason.Should().Be("too many processes claim this name");
+    }
+
+    [Fact]
+    public void Answer_RivalHasGoneForATimeout_DropsTheNotice()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        SimulatedNode rival = simulation.Add("n1#twin", "10.0.0.9", instance: 2);
+        simulation.Run(1).Answer("n1").Reason.Should().Contain("another process");
+
+        rival.Silent = true;
+
+        simulation.Run(11).Answer("n1").Reason.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Decide_RivalAtAnotherAddressAfterAnElection_WaitsForTheWholeTimeout()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        simulation["n1"].Silent = true;
+        simulation.ChangeLeader();
+        simulation.Add("n1#new", "10.0.0.9", instance: 2);
+
+        simulation.Run(4.5).Answer("n1#new").Reason.Should().EndWith("at an address not heard yet");
+        simulation.Run(1).Record("n1").Instance.Should().Be(2);
+    }
+
+    [Theory]
+    [InlineData("n1#new")]
+    [InlineData("n2")]
+    public void Decide_UnknownProcessThatLeaves_IsNotRegistered(string key)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        simulation["n1"].Silent = true;
+        simulation.Proposed.Clear();
+        simulation.Add(key, "10.0.0.9", instance: 2).Status = ServingStatus.Leaving;
+
+        simulation.Run(7).Proposed.OfType<NodeRegister>().Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Decide_AddressOfANodeThatIsDown_IsTakenWithOneEntry()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation["n1"].Silent = true;
+        simulation.Run(6).Proposed.Clear();
+        simulation.Add("next", "10.0.0.1");
+
+        simulation.Run(0.1).Proposed.Should().ContainSingle().Which.Should().BeOfType<NodeRegister>();
+    }
+
+    [Fact]
+    public void Decide_LossOfAnAddressIsNotApplied_RepeatsItLessAndLessOften()
+    {
+        HealthSimulation simulation = new HealthSimulation(new NodeHealthSettings { MinRoutable = 1 }).AddRoutable(1);
+        simulation["n1"].Silent = true;
+        simulation.Run(6).Proposed.Clear();
+        simulation.Losing = _ => true;
+        simulation.Add("next", "10.0.0.1");
+
+        simulation.Run(6.5).Proposed.OfType<NodeDown>().Select(down => down.Reason)
+            .Should().Equal(Enumerable.Repeat(DownReason.AddressLost, 3), "it is proposed after 0, 1 and 3 seconds");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Decide_NodeThatLostItsAddressReturnsAtAnother_IsRoutedThere(ulong instance)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation["n1"].Silent = true;
+        simulation.Add("next", "10.0.0.1");
+        simulation.Run(8).Record("n1").Place.Should().BeNull();
+
+        simulation.Add("n1#moved", "10.0.0.9", instance);
+
+        simulation.Run(4).Ring("web").Should().Contain("n1");
+    }
+
+    [Fact]
+    public void HeardVia_TwoProcessesOfOneName_NamesTheReplicaOfTheLatestHeartbeat()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        simulation.ChangeLeader();
+        simulation.Check.SinceHeard("n1", simulation.Now).Should().BeNull();
+
+        simulation.Check.Observe(simulation["n1"].Heartbeat(), simulation.Now, via: "lb-1");
+        simulation.Check.Observe(simulation.Add("n1#2", "10.0.0.9", 2).Heartbeat(), simulation.Now + TimeSpan.FromSeconds(1), via: "lb-2");
+
+        simulation.Check.HeardVia("n1").Should().Be("lb-2");
+    }
 }

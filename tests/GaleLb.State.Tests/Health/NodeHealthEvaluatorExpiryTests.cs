@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Health;
 using GaleLb.State.Nodes;
@@ -157,5 +158,16 @@ public sealed class NodeHealthEvaluatorExpiryTests
         simulation.Run(0.6);
 
         simulation.State.Blocks.Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Decide_ExpiryIsNotApplied_RepeatsItLessAndLessOften()
+    {
+        HealthSimulation simulation = new() { Losing = _ => true };
+        simulation.Apply(new BlockClients(new(IPAddress.Loopback, 32), 100, ""));
+        simulation.Run(0.5).Apply(new BlockClients(new(IPAddress.IPv6Loopback, 128), null, ""));
+
+        simulation.Run(0.4).Proposed.Should().ContainSingle();
+        simulation.Run(5).Proposed.Should().HaveCount(3, "it is repeated after 1 and 3 seconds");
     }
 }

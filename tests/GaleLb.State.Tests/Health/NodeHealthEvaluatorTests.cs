@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Health;
 using GaleLb.State.Nodes;
@@ -301,5 +302,78 @@ public sealed class NodeHealthEvaluatorTests
         simulation.Run(4);
 
         simulation.Record("n1").Phase.Should().Be(NodePhase.Routable);
+    }
+
+    [Theory]
+    [InlineData(7, "drain", DownReason.Drained)]
+    [InlineData(7, "weight", DownReason.Drained)]
+    [InlineData(7, "request", DownReason.Drained)]
+    [InlineData(6, "drain", DownReason.NotServing)]
+    [InlineData(6, "request", DownReason.Leaving)]
+    public void Decide_DrainedNodeStopsServing_GivesTheReasonOfItsStateVersion(uint version, string how, DownReason reason)
+    {
+        HealthSimulation simulation = new HealthSimulation(version).AddRoutable(2);
+        if (how == "request")
+            simulation["n1"].Draining = simulation["n1"].NotServing = ["web"];
+        else
+            simulation.Apply(how == "drain" ? new DrainNode("n1", Force: false) : new SetNodeWeight("n1", 0, Force: false));
+
+        simulation.Run(1)["n1"].Status = ServingStatus.NotServing;
+
+        simulation.Run(1).Record("n1").DownReason.Should().Be(reason);
+    }
+
+    [Fact]
+    public void Decide_SteadyNodeChangesItsDescription_FollowsWithTheNextHeartbeat()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        SimulatedNode node = simulation["n1"];
+        Action[] changes =
+        [
+            () => node.Weight = 7, () => node.MaxConnections = 5, () => node.Services = ["web"], () => node.Port = 81,
+            () => node.NotServing = ["web"], () => node.Draining = ["web"],
+        ];
+
+        foreach (Action change in changes)
+        {
+            simulation.Run(6.3).Proposed.Clear();
+            change();
+            node.NextAt = simulation.Now;
+            simulation.Run(0.1).Proposed.Should().ContainSingle();
+        }
+    }
+
+    [Fact]
+    public void Decide_DownNodeReturnsAtAnotherPort_IsNeverProbedAtTheFormerOne()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation["n1"].Silent = true;
+        simulation.Run(6).Proposed.Clear();
+
+        (simulation["n1"].Silent, simulation["n1"].Port) = (false, 81);
+
+        simulation.Run(4).Proposed.Select(command => command.Kind).Should().Equal(CommandKind.NodeRegister, CommandKind.NodeRoutable);
+    }
+
+    [Fact]
+    public void Decide_BeforeTheBootstrap_ProposesNothing()
+    {
+        NodeHealthEvaluator leader = new();
+        leader.Observe(new SimulatedNode("n1", 1, IPAddress.Loopback).Heartbeat(), TimeSpan.Zero);
+
+        leader.Decide(ClusterState.Empty, default, TimeSpan.Zero).Should().BeEmpty();
+    }
+
+    [Fact]
+    public void Lost_ResultsOfChecks_AreProposedAgainAtOnce()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+        simulation.Losing = command => command is ServiceChecked;
+        simulation.Apply(new AddService(Cluster.Service("db", 5432)));
+        simulation.Run(0.5).Proposed.OfType<ServiceChecked>().Should().ContainSingle();
+
+        simulation.Check.Lost(simulation.Proposed.OfType<ServiceChecked>());
+
+        simulation.Run(0.1).Proposed.OfType<ServiceChecked>().Should().HaveCount(2);
     }
 }

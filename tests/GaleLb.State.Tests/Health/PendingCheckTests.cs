@@ -219,6 +219,32 @@ public sealed class PendingCheckTests
         CommandPreview.Of(Cluster.Bootstrapped().WithRoutable(2).State, new CommandEnvelope(new AddService(Write)))
             .Impacts.Should().ContainSingle().Which.Moves.Select(move => move.To).Should().BeEquivalentTo("node-1", "node-2");
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(2, true)]
+    public void Add_OneNodeIsSilent_WaitsForItOnlyWhileAGuardKeepsIt(int minRoutable, bool waits)
+    {
+        HealthSimulation simulation = new HealthSimulation(new NodeHealthSettings { MinRoutable = minRoutable }).AddRoutable(2);
+        simulation["n1"].Silent = true;
+
+        simulation.Run(6).Apply(new AddService(Cluster.Service("db", 5432)));
+
+        simulation.Run(2).Ring("db").Should().HaveCount(waits ? 0 : 1);
+        simulation.Run(9).Ring("db").Should().Equal("n2");
+    }
+
+    [Fact]
+    public void Add_TwoServicesWithOneEntry_BothGetTheirNodes()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation.Losing = _ => true;
+        simulation.Apply(new Batch([new AddService(Cluster.Service("db", 5432)), new AddService(Cluster.Service("mail", 25))]));
+        simulation.Run(0.1).Apply(new ReplaceService(Cluster.Service("db", 5433)));
+        simulation.Losing = _ => false;
+
+        simulation.Run(3).State.Services.Values.Should().OnlyContain(service => service.Pending == null && service.Input.Nodes == 2);
+    }
+
     /// <summary>Applies a command, and returns each way in which its service forwards before it, if at all, and in the next 15 s.</summary>
     private static List<string> Watch(HealthSimulation simulation, ServiceCommand requested, Action<double>? run = null)
     {
