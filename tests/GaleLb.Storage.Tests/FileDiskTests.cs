@@ -113,6 +113,46 @@ public sealed class FileDiskTests : IDisposable
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
+    [Fact]
+    public void Execute_OperationThatTheSystemRefuses_NamesItAndIsNotFull()
+    {
+        using FileDisk disk = FileDisk.Open(_root);
+        Directory.CreateDirectory(Path.Combine(_root, "directory"));
+        (DiskOperation Operation, StorageFault Fault, string Text)[] cases =
+        [
+            (DiskOperation.Rename("none", "other"), StorageFault.Failed, "rename none to other failed"),
+            (DiskOperation.Delete("directory"), StorageFault.Failed, "delete directory failed"),
+            (DiskOperation.Allocate("file", -1), StorageFault.Failed, "allocate file, -1 bytes failed"),
+            (DiskOperation.Write("none/file", 0, default), StorageFault.Failed, "none/file cannot be opened"),
+            (DiskOperation.Sync("none"), StorageFault.Unreadable, "none cannot be opened"),
+        ];
+
+        foreach ((DiskOperation operation, StorageFault fault, string text) in cases)
+        {
+            StorageException error = Assert.Throws<StorageException>(() => disk.Execute(operation));
+            error.Message.Should().Contain(text);
+            error.Fault.Should().Be(fault);
+        }
+    }
+
+    [Fact]
+    public void Open_DirectoryInUse_IsLocked()
+    {
+        using FileDisk first = FileDisk.Open(_root);
+
+        Assert.Throws<StorageException>(() => FileDisk.Open(_root)).Fault.Should().Be(StorageFault.Locked);
+    }
+
+    [Theory]
+    [InlineData("file", "is a file; expected a copy of a data directory")]
+    [InlineData("none", "does not exist")]
+    public void OpenReadOnly_NoDirectory_SaysWhatIsThere(string name, string message)
+    {
+        File.WriteAllText(Path.Combine(_root, "file"), "");
+
+        Assert.Throws<StorageException>(() => ReadOnlyDisk.Open(Path.Combine(_root, name))).Message.Should().EndWith(message);
+    }
+
     private static byte[] Contents(IDisk disk, string file)
     {
         byte[] bytes = new byte[disk.Length(file)];

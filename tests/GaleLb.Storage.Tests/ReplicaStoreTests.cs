@@ -346,6 +346,19 @@ public sealed class ReplicaStoreTests
         return seeds;
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void SpareAllocated_Result_AsksAgainOnlyAfterAFailure(bool succeeded)
+    {
+        ReplicaStore store = new SmallLog().Store;
+        store.AllocateSpare([]);
+
+        store.SpareAllocated(succeeded);
+
+        store.NeedsSpare.Should().Be(!succeeded);
+    }
+
     internal static ReplicaStore Open(IDisk disk, ulong seed) =>
         ReplicaStore.Open(disk, StoreScript.Options, new SeededRandomness(seed).NewMemberId);
 
