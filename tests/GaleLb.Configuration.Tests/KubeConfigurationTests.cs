@@ -83,6 +83,18 @@ public sealed class KubeConfigurationTests
             text.Should().Contain($"\n{(key.Required ? "" : "# ")}{key.Name} = {(key.HasLiteralDefault ? key.DefaultText + "\n" : "")}");
     }
 
+    [Theory]
+    [InlineData("class = 'a-b.io/c_d'", null)]
+    [InlineData("class = 'a/'", "class: * is not one*")]
+    [InlineData("class = 'a b'", "class: * is not one*")]
+    [InlineData("node_check_path = '/a b'", "node_check_path: * is not one*")]
+    [InlineData("api = 1\nca_file = 'c'", "api: 1 is an integer*")]
+    [InlineData("api = 'https://localhost'\nca_file = 'c'", null)]
+    public void ReadKube_OptionalKey_ReportsOnlyTheMistake(string text, string? message) => Read(Least + text).ShouldReportOnly(message);
+
+    [Fact]
+    public void ReadKube_FileWithoutAnExtension_HasItsNameAsTheGroup() => Read(Least, "east").Options!.Group.Should().Be("east");
+
     private static ConfigurationResult<KubeOptions> Read(string text, string path = "/etc/gale-kube/prod.toml") =>
         ConfigurationFile.ReadKube(path, Encoding.UTF8.GetBytes(text));
 }

@@ -126,7 +126,7 @@ internal static class LoadBalancerRules
     {
         ushort port = interfaces.Private.LoadBalancerPort;
         ILookup<ushort, string> others = interfaces.ControlPorts().Where(p => p.Port != port).ToLookup(p => p.Port, p => p.Key);
-        if (addresses.IsEmpty || !addresses.All(a => others.Contains(a.Port)))
+        if (!addresses.All(a => others.Contains(a.Port)))
         {
             return false;
         }

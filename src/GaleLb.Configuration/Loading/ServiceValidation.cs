@@ -181,10 +181,6 @@ internal static class ServiceValidation
             {
                 service.Section.Error(names, $"has {backups.Length} names; expected at most {ServiceDefinition.BackupNodesMax}");
             }
-            else if (backups.Where((name, i) => backups.IndexOf(name) < i).FirstOrDefault() is { } twice)
-            {
-                service.Section.Error(names, $"\"{twice}\" is listed twice; expected every name once");
-            }
             else if (backups.IsEmpty && service.Section.IsGiven(others))
             {
                 service.Section.Error(others, "there are no backup_nodes; expected those too, or nothing");

@@ -179,7 +179,7 @@ internal static class NetworkKinds
             report.Error(both.Position, path, "has both ip and hostname; expected one of them");
             complete = false;
         }
-        else if (!hasIp && table.TryGet("hostname", out TomlEntry? hostname))
+        else if (table.TryGet("hostname", out TomlEntry? hostname))
         {
             complete &= ReadHostName(hostname.Value, path + ".hostname", report, out host);
         }
