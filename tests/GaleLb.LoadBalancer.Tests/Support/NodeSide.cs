@@ -37,26 +37,30 @@ internal sealed class NodeSide : IAsyncDisposable
     private readonly ClusterModule _cluster;
     private readonly NodesModule _nodes;
 
-    public NodeSide(bool founded = true, string checksTimeout = "5s", string services = "")
-        : this(founded, checksTimeout, services, peers: [])
+    public NodeSide(bool founded = true, string checksTimeout = "5s", string services = "", bool isWitness = false)
+        : this(founded, checksTimeout, services, isWitness, peers: [])
     {
     }
 
-    private NodeSide(bool founded, string checksTimeout, string services, PeerDouble[] peers)
+    private NodeSide(bool founded, string checksTimeout, string services, bool isWitness, PeerDouble[] peers)
     {
         Machine = new ClusterMachine(new LogClock(Time));
         Machine.Clock.Run(true);
         Replica = new SoleReplica(Machine);
+        Engine = new ControlledReplica(Replica);
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
         _plane = new DataPlaneModule(new MemoryDataPlane(options, Time), options, Machine, Time, NullLoggerFactory.Instance);
         ReplicaIdentity identity = new(
-            IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address, .. peers.Select(p => p.Address)], "10.98.2.1:5555", "1.0");
+            IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address, .. peers.Select(p => p.Address)], "10.98.2.1:5555", "1.0")
+        {
+            IsWitness = isWitness,
+        };
         PeerNetwork network = new(identity, new PeerDirectory(), tls: null, _networkTime, NullLogger<PeerNetwork>.Instance)
         {
             ConnectionTimeout = Patience,
         };
         FileSettings file = new(SampleOptions.Of(checksTimeout: checksTimeout, services: services));
-        _cluster = new ClusterModule(identity, file, Machine, Replica, network, _plane, Time, NullLoggerFactory.Instance)
+        _cluster = new ClusterModule(identity, file, Machine, Engine, network, _plane, Time, NullLoggerFactory.Instance)
         {
             Applied = new AppliedWait(
                 () => Replica.Membership,
@@ -78,7 +82,7 @@ internal sealed class NodeSide : IAsyncDisposable
     /// </summary>
     public static async Task<NodeSide> LinkedToAsync(params PeerDouble[] peers)
     {
-        NodeSide side = new(founded: true, checksTimeout: "5s", services: "", peers);
+        NodeSide side = new(founded: true, checksTimeout: "5s", services: "", isWitness: false, peers);
         // A link sets a timer after each introduction.
         await side._networkTime.UntilAsync(() => peers.All(peer => side.Directory.Find(peer.Id) is not null)).WaitAsync(Patience);
         return side;
@@ -92,6 +96,9 @@ internal sealed class NodeSide : IAsyncDisposable
     public PeerDirectory Directory => Network.Directory;
     public ClusterMachine Machine { get; }
     public SoleReplica Replica { get; }
+    public ControlledReplica Engine { get; }
+    public ClusterModule Cluster => _cluster;
+    public NodesModule Nodes => _nodes;
     public StateVersionKeeper Versions => _cluster.Versions;
     public FileSettings File => _cluster.File;
     public PeerNetwork Network => _cluster.Network;
@@ -119,6 +126,17 @@ internal sealed class NodeSide : IAsyncDisposable
     /// <summary>Stores the data of another replica, as a handshake does.</summary>
     public void Meet(Introduction said) =>
         Directory.Update(said.Address, r => r with { Introduction = said, IntroducedAt = Time.GetTimestamp() });
+
+    /// <summary>Adds a member without opening a link to it.</summary>
+    public void AddMember(MemberId id, string address, MemberRole role = MemberRole.Voter, bool isVacant = false) =>
+        Replica.Membership = Replica.Membership.With(new Member(id, address, role, isVacant));
+
+    /// <summary>Applies a command that must succeed.</summary>
+    public void Apply(Command command)
+    {
+        CommandAnswer answer = Replica.Apply(command);
+        answer.IsOk.Should().BeTrue("{0}", answer.Message);
+    }
 
     public static Heartbeat Heartbeat(string node, string address, string detail = "") =>
         new(node, new NodeDescription(1, IPAddress.Parse(address), 0, 100, []), ServingStatus.Serving, [], detail);

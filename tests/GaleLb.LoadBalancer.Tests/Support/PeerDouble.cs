@@ -3,6 +3,7 @@ using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
+using Google.Protobuf;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
@@ -51,6 +52,9 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
 
     /// <summary>Called for each stream of Raft messages, which ends with the task.</summary>
     public Func<Task> Exchanged { get; set; } = () => Task.Delay(Timeout.Infinite);
+
+    /// <summary>Answers proposals, lease requests, and calls about connections and unanswered nodes.</summary>
+    public Func<IMessage, IMessage> Called { get; set; } = _ => throw new RpcException(new Status(StatusCode.Unimplemented, ""));
 
     public static async Task<PeerDouble> StartAsync(MemberId id, TlsIdentity? tls = null)
     {
@@ -114,6 +118,24 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
 
     public override Task<NodeUseList> ReadNodeUse(NodeUseRequest request, ServerCallContext context) =>
         Use is { } use ? Task.FromResult(use) : base.ReadNodeUse(request, context);
+
+    public override Task<ProposeResponse> Propose(ProposeRequest request, ServerCallContext context) =>
+        Task.FromResult((ProposeResponse)Called(request));
+
+    public override Task<AddressLeaseResponse> LeaseAddresses(AddressLeaseRequest request, ServerCallContext context) =>
+        Task.FromResult((AddressLeaseResponse)Called(request));
+
+    public override Task<UnansweredResponse> ReportUnanswered(UnansweredReport request, ServerCallContext context) =>
+        Task.FromResult((UnansweredResponse)Called(request));
+
+    public override Task<ConnectResponse> Connect(ConnectRequest request, ServerCallContext context) =>
+        Task.FromResult((ConnectResponse)Called(request));
+
+    public override Task<ConnectionCounts> CountConnections(ConnectionQuery request, ServerCallContext context) =>
+        Task.FromResult((ConnectionCounts)Called(request));
+
+    public override Task<ConnectionCounts> EndConnections(ConnectionQuery request, ServerCallContext context) =>
+        Task.FromResult((ConnectionCounts)Called(request));
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 }

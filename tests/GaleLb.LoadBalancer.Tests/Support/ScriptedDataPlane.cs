@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Blocks;
@@ -45,7 +46,9 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public TimeSpan LeaseClock => inner.LeaseClock;
 
-    public bool CanHoldAddresses => inner.CanHoldAddresses;
+    public bool CanHoldAddresses { get; set; } = inner.CanHoldAddresses;
+
+    public IFlowCopier? Copier { get; init; }
 
     public ImmutableArray<IPAddress> HeldAddresses => inner.HeldAddresses;
 
@@ -108,7 +111,10 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
         return Running = new ScriptedTrace(Told);
     }
 
-    public void ConfirmControl() => inner.ConfirmControl();
+    /// <summary>How often the timeout of dead_man was restarted.</summary>
+    public int Confirmations { get; private set; }
+
+    public void ConfirmControl() => Confirmations++;
 
     public bool TakesNewFlows => inner.TakesNewFlows;
 
