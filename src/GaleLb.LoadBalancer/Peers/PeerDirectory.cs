@@ -16,15 +16,20 @@ internal sealed class PeerDirectory
     public PeerRecord? Find(string address) => Find(_records, address);
 
     /// <summary>Returns null for <see cref="MemberId.None"/>, the id of all replicas that have not introduced themselves yet.</summary>
+    /// <remarks>A replica with a copy of a member's data directory has its id too. A refused one must not hide the member.</remarks>
     public PeerRecord? Find(MemberId id)
     {
+        PeerRecord? refused = null;
         foreach (PeerRecord record in _records)
         {
-            if (record.Id == id && !id.IsNone)
+            if (record.Id != id || id.IsNone)
+                continue;
+            if (record.Refusal is null)
                 return record;
+            refused ??= record;
         }
 
-        return null;
+        return refused;
     }
 
     /// <summary>Whether a replica has said that it only votes.</summary>
