@@ -71,6 +71,35 @@ public sealed class PeerServiceTests : IAsyncDisposable
         await IsDeniedAsync(() => _peers.CopyFlows(null!, null!, From("10.98.2.3", Second)), times: 5);
         await IsDeniedAsync(() => _peers.ListHeartbeats(new HeartbeatListRequest(), From("10.98.2.3", Second)), times: 6);
         await IsDeniedAsync(() => _peers.ReadTraffic(new TrafficRequest(), From("10.98.2.3", Second)), times: 7);
+        await IsDeniedAsync(() => _peers.Exchange(null!, From("10.98.2.3", Second)), times: 8);
+        await IsDeniedAsync(() => _peers.Observe(null!, null!, From("10.98.2.3", Second)), times: 9);
+        await IsDeniedAsync(() => _peers.ChangeMembers(new MembersRequest(), From("10.98.2.3", Second)), times: 10);
+        await IsDeniedAsync(() => _peers.CountConnections(new ConnectionQuery(), From("10.98.2.3", Second)), times: 11);
+        await IsDeniedAsync(() => _peers.EndConnections(new ConnectionQuery(), From("10.98.2.3", Second)), times: 12);
+        await IsDeniedAsync(() => _peers.ListChecks(new CheckListRequest(), From("10.98.2.3", Second)), times: 13);
+        await IsDeniedAsync(() => _peers.ReadNodeUse(new NodeUseRequest(), From("10.98.2.3", Second)), times: 14);
+        await IsDeniedAsync(() => _peers.LeaseAddresses(new AddressLeaseRequest(), From("10.98.2.3", Second)), times: 15);
+    }
+
+    [Fact]
+    public async Task Introduce_WithoutAnAddress_IsInvalid()
+    {
+        Func<Task> introduce = () => _peers.Introduce(new Introduction { Address = "lb-2" }, From("10.98.2.2"));
+
+        (await introduce.Should().ThrowAsync<RpcException>()).Which.StatusCode.Should().Be(StatusCode.InvalidArgument);
+    }
+
+    [Theory]
+    [InlineData(null, StatusCode.Unauthenticated, "missing or malformed")]
+    [InlineData(0x33ul, StatusCode.FailedPrecondition, "introduce yourself first")]
+    [InlineData(0x22ul, StatusCode.FailedPrecondition, "another cluster")]
+    public async Task Call_OfAnUnnamedUnknownOrRefusedReplica_FailsWithTheReason(ulong? id, StatusCode code, string reason)
+    {
+        _directory.Update("10.98.2.2:9090", record => record with { Refusal = "another cluster" });
+
+        Func<Task> call = () => _peers.Propose(new ProposeRequest(), From("10.98.2.2", id is { } value ? new MemberId(value) : null));
+
+        (await call.Should().ThrowAsync<RpcException>().WithMessage($"*{reason}*")).Which.StatusCode.Should().Be(code);
     }
 
     private async Task IsDeniedAsync(Func<Task> call, ulong times = 1)
