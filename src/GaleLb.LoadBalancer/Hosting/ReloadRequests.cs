@@ -23,6 +23,9 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
 
+    /// <summary>Returns the user of a caller, or of the listening socket.</summary>
+    internal Func<Socket, uint> UserOf { get; init; } = ReadUser;
+
     /// <summary>Asks the process that runs with a file to reload it. Returns the exit code.</summary>
     public static async Task<int> RequestAsync(string file, TextWriter output, TextWriter errors)
     {
@@ -57,7 +60,7 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
         new($"\0gale-lb/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.GetFullPath(file))))}");
 
     /// <summary>Reads the second field of struct ucred. A listening socket has the credentials of its own process.</summary>
-    private static uint UserOf(Socket socket)
+    private static uint ReadUser(Socket socket)
     {
         Span<uint> credentials = stackalloc uint[3];
         socket.GetRawSocketOption(SolSocket, SoPeerCred, MemoryMarshal.AsBytes(credentials));

@@ -31,6 +31,8 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--config", "--config")]
     [InlineData("--config=", "--config")]
     [InlineData("--config a frobnicate", "frobnicate")]
+    [InlineData("--config a --restore b --detach", "--restore is a step of its own")]
+    [InlineData("--config a --restore b --reload", "--restore is a step of its own")]
     public async Task RunAsync_BadUsage_IsTwoAndNamesTheOption(string arguments, string message)
     {
         (int code, string output, string errors) = await RunAsync(arguments);
