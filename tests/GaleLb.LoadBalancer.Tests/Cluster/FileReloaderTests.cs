@@ -25,28 +25,19 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
     private readonly string _path = Path.GetTempFileName();
     private readonly ManualTime _time = new();
-    private readonly ClusterMachine _machine = new(new LogClock(new ManualTime()));
     private readonly Stack<IAsyncDisposable> _parts = [];
-    private readonly SoleReplica _replica;
+    private ClusterMachine _machine = null!;
+    private SoleReplica _replica = null!;
     private FileSettings _running = null!;
     private FileReloader _reloader = null!;
     private PeerHandshake _handshake = null!;
     private MemberDigests _members = null!;
+    private string? _obstacle;
     private DateTime _written = DateTime.UnixEpoch;
-
-    public FileReloaderTests() => _replica = new SoleReplica(_machine)
-    {
-        Membership = new([new(SoleReplica.Id, SoleReplica.Address, MemberRole.Voter), new(Other, OtherAddress, MemberRole.Voter)]),
-    };
 
     private IEnumerable<string> Services => _machine.State.Services.Keys;
 
-    public Task InitializeAsync()
-    {
-        _replica.Apply(new Bootstrap(new ClusterId(0xC1), 42, Settings(Web)));
-        _replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        return StartAsync(Web);
-    }
+    public Task InitializeAsync() => CreateClusterAsync(ClusterState.StateVersionMax);
 
     public async Task DisposeAsync()
     {
@@ -199,6 +190,190 @@ public sealed class FileReloaderTests : IAsyncLifetime
         _handshake.Check(new Introduction(other) { ConfigDigest = _running.Digest }).Refusal.Should().Contain("differs");
     }
 
+    [Theory]
+    [InlineData(0, "test", true, "this replica has no leader")]
+    [InlineData(ClusterState.StateVersionMax, "test", false, "this replica has no leader")]
+    [InlineData(MemberFile.VersionMin - 1, "test", true, "a reload needs state version")]
+    [InlineData(ClusterState.StateVersionMax, Bootstrap.PartialOrigin, true, "a reload needs state version")]
+    public async Task Reload_ClusterCannotTakeIt_FailsWithTheReason(uint version, string origin, bool hasLeader, string reason)
+    {
+        await CreateClusterAsync(version, origin);
+        _replica.Confirms = hasLeader;
+        await EditAsync(Web + Db);
+
+        (await ReloadAsync()).Lines.Should().ContainSingle().Which.Should().Contain($"failed: {reason}");
+
+        Services.Should().NotContain("db");
+    }
+
+    [Theory]
+    [InlineData(0, "test")]
+    [InlineData(ClusterState.StateVersionMax, Bootstrap.PartialOrigin)]
+    public async Task Round_BeforeTheBootstrapIsComplete_WarnsOfNoDifference(uint version, string origin)
+    {
+        await CreateClusterAsync(version, origin);
+
+        await EditAsync(Web + Db);
+
+        _reloader.Warnings.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Reload_OnAWitness_AppliesNothingAndWarnsOfNothing()
+    {
+        await StartAsync("role = 'witness'\n" + Db);
+
+        (await ReloadAsync()).Lines.Should().ContainSingle().Which.Should().StartWith("a witness applies no services");
+
+        Services.Should().Equal("web");
+    }
+
+    [Fact]
+    public async Task Reload_ServiceThatThisReplicaRefuses_FailsAndWarnsUntilTheFileChanges()
+    {
+        _obstacle = "the port is protected";
+        await EditAsync(Web + Db);
+
+        (await ReloadAsync()).IsOk.Should().BeFalse();
+
+        _reloader.Warnings.Should().Contain($"the last reload of {_path} failed: the port is protected");
+        await EditAsync(Web);
+        _reloader.Warnings.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(9, true)]
+    [InlineData(10, false)]
+    public async Task Reload_LeaderChangesMeanwhile_TriesTenTimes(int lost, bool isOk)
+    {
+        await EditAsync(Web + Db);
+        _replica.Delays = _ => lost-- > 0;
+
+        (await ReloadAsync()).IsOk.Should().Be(isOk);
+    }
+
+    [Fact]
+    public async Task Reload_AnotherChangeComesFirst_KeepsBoth()
+    {
+        await EditAsync(Web + Db);
+        _replica.Delays = _ =>
+        {
+            _replica.Delays = _ => false;
+            Apply(Web + "[[services]]\nname = 'mail'\nport = 25\n");
+            return false;
+        };
+
+        (await ReloadAsync()).IsOk.Should().BeTrue();
+
+        Services.Should().Equal("db", "mail", "web");
+    }
+
+    [Fact]
+    public async Task Reload_RefusedByTheCluster_IsNotRepeated()
+    {
+        LogIndex added = _replica.Apply(new AddService(Settings(Db).Services[0] with { Name = "added" })).Index;
+        await EditAsync(Web + Db);
+
+        (await ReloadAsync()).IsOk.Should().BeFalse();
+
+        _machine.AppliedIndex.Should().Be(added.Next());
+    }
+
+    [Fact]
+    public async Task Reload_OwnAddressOnTheOnlyReplica_IsApplied()
+    {
+        _replica.Membership = _replica.Membership.Without(Other);
+        await EditAsync(Web + "addresses = ['10.98.1.1']\n");
+        await ReloadAsync();
+        _replica.Membership = _replica.Membership.With(new Member(Other, OtherAddress, MemberRole.Voter));
+
+        await EditAsync(Web + "addresses = ['10.98.1.1', '203.0.113.10']\n");
+        await ReloadAsync();
+
+        _machine.State.Services["web"].Definition.Addresses.Should().HaveCount(2, "the cluster already had the replica's address");
+    }
+
+    [Fact]
+    public async Task EmptyFile_AsWhileAnEditorWrites_IsNoChangeButCannotBeReloaded()
+    {
+        await File.WriteAllTextAsync(_path, "");
+
+        await _reloader.RunOnceAsync(CancellationToken.None);
+
+        _reloader.Warnings.Should().BeEmpty();
+        (await ReloadAsync()).Lines.Should().ContainSingle().Which.Should().Contain("is missing, empty or a pipe");
+    }
+
+    [Fact]
+    public async Task Round_ServiceOfTheFileIsRemovedByACommand_Warns()
+    {
+        _replica.Apply(new RemoveService("web")).IsOk.Should().BeTrue();
+
+        await _reloader.RunOnceAsync(CancellationToken.None);
+
+        _reloader.Warnings.Should().ContainSingle().Which.Should().Contain("differs from it in services.web.");
+    }
+
+    [Fact]
+    public async Task Round_EarlierStateVersion_AdvisesStagingUntilItIsRaised()
+    {
+        await CreateClusterAsync(MemberFile.VersionMin - 1);
+        await EditAsync(Web + Db);
+        _reloader.Warnings.Should().ContainSingle().Which.Should().EndWith($"galectl config stage {_path}");
+
+        _replica.Apply(new RaiseStateVersion(MemberFile.VersionMin));
+        await _reloader.RunOnceAsync(CancellationToken.None);
+
+        _reloader.Warnings.Should().ContainSingle().Which.Should().EndWith("systemctl reload gale-lb");
+    }
+
+    [Theory]
+    [InlineData(Web + Db, 0)]
+    [InlineData(Db, 1)]
+    public async Task Round_SettingsAreStaged_WarnsOnlyOfAnotherFile(string staged, int warnings)
+    {
+        _replica.Apply(new StageSettings(Settings(staged))).IsOk.Should().BeTrue();
+
+        await EditAsync(Web + Db);
+
+        _reloader.Warnings.Should().HaveCount(warnings);
+    }
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public async Task Round_FileThatTheClusterHas_IsRecordedOnceThisIsAMemberWithALeader(bool hasLeader, bool isMember)
+    {
+        Apply(Web + Db);
+        (LogIndex applied, Membership members) = (_machine.AppliedIndex, _replica.Membership);
+        (_replica.HasLeaderContact, _replica.Membership) = (hasLeader, isMember ? members : members.Without(SoleReplica.Id));
+        await EditAsync(Web + Db);
+        _machine.AppliedIndex.Should().Be(applied);
+
+        (_replica.HasLeaderContact, _replica.Membership) = (true, members);
+        await _reloader.RunOnceAsync(CancellationToken.None);
+
+        _machine.AppliedIndex.Should().Be(applied.Next());
+    }
+
+    [Fact]
+    public async Task Round_ManyChanges_NamesTwelve()
+    {
+        await EditAsync(Web + string.Concat(Enumerable.Range(101, 14).Select(n => $"[[services]]\nname = 's{n}'\nport = {n}\n")));
+
+        _reloader.Warnings.Should().ContainSingle().Which.Should().Contain("services.s112 and 2 more.");
+    }
+
+    [Theory]
+    [InlineData(Web, true)]
+    [InlineData(Db, false)]
+    public async Task MemberDigests_OfTheRunningFile_AreListedOnlyIfTheClusterAcceptsIt(string services, bool isAccepted)
+    {
+        await StartAsync(services);
+
+        _members.List().Select(member => member.Digest).Should().Equal(isAccepted ? _running.Digest : "", "");
+    }
+
     private static ClusterSettings Settings(string services) => SampleOptions.Of(services: services).ToClusterSettings();
 
     private void Apply(string services) =>
@@ -213,6 +388,23 @@ public sealed class FileReloaderTests : IAsyncLifetime
         await _reloader.RunOnceAsync(CancellationToken.None);
     }
 
+    /// <param name="version">The state version; 0 for an empty log.</param>
+    private Task CreateClusterAsync(uint version, string origin = "test")
+    {
+        _machine = new ClusterMachine(new LogClock(new ManualTime()));
+        _replica = new SoleReplica(_machine)
+        {
+            Membership = new([new(SoleReplica.Id, SoleReplica.Address, MemberRole.Voter), new(Other, OtherAddress, MemberRole.Voter)]),
+        };
+        if (version > 0)
+        {
+            _replica.Apply(new CommandEnvelope(new Bootstrap(new ClusterId(0xC1), 42, Settings(Web))) { Origin = origin });
+            _replica.Apply(new RaiseStateVersion(version));
+        }
+
+        return StartAsync(Web);
+    }
+
     private Task StartAsync(string services)
     {
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0");
@@ -222,7 +414,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         _handshake = new PeerHandshake(identity, _running, () => _replica.Status, _machine, () => view);
         _members = new MemberDigests(_replica, _running, network.Directory, _handshake);
         _reloader = new FileReloader(
-            _path, _running, _machine, _replica, new CommandProposer(_replica, network, _machine.Clock, _time), _members, _ => null,
+            _path, _running, _machine, _replica, new CommandProposer(_replica, network, _machine.Clock, _time), _members, _ => _obstacle,
             () => [IPAddress.Parse("10.98.1.1")], _time, NullLogger<FileReloader>.Instance);
         _parts.Push(network);
         _parts.Push(_reloader);
