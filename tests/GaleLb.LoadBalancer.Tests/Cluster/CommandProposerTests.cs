@@ -11,6 +11,7 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
+using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Cluster;
@@ -66,6 +67,31 @@ public sealed class CommandProposerTests : IAsyncDisposable
         _replica.Follows = Two;
 
         await IsCarriedOutByTheNextLeaderAsync();
+    }
+
+    [Theory]
+    [InlineData(ProposalOutcome.Busy, StatusCode.OK, "the leader is busy", false)]
+    [InlineData(ProposalOutcome.MembershipChangePending, StatusCode.OK, "the leader is busy", false)]
+    [InlineData(ProposalOutcome.NotLeader, StatusCode.OK, "no longer the leader", false)]
+    [InlineData(ProposalOutcome.Unknown, StatusCode.OK, "may or may not have been carried out", true)]
+    [InlineData(null, StatusCode.FailedPrecondition, "no longer the leader", false)]
+    [InlineData(null, StatusCode.PermissionDenied, "no longer the leader", false)]
+    [InlineData(null, StatusCode.Internal, "may or may not have been carried out", true)]
+    public async Task Submit_LeaderDoesNotCommit_SaysWhetherItMayHaveTakenEffect(
+        ProposalOutcome? outcome, StatusCode code, string failure, bool isUnknown)
+    {
+        await using PeerDouble leader = await PeerDouble.StartAsync(Two);
+        await using NodeSide side = await NodeSide.LinkedToAsync(leader);
+        (side.Replica.Role, side.Replica.Follows) = (RaftRole.Follower, Two);
+        leader.Called = _ => ProposalMessages.Write(new() { Outcome = outcome ?? throw new RpcException(new Status(code, "")) });
+        using CancellationTokenSource timeout = new();
+
+        Task<CommandResult> command = side.Cluster.Proposer.SubmitAsync(new CommandEnvelope(new UnstageSettings()), timeout.Token);
+        await Task.WhenAny(command, side.Time.UntilAsync(() => side.Time.Pending > 0));
+        await timeout.CancelAsync();
+
+        (await command).Failure.Should().Contain(failure);
+        (await command).Unknown.Should().Be(isUnknown);
     }
 
     private async Task IsCarriedOutByTheNextLeaderAsync()

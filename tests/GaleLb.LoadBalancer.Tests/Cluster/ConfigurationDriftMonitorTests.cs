@@ -27,6 +27,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
     private readonly MemoryDataPlane _dataPlane = new(
         new DataPlaneOptions { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, new ManualTime());
 
+    private readonly ToldLogger<ConfigurationDriftMonitor> _log = new();
     private PeerNetwork? _network;
     private bool _hearsLeader;
 
@@ -124,6 +125,56 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         watch.Groups.Select(g => string.Join(" ", g.Replicas)).Should().Equal("10.98.2.2:9090 10.98.2.3:9090", Own);
     }
 
+    [Fact]
+    public void Follow_NobodyHasTheFileOfTheLaterLog_NamesTheEntry()
+    {
+        ConfigurationDriftMonitor watch = Watch("5s", founded: "5s");
+        Heard("7s", enforce: true, baselineOf: "9s", since: 9);
+
+        watch.Follow();
+
+        watch.Refusal.Should().Contain("differs from the cluster's in the settings in log entry 9;");
+    }
+
+    [Theory]
+    [InlineData("7s", "The replicas have 2 different configuration files: ")]
+    [InlineData("9s", "The replicas have 3 different configuration files, and no majority uses the same one: ")]
+    public void Follow_FilesDiffer_LogsTheGroupsOnce(string third, string line)
+    {
+        ConfigurationDriftMonitor watch = Watch("5s", founded: null);
+        Heard("7s", enforce: true);
+        Heard(third, enforce: true, address: "10.98.2.3:9090");
+
+        watch.Follow();
+        watch.Follow();
+
+        _log.Lines.Should().ContainSingle().Which.Should().StartWith(line);
+    }
+
+    [Theory]
+    [InlineData("5s")]
+    [InlineData("7s")]
+    public void Follow_TheOtherReplicaStopsEnforcing_TakesConnectionsAgainAndSaysSo(string theirs)
+    {
+        Heard(theirs, enforce: true);
+        ConfigurationDriftMonitor watch = Watch("7s", founded: "5s", enforce: false);
+        _log.Lines.Last().Should().Contain("accepts no new connections");
+
+        Heard(theirs, enforce: false);
+        watch.Follow();
+
+        _dataPlane.TakesNewFlows.Should().BeTrue();
+        _log.Lines.Last().Should().EndWith("it accepts new connections");
+    }
+
+    [Fact]
+    public void Follow_OwnFileEnforcesAndDiffers_RefusesAlsoWithALeader()
+    {
+        _hearsLeader = true;
+
+        Watch("7s", founded: "5s").Refusal.Should().NotBeNull();
+    }
+
     /// <summary>Starts later than time zero, which means "never".</summary>
     private static ManualTime Started()
     {
@@ -155,7 +206,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         _network = new PeerNetwork(identity, _directory, tls: null, _time, NullLogger<PeerNetwork>.Instance);
         ConfigurationDriftMonitor watch = new(
             identity, file, introductions, _network, () => _hearsLeader, _dataPlane, _time,
-            NullLogger<ConfigurationDriftMonitor>.Instance);
+            _log);
         watch.Follow();
         return watch;
     }

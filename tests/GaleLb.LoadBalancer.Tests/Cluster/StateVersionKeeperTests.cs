@@ -102,6 +102,63 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
         Keeper.Warnings.Should().ContainSingle().Which.Should().Contain("10.98.2.2:9090 is upgraded").And.Contain("galectl cluster hold");
     }
 
+    [Theory]
+    [InlineData(6, ClusterState.StateVersionMax, null)]
+    [InlineData(6, 6, "its file differs")]
+    [InlineData(ClusterState.StateVersionMax, 6, null)]
+    public void Warnings_NoReplicaDelaysTheVersion_AreEmpty(uint version, uint theirs, string? refusal)
+    {
+        _side.Replica.Apply(new RaiseStateVersion(version));
+        Meet(new Introduction { StateVersionMax = theirs });
+        _side.Directory.Update("10.98.2.2:9090", record => record with { Refusal = refusal });
+
+        Keeper.Warnings.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(0, null, true)]
+    [InlineData(0, "its file differs", false)]
+    [InlineData(0xC1, "its file differs", true)]
+    public void Current_HoldOfARefusedReplica_CountsOnlyIfItNamesThisCluster(uint cluster, string? refusal, bool isHeld)
+    {
+        Meet(new Introduction { ClusterId = cluster, HoldsStateVersion = true, HoldIndex = 100 });
+        _side.Directory.Update("10.98.2.2:9090", record => record with { Refusal = refusal });
+
+        Keeper.Current.IsHeld.Should().Be(isHeld);
+    }
+
+    [Fact]
+    public async Task Round_DirectoryTakesNoWrites_LogsOnceAndSavesTheHoldLater()
+    {
+        ToldLogger<StateVersionKeeper> log = new();
+        await using StateVersionKeeper keeper = new(_side.Machine, _side.Directory, _side.Cluster.PeerHandshake, _side.Time, log);
+        keeper.Load(_directory, _side.Machine.AppliedIndex);
+        await keeper.RunOnceAsync(CancellationToken.None);
+        File.Exists(HoldFile).Should().BeFalse("nothing was decided");
+        Directory.Delete(_directory);
+        _side.Apply(StateVersionHold.Command(isHeld: true));
+
+        await keeper.RunOnceAsync(CancellationToken.None);
+        await keeper.RunOnceAsync(CancellationToken.None);
+        Directory.CreateDirectory(_directory);
+        await keeper.RunOnceAsync(CancellationToken.None);
+
+        log.Lines.Should().ContainSingle().Which.Should().Contain("cannot be saved");
+        StateVersionHold.Read(_directory, LogIndex.Zero).IsHeld.Should().BeTrue();
+    }
+
+    [Fact]
+    public void Load_EmptyFile_OverridesAReleaseAtTheEndOfTheLogAndGetsItsIndex()
+    {
+        _side.Apply(StateVersionHold.Command(isHeld: false));
+        File.WriteAllText(HoldFile, "");
+
+        Keeper.Load(_directory, _side.Machine.AppliedIndex);
+
+        Keeper.Current.IsHeld.Should().BeTrue();
+        File.ReadAllText(HoldFile).Should().Be($"hold {_side.Machine.AppliedIndex}\n");
+    }
+
     private void Meet(Introduction theirs) =>
         _side.Directory.Update("10.98.2.2:9090", (PeerRecord record) => record with { Introduction = theirs });
 }

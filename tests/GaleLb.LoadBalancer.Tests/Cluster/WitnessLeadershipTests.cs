@@ -82,6 +82,32 @@ public sealed class WitnessLeadershipTests : IAsyncDisposable
         _side.Observations.IsBalancerAddress(IPAddress.Parse(address)).Should().Be(expected);
     }
 
+    [Fact]
+    public async Task Round_WitnessFollows_TransfersNothing()
+    {
+        Join(_side, Balancer, "10.98.2.2:9090", isWitness: false, match: 5);
+        _side.Replica.Role = RaftRole.Follower;
+
+        await RunAsync(60);
+
+        _side.Replica.Transfers.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(true, 5)]
+    [InlineData(false, 600)]
+    public async Task Round_AfterManyAttempts_WaitsTenMinutesOnlyIfTheyFailed(bool succeeds, int delay)
+    {
+        Join(_side, Balancer, "10.98.2.2:9090", isWitness: false, match: 5);
+        _side.Replica.HandsOver = succeeds;
+        await RunAsync(3000);
+        _side.Replica.Transfers.Clear();
+
+        await RunAsync(delay + 1);
+
+        _side.Replica.Transfers.Should().ContainSingle();
+    }
+
     private static WitnessLeadership Of(NodeSide side) =>
         new(side.Replica, side.Directory, side.Machine, side.Time, NullLogger<WitnessLeadership>.Instance);
 
