@@ -2,6 +2,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Copies;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
 using GaleAddress = GaleLb.DataPlane.Layout.GaleAddress;
 
@@ -102,14 +103,14 @@ internal sealed class AddressModule : IAsyncDisposable
 
     public IEnumerable<string> Warnings => _warnings.Read();
 
+    /// <summary>The parts that the configuration needs, in the order of their start.</summary>
+    internal IEnumerable<PeriodicWork> Parts =>
+        new PeriodicWork?[] { _reach, _fitness, _warnings, _sender, _holder, _announcer }.OfType<PeriodicWork>();
+
     public void Start()
     {
-        _reach?.Start();
-        _fitness.Start();
-        _warnings.Start();
-        _sender?.Start();
-        _holder?.Start();
-        _announcer?.Start();
+        foreach (PeriodicWork part in Parts)
+            part.Start();
     }
 
     /// <summary>Called before this replica stops: others take its addresses over, if they are to.</summary>

@@ -113,6 +113,28 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
             .Match("another machine, 02:00:00:00:00:07 on pub, also answers for 192.0.2.1, *, 192.0.2.5 and 2 more; *");
     }
 
+    [Theory]
+    [InlineData("its file differs", true)]
+    [InlineData(null, false)]
+    public async Task BetterReplica_IsRefusedOrLost_NoLongerReplacesThisOne(string? refusal, bool isReachable)
+    {
+        _reach = Unreached;
+        await RunAsync(3, Reached);
+        _side.Directory.Update("127.0.0.2:9090", r => r with { Refusal = refusal, IntroducedAt = isReachable ? r.IntroducedAt : 0 });
+
+        await _monitor.RunOnceAsync(CancellationToken.None);
+
+        _monitor.View.Unfitness.Should().BeNull();
+    }
+
+    [Fact]
+    public async Task Replica_WithoutALeader_IsNotCurrent()
+    {
+        _side.Replica.HasLeaderContact = false;
+
+        (await RunAsync(1, Reached)).Own.IsCurrent.Should().BeFalse();
+    }
+
     private static ImmutableSortedDictionary<string, ServiceReach> Web(ServiceReach reach) =>
         ImmutableSortedDictionary<string, ServiceReach>.Empty.Add("web", reach);
 

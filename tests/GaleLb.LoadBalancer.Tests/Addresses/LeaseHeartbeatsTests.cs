@@ -73,6 +73,37 @@ public sealed class LeaseHeartbeatsTests : IAsyncLifetime
         _follower.Take().Should().BeNull();
     }
 
+    [Fact]
+    public void Messages_OfAnotherReplicaThanTheLeader_CarryNoLeases()
+    {
+        RaftFrame frame = new();
+
+        _follower.Leaving(new MemberId(0x33), frame);
+        _follower.Received(new MemberId(0x33), new RaftFrame { LeaseAnswer = new AddressLeaseResponse() });
+
+        frame.LeaseRequest.Should().BeNull();
+        _follower.Take().Should().BeNull();
+    }
+
+    [Theory]
+    [InlineData(100, 100_000u)]
+    [InlineData(101, null)]
+    public void Leaving_QuorumAnsweredEarlier_ShortensTheLeaseByAtMostTwoHeartbeats(int beforeMs, uint? shorterByUs)
+    {
+        _side.Replica.ConfirmedBefore = TimeSpan.FromMilliseconds(beforeMs);
+        Exchange();
+
+        (Answer().LeaseAnswer?.ConfirmedBeforeUs).Should().Be(shorterByUs);
+    }
+
+    [Fact]
+    public void Request_WithTheTimeSinceAnEarlierLeader_ArrivesRoundedDown()
+    {
+        LeaseRequest request = new(Follower, 1, TakesAddresses: true, [], new Term(2), TimeSpan.FromMilliseconds(300.9));
+
+        LeaseCodec.Read(Follower, LeaseCodec.Write(request)).SinceEarlierLeader.Should().Be(TimeSpan.FromMilliseconds(300));
+    }
+
     /// <summary>The follower sends a message to the leader.</summary>
     private RaftFrame Exchange()
     {

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
@@ -81,6 +82,39 @@ public sealed class SourceAddressesTests : IAsyncDisposable
 
         _side.DataPlane.HeldAddresses.Should().BeEquivalentTo([HolderSide.Vip, Source]);
         _side.Machine.State.Addresses[IpKey.Of(Source)].Home.Should().Be(SoleReplica.Id);
+    }
+
+    [Fact]
+    public async Task Renew_ProposalsAreLost_LogsOnceAndRepeatsThem()
+    {
+        _side.Replica.Delays = _ => true;
+        await _side.RenewForAsync(TimeSpan.FromSeconds(1));
+
+        _side.Replica.Delays = _ => false;
+        await _side.RenewForAsync(TimeSpan.FromSeconds(2));
+
+        IsHeld(Source).Should().BeTrue();
+        _side.Log.Lines.Should().ContainSingle().Which.Should().Contain("leadership changed");
+    }
+
+    [Fact]
+    public async Task Renew_ReplicaThatHasLeftHadAnotherAddress_LeavesThatAlone()
+    {
+        IPAddress other = IPAddress.Parse("10.98.2.52");
+        _side.Replica.Apply(new SetSourceAddresses(Another, [other]));
+        _side.Gone.Add(Another);
+
+        await _side.RenewForAsync(TimeSpan.FromSeconds(1));
+
+        _side.Machine.State.Addresses[IpKey.Of(other)].Home.Should().Be(Another);
+    }
+
+    [Fact]
+    public void AreNamed_StateVersionWithoutAddresses_ProposesNothing()
+    {
+        _side.Holder.Sources.AreNamed(ClusterState.Empty).Should().BeFalse();
+
+        _side.Machine.State.Addresses.Should().BeEmpty();
     }
 
     private bool IsHeld(IPAddress address) => _side.DataPlane.HeldAddresses.Contains(address);

@@ -1,0 +1,202 @@
+using System.Net;
+using GaleLb.Consensus;
+using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.V1;
+using GaleLb.State;
+using GaleLb.State.Addresses;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+using Grpc.Core;
+using Microsoft.Extensions.Logging.Abstractions;
+using AddressEpoch = GaleLb.State.Addresses.AddressEpoch;
+
+namespace GaleLb.LoadBalancer.Tests.Addresses;
+
+/// <summary>A follower holds a service address and its own source address. A test gives the answers of the leader.</summary>
+public sealed class FollowerLeaseTests : IAsyncLifetime
+{
+    private static readonly AddressEpoch Vip = new(IPAddress.Parse("192.0.2.1"), new LogIndex(5));
+    private static readonly AddressEpoch Source = new(IPAddress.Parse("10.98.2.51"), new LogIndex(5));
+
+    private readonly List<LeaseRequest> _calls = [];
+    private readonly ToldLogger<AddressHolder> _log = new();
+    private LeaseAnswer? _answer = new([Vip, Source], []);
+    private PeerDouble _leader = null!;
+    private NodeSide _side = null!;
+    private MemoryDataPlane _kernel = null!;
+    private AddressHolder _holder = null!;
+    private bool _isReady = true, _answersHeartbeats = true;
+    private Func<Task> _flush = () => Task.CompletedTask;
+
+    public async Task InitializeAsync()
+    {
+        _leader = await PeerDouble.StartAsync(new MemberId(0x22));
+        _leader.Called = request =>
+        {
+            _calls.Add(LeaseCodec.Read(SoleReplica.Id, (AddressLeaseRequest)request));
+            LeaseAnswer answer = _answer ?? throw new RpcException(new Status(StatusCode.Unavailable, "does not lead"));
+            return new AddressLeaseResponse(LeaseCodec.Write(answer)) { AnswersHeartbeats = _answersHeartbeats };
+        };
+        _side = await NodeSide.LinkedToAsync(_leader);
+        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        _side.Apply(new AddService(new("web", [Vip.Address], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80)));
+        _side.Apply(new SetSourceAddresses(SoleReplica.Id, [Source.Address]));
+        (_side.Replica.Role, _side.Replica.Follows) = (RaftRole.Follower, _leader.Id);
+        _kernel = new MemoryDataPlane(new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, _side.Time);
+        _holder = Holder(isWitness: false);
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _holder.DisposeAsync();
+        await _side.DisposeAsync();
+        await _leader.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Renew_HeartbeatsCarryTheLeases_CallsAgainOnlyWhenTheyEnd()
+    {
+        await RenewAsync();
+        for (int beat = 0; beat < 20; beat++)
+        {
+            Beat().Should().BeTrue();
+            await RenewAsync();
+        }
+
+        await RenewAsync(afterMs: 100);
+        _calls.Should().ContainSingle();
+        _kernel.HeldAddresses.Should().HaveCount(2);
+        _log.Lines.Should().Equal("Service addresses on this replica: 10.98.2.51, 192.0.2.1");
+
+        await RenewAsync();
+        _calls.Should().HaveCount(2);
+    }
+
+    [Fact]
+    public async Task Renew_LeaderOfAnEarlierRelease_CallsEachTime()
+    {
+        _answersHeartbeats = false;
+
+        await RenewAsync();
+        await RenewAsync();
+
+        _calls.Should().HaveCount(2);
+        Beat().Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Renew_ReplicaIsNoLongerReady_SaysSoAtOnceAndEndsItsFormerRequest()
+    {
+        await RenewAsync();
+        (_isReady, _answer) = (false, null);
+
+        await RenewAsync();
+
+        _calls.Select(call => call.TakesAddresses).Should().Equal(true, false);
+        Beat().Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Renew_HeartbeatRecallsAnAddress_CopiesConnectionsThenReturnsIt()
+    {
+        await RenewAsync();
+        TaskCompletionSource copied = new();
+        (_flush, _answer) = (() => copied.Task, new([Vip, Source], [Vip]));
+        Beat();
+
+        Task<bool> renewal = RenewAsync();
+        _kernel.HeldAddresses.Should().Contain(Vip.Address);
+        copied.SetResult();
+        (await renewal).Should().BeTrue("the leader must know at once");
+        _kernel.HeldAddresses.Should().Equal(Source.Address);
+
+        _answer = null;
+        (await RenewAsync()).Should().BeFalse("a failed call is repeated in the next round");
+        _calls[^1].Returned.Should().Equal(Vip);
+    }
+
+    [Fact]
+    public async Task Renew_AllAddressesAreRecalled_KeepsTheSourceUntilTheOtherHasMoved()
+    {
+        _answer = new([Vip, Source], [Vip, Source]);
+        await RenewAsync();
+        _answer = new([Source], [Source]);
+        await RenewAsync(afterMs: 200);
+        await RenewAsync();
+        _kernel.HeldAddresses.Should().Equal(Source.Address);
+
+        await RenewAsync();
+
+        _kernel.HeldAddresses.Should().BeEmpty();
+        _log.Lines.Last().Should().EndWith(": none");
+    }
+
+    [Fact]
+    public async Task Renew_OnAWitness_CallsWithoutTakingAddresses()
+    {
+        await using AddressHolder witness = Holder(isWitness: true);
+        _isReady = false;
+
+        await witness.RenewAsync(CancellationToken.None);
+
+        _calls.Should().ContainSingle().Which.TakesAddresses.Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task HandOver_NobodyElseCanTakeTheAddresses_EndsWithTheAnswerOfTheLeader()
+    {
+        await RenewAsync();
+        _isReady = false;
+        await RenewAsync();
+
+        await _holder.HandOverAsync(TimeSpan.FromSeconds(1)).WaitAsync(TimeSpan.FromMinutes(2));
+
+        _calls.Should().HaveCount(3);
+        _kernel.HeldAddresses.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task HandOver_LeaderRecallsTheAddress_ReturnsItBeforeItEnds()
+    {
+        await RenewAsync();
+        _answer = new([Vip], [Vip]);
+        _flush = () => Task.FromResult(_answer = new([], []));
+
+        await _holder.HandOverAsync(TimeSpan.FromSeconds(1)).WaitAsync(TimeSpan.FromMinutes(2));
+
+        _calls[^1].Returned.Should().Equal(Vip);
+    }
+
+    private AddressHolder Holder(bool isWitness)
+    {
+        AddressLeader own = new(_side.Replica, _side.Machine, _side.Cluster.Proposer, _side.Time, NullLogger<AddressLeader>.Instance);
+        return new AddressHolder(_side.Replica, _side.Machine, own, _side.Network, _kernel, () => _isReady, _side.Time, _log)
+        {
+            Sources = new(
+                SoleReplica.Id, [Source.Address], _ => true, _side.Cluster.Proposer, _side.Time, NullLogger<SourceAddresses>.Instance),
+            Heartbeats = new LeaseHeartbeats(own, () => _kernel.LeaseClock),
+            Flush = () => _flush(),
+            IsWitness = isWitness,
+        };
+    }
+
+    private Task<bool> RenewAsync(int afterMs = 50)
+    {
+        _side.Time.Advance(TimeSpan.FromMilliseconds(afterMs));
+        return _holder.RenewAsync(CancellationToken.None);
+    }
+
+    /// <summary>Exchanges a heartbeat with the leader. Returns whether a request went with it.</summary>
+    private bool Beat()
+    {
+        RaftFrame frame = new();
+        _holder.Heartbeats!.Leaving(_leader.Id, frame);
+        if (frame.LeaseRequest is not { } request)
+            return false;
+        _holder.Heartbeats.Received(_leader.Id, new() { LeaseAnswer = new(LeaseCodec.Write(_answer!)) { AskedAt = request.AskedAt } });
+        return true;
+    }
+}

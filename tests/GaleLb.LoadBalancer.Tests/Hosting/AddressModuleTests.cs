@@ -1,0 +1,206 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.Configuration.Options;
+using GaleLb.DataPlane;
+using GaleLb.DataPlane.Addresses;
+using GaleLb.DataPlane.Copies;
+using GaleLb.DataPlane.Layout;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.V1;
+using GaleLb.State;
+using GaleLb.State.Addresses;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace GaleLb.LoadBalancer.Tests.Hosting;
+
+/// <summary>The only replica of a cluster, with one service address and no nodes, under each kind of failover.</summary>
+public sealed class AddressModuleTests : IAsyncLifetime
+{
+    private static readonly IPAddress Vip = IPAddress.Parse("192.0.2.1"), Source = IPAddress.Parse("10.98.2.51");
+
+    private readonly NodeSide _side = new(services: "[[services]]\nname = 'web'\nport = 80\naddresses = ['192.0.2.1']");
+    private readonly EmptyCopier _copier = new();
+    private MemoryDataPlane _memory = null!;
+    private ScriptedDataPlane _kernel = null!;
+    private DataPlaneModule _plane = null!;
+    private AddressModule _module = null!;
+
+    private bool IsRouted => _memory.Routed.Any(lease => lease.Until > _memory.LeaseClock);
+
+    public Task InitializeAsync()
+    {
+        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        return Task.CompletedTask;
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _module.DisposeAsync();
+        await _plane.DisposeAsync();
+        await _side.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData(AddressFailover.None, false, false, "")]
+    [InlineData(AddressFailover.Arp, false, false, "ReachProbe AddressHolder")]
+    [InlineData(AddressFailover.Arp, true, false, "ReachProbe FlowSender AddressHolder")]
+    [InlineData(AddressFailover.Bgp, false, false, "ReachProbe AddressAnnouncer")]
+    [InlineData(AddressFailover.Bgp, true, false, "ReachProbe FlowSender AddressHolder AddressAnnouncer")]
+    [InlineData(AddressFailover.Bgp, false, true, "AddressHolder")]
+    public void Parts_ByConfiguration_AreOnlyThoseThatItNeeds(AddressFailover failover, bool copies, bool isWitness, string parts)
+    {
+        Create(failover, copies, isWitness);
+
+        string.Join(' ', _module.Parts.Where(part => part is not (FitnessMonitor or AddressWarnings)).Select(part => part.GetType().Name))
+            .Should().Be(parts);
+    }
+
+    [Theory]
+    [InlineData(AddressFailover.None, "", true)]
+    [InlineData(AddressFailover.None, "no link", true)]
+    [InlineData(AddressFailover.None, "witness", false)]
+    [InlineData(AddressFailover.None, "stopping", false)]
+    [InlineData(AddressFailover.Arp, "", true)]
+    [InlineData(AddressFailover.Arp, "no link", false)]
+    [InlineData(AddressFailover.Arp, "dead_man", false)]
+    [InlineData(AddressFailover.Arp, "old table", false)]
+    [InlineData(AddressFailover.Arp, "no copies yet", false)]
+    public async Task Fitness_WithAnObstacle_TakesNoClients(AddressFailover failover, string obstacle, bool takes)
+    {
+        Create(failover, copies: obstacle == "no copies yet", isWitness: obstacle == "witness", isBehind: obstacle == "old table");
+        _side.Meet(new Introduction { MemberId = 0x22, Address = "127.0.0.2:9090", TakesFlows = true });
+        _kernel.CanHoldAddresses = obstacle != "no link";
+        _kernel.RefuseNewFlows(obstacle == "dead_man");
+        if (obstacle == "stopping")
+            await _module.HandOverAsync(TimeSpan.Zero);
+
+        await RunAsync<ReachProbe>();
+        await RunAsync<FitnessMonitor>();
+
+        _module.Fitness.Own.TakesAddresses.Should().Be(takes);
+    }
+
+    [Fact]
+    public async Task Bgp_WithSourceAddresses_BeginsWithTheirLeasesAndContinuesWhileItHasThem()
+    {
+        Create(AddressFailover.Bgp, copies: true);
+        _memory.HoldAddresses([new ServiceAddressLease(Source, TimeSpan.MaxValue)]);
+        await RunAsync<AddressAnnouncer>();
+        IsRouted.Should().BeFalse();
+
+        _copier.Sources = [GaleAddress.From(Source)];
+        await RunAsync<AddressAnnouncer>();
+        _copier.Sources = [];
+        await RunAsync<AddressAnnouncer>();
+        IsRouted.Should().BeTrue();
+
+        _memory.HoldAddresses([]);
+        await RunAsync<AddressAnnouncer>();
+        IsRouted.Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Bgp_LinkIsLost_WithdrawsTheRoutes()
+    {
+        Create(AddressFailover.Bgp);
+        await RunAsync<AddressAnnouncer>();
+        IsRouted.Should().BeTrue();
+
+        _kernel.CanHoldAddresses = false;
+        await RunAsync<AddressAnnouncer>();
+
+        IsRouted.Should().BeFalse();
+    }
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public async Task HandOver_WithBgp_KeepsTheRoutesUnlessOthersContinueTheConnections(bool copies, bool staysRouted)
+    {
+        Create(AddressFailover.Bgp, copies);
+        _copier.Sources = [GaleAddress.From(Source)];
+        await RunAsync<AddressAnnouncer>();
+
+        Task handOver = _module.HandOverAsync(TimeSpan.Zero);
+
+        IsRouted.Should().Be(staysRouted);
+        _side.Time.Advance(RoutedAddresses.Withdrawal);
+        await handOver;
+        _module.Parts.Should().NotContain(part => part is FlowSender);
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 2)]
+    public async Task Rounds_WithArp_HoldsTheAddressesUntilTheHandOver(bool copies, int addresses)
+    {
+        Create(AddressFailover.Arp, copies);
+        using CancellationTokenSource late = new(TimeSpan.FromMinutes(2));
+        AddressHolder holder = _module.Parts.OfType<AddressHolder>().Single();
+
+        while (!_memory.HeldAddresses.Contains(Vip))
+        {
+            late.Token.ThrowIfCancellationRequested();
+            _side.Time.Advance(AddressLeases.Interval);
+            holder.Begin();
+            await Task.Yield();
+        }
+
+        _memory.Leases.Should().HaveCount(addresses);
+        await _module.HandOverAsync(TimeSpan.Zero);
+        _memory.HeldAddresses.Should().BeEmpty();
+    }
+
+    private void Create(AddressFailover failover, bool copies = false, bool isWitness = false, bool isBehind = false)
+    {
+        DataPlaneOptions options = new(_side.File.Started.DataPlane)
+        {
+            MemberId = "m",
+            PublicInterface = "pub",
+            PrivateInterface = "priv",
+            XdpMode = XdpMode.Off,
+            IsWitness = isWitness,
+            SourceAddresses = [Source],
+        };
+        _memory = new MemoryDataPlane(options, _side.Time);
+        _kernel = new ScriptedDataPlane(_memory) { Copier = copies ? _copier : null };
+        _plane = new DataPlaneModule(_kernel, options, _side.Machine, _side.Time, NullLoggerFactory.Instance);
+        _plane.Readiness.CaughtUp(isBehind ? _side.Machine.AppliedIndex.Next() : _side.Machine.AppliedIndex);
+        _plane.Tables.Release();
+        _plane.Tables.Reconcile();
+        _module = new AddressModule(new("pub", failover), _side.Cluster, _plane, _side.Time, NullLoggerFactory.Instance);
+    }
+
+    private async Task RunAsync<T>()
+        where T : PeriodicWork
+    {
+        _side.Time.Advance(TimeSpan.FromMilliseconds(250));
+        foreach (T part in _module.Parts.OfType<T>())
+            await part.RunOnceAsync(CancellationToken.None);
+    }
+
+    private sealed class EmptyCopier : IFlowCopier
+    {
+        public ImmutableHashSet<GaleAddress> Sources { get; set; } = [];
+        public ImmutableHashSet<GaleAddress> AllSources => Sources;
+        public int Sets => 0;
+        public uint NowMs => 0;
+
+        public void ReadChanged(ICollection<FlowRecord> found, int ageMs) => throw new NotSupportedException();
+
+        public void ReadSets(int first, int count, ImmutableHashSet<GaleAddress> from, ICollection<FlowRecord> found) =>
+            throw new NotSupportedException();
+
+        public ushort NextNumber() => throw new NotSupportedException();
+
+        public int Insert(ReadOnlySpan<FlowRecord> flows, ushort copied) => throw new NotSupportedException();
+
+        public void Forget(IReadOnlySet<GaleAddress> from, ushort current, uint sinceMs) => throw new NotSupportedException();
+    }
+}
