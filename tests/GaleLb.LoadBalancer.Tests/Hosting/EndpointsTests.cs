@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
@@ -89,4 +90,38 @@ public sealed class EndpointsTests
     [InlineData("192.0.2.7", 32, "192.0.2.7/32")]
     public void Subnet_OfAnAddress_HasNoHostBits(string address, int prefix, string subnet) =>
         new LocalAddress(IPAddress.Parse(address), prefix).Subnet.Should().Be(IPNetwork.Parse(subnet));
+
+    [Theory]
+    [InlineData(null, 1)]
+    [InlineData("ca.pem", 0)]
+    public void Of_OneInterfaceWithTokens_ServesRestThereAndWarnsOnlyWithoutCertificates(string? ca, int warnings)
+    {
+        LoadBalancerOptions options = SampleOptions.Of("priv", "priv") with { Security = new() { ApiTokenFile = "tokens", CaFile = ca } };
+
+        Endpoints endpoints = Endpoints.Of(options, PrivateSide, new IPEndPoint(ReplicaOne, 9090));
+
+        endpoints.Api.Should().Contain(new IPEndPoint(ReplicaOne, 5555));
+        endpoints.Warnings.Should().HaveCount(warnings);
+    }
+
+    [Fact]
+    public void Find_ListWithTwoAddressesOfThisMachine_NamesBoth()
+    {
+        LocalInterface both = new("priv", [new LocalAddress(ReplicaOne, 24), new LocalAddress(IPAddress.Parse("10.98.2.3"), 24)]);
+
+        Action find = () => ReplicaIdentity.Find(SampleOptions.Of(), both);
+
+        find.Should().Throw<StartException>().WithMessage("*10.98.2.1:9090 and 10.98.2.3:9090 both belong to this machine*");
+    }
+
+    [Fact]
+    public void Check_PortInUse_NamesItsKey()
+    {
+        using TcpListener other = new(IPAddress.Loopback, 0);
+        other.Start();
+
+        Action check = () => PortProbe.Check("node_port", [(IPEndPoint)other.LocalEndpoint]);
+
+        check.Should().Throw<StartException>().WithMessage($"node_port = *: {other.LocalEndpoint} is in use by another process*");
+    }
 }

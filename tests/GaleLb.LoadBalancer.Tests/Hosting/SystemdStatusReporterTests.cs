@@ -4,9 +4,9 @@ using System.Text;
 using GaleLb.Consensus;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Hosting;
 
@@ -15,6 +15,7 @@ public sealed class SystemdStatusReporterTests : IDisposable
     private readonly string _name = $"gale-watch-{Guid.NewGuid():N}";
     private readonly Socket _systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
     private readonly SystemdNotifier _notifier;
+    private readonly ToldLogger<SystemdStatusReporter> _log = new();
     private ReplicaStatus _status = Status(RaftRole.Follower, leaderContact: false);
     private long _turns;
 
@@ -69,9 +70,43 @@ public sealed class SystemdStatusReporterTests : IDisposable
             "STATUS=No leader; forwards with the last table", "STATUS=Leads in term 4; 2 of 3 nodes routable");
     }
 
-    private SystemdStatusReporter Watch() => new(
-        _notifier, () => _turns, () => _status, () => new NodeTally(3, 1, 2, 0, 0, 0, 0, 2), new ManualTime(),
-        NullLogger<SystemdStatusReporter>.Instance);
+    [Theory]
+    [InlineData(true, "Waiting: for two replicas")]
+    [InlineData(false, "Follows 10.98.2.2:9090 in term 4; 2 of 3 nodes routable")]
+    public async Task Round_OfAFollower_SaysWhomItWaitsForOrFollows(bool isWaiting, string text)
+    {
+        await using SystemdStatusReporter watch = Watch();
+        _status = Status(RaftRole.Follower, leaderContact: true) with
+        {
+            Leader = new MemberId(2),
+            Membership = new([new Member(new MemberId(2), "10.98.2.2:9090", MemberRole.Voter)]),
+            Bootstrap = new BootstrapStatus(isWaiting, "for two replicas"),
+        };
+
+        watch.Round();
+
+        Received().Should().Contain($"STATUS={text}");
+    }
+
+    [Fact]
+    public async Task Round_SystemdWithoutAWatchdogListensLate_LogsOnceAndRepeatsOnlyTheStatus()
+    {
+        using SystemdNotifier notifier = SystemdNotifier.FromEnvironment(v => v == "NOTIFY_SOCKET" ? $"@{_name}-late" : null, 1)!;
+        using Socket late = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
+        await using SystemdStatusReporter watch = Watch(notifier);
+        watch.Round();
+        watch.Round();
+
+        late.Bind(new UnixDomainSocketEndPoint($"\0{_name}-late"));
+        watch.Round();
+
+        _log.Lines.Should().ContainSingle().Which.Should().StartWith("systemd cannot be notified of \"STATUS=");
+        late.Available.Should().BePositive();
+    }
+
+    private SystemdStatusReporter Watch(SystemdNotifier? notifier = null) => new(
+        notifier ?? _notifier, () => _turns, () => _status, () => new NodeTally(3, 1, 2, 0, 0, 0, 0, 2), new ManualTime(),
+        _log);
 
     private static ReplicaStatus Status(RaftRole role, bool leaderContact) => new(
         new MemberId(1), role, new Term(4), MemberId.None, default, default, default, default, default, Membership.Empty,
