@@ -87,8 +87,9 @@ internal sealed class PortConflicts
 
     private string Condition => IsInForce ? "" : $" from state version {ServiceDefinition.TargetPortSetVersionMin} on";
 
+    /// <param name="node">A node that has a port of its own.</param>
     private static bool IsConflict(NodeRecord node, ServiceDefinition service) =>
-        node.Port != 0 && node.Port != service.TargetPort && node.BelongsTo(service.Name) && service.Admits(node.Name)
+        node.Port != service.TargetPort && node.BelongsTo(service.Name) && service.Admits(node.Name)
         && service.IsOpenTo(node.Group, node.Services);
 
     private string Words(ServiceDefinition service) =>

@@ -52,7 +52,7 @@ internal sealed class ObservationForwarder(
             Close();
         if (status.Leader != _asked)
             (_asked, _failingSince, _delivers) = (status.Leader, null, true);
-        if (status.Leader.IsNone || status.Role == RaftRole.Leader || network.Link(status.Leader) is not { } link)
+        if (status.Role == RaftRole.Leader || network.Link(status.Leader) is not { } link)
             return;
         List<ReceivedHeartbeat> unsent = desk.TakeUnsent(BatchMax);
         if (unsent.Count == 0 && network.TakesEmptyBatches(status.Leader))

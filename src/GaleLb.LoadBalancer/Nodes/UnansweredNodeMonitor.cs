@@ -70,7 +70,7 @@ internal sealed class UnansweredNodeMonitor(
         {
             if (status.Role == RaftRole.Leader)
                 await ConsiderAsync(due, stop);
-            else if (!status.Leader.IsNone && network.Link(status.Leader) is { } link)
+            else if (network.Link(status.Leader) is { } link)
                 await ReportAsync(link, due, stop);
             else
                 return;
