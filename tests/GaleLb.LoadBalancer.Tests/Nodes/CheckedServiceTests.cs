@@ -35,4 +35,19 @@ public sealed class CheckedServiceTests
 
         states.Should().Be(expected);
     }
+
+    [Theory]
+    [InlineData(true, true, CheckOutcome.Failed, null)]
+    [InlineData(false, true, CheckOutcome.Failed, CheckOutcome.Failed)]
+    [InlineData(true, false, CheckOutcome.Failed, CheckOutcome.Failed)]
+    [InlineData(true, true, CheckOutcome.Unreached, CheckOutcome.Failed)]
+    public void Take_FirstResultIsAFailure_WaitsOnlyForThePortOfAChangedCheckToOpen(
+        bool isStarting, bool isChanged, CheckOutcome outcome, CheckOutcome? expected)
+    {
+        CheckedService service = new("web", new ServiceCheck(), new IPEndPoint(IPAddress.Loopback, 1), null) { ReplacesCheck = isChanged };
+
+        service.Take(new CheckResult(outcome, ""), isStarting);
+
+        service.State.Should().Be(expected);
+    }
 }

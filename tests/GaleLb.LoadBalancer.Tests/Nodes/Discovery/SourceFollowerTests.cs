@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.IO.Pipes;
 using System.Net;
+using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
@@ -181,6 +183,87 @@ public sealed class SourceFollowerTests : IDisposable
         link.Delete();
 
         side.Sources.Warnings.Should().Equal($"nodes db: {link.FullName} {problem}");
+    }
+
+    [Theory]
+    [InlineData("10.98.2.11 5 backup", ":1: expected an address")]
+    [InlineData("10.98.2.11 -5", ":1: expected an address")]
+    [InlineData("10.98.2.11 1001", ":1: expected an address")]
+    [InlineData("010.98.2.11", ":1: expected an address")]
+    [InlineData("# nothing", " has no address")]
+    public async Task Round_FileWithoutAUsableLine_DefinesNothing(string content, string problem)
+    {
+        await File.WriteAllTextAsync(_file, content);
+        await using NodeSide side = await FollowAsync($"file = '{_file}'");
+
+        await side.ReadSourceAsync();
+
+        side.Sources.Warnings.Should().ContainSingle().Which.Should().StartWith($"nodes db: {_file}{problem}");
+        side.State.Nodes.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Round_ServiceRecordsWithoutWeights_GiveTheWeightOfTheSource()
+    {
+        _dns.SetServices("_pg._tcp.example", (1, 0, 5432, "a.example"));
+        _dns.Set("a.example", "10.98.2.11");
+
+        await using NodeSide side = await FollowAsync(Dns("_pg._tcp.example"));
+
+        side.Node("db-10.98.2.11_5432").Weight.Should().Be(100);
+    }
+
+    [Fact]
+    public async Task Round_NodeWithAnOperatorsWeightLeaves_DrainsItButNoNodeWithASimilarName()
+    {
+        _dns.Set(Name, "10.98.2.11", "10.98.2.12");
+        await using NodeSide side = await FollowAsync(Dns(Name));
+        side.Apply(new DefineNode(Node("db-10.98.2.13", 0) with { Name = "dbadmin" }));
+        side.Apply(new SetNodeWeight("db-10.98.2.11", 50, Force: false));
+        side.Route("db-10.98.2.12");
+
+        _dns.Set(Name, "10.98.2.12");
+        await side.ReadSourceAsync();
+        await side.ReadSourceAsync();
+
+        side.State.Nodes.Values.Where(n => n.EffectiveWeight > 0).Select(n => n.Name).Should().Equal("db-10.98.2.12", "dbadmin");
+        side.Sources.Warnings.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(0, null, 30, 30)]
+    [InlineData(0, "one family fails", 30, 5)]
+    [InlineData(0, "one family fails", 2, 2)]
+    [InlineData(60_000, null, 30, 15)]
+    [InlineData(60_000, null, 10, 10)]
+    public async Task Answer_WithAProblemOrWithoutAHeldAddress_IsReadAgainEarlier(int holdMs, string? problem, int valid, int next)
+    {
+        _dns.Set(Name, "10.98.2.11");
+        await using NodeSide side = await FollowAsync(Dns(Name));
+        FollowedSource followed = new("", side.State.Baseline.Sources[0] with { HoldMs = holdMs }, null!);
+        SourceAnswer answer = new([Node("db-10.98.2.12", 0)], TimeSpan.FromSeconds(valid)) { Problem = problem };
+
+        followed.Take(answer, _ => null, side.State, TimeSpan.Zero);
+
+        followed.NextAt.Should().Be(TimeSpan.FromSeconds(next));
+    }
+
+    [Theory]
+    [InlineData(CommandOutcome.Conflict, "refused", 0)]
+    [InlineData(CommandOutcome.PreconditionFailed, null, 1)]
+    public void Definition_ThatIsRefused_WaitsAMinuteUnlessItWasOnlyOutdated(CommandOutcome outcome, string? problem, int atOnce)
+    {
+        FollowedSource followed = new("", new NodeSource("db", Name, [], 0, 100, []), null!);
+        DefineNode define = new(Node("db-10.98.2.11", 0));
+        followed.Take(new SourceAnswer([define.Definition], TimeSpan.Zero), _ => null, ClusterState.Empty, TimeSpan.Zero);
+
+        followed.Record(define, new CommandAnswer(LogIndex.Zero, outcome, "refused", "", []), TimeSpan.Zero);
+
+        followed.Problem.Should().Be(problem);
+        followed.Decide(ClusterState.Empty, TimeSpan.Zero).Should().HaveCount(atOnce);
+        followed.Decide(ClusterState.Empty, TimeSpan.FromMinutes(1)).Should().ContainSingle();
+        followed.Record(define, new CommandAnswer(LogIndex.Zero, CommandOutcome.Ok, "", "", []), TimeSpan.Zero);
+        followed.Problem.Should().BeNull();
     }
 
     private string Dns(string name) => $"dns = '{name}'\nname_servers = ['{_dns.Address}']";
