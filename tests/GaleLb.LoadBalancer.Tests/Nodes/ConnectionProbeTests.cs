@@ -84,6 +84,22 @@ public sealed class ConnectionProbeTests : IDisposable
         unseen.Should().BePositive("the kernel completes the handshake only if the probe takes 200 ms, as on a busy machine");
     }
 
+    [Theory]
+    [InlineData(8, 0, true, false)]
+    [InlineData(9, 0, true, true)]
+    [InlineData(9, 0, false, false)]
+    [InlineData(2, 1, true, true)]
+    public async Task FindAnswering_NotAllPortsOfTheNodeAreTried_TakesARefusalForAnAnswer(
+        int services, int furtherPorts, bool areOfTheNode, bool answers)
+    {
+        ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
+        ServiceRow other = table.Services[0] with { LastPort = (ushort)(Port + furtherPorts), Ring = new RingId(areOfTheNode ? 1u : 2u) };
+        ConnectionProbe probe = new(
+            () => table with { Services = [table.Services[0], .. Enumerable.Repeat(other, services - 1)] }, new ManualTime());
+
+        (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Contains("refusing").Should().Be(answers);
+    }
+
     private ForwardingTable Table(ForwardingMode mode, params (string Name, string Address)[] nodes) => TableOf(Port, mode, nodes);
 
     /// <summary>A table with one TCP service and these nodes.</summary>

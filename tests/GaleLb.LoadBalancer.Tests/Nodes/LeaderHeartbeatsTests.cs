@@ -89,4 +89,32 @@ public sealed class LeaderHeartbeatsTests : IAsyncLifetime
 
         leader.Observations.List().Nodes.Should().Equal(new NodeHeartbeats { Node = "n1", Passes = 3, AgeMs = 40, Replica = Other });
     }
+
+    [Fact]
+    public async Task Refresh_WithinHalfASecond_KeepsTheLastAnswer()
+    {
+        List<uint> shown = [];
+        for (uint passes = 1; passes <= 3; passes++)
+        {
+            _leader.Listed = new HeartbeatList { Nodes = { new NodeHeartbeats { Node = "n1", Passes = passes, AgeMs = 0 } } };
+            await _side.Heartbeats.RefreshAsync(CancellationToken.None);
+            shown.Add(_side.Heartbeats.Of("n1").Passes);
+            _side.Time.Advance(TimeSpan.FromMilliseconds(250));
+        }
+
+        shown.Should().Equal(1u, 1u, 3u);
+    }
+
+    [Fact]
+    public async Task Of_AnotherReplicaLeadsNow_IsNotTheAnswerOfTheFormerLeader()
+    {
+        _leader.Listed = new HeartbeatList { Nodes = { new NodeHeartbeats { Node = "n1", AgeMs = 120, CheckFailure = "refused" } } };
+        await _side.Heartbeats.RefreshAsync(CancellationToken.None);
+        _side.Heartbeats.Of("n1").CheckFailure.Should().Be("refused");
+
+        _side.Replica.Follows = new MemberId(0x33);
+        await _side.Heartbeats.RefreshAsync(CancellationToken.None);
+
+        _side.Heartbeats.Of("n1").Should().Be(default(NodeLiveness));
+    }
 }

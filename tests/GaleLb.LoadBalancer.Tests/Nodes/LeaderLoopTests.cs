@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -309,4 +310,119 @@ public sealed class LeaderLoopTests
         await side.RunAsync(2, One, Two);
         side.Node("n2").Phase.Should().NotBe(NodePhase.Blacklisted);
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Round_BarrierFailsOrEndsInAnotherTerm_ProposesNothing(bool termChanges)
+    {
+        await using NodeSide side = new(founded: false);
+        if (termChanges)
+            side.Engine.ChangeTermDuringBarrier();
+        else
+            side.Engine.FailBarriers();
+
+        await side.RoundAsync();
+
+        side.Machine.AppliedIndex.Should().Be(LogIndex.Zero);
+    }
+
+    [Fact]
+    public async Task Round_OnAWitness_NeitherBeginsNorCompletesTheBootstrap()
+    {
+        await using NodeSide side = new(founded: false, isWitness: true);
+        await side.RoundAsync();
+        side.State.IsBootstrapped.Should().BeFalse();
+
+        BootstrapPartly(side);
+        await side.RunAsync(1);
+
+        side.State.IsBootstrapIncomplete.Should().BeTrue();
+        side.Observations.IsBalancerAddress(IPAddress.Loopback).Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Round_RestOfTheBootstrapIsRefused_SaysSoOnce()
+    {
+        await using NodeSide side = new(founded: false, services: "[[services]]\nname = 'db'\nport = 5432\nproxy_protocol = true");
+        BootstrapPartly(side);
+        side.Apply(new AddService(side.File.Cluster.Services[0] with { Name = "late", ProxyProtocol = false }));
+
+        await side.RunAsync(1);
+
+        side.Told.Lines.Should().ContainSingle().Which.Should().Contain("the others cannot be added");
+    }
+
+    [Fact]
+    public async Task Round_RestOfTheBootstrapNeedsALaterVersion_WaitsForIt()
+    {
+        await using NodeSide side = new(founded: false, services: "[[services]]\nname = 'db'\nport = 5432\nproxy_protocol = true");
+        side.AddMember(Second, "127.0.0.2:9090");
+        await side.RunAsync(1);
+
+        side.Replica.Membership = side.Replica.Membership.Without(Second);
+        await side.RunAsync(1);
+
+        side.State.Services.Keys.Should().Equal("db");
+        side.Told.Lines.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("7s", MemberRole.Observer, false, 7000)]
+    [InlineData("7s", MemberRole.Voter, true, 7000)]
+    [InlineData("9s", MemberRole.Observer, false, 5000)]
+    public async Task Round_StagedSettings_WaitForTheLeadersFileButNotForObserversOrPlaceholders(
+        string own, MemberRole role, bool isVacant, long expected)
+    {
+        await using NodeSide side = new(founded: false, checksTimeout: own);
+        side.Apply(new Bootstrap(new ClusterId(0xC1), 42, SampleOptions.Of().ToClusterSettings()));
+        side.Apply(new StageSettings(SampleOptions.Of(checksTimeout: "7s").ToClusterSettings()));
+        side.AddMember(Second, "127.0.0.2:9090", role, isVacant);
+
+        await side.RoundAsync();
+
+        side.State.NodeHealth.ChecksTimeoutMs.Should().Be(expected);
+    }
+
+    [Theory]
+    [InlineData("", 2)]
+    [InlineData("later release", 0)]
+    [InlineData("no contact", 0)]
+    [InlineData("no confirmation", 0)]
+    [InlineData("held meanwhile", 0)]
+    public async Task Round_EarlierLeaderWaitsForAPlaceholder_ProposesTheVersionEveryTwoSeconds(string obstacle, int proposals)
+    {
+        await using PeerDouble leader = await PeerDouble.StartAsync(Second);
+        await using NodeSide side = await NodeSide.LinkedToAsync(leader);
+        leader.Called = _ => new ProposeResponse { Outcome = ProposeResponse.Types.Outcome.Unknown };
+        side.Apply(new RaiseStateVersion(5));
+        side.AddMember(Second, leader.Address);
+        side.AddMember(new MemberId(0x33), "127.0.0.3:9090", isVacant: true);
+        side.Meet(new Introduction(leader.Introduction) { StateVersionMax = obstacle == "later release" ? 7u : 6u });
+        (side.Replica.Role, side.Replica.Follows) = (RaftRole.Follower, Second);
+        (side.Replica.HasLeaderContact, side.Replica.Confirms) = (obstacle != "no contact", obstacle != "no confirmation");
+        if (obstacle == "held meanwhile")
+            side.Replica.NotYetApplied.Enqueue(new CommandEnvelope(StateVersionHold.Command(isHeld: true)));
+
+        await side.RunAsync(3);
+
+        side.Told.Lines.Should().HaveCount(proposals).And.NotContain(line => !line.StartsWith("State version 6 was not committed"));
+    }
+
+    [Fact]
+    public async Task Round_BatchIsNotCommitted_DecidesAllOfItAgainAtOnce()
+    {
+        await using NodeSide side = new();
+        await side.RoundAsync();
+        side.Replica.Refuses = ProposalOutcome.Busy;
+        await side.RunAsync(0.1, One, Two);
+
+        side.Replica.Refuses = null;
+        await side.RoundAsync();
+
+        side.State.Nodes.Should().HaveCount(2);
+    }
+
+    private static void BootstrapPartly(NodeSide side) => side.Replica.Apply(
+        new CommandEnvelope(new Bootstrap(new ClusterId(0xC1), 42, side.File.Cluster.For(1))) { Origin = Bootstrap.PartialOrigin });
 }

@@ -249,6 +249,31 @@ public sealed class NodeServiceTests : IAsyncDisposable
             .Should().Be(StatusCode.Unavailable);
     }
 
+    [Fact]
+    public async Task Heartbeat_OptionalFields_ArePassedOnAndNoCharacterIsCutInHalf()
+    {
+        _side.Replica.Role = RaftRole.Follower;
+        await _requests.WriteAsync(Beat(1, r => (r.Load, r.ChecksIndex, r.Detail) = (7, 9, new string('x', 1023) + "\U0001F525")));
+        _requests.Complete();
+
+        await Open(From("10.98.2.101"));
+
+        _side.Observations.TakeUnsent(1).Single().Heartbeat.Should()
+            .BeEquivalentTo(new { Load = 7u, ChecksIndex = 9ul, Detail = new string('x', 1023) });
+    }
+
+    [Fact]
+    public async Task Heartbeat_ReplacedProcessLeaves_NeedNotWait()
+    {
+        await _side.RunAsync(4, ("n1", "10.98.2.101"));
+        await _requests.WriteAsync(Beat(1, r => (r.Instance, r.Status) = (2, ServingStatus.Leaving)));
+        _requests.Complete();
+
+        await Open(From("10.98.2.101"));
+
+        (await _answers.ReadAsync()).Should().BeEquivalentTo(new { HasReplicasBehind = true, ReplicasBehind = 0u });
+    }
+
     private static HeartbeatRequest Beat(ulong sequence, Action<HeartbeatRequest>? change = null)
     {
         HeartbeatRequest request = new() { Node = "n1", Instance = 1, Sequence = sequence, Status = ServingStatus.Serving };

@@ -1,0 +1,66 @@
+using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Tests.Nodes;
+
+/// <summary>Tests what nodes learn about services and their checks.</summary>
+public sealed class NodeConfigTests
+{
+    [Theory]
+    [InlineData(CheckType.Tcp, 81, "tcp", false, "tcp:81")]
+    [InlineData(CheckType.Http, 0, "tcp", true, "http:0")]
+    [InlineData(CheckType.Tls, 81, "udp", true, "tcp:81")]
+    [InlineData(CheckType.Tls, 0, "tcp", true, null)]
+    [InlineData(CheckType.Udp, 81, "udp", true, null)]
+    [InlineData(CheckType.Dns, 53, "udp", true, null)]
+    [InlineData(CheckType.Dns, 53, "tcp", true, "tcp:53")]
+    public void Check_ForNodesOfEarlierReleases_IsOneThatAHealthyServerPasses(
+        CheckType type, ushort port, string protocol, bool isExtended, string? expected)
+    {
+        ServiceConfig service = new() { Protocol = protocol };
+
+        CheckMessages.AddTo(service, new ServiceCheck { Type = type, Port = port, Expect = "ok" });
+
+        (service.ExtendedCheck is not null).Should().Be(isExtended);
+        (service.Check is { } check ? $"{check.Type}:{check.Port}" : null).Should().Be(expected);
+    }
+
+    [Fact]
+    public async Task Current_VersionHealthOrServicesChange_FollowsEach()
+    {
+        await using NodeSide side = new();
+        NodeConfig config = new(side.Machine);
+        ServiceDefinition web = new("web", [], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 8000);
+        side.Apply(new AddService(web));
+        config.Current.Services[1].TargetPortSet.Should().BeFalse();
+
+        side.Apply(new RaiseStateVersion(ServiceDefinition.TargetPortSetVersionMin));
+        config.Current.Services.Select(service => service.TargetPortSet).Should().Equal(false, true);
+
+        side.Apply(new StageSettings(SampleOptions.Of(checksTimeout: "7s").ToClusterSettings()));
+        side.Apply(new SwitchSettings(side.State.Staged!.Index));
+        config.Current.ChecksTimeoutMs.Should().Be(7000);
+
+        side.Apply(new ReplaceService(web with { TargetPort = 80, LastPort = 89 }));
+        (config.Current.Services[1].LastPort, config.Current.Services[1].TargetPortSet).Should().Be((89u, true));
+    }
+
+    [Theory]
+    [InlineData("db", 1)]
+    [InlineData("web", 0)]
+    public void Warnings_EarlierNodeThatListsItsServices_ConcernOnlyThoseAndAreLoggedOnce(string service, int warnings)
+    {
+        ToldLogger<EarlierNodeWarnings> log = new();
+        EarlierNodeWarnings earlier = new(log);
+        GetConfigResponse config = new() { Services = { new ServiceConfig { Name = "db", ExtendedCheck = new() } } };
+
+        earlier.Take(new() { Node = "n1", Services = { service } }, config);
+        earlier.Take(new() { Node = "n1", Services = { service } }, config);
+
+        log.Lines.Should().HaveCount(warnings).And.Equal(earlier.Warnings);
+    }
+}
