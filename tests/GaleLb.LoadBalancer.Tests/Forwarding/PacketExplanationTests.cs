@@ -299,4 +299,64 @@ public sealed class PacketExplanationTests
         trace.Verdict.Should().Be("refuse");
         trace.Why[^1].Should().Contain("no neighbour answers");
     }
+
+    [Theory]
+    [InlineData("pass_no_service", "pass", ForwardingMode.L4)]
+    [InlineData("drop_blocked", "block", ForwardingMode.L3)]
+    [InlineData("drop_not_allowed", "block", ForwardingMode.L4)]
+    [InlineData("drop_no_nodes", "refuse", ForwardingMode.L4)]
+    public void AsDecided_KernelDoesNotForward_HasItsVerdictAndNoNode(string reason, string verdict, ForwardingMode mode)
+    {
+        ForwardingTable table = Table();
+        table = table with { Services = [table.Services[0] with { Forwarding = mode, LeastConnections = true, ClientLimits = new(9, 9) }] };
+
+        PacketExplanation trace = Trace(table).AsDecided(new("drop", reason, "reset", new ServiceId(1), First.Index), table, Vip);
+
+        trace.Should().BeEquivalentTo(new { Verdict = verdict, Node = (NodeRow?)null, NodePort = (int?)null });
+        trace.Why[0].Should().EndWith($": {reason}, reset.");
+        trace.Why[1].Should().Contain("another result");
+    }
+
+    [Fact]
+    public void AsDecided_BothRefuse_KeepsTheExplanation()
+    {
+        PacketExplanation model = Trace(Table(), flow: Flow(First) with { WasEnded = true });
+
+        model.AsDecided(new("drop", "drop_no_flow", null, null, null), Table(), Vip).Why.SkipLast(1).Should().Equal(model.Why);
+    }
+
+    [Fact]
+    public void AsDecided_KnownFlowGoesToAnotherNode_SaysThatTheStateDiffers()
+    {
+        ForwardingTable table = Table() with { Services = [Table().Services[0] with { LeastConnections = true }] };
+
+        PacketExplanation trace = Trace(table, flow: Flow(First))
+            .AsDecided(new("redirect", "forwarded_l4", null, new ServiceId(1), Second.Index), table, Vip);
+
+        trace.NodePort.Should().Be(8080);
+        trace.Why[0].Should().EndWith("forwarded_l4, to node-2.");
+    }
+
+    [Fact]
+    public void Of_DatagramFlowOfANodeThatStays_KeepsItsNode()
+    {
+        ForwardingTable table = Table(withRing: false);
+        table = table with { Services = [table.Services[0] with { Protocol = Protocol.Udp }] };
+
+        Trace(table, protocol: Protocol.Udp, flow: Flow(First)).Node.Should().Be(First);
+        Trace(table, protocol: Protocol.Udp).Verdict.Should().Be("refuse");
+    }
+
+    [Theory]
+    [InlineData(0, 80, "l4.")]
+    [InlineData(8080, 80, "l4.")]
+    [InlineData(9000, 89, "l4, ports 80-89.")]
+    public void Of_TargetPortOverridesNoPortOfTheNode_NamesOnlyServiceAndHash(ushort nodePort, ushort lastPort, string service)
+    {
+        ForwardingTable table = Table() with { Nodes = [First with { Port = nodePort }, Second with { Port = nodePort }] };
+        table = table with { Services = [table.Services[0] with { TargetPortSet = true, LastPort = lastPort, Hash = HashPolicy.Source }] };
+
+        Trace(table).Why.Should().SatisfyRespectively(
+            first => first.Should().EndWith(service), last => last.Should().StartWith("Hash of source address:"));
+    }
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
@@ -84,6 +85,20 @@ public sealed class PeerLinkTests : IAsyncLifetime
         restart.SetResult();
 
         await IntroducedAsync();
+    }
+
+    [Fact]
+    public async Task Send_MessageForAnEarlierMemberAtTheAddress_IsDropped()
+    {
+        TaskCompletionSource<MemberId> sent = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _network.Leaving = (to, _) => sent.TrySetResult(to);
+        Connect();
+        await _network.Links.Single().ExamineAsync();
+
+        _network.Links.Single().Send(new TimeoutNow(SoleReplica.Id, new MemberId(0x77), new Term(1)));
+        _network.Send(new TimeoutNow(SoleReplica.Id, _peer.Id, new Term(1)));
+
+        (await sent.Task.WaitAsync(Patience)).Should().Be(_peer.Id);
     }
 
     private void Connect() => _network.Follow(new Membership(

@@ -147,6 +147,46 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         _network.Links.Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData("", 2, true)]
+    [InlineData("", 3, false)]
+    [InlineData("your file is not ours", 0, false)]
+    public void Reports_OfAPeer_CountOnlyWhileItIsAcceptedAndReachable(string refusal, int secondsAgo, bool counts)
+    {
+        MemberId id = new(0x22);
+        _network.ProcessHandshake(new(With(SampleOptions.Of())) { Refusal = refusal, KernelIndex = 7, TakesFlows = true }, Other);
+
+        _time.Advance(TimeSpan.FromSeconds(secondsAgo));
+
+        (_network.KernelIndexOf(id) == new LogIndex(7)).Should().Be(counts);
+        (_network.ConfigDigestOf(id) is not null).Should().Be(counts);
+        _network.TakesFlows(_directory.Find(id)!).Should().Be(counts);
+    }
+
+    [Fact]
+    public void Met_CallOfANewReplicaAtTheAddressOfOneThatRefused_IsAccepted()
+    {
+        _network.ProcessHandshake(new(With(SampleOptions.Of())) { Refusal = "another cluster" }, Other);
+
+        _network.ProcessHandshake(new(With(SampleOptions.Of())) { MemberId = 0x99 }, dialled: null).Should().BeTrue();
+    }
+
+    [Fact]
+    public void Lost_Repeatedly_IsLoggedOnce()
+    {
+        _network.ProcessHandshake(With(SampleOptions.Of()), Other);
+
+        _network.Lost(Other, Status.DefaultCancelled);
+        _network.Lost(Other, Status.DefaultCancelled);
+
+        _told.Lines.Should().ContainSingle().Which.Should().StartWith($"Replica {Other} cannot be reached");
+        _introduced.Should().ContainSingle();
+    }
+
+    [Fact]
+    public Task Invite_OwnAddress_IsRefused() =>
+        _network.Invoking(n => n.InviteAsync(Own, CancellationToken.None)).Should().ThrowAsync<RpcException>().WithMessage("*itself*");
+
     private static Introduction With(Configuration.Options.LoadBalancerOptions options)
     {
         FileSettings file = new(options);

@@ -1,6 +1,9 @@
+using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.LoadBalancer.Traffic;
+using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Tests.Traffic;
 
@@ -102,6 +105,50 @@ public sealed class CapacityMonitorTests : IAsyncLifetime
 
         (await WarningsAsync()).Should().ContainSingle().Which.Should().Contain("are refused").And.Contain("node-2");
         (await ExplainAsync())["reason"].Should().Be("drop_table_full");
+    }
+
+    [Theory]
+    [InlineData(0, "a node")]
+    [InlineData(5, "n1, n2, n3 and 2 more nodes")]
+    public void Warnings_PortsOfNoOrManyNodesAreUsed_NameAtMostThree(int nodes, string names)
+    {
+        IEnumerable<PortUse> uses = Enumerable.Range(1, nodes).Select(
+            n => new PortUse(new NodeRow(default, default, $"n{n}", IPAddress.Loopback, 0, NodeFlows.Keep), Protocol.Tcp, 80, 9, 9, 9));
+
+        new Capacity(0, 0, [.. uses]) { LacksPorts = true }.Warnings.Should().ContainSingle().Which.Should().Contain($"towards {names}.");
+    }
+
+    [Theory]
+    [InlineData("drop_ports")]
+    [InlineData("drop_table_full")]
+    public void Measure_RefusalsBeginAndEnd_AreLoggedOnceAndShownToOtherReplicas(string reason)
+    {
+        ToldLogger<CapacityMonitor> log = new();
+        DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
+        CapacityMonitor monitor = new(_api.DataPlane, options, () => _api.Tables.View.Table, _api.Time, log);
+        List<bool> refuses = [];
+
+        foreach (ulong dropped in new ulong[] { 0, 1, 1, 1, 1 })
+        {
+            monitor.Measure(new Counters([new ReasonCounter(reason, dropped, 0)], [], [], default));
+            refuses.Add(monitor.ToMessage()!.Refuses);
+            _api.Time.Advance(TimeSpan.FromSeconds(5));
+        }
+
+        refuses.Should().Equal(false, true, true, false, false);
+        log.Lines.Should().SatisfyRespectively(first => first.Should().Contain("refused"), last => last.Should().EndWith("room again"));
+    }
+
+    [Fact]
+    public void Measure_ConnectionsThatTheSweeperHasNotSeen_AreCounted()
+    {
+        _api.Open(("mail", "node-1", 7));
+        Counters counters = new([], [], [new ServiceCounter(default, "mail", new TrafficCounter(7, 0, 0, 0, 0, 0))], default);
+
+        _api.Capacity.Measure(counters);
+        _api.Capacity.Measure(counters);
+
+        _api.Capacity.Current.Flows.Should().Be(7);
     }
 
     private void Measure(ulong ports = 0, ulong slots = 0, int seconds = 5)
