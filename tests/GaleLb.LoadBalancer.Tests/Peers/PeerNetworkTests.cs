@@ -187,6 +187,36 @@ public sealed class PeerNetworkTests : IAsyncDisposable
     public Task Invite_OwnAddress_IsRefused() =>
         _network.Invoking(n => n.InviteAsync(Own, CancellationToken.None)).Should().ThrowAsync<RpcException>().WithMessage("*itself*");
 
+    [Fact]
+    public async Task Link_AfterIntroductionsAndFailures_WaitsAtMostASecondAndLeavesRepetitionsToTheCaller()
+    {
+        await using PeerDouble peer = await PeerDouble.StartAsync(new MemberId(0x22));
+        ReplicaIdentity identity = new(IPEndPoint.Parse(Own), [Own, peer.Address], "10.98.2.1:5555", "1.0");
+        await using NodeSide side = new();
+        await using PeerNetwork network = new(identity, _directory, null, _time, _told) { ConnectionTimeout = TimeSpan.FromMinutes(2) };
+        peer.Introduced = () => throw new RpcException(new Status(StatusCode.Unavailable, "starting"));
+        network.Start(SoleReplica.Id, side.Cluster.PeerHandshake, _ => { });
+
+        await WaitsAsync(0, 100);
+        await WaitsAsync(100, 200);
+        await WaitsAsync(200, 400);
+        await WaitsAsync(400, 800);
+        await WaitsAsync(800, 1000);
+        peer.Introduced = () => { };
+        await WaitsAsync(1000, 500);
+        await WaitsAsync(500, 700);
+        await WaitsAsync(700, 1000);
+        await WaitsAsync(900, 100);
+        network.Answer(peer.Introduction);
+        await WaitsAsync(100, 1100);
+
+        Task WaitsAsync(int afterMs, int nextMs)
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(afterMs));
+            return _time.UntilDueAsync(TimeSpan.FromMilliseconds(nextMs)).WaitAsync(TimeSpan.FromMinutes(2));
+        }
+    }
+
     private static Introduction With(Configuration.Options.LoadBalancerOptions options)
     {
         FileSettings file = new(options);

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.Consensus.Wire;
-using GaleLb.State.History;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Support;

@@ -26,6 +26,8 @@ public enum DnsFault
 
     /// <summary>Answers have the right id, but another name.</summary>
     OtherQuestion,
+    OtherType,
+    OtherClass,
 
     /// <summary>The server has no authority and offers no recursion.</summary>
     Referral,
@@ -150,7 +152,8 @@ internal sealed class DnsDouble : IDisposable
         return
         [
             .. query[..2], .. Number(flags), .. Number(1), .. Number(records.Length), 0, 0, 0, 0,
-            .. Labels(Fault == DnsFault.OtherQuestion ? "other.example" : name), .. query[(at + 1)..(at + 5)],
+            .. Labels(Fault == DnsFault.OtherQuestion ? "other.example" : name),
+            .. Number(Fault == DnsFault.OtherType ? Alias : type), .. Number(Fault == DnsFault.OtherClass ? 3 : 1),
             .. records.SelectMany(record => record),
         ];
     }

@@ -36,6 +36,8 @@ public sealed class DnsReaderTests : IDisposable
     [InlineData(DnsFault.Garbage)]
     [InlineData(DnsFault.CutWithoutTcp)]
     [InlineData(DnsFault.OtherQuestion)]
+    [InlineData(DnsFault.OtherType)]
+    [InlineData(DnsFault.OtherClass)]
     [InlineData(DnsFault.Referral)]
     public async Task Round_FirstServerFails_AsksTheSecondUntilItIsBack(DnsFault fault)
     {
@@ -195,6 +197,36 @@ public sealed class DnsReaderTests : IDisposable
         {
             File.Delete(file);
         }
+    }
+
+    [Fact]
+    public async Task Round_TargetHasOnlyTheOtherFamily_IsNoProblem()
+    {
+        _first.SetServices(Services, (1, 1, 80, "a.example"), (1, 1, 80, "b.example"));
+        _first.Set("a.example", "10.98.2.11");
+        _first.Set("b.example", "fd00::12");
+
+        await using NodeSide side = await FollowAsync($"{First(Services)}\nfamily = 'ipv4'");
+
+        side.State.Nodes.Keys.Should().Equal("db-10.98.2.11_80");
+        side.Sources.Warnings.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Round_TargetFailsForANewLeader_KeepsOnlyNodesWithItsPort()
+    {
+        _first.SetServices(Services, (1, 1, 80, "a.example"), (1, 1, 81, "b.example"));
+        _first.Set("a.example", "10.98.2.11");
+        _first.Set("b.example", "10.98.2.12");
+        await using NodeSide side = await FollowAsync(First(Services));
+        side.Route("db-10.98.2.12_81");
+        await LeadAgainAsync(side);
+
+        _first.Set("a.example", "10.98.2.13");
+        _first.Refused = ["A b.example"];
+        await side.ReadSourceAsync();
+
+        side.Weighted().Should().Equal("db-10.98.2.12_81", "db-10.98.2.13_80");
     }
 
     /// <summary>The replica forgets all that it knows of its sources.</summary>

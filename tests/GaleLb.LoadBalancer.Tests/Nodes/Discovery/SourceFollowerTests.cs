@@ -266,6 +266,34 @@ public sealed class SourceFollowerTests : IDisposable
         followed.Problem.Should().BeNull();
     }
 
+    [Theory]
+    [InlineData("gone-10.98.2.12", "source gone", 1)]
+    [InlineData("gone-10.98.2.12", "operator", 0)]
+    [InlineData("db-10.98.2.12", "source db", 0)]
+    public async Task Warnings_DefinedNode_NameItOnlyIfItsSourceIsGone(string name, string origin, int warnings)
+    {
+        _dns.Set(Name, "10.98.2.11");
+        await using NodeSide side = await FollowAsync(Dns(Name));
+
+        side.Replica.Apply(new CommandEnvelope(new DefineNode(Node("db-10.98.2.12", 0) with { Name = name })) { Origin = origin });
+
+        side.Sources.Warnings.Should().HaveCount(warnings);
+    }
+
+    [Fact]
+    public async Task Round_ProposalIsLost_LeavesTheRestToTheNextRound()
+    {
+        _dns.Set(Name, "10.98.2.11", "10.98.2.12");
+        int proposals = 0;
+        await using NodeSide side = await FollowAsync(Dns(Name), side => side.Replica.Delays = _ => proposals++ == 0);
+        side.State.Nodes.Should().BeEmpty();
+
+        await side.ReadSourceAsync(afterSeconds: 1);
+
+        side.State.Nodes.Should().HaveCount(2);
+        _dns.Questions.Should().Be(2, "the answers for both families are still valid");
+    }
+
     private string Dns(string name) => $"dns = '{name}'\nname_servers = ['{_dns.Address}']";
 
     /// <summary>The address is in the name.</summary>
