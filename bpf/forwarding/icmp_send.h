@@ -21,14 +21,17 @@ enum {
 /* Moves the Ethernet header with its tags to the frame's new start, which is distance bytes before. 0, or -1. */
 static __always_inline int move_ethernet(void *data, void *end, __u32 length, __u32 distance)
 {
-	if (data + distance + sizeof(struct ethhdr) + 2 * VLAN_LENGTH > end)
+	const __u32 outer_tag = sizeof(struct ethhdr), inner_tag = outer_tag + VLAN_LENGTH, longest = inner_tag + VLAN_LENGTH;
+	void *old = data + distance;
+
+	barrier_var(old);
+	if (data + longest > end || old + longest > end)
 		return -1;
-	__builtin_memcpy(data, data + distance, sizeof(struct ethhdr));
-	if (length > sizeof(struct ethhdr))
-		__builtin_memcpy(data + sizeof(struct ethhdr), data + distance + sizeof(struct ethhdr), VLAN_LENGTH);
-	if (length > sizeof(struct ethhdr) + VLAN_LENGTH)
-		__builtin_memcpy(data + sizeof(struct ethhdr) + VLAN_LENGTH, data + distance + sizeof(struct ethhdr) + VLAN_LENGTH,
-				 VLAN_LENGTH);
+	__builtin_memcpy(data, old, sizeof(struct ethhdr));
+	if (length > outer_tag)
+		__builtin_memcpy(data + outer_tag, old + outer_tag, VLAN_LENGTH);
+	if (length > inner_tag)
+		__builtin_memcpy(data + inner_tag, old + inner_tag, VLAN_LENGTH);
 	return 0;
 }
 
@@ -56,6 +59,7 @@ static __always_inline __u32 error_sum(const void *bytes, int in_frame, const vo
 #pragma clang loop unroll(disable)
 	for (__u32 step = 0; step < SUM_STEPS_MAX; step++) {
 		words = bytes + step * SUM_STEP;
+		barrier_var(words);
 		if ((step + 1) * SUM_STEP > length || (in_frame && (const void *)(words + 4) > end))
 			break;
 		sum += (__u64)words[0] + words[1] + words[2] + words[3];
@@ -63,7 +67,8 @@ static __always_inline __u32 error_sum(const void *bytes, int in_frame, const vo
 	halves = bytes + (length & ~(SUM_STEP - 1));
 	length &= SUM_STEP - 1;
 #pragma clang loop unroll(disable)
-	for (int half = 0; half < SUM_STEP / 2; half++) {
+	for (int half = 0; half < (SUM_STEP - 1) / 2; half++) {
+		barrier_var(halves);
 		if (length < 2 || (in_frame && (const void *)(halves + 1) > end))
 			break;
 		sum += *halves++;
@@ -133,7 +138,7 @@ maybe_unused static __noinline int xdp_send_icmp_error(struct xdp_md *ctx, struc
 		return -1;
 	data = (void *)(long)ctx->data;
 	end = (void *)(long)ctx->data_end;
-	if (ipv6 ? move_ethernet(data, end, l3_offset, ERROR_IPV6) : move_ethernet(data, end, l3_offset, ERROR_IPV4))
+	if (move_ethernet(data, end, l3_offset, ipv6 ? ERROR_IPV6 : ERROR_IPV4))
 		return -1;
 	mac_swap(data);
 	l3 = data + l3_offset;

@@ -42,6 +42,7 @@ static __always_inline int proxy_write_header(__be32 *to, const void *end, const
 		to[4] = key->source.word[3];
 		to[5] = key->destination.word[3];
 		__builtin_memcpy(to + 6, &key->source_port, 4);
+		barrier(); /* otherwise both families share their last write, at a variable offset */
 		return 0;
 	}
 	if ((void *)to + PROXY_LENGTH_IPV6 > end)
@@ -59,9 +60,12 @@ static __always_inline __u64 proxy_segment_sum(const __u32 *segment, const void 
 
 #pragma clang loop unroll(disable)
 	for (__u32 n = 0; n < PROXY_SEGMENT_WORDS; n++) {
-		if (n * 4 >= length || (const void *)(segment + n + 1) > end)
+		const __u32 *word = segment + n;
+
+		barrier_var(word);
+		if (n * 4 >= length || (const void *)(word + 1) > end)
 			break;
-		sum += segment[n];
+		sum += *word;
 	}
 	return sum;
 }
@@ -154,6 +158,7 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 	for (__u32 n = sizeof(struct tcphdr); n < sizeof(struct tcphdr) + TCP_OPTIONS_MAX; n++) {
 		__u8 *at = tcp + n;
 
+		barrier_var(at);
 		if (n >= tcp_length || at + 1 > end)
 			break;
 		if (n == args->option_next) {

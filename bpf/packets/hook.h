@@ -133,7 +133,7 @@ static __always_inline int public_resize(struct xdp_md *ctx, __u32 offset, __u32
 	to = (void *)(long)ctx->data;
 	end = (void *)(long)ctx->data_end;
 	from = to + (length & HEADER_OFFSET_MASK);
-	if (from + sizeof(__u16) > end)
+	if (to + sizeof(__u16) > end || from + sizeof(__u16) > end)
 		return -1;
 	*(__u16 *)to = *(__u16 *)from;
 #pragma clang loop unroll(disable)

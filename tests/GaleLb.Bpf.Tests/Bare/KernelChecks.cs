@@ -102,7 +102,7 @@ internal static class KernelChecks
     /// million.
     /// </summary>
     /// <exception cref="BpfException">The message contains libbpf's log.</exception>
-    private static Dictionary<string, int> LoadCounting(BpfObject obj)
+    public static Dictionary<string, int> LoadCounting(BpfObject obj)
     {
         const uint Statistics = 4;
         for (nint p = LibBpf.bpf_object__next_program(obj.Handle, 0); p != 0; p = LibBpf.bpf_object__next_program(obj.Handle, p))

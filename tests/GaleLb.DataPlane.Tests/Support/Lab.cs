@@ -65,7 +65,7 @@ internal sealed class Lab : IDisposable
     /// <summary>The pin directory of this test network only, because others run at the same time.</summary>
     public string PinDirectory => $"/sys/fs/bpf/{MemberId}";
 
-    /// <summary>The default mode is TC, because the kernel verifies its programs three times as fast as those for XDP.</summary>
+    /// <summary>The default mode is TC, which loads fewer programs than XDP.</summary>
     public DataPlaneOptions Options(XdpMode mode = XdpMode.Tc) => new()
     {
         MemberId = MemberId,
