@@ -587,7 +587,9 @@ verb_coverage() { # [NAME...] [COMMIT]
 			die 2 "coverage: $word: expected a part of a test project's name, such as State, or one commit"
 		fi
 	done
-	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests)
+	# The architecture tests run no code of src. They read it, and would refuse what coverlet adds.
+	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests | grep -v Architecture)
+	((${#selected[@]})) || die 2 "coverage: the architecture tests run no code of src"
 	build_bpf
 	if ((${#names[@]})); then build_tests "${selected[@]}"; else build_tests; fi
 	spawn tests/conditions.py "${options[@]}" --filter "$no_campaigns" "${selected[@]}"

@@ -13,8 +13,8 @@ public sealed class ChecksumCompleteTheoryAttribute : TheoryAttribute
 
     public ChecksumCompleteTheoryAttribute()
     {
-        if (!Environment.IsPrivilegedProcess)
-            Skip = "needs root";
+        if (new RootFactAttribute().Skip is { } reason)
+            Skip = reason;
         else if (!IsKnown)
             Skip = $"test-run compares a card's sum since Linux {Since}";
     }
