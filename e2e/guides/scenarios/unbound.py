@@ -24,6 +24,7 @@ server:
     access-control: 10.98.0.0/16 allow
     username: ""
     chroot: ""
+    directory: ""
     pidfile: ""
     use-syslog: no
     module-config: iterator
