@@ -31,8 +31,7 @@ internal static class RequestFields
     public static T Read<T>(ReadOnlyMemory<byte> body, string? contentType, JsonTypeInfo<T> type)
         where T : class
     {
-        if (body.Span.StartsWith("\uFEFF"u8))
-            body = body[3..];
+        body = WithoutByteOrderMark(body);
         ReadOnlySpan<byte> text = body.Span.Trim(" \t\r\n"u8);
         if (text.IsEmpty)
             throw Problem.BadRequest($"The body is empty; expected a JSON object with {Names(type)}.");
@@ -60,15 +59,17 @@ internal static class RequestFields
     }
 
     /// <summary>
-    /// Refuses a body with options that belong in the query, such as <c>{"dry_run":true}</c>. Returns null for other bodies.
+    /// Refuses a body with options that belong in the query, such as <c>{"dry_run":true}</c> or the form <c>dry_run=true</c>. Returns
+    /// null for other bodies.
     /// </summary>
-    public static Problem? FindMisplaced(byte[]? body)
+    public static Problem? FindMisplaced(ReadOnlyMemory<byte> body)
     {
+        body = WithoutByteOrderMark(body);
+        bool isObject = body.Span.TrimStart(" \t\r\n"u8).StartsWith("{"u8);
         try
         {
-            using JsonDocument document = JsonDocument.Parse(body, Syntax);
-            return document.RootElement.ValueKind == JsonValueKind.Object
-                && document.RootElement.EnumerateObject().Select(field => field.Name).FirstOrDefault(IsOfTheQuery) is { } name
+            using JsonDocument document = JsonDocument.Parse(isObject ? body : FormAsJson(body.Span), Syntax);
+            return document.RootElement.EnumerateObject().Select(field => field.Name).FirstOrDefault(IsOfTheQuery) is { } name
                 ? Problem.BadRequest($"This request has no fields.{QueryHint(name)}", name)
                 : null;
         }
@@ -77,6 +78,9 @@ internal static class RequestFields
             return null;
         }
     }
+
+    private static ReadOnlyMemory<byte> WithoutByteOrderMark(ReadOnlyMemory<byte> body) =>
+        body.Span.StartsWith("\uFEFF"u8) ? body[3..] : body;
 
     private static T Read<T>(JsonElement body, JsonTypeInfo<T> type)
         where T : class
@@ -270,9 +274,11 @@ internal static class RequestFields
     private static Problem Unknown(string name, JsonTypeInfo type) =>
         Problem.BadRequest($"There is no field {Cut(name)} here; expected {Names(type)}.{QueryHint(name)}", Cut(name));
 
-    private static bool IsOfTheQuery(string name) => RequestOptions.Known.Contains(name, StringComparer.OrdinalIgnoreCase);
+    private static bool IsOfTheQuery(string name) => FindQueryOption(name) is not null;
 
-    private static string QueryHint(string name) => IsOfTheQuery(name) ? $" {name} belongs in the query: ?{name}=…" : "";
+    private static string? FindQueryOption(string name) => Array.Find(RequestOptions.Known, option => Fold(option) == Fold(name));
+
+    private static string QueryHint(string name) => FindQueryOption(name) is { } option ? $" {option} belongs in the query: ?{option}=…" : "";
 
     private static Problem Malformed(JsonException error, string? mediaType)
     {

@@ -136,13 +136,16 @@ public sealed class MemberApiTests : IAsyncLifetime
         _api.Replica.Transfers.Should().BeEmpty();
     }
 
-    [Fact]
-    public async Task Delete_WithADryRunInTheBody_RemovesNobody()
+    [Theory]
+    [InlineData("""{"dry_run":true}""")]
+    [InlineData(""" {"dryRun":true}""")]
+    [InlineData("\uFEFF{\"dry_run\":true}")]
+    [InlineData("dry-run=true")]
+    public async Task Delete_WithADryRunInTheBody_RemovesNobody(string body)
     {
         SetPeer(Two, active: true);
 
-        using HttpResponseMessage response =
-            await _api.SendRawAsync("DELETE", $"/api/v1/cluster/members/{Two}", new StringContent("""{"dry_run":true}"""));
+        using HttpResponseMessage response = await _api.SendRawAsync("DELETE", $"/api/v1/cluster/members/{Two}", new StringContent(body));
 
         (await response.Content.ReadAsStringAsync()).Should().Contain("dry_run belongs in the query");
         _api.Replica.Membership.Members.Should().HaveCount(2);
