@@ -48,7 +48,7 @@ public static class SettingsEntries
         .Number(Keys.Services.TargetPort, service.TargetPortSet || service.TargetPort != service.Port ? service.TargetPort : null)
         .Flag(Keys.Services.TargetPortSet, service.TargetPortSet || service.TargetPort == service.Port)
         .Flag(Keys.Services.ProxyProtocol, service.ProxyProtocol)
-        .Texts(Keys.Services.Allow, service.Allow)
+        .Texts(Keys.Services.Allow, service.Allow.Select(range => range.Normalize()).Distinct())
         .Texts(Keys.Services.BackupNodes, service.BackupNodes)
         .Number(Keys.Services.MinNodes, service.MinNodes)
         .Word(Keys.Services.BackupUse, service.BackupUse)
@@ -81,7 +81,7 @@ public static class SettingsEntries
     private static KeyList Of(ClientLimits limits) => new KeyList("client_limits.")
         .Positive(Keys.Limits.Connections, limits.Connections)
         .Positive(Keys.Limits.PerSecond, limits.PerSecond)
-        .Texts(Keys.Limits.Except, limits.Except);
+        .Texts(Keys.Limits.Except, limits.Except.Select(range => range.Normalize()).Distinct());
 
     private static KeyList Of(ushort port, ushort weight, uint maxConnections, ImmutableArray<string> services) => new KeyList()
         .Positive(Keys.Nodes.Port, port)

@@ -18,7 +18,7 @@ internal sealed class BlockApi(IDataPlane dataPlane, StateReader states, Command
                 RequestValues.ReadRange(body.Cidr), RequestValues.ReadDuration(body.Duration), body.Reason ?? "")));
         // A range has a slash, which a path contains as it is or as %2F.
         routes.Map(ApiEndpoints.UnblockClients, (request, cidr) => runner.RunAsync(
-            request, _ => new UnblockClients(RequestValues.ReadRange(Uri.UnescapeDataString(cidr)))));
+            request, _ => new UnblockClients(RequestValues.ReadRange(Uri.UnescapeDataString(cidr), stored: states.State.Blocks.Keys))));
     }
 
     private IResult Blocks(HttpRequest request)

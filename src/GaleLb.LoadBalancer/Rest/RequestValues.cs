@@ -10,7 +10,8 @@ namespace GaleLb.LoadBalancer.Rest;
 internal static class RequestValues
 {
     /// <summary>Reads "203.0.113.0/24", "2001:db8::/32", or a single address.</summary>
-    public static ClientPrefix ReadRange(string? text, string field = "cidr")
+    /// <param name="stored">Ranges that the state has already. A request can name them, even if they would be refused as new ones.</param>
+    public static ClientPrefix ReadRange(string? text, string field = "cidr", IEnumerable<ClientPrefix>? stored = null)
     {
         if (string.IsNullOrEmpty(text))
             throw Wrong("a range of clients such as \"203.0.113.0/24\" expected");
@@ -20,7 +21,7 @@ internal static class RequestValues
         if ((parts.Length > 1 && !isRange) || ReadAddress(parts[0]) is not { } address)
             throw Wrong($"a range of clients such as \"203.0.113.0/24\", or one address, expected; not \"{text}\"");
         ClientPrefix prefix = new(address, isRange ? length : (byte)(address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128));
-        return prefix.Check() is { } wrong ? throw Wrong(wrong) : prefix;
+        return prefix.CheckNew() is { } wrong && stored?.Contains(prefix) != true ? throw Wrong(wrong) : prefix;
 
         Problem Wrong(string detail) => Problem.Invalid(field, detail);
     }

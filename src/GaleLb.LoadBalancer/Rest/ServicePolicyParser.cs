@@ -31,7 +31,7 @@ internal static class ServicePolicyParser
         },
         IdleTimeoutMs = body.IdleTimeout == Default
             ? 0 : RequestValues.ReadDuration(body.IdleTimeout, "idle_timeout") ?? read?.IdleTimeoutMs ?? 0,
-        ClientLimits = body.ClientLimits is { } limits ? Limits(limits) : read?.ClientLimits,
+        ClientLimits = body.ClientLimits is { } limits ? Limits(limits, read?.ClientLimits) : read?.ClientLimits,
     };
 
     private static ListedNode Node(ListedNodeFields node) => node switch
@@ -42,10 +42,10 @@ internal static class ServicePolicyParser
         _ => new ListedNode(node.Name, (ushort?)node.Weight),
     };
 
-    private static ClientLimits? Limits(ClientLimitsFields limits) => limits is (null, null, null or []) ? null
+    private static ClientLimits? Limits(ClientLimitsFields limits, ClientLimits? read) => limits is (null, null, null or []) ? null
         : new(Limit(limits.Connections, "connections"), Limit(limits.PerSecond, "per_second"))
         {
-            Except = [.. (limits.Except ?? []).Select(text => RequestValues.ReadRange(text, "client_limits.except"))],
+            Except = [.. (limits.Except ?? []).Select(text => RequestValues.ReadRange(text, "client_limits.except", read?.Except))],
         };
 
     private static uint Limit(int? limit, string field) => limit is < 1 or > ClientLimits.LimitMax

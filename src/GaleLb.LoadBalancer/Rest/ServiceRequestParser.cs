@@ -50,7 +50,9 @@ internal sealed class ServiceRequestParser(
             TargetPortSet = body.TargetPortSet
             ?? (body.TargetPort is { } target && !(read is { TargetPortSet: false } && read.TargetPort == target)),
             ProxyProtocol = body.ProxyProtocol ?? read?.ProxyProtocol ?? false,
-            Allow = body.Allow is { } networks ? [.. networks.Select(text => RequestValues.ReadRange(text, "allow"))] : read?.Allow ?? [],
+            Allow = body.Allow is { } networks
+                ? [.. networks.Select(text => RequestValues.ReadRange(text, "allow", read?.Allow))]
+                : read?.Allow ?? [],
             BackupNodes = body.BackupNodes is { } backups ? [.. backups] : read?.BackupNodes ?? [],
             MinNodes = (ushort)(body.MinNodes ?? (body.BackupNodes is { Count: 0 } ? 1 : read?.MinNodes ?? 1)),
             SlowStartMs = body.SlowStart == "0s" ? 0 : RequestValues.ReadDuration(body.SlowStart, "slow_start") ?? read?.SlowStartMs ?? 0,

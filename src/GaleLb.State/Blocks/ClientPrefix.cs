@@ -8,10 +8,14 @@ namespace GaleLb.State.Blocks;
 /// <summary>A range of client addresses in CIDR notation. Ranges are ordered by address, then by length.</summary>
 public sealed record ClientPrefix(IPAddress Address, byte Length) : IComparable<ClientPrefix>
 {
-    /// <summary>The first state version that refuses IPv6 ranges such as 2001:db8::/0.</summary>
-    internal const uint ZeroLengthVersionMin = 8;
+    /// <summary>The same clients, as a range that passes <see cref="CheckNew"/>.</summary>
+    public ClientPrefix Normalize() =>
+        Length == 0 && Address.AddressFamily == AddressFamily.InterNetworkV6 ? new(IPAddress.IPv6Any, 0) : this;
 
-    /// <summary>Returns what is wrong with the range; null if a state can contain it. New ranges need <see cref="CheckAt"/>.</summary>
+    /// <summary>Checks a range that a user enters. A slip such as 2001:db8::/0 would cover all IPv6 clients.</summary>
+    public string? CheckNew() => this == Normalize() ? Check() : $"{Address} has bits set after its prefix length of 0";
+
+    /// <summary>Returns why no state can have the range, or null. Released logs can have any IPv6 address with the length 0.</summary>
     public string? Check()
     {
         int bits = Address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;
@@ -32,11 +36,6 @@ public sealed record ClientPrefix(IPAddress Address, byte Length) : IComparable<
     }
 
     public override string ToString() => $"{Address}/{Length}";
-
-    /// <summary>Checks a new range. <see cref="Check"/> accepts any IPv6 address with the length 0, which covers all clients.</summary>
-    internal string? CheckAt(uint stateVersion) => stateVersion >= ZeroLengthVersionMin && Length == 0 && IpKey.Of(Address).Bits != 0
-        ? $"{Address} has bits set after its prefix length of 0"
-        : Check();
 
     /// <summary>Returns why a list of a service's networks is invalid; null if it is valid.</summary>
     internal static string? CheckList(ImmutableArray<ClientPrefix> networks, int countMax)

@@ -41,7 +41,7 @@ public sealed record TargetLimits(bool AllowsLocal, bool AllowsOwnPorts, Immutab
     /// <summary>Returns what is wrong with the networks; null if they are valid.</summary>
     public string? Check() => Networks.Length > NetworksMax
         ? $"at most {NetworksMax} networks expected, not {Networks.Length}"
-        : Networks.Select(network => network.CheckAt(VersionMin)).FirstOrDefault(wrong => wrong is not null);
+        : Networks.Select(network => network.CheckNew()).FirstOrDefault(wrong => wrong is not null);
 
     /// <summary>Compares by value.</summary>
     public bool Equals(TargetLimits? other) =>

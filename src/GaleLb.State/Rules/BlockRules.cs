@@ -21,7 +21,7 @@ internal static class BlockRules
 
     private static CommandAnswer Block(Transition t, BlockClients command)
     {
-        if (command.Prefix.CheckAt(t.State.StateVersion) is { } wrong)
+        if (command.Prefix.Check() is { } wrong)
             return t.Invalid("prefix", wrong);
         if (command.DurationMs is < 1 or > NodeHealthSettings.DurationMsMax)
             return t.Invalid("duration", $"from 1 ms to 10 years expected, not {command.DurationMs} ms");

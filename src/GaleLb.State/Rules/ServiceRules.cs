@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
@@ -89,19 +88,12 @@ internal static class ServiceRules
 
     private static CommandAnswer Replace(Transition t, ServiceDefinition definition) => Check(t, definition) ?? Put(t, definition);
 
-    private static string? CheckClients(Transition t, ImmutableArray<ClientPrefix> networks) =>
-        networks.Select(network => network.CheckAt(t.State.StateVersion)).FirstOrDefault(wrong => wrong is not null);
-
     private static CommandAnswer UnknownService(Transition t, string name) => t.NotFound($"no service is named '{name}'");
 
     private static CommandAnswer? Check(Transition t, ServiceDefinition definition)
     {
         if (definition.Check() is { } wrong)
             return t.Invalid(wrong.Field, wrong.Message);
-        if (CheckClients(t, definition.Allow) is { } allowed)
-            return t.Invalid("allow", allowed);
-        if (CheckClients(t, definition.ClientLimits?.Except ?? []) is { } excepted)
-            return t.Invalid("client_limits.except", excepted);
         if (AddressRules.CheckService(t, definition, "addresses") is { } taken)
             return taken;
         int rows = definition.Rows;

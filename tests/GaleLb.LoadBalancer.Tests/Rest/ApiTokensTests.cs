@@ -49,6 +49,7 @@ public sealed class ApiTokensTests : IDisposable
     [InlineData("group:a nodes:secret more", 1)]
     [InlineData("group:a nodes:10.0.0.1/8 secret", 1)]
     [InlineData("group:a nodes:10.0.0.0/33 secret", 1)]
+    [InlineData("group:a nodes:2001:db8::/0 secret", 1)]
     [InlineData("group:a nodes:10.0.0.0/8,10.1/16 secret", 1)]
     [InlineData("group:a nodes:10.0.0.0/8 nodes:11.0.0.0/8 secret", 1)]
     [InlineData("group:a pools:a pools:b secret", 1)]
