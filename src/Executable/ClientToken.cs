@@ -24,7 +24,7 @@ internal static class ClientToken
         string token = words[..^1].All(IsRole) ? words[^1] : line;
         return IsValid(token)
             ? token
-            : throw new InvalidDataException($"the token in {path} contains characters other than printable ASCII");
+            : throw new InvalidDataException($"the token in {path} is not one word of printable ASCII, or follows an unknown role");
     }
 
     public static bool IsValid(string token) => token.All(c => c is > ' ' and < '\x7F');

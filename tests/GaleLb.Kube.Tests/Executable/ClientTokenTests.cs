@@ -30,6 +30,6 @@ public sealed class ClientTokenTests : IDisposable
         File.WriteAllText(_file, text);
 
         FluentActions.Invoking(() => ClientToken.Read(_file)).Should().Throw<InvalidDataException>()
-            .WithMessage($"the token in {_file} contains characters other than printable ASCII");
+            .WithMessage($"the token in {_file} is not one word of printable ASCII, or follows an unknown role");
     }
 }
