@@ -20,12 +20,20 @@ public sealed class MemorySearchTests(MemorySearchFixture fixture, ITestOutputHe
 {
     private const int PartCount = 9;
 
+    /// <summary>More than the events and the idempotency keys that a replica keeps.</summary>
+    private const int FillingWrites = 12_000;
+
     public static TheoryData<int> Parts => [.. Enumerable.Range(1, PartCount)];
 
     [RootTheory]
     [MemberData(nameof(Parts))]
     public Task Replicas_DuringFaults_DoNotKeepGrowing(int part) => SearchAsync(part, async (clients, random) =>
     {
+        if (fixture.Bytes[1].Count == 0)
+        {
+            await FillHistoryAsync();
+        }
+
         var time = TimeSpan.FromMinutes(Campaign.Setting("GALE_E2E_MEMORY_MINUTES", 30)) / PartCount;
         await SufferRandomFaultsAsync(new ReplicaFaults(Cluster, random).Survived, time, clients, random);
 
@@ -39,4 +47,14 @@ public sealed class MemorySearchTests(MemorySearchFixture fixture, ITestOutputHe
                 .Should().BeFalse("lb-{0} had {1} MB", replica, string.Join(", ", bytes.Select(sample => sample >> 20)));
         }
     });
+
+    /// <summary>During faults, clients on a slow machine would take most of the search for this, and it would look like a leak.</summary>
+    private async Task FillHistoryAsync()
+    {
+        // No part has this seed, so no other client uses these ranges.
+        await using var writers = await WritingClients.StartAsync(Cluster, Campaign.Seed, clients: 0);
+        ParallelOptions together = new() { MaxDegreeOfParallelism = 32 };
+        await Parallel.ForAsync(0, FillingWrites, together, async (_, _) => await writers.WriteAsync("filler", replica: 1));
+        writers.Acknowledged.Should().BeGreaterThan(10_000);
+    }
 }

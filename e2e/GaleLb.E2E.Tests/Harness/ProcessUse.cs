@@ -14,7 +14,7 @@ public sealed record ProcessUse(string Name, TimeSpan Age, long MemoryBytes, int
     public bool IsWithinLimits => MemoryBytes < MemoryMax && Descriptors < DescriptorsMax;
 
     /// <summary>
-    /// Whether the lowest sample rises from each third to the next. Caches fill in the first one, and garbage causes single peaks.
+    /// Whether the lowest sample rises from each third to the next. The heap settles in the first one, and garbage causes single peaks.
     /// </summary>
     public static bool KeepsGrowing(IReadOnlyList<long> bytes)
     {
