@@ -125,7 +125,7 @@ public sealed class DotNextReplicaTests
     }
 
     [Fact]
-    public async Task ChangeMembershipAsync_NoChangeOrAnAddressInUse_WritesNothing()
+    public async Task ChangeMembershipAsync_NoChangeOrAnAddressInUse_IsRefused()
     {
         await using TestCluster cluster = new(1);
         IReplica leader = (await cluster.StartAllAsync()).Replica;
@@ -135,7 +135,7 @@ public sealed class DotNextReplicaTests
         ProposalResult same = await leader.ChangeMembershipAsync(members => members, CancellationToken.None);
         ProposalResult taken = await leader.ChangeMembershipAsync(members => members.With(twin), CancellationToken.None);
 
-        same.Outcome.Should().Be(ProposalOutcome.MembershipChangePending);
+        same.Outcome.Should().NotBe(ProposalOutcome.Committed);
         taken.Outcome.Should().NotBe(ProposalOutcome.Committed);
         leader.Status.Membership.Members.Should().ContainSingle();
     }

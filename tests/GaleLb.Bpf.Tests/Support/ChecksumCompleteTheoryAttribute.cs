@@ -16,7 +16,7 @@ public sealed class ChecksumCompleteTheoryAttribute : TheoryAttribute
         if (new RootFactAttribute().Skip is { } reason)
             Skip = reason;
         else if (!IsKnown)
-            Skip = $"test-run compares a card's sum since Linux {Since}";
+            Skip = $"BPF_PROG_TEST_RUN checks CHECKSUM_COMPLETE since Linux {Since}";
     }
 
     /// <summary>Whether this kernel supports <see cref="Flag"/>.</summary>

@@ -21,7 +21,7 @@ public sealed class NodePortProbeTests
     }
 
     [Fact]
-    public async Task AnswersAsync_NoNodeAccepts_IsFalse()
+    public async Task AnswersAsync_WithoutNodes_IsFalse()
     {
         using NodePortProbe probe = new(new ManualTime());
 

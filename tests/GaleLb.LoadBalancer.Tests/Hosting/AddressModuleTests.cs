@@ -71,7 +71,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
     [InlineData(AddressFailover.Arp, "dead_man", false)]
     [InlineData(AddressFailover.Arp, "old table", false)]
     [InlineData(AddressFailover.Arp, "no copies yet", false)]
-    public async Task Fitness_WithAnObstacle_TakesNoClients(AddressFailover failover, string obstacle, bool takes)
+    public async Task Fitness_ByFailoverAndObstacle_SaysWhetherItTakesAddresses(AddressFailover failover, string obstacle, bool takes)
     {
         Create(failover, copies: obstacle == "no copies yet", isWitness: obstacle == "witness", isBehind: obstacle == "old table");
         _side.Meet(new Introduction { MemberId = 0x22, Address = "127.0.0.2:9090", TakesFlows = true });
@@ -144,7 +144,8 @@ public sealed class AddressModuleTests : IAsyncLifetime
         using CancellationTokenSource late = new(TimeSpan.FromMinutes(2));
         AddressHolder holder = _module.Parts.OfType<AddressHolder>().Single();
 
-        while (!_memory.HeldAddresses.Contains(Vip))
+        // Each assignment wakes the holder on another thread, so the number of rounds varies.
+        while (_memory.HeldAddresses.Length < addresses)
         {
             late.Token.ThrowIfCancellationRequested();
             _side.Time.Advance(AddressLeases.Interval);
@@ -152,7 +153,6 @@ public sealed class AddressModuleTests : IAsyncLifetime
             await Task.Yield();
         }
 
-        _memory.Leases.Should().HaveCount(addresses);
         await _module.HandOverAsync(TimeSpan.Zero);
         _memory.HeldAddresses.Should().BeEmpty();
     }

@@ -75,6 +75,7 @@ internal sealed class ProbedServer : IDisposable
         while ((await File.ReadAllLinesAsync("/proc/self/net/tcp")).Count(line => line.Contains(port, StringComparison.Ordinal)
             && line.Contains(own, StringComparison.Ordinal) && line.Contains(" 01 00000000:00000000 ", StringComparison.Ordinal)) < 2)
         {
+            Result.IsCompleted.Should().BeFalse("the check has to wait for more");
             await Task.Delay(5);
         }
     }

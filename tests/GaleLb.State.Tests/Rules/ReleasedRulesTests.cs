@@ -7,7 +7,7 @@ namespace GaleLb.State.Tests.Rules;
 /// <summary>A replica of a later release must compute the same states from the log of a released state version.</summary>
 public sealed class ReleasedRulesTests
 {
-    /// <summary>A digest that changes means that a rule has changed without a new state version. Do not update it.</summary>
+    /// <summary>Release 3564d20f computes these digests. Another one means that a rule has changed without a new state version.</summary>
     [Theory]
     [InlineData(3, 1_000, "fe7d32126e343971")]
     [InlineData(5, 1_000, "71dee9af7278c01b")]
