@@ -134,10 +134,13 @@ public sealed class RoutedConnectionTests(RoutedConnectionFixture fixture) : Clu
         string[] names = [.. sockets.Select(HeldConnections.NameOf)];
         Task<long>[] downloads = [.. sockets.Select(socket => DownloadAsync(socket, stop.Token))];
         ImmutableArray<Socket> datagrams = [.. Services.SelectMany(service => Topology.Client.OpenDatagrams(service, Flows))];
+        // Brief exchanges are not copied, and one begins again if a busy machine moves it to another replica.
+        await Eventually.HoldsAsync("all replicas have copies of the downloads and the UDP flows", async () =>
+        {
+            await WhenceAsync(datagrams);
+            return await Cluster.HasCopiesAsync([.. names, .. datagrams.Select(HeldConnections.NameOf)], Cluster.AllReplicas);
+        });
         var senders = await WhenceAsync(datagrams);
-        for (var n = 0; n < 3; n++)
-            await WhenceAsync(datagrams); // Brief exchanges are not copied.
-        await Cluster.WaitForCopiesAsync(() => [.. names, .. datagrams.Select(HeldConnections.NameOf)], Cluster.AllReplicas);
 
         await test(connections);
 

@@ -30,10 +30,14 @@ public static class CopiedConnections
         await Eventually.HoldsAsync($"replicas {string.Join(", ", on)} have copies of all connections", async () =>
         {
             names = open();
-            return (await Task.WhenAll(on.Select(replica => ListAsync(cluster.Api(replica))))).All(listed => listed.IsSupersetOf(names));
+            return await cluster.HasCopiesAsync(names, on);
         });
         return names;
     }
+
+    /// <summary>Whether the kernel of each given replica has the connections with these names.</summary>
+    public static async Task<bool> HasCopiesAsync(this Cluster cluster, IReadOnlyList<string> names, IReadOnlyList<int> on) =>
+        (await Task.WhenAll(on.Select(replica => ListAsync(cluster.Api(replica))))).All(listed => listed.IsSupersetOf(names));
 
     /// <summary>Sends a last request on each connection, and asserts that those with the given names have not failed.</summary>
     public static async Task ShouldContinueAsync(this HeldConnections held, IReadOnlyList<string> names)
