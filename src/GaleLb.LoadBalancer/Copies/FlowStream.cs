@@ -205,8 +205,12 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
             _next += SetsAtOnce;
         }
         while (_next < _end && flows.Count < BatchMax);
-        // If an address has moved meanwhile, some flows are missing.
-        batch.Ends = _next >= copier.Sets && sources.SetEquals(copier.Sources);
+        if (_next < copier.Sets)
+            return;
+        // If an address has moved meanwhile, some flows are missing. It may be back before the next batch, so the pass begins again here.
+        batch.Ends = sources.SetEquals(copier.Sources);
+        if (!batch.Ends)
+            _next = 0;
     }
 
     private static async Task<FlowsCopied> ExchangeAsync(AsyncDuplexStreamingCall<FlowBatch, FlowsCopied> call, FlowBatch batch)

@@ -69,6 +69,30 @@ public sealed class FlowStreamTests : IAsyncLifetime
         _there.Numbers.Should().HaveCount(5_000);
     }
 
+    /// <summary>The other replica takes no clients before it has a complete pass, and the next regular one takes 30 s.</summary>
+    [Fact]
+    public async Task Pass_LeaseIsLateOnlyAtItsEnd_IsRepeatedAtOnce()
+    {
+        await LinkAsync((batches, answers) => TakeAsync(batches.Select(RenewLease), answers));
+        int passes = 0;
+        _here.OnRead = first =>
+        {
+            bool beginsPassWithCopies = first == 0 && ++passes == 2;
+            if (beginsPassWithCopies)
+                _here.Sources = [];
+        };
+
+        await UntilAsync(() => _receiver.HasAll);
+
+        passes.Should().Be(3);
+
+        FlowBatch RenewLease(FlowBatch batch)
+        {
+            _here.Sources = [Source];
+            return batch;
+        }
+    }
+
     /// <summary>The sender has seen packets of a connection whose source address another replica has.</summary>
     [Fact]
     public async Task Flows_OfAThirdReplica_AreNoCopiesOfTheSender()
