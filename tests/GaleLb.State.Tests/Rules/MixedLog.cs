@@ -46,7 +46,7 @@ internal sealed class MixedLog(Cluster cluster)
 
     private Command Registration(int number) => number < 3 || State.StateVersion < NodeDefinition.VersionMin
         ? new NodeRegister($"n{number}", cluster.Seen($"n{number}"), Node(number).Describe((ulong)Next(2)), Serving: Next(5) > 0)
-        : new DefineNode(Node(number));
+        : new DefineNode(Node(number) with { MaxConnections = OneOf(0u, 50u) });
 
     private Command ChangeOfNode(int number)
     {

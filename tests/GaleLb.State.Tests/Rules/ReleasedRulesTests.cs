@@ -4,15 +4,15 @@ using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Tests.Rules;
 
-/// <summary>A replica of a later release must compute the same states from the log of a released state version.</summary>
+/// <summary>A replica of a later release must compute the same states and tables from the log of a released state version.</summary>
 public sealed class ReleasedRulesTests
 {
     /// <summary>Release 3564d20f computes these digests. Another one means that a rule has changed without a new state version.</summary>
     [Theory]
-    [InlineData(3, 1_000, "fe7d32126e343971")]
-    [InlineData(5, 1_000, "71dee9af7278c01b")]
-    [InlineData(6, 3_000, "9c937a0e61099b36")]
-    [InlineData(7, 15_000, "e2a2e53f16ed63a4")]
+    [InlineData(3, 1_000, "febaefd3fbd79dea")]
+    [InlineData(5, 1_000, "8212aba8d902e2ce")]
+    [InlineData(6, 3_000, "d4151024a011caa4")]
+    [InlineData(7, 15_000, "970b9fc68c0abc0a")]
     public void Apply_MixedLog_GivesTheRecordedStates(uint version, int entries, string digest)
     {
         using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -29,6 +29,9 @@ public sealed class ReleasedRulesTests
             // Reading a snapshot counts all rings again, and refuses it if the rules have lost track of one.
             if (i % 20 == 0)
                 cluster.Machine.Restore(answer.Index, snapshot);
+            // Replicas of different releases compare these.
+            if (i % 250 == 0)
+                hash.AppendData(Convert.FromHexString(cluster.Table().Digest));
         }
 
         Convert.ToHexStringLower(hash.GetCurrentHash())[..16].Should().Be(digest);

@@ -249,6 +249,17 @@ public sealed class SourceFollowerTests : IDisposable
     }
 
     [Theory]
+    [InlineData("", Name, true)]
+    [InlineData("team", "/etc/gale-lb/nodes", true)]
+    [InlineData("team", Name, false)]
+    public void Limits_OfASource_ForbidLocalNodesOnlyInTheDnsOfAGroup(string group, string origin, bool allowsLocal)
+    {
+        NodeSource source = new("db", origin, [], 0, 100, []) { UsesMachineServers = origin == Name };
+
+        new FollowedSource(group, source, null!).Limits.AllowsLocal.Should().Be(allowsLocal);
+    }
+
+    [Theory]
     [InlineData(CommandOutcome.Conflict, "refused", 0)]
     [InlineData(CommandOutcome.PreconditionFailed, null, 1)]
     public void Definition_ThatIsRefused_WaitsAMinuteUnlessItWasOnlyOutdated(CommandOutcome outcome, string? problem, int atOnce)
