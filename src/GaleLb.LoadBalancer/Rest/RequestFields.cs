@@ -278,7 +278,8 @@ internal static class RequestFields
 
     private static string? FindQueryOption(string name) => Array.Find(RequestOptions.Known, option => Fold(option) == Fold(name));
 
-    private static string QueryHint(string name) => FindQueryOption(name) is { } option ? $" {option} belongs in the query: ?{option}=…" : "";
+    private static string QueryHint(string name) =>
+        FindQueryOption(name) is { } option ? $" {option} belongs in the query: ?{option}=…" : "";
 
     private static Problem Malformed(JsonException error, string? mediaType)
     {
