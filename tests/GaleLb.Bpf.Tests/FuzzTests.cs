@@ -22,6 +22,12 @@ public abstract class FuzzTests(PacketRig rig)
         runner.Packets.Should().Be(Packets);
     }
 
+    [RootTheory]
+    [InlineData(119)] // two equal datagrams to an L2 service
+    [InlineData(753)] // without source NAT, one port of a client at two services
+    public void Fuzzer_RareSession_BreaksNoRule(int seed) =>
+        new FuzzRunner(rig, new FuzzOptions { Packets = FuzzSession.PacketsMax, Seed = seed }).Run().Should().BeNull();
+
     /// <summary>Changes each byte of the result, because every error of a program would appear in some byte.</summary>
     [RootFact]
     public void Check_AnyByteOfAFrameThatLeavesChanged_SeesIt()

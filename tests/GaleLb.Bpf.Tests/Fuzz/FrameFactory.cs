@@ -22,6 +22,14 @@ internal sealed class FrameFactory(Random random)
     /// <summary>Creates a segment or datagram with a payload that fits the MTU of every next hop.</summary>
     public byte[] Transport(in FiveTuple tuple, byte flags = PacketBuilder.Ack) => Transport(tuple, flags, random.Next(PayloadMax));
 
+    public static byte[] WithTtl(byte[] frame, byte ttl)
+    {
+        FrameView view = FrameView.Parse(frame);
+        frame[view.L3 + (view.IsIpv4 ? 8 : 7)] = ttl;
+        FrameSums.MakeRight(frame);
+        return frame;
+    }
+
     /// <summary>Creates a segment with the TCP options of a SYN.</summary>
     public byte[] Opening(in FiveTuple tuple, byte flags)
     {

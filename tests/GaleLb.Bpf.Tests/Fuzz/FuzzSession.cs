@@ -188,12 +188,14 @@ internal sealed class FuzzSession(PacketRig rig, int seed)
         int node = FuzzWorld.Choose(service, client);
         if (node < 0 || _run.World.IsRefused(service, client.Source) || _run.World.IsGivenUp(node) || _run.Checker.Find(client) is not null)
             return;
-        Must(GaleObject.XdpPublic, make.Opening(client, PacketBuilder.Syn));
+        byte[] opening = make.Opening(client, PacketBuilder.Syn);
+        Must(GaleObject.XdpPublic, opening);
         if (_run.Checker.WasOverLimit)
             return;
         if (service.Forwarding != ForwardingMode.L4)
         {
-            Must(GaleObject.XdpPublic, make.Transport(client));
+            // Two empty datagrams are equal. With a lower TTL, the second one would be dropped as a loop.
+            Must(GaleObject.XdpPublic, FrameFactory.WithTtl(make.Transport(client), FrameView.Parse(opening).Ttl));
             return;
         }
 

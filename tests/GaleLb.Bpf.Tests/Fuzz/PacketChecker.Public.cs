@@ -162,6 +162,16 @@ internal sealed partial class PacketChecker
         _asked.TryAdd(view.Tuple, _ranMs);
     }
 
+    /// <summary>Whether the node may have another flow from the same address and port, which it could not tell from this one.</summary>
+    private bool MayCollide(FiveTuple client, FuzzService service, int node)
+    {
+        if (world.SourceNat)
+            return false;
+        FiveTuple answer = new(world.NodeAddress(node), service.TargetPort, client.Source, client.SourcePort, client.Protocol);
+        return _clientOf.GetValueOrDefault(answer, client) != client
+            || _openedUnseen.Any(other => (other.Source, other.SourcePort) == (client.Source, client.SourcePort));
+    }
+
     /// <summary>
     /// Checks that a flow keeps its translation. A new flow must get the node that the ring selects and a source that no other flow uses.
     /// </summary>
@@ -176,8 +186,10 @@ internal sealed partial class PacketChecker
             && (known == default || client.Protocol == PacketBuilder.Tcp || _ended.Remove(client) || world.IsGivenUp(
                 world.NodeOf(known.Node)));
         Check(anew, "a flow keeps its translation", $"{known} became {translation}");
+        int chosen = world.NodeOf(translation.Node);
+        bool avoidsCollision = FuzzWorld.AreInOneRing(service, node, chosen) && MayCollide(client, service, node);
         Check(
-            translation.Node == world.NodeAddress(node) || MayMove(client, service, node, world.NodeOf(translation.Node)),
+            chosen == node || avoidsCollision || MayMove(client, service, node, chosen),
             "a new flow goes to the ring's node",
             $"node {node} is {FiveTuple.Address(world.NodeAddress(node))}");
         Check(translation.NodePort == service.TargetPort, "a new flow goes to the target port", $"{translation.NodePort}");
