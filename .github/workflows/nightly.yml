@@ -24,10 +24,10 @@ jobs:
       - name: Let root get Kubernetes and compilers from conda-forge
         run: sudo install ~/micromamba-bin/micromamba /usr/local/bin/
       - run: sudo --preserve-env=CI ./build.sh deps
-      - name: Install what boots Debian's kernels and hosts
+      - name: Install what boots kernels and hosts, and what checks packages
         run: |
           sudo apt-get install -y --no-install-recommends qemu-system-x86 virtiofsd busybox-static cpio kmod \
-            wireguard-tools debian-archive-keyring debootstrap
+            wireguard-tools debian-archive-keyring debootstrap lintian mandoc
       - run: sudo --preserve-env=CI,GALE_KERNELS_MIRROR ./build.sh nightly --part ${{ matrix.part }}/4
         env:
           GALE_KERNELS_MIRROR: ${{ vars.GALE_KERNELS_MIRROR }} # Ubuntu's apt knows no mirror of Debian

@@ -71,6 +71,6 @@ for deb in "$directory"/*.deb; do
 	SOURCE_DATE_EPOCH=$(stat -c %Y "$tree/usr/bin/$name") rpmbuild -bb --quiet --target x86_64 \
 		-D "_topdir $work/rpm" -D "_rpmdir $directory" -D '_rpmfilename %%{NAME}-%%{VERSION}-%%{RELEASE}.%%{ARCH}.rpm' -D '_build_id_links none' \
 		-D 'debug_package %{nil}' -D '__os_install_post %{nil}' -D '_binary_payload w3.zstdio' -D '_buildhost localhost' \
-		-D 'use_source_date_epoch_as_buildtime 1' -D 'clamp_mtime_to_source_date_epoch 1' "$work/$name.spec"
+		-D 'use_source_date_epoch_as_buildtime 1' -D 'clamp_mtime_to_source_date_epoch 1' "$work/$name.spec" | sed "/^Building /d"
 	(cd "$directory" && ls "$name"-[0-9]*.rpm)
 done
