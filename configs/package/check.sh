@@ -24,7 +24,7 @@ say mandoc "$pages manual pages"
 
 # Executables and users are looked up on this machine: the units are judged as they would stand in a tree of their own.
 for unit in "$work"/usr/lib/systemd/system/*.service; do
-	sed "s,ExecStart=/usr/bin/,ExecStart=$work/usr/bin/,; /^Documentation=/d" "$unit" >"$work/${unit##*/}"
+	sed "/^Exec/s,/usr/bin/gale,$work&,; /^Documentation=/d" "$unit" >"$work/${unit##*/}"
 done
 for unit in gale-lb gale-lb-addresses gale-lb-backup gale-node gale-kube@; do
 	SYSTEMD_LOG_LEVEL=warning systemd-analyze verify "$work/$unit.service"
