@@ -65,19 +65,11 @@ done
 	exit 1
 }
 
-# Not installed here: where systemd runs, packages of balancers start their services on the machine's own ports.
-missing=()
-needs() { command -v "$1" >/dev/null || [[ -e $1 ]] || missing+=("$2"); }
-for contender in "${contenders[@]}"; do
-	case $contender in
-	haproxy) needs haproxy haproxy ;;
-	nginx) needs nginx nginx-light && needs /usr/lib/nginx/modules/ngx_stream_module.so libnginx-mod-stream ;;
-	esac
-done
-((${#missing[@]} == 0)) || {
-	echo "bench wire: to be measured against, but missing: apt-get install --no-install-recommends ${missing[*]}, and stop the services that this starts" >&2
-	exit 1
-}
+if [[ " ${contenders[*]} " == *" "@(haproxy|nginx)" "* ]]; then
+	source bench/packages.sh
+	proxies=$(unpack_packages proxies haproxy nginx libnginx-mod-stream)
+	unpacked=(env "PATH=$proxies/usr/sbin" "LD_LIBRARY_PATH=$(libraries_of "$proxies")")
+fi
 make --silent -C bench/wire
 
 prefix=${GALE_BENCH_PREFIX:-galebench-} work=$root/.build/bench/wire/run load=$root/.build/bench/wire/load
@@ -176,7 +168,7 @@ up_haproxy() {
 			for node in "${nodes[@]}"; do printf ' server n%s %s:%d\n' "${node##*.}" "$node" "$port"; done
 		done
 	} >"$work/haproxy.cfg"
-	background lb-1 haproxy.log haproxy -db -q -f "$work/haproxy.cfg"
+	background lb-1 haproxy.log "${unpacked[@]}" haproxy -db -q -f "$work/haproxy.cfg"
 }
 down_haproxy() { in_ns lb-1 ip addr del "$service/32" dev lo; }
 
@@ -184,7 +176,7 @@ up_nginx() {
 	local port node
 	in_ns lb-1 ip addr add "$service/32" dev lo
 	{
-		echo "load_module /usr/lib/nginx/modules/ngx_stream_module.so;"
+		echo "load_module $proxies/usr/lib/nginx/modules/ngx_stream_module.so;"
 		echo "user root; daemon off; worker_processes $(nproc); pid $work/nginx.pid; error_log $work/nginx-error.log;"
 		echo "events { worker_connections 8192; }"
 		echo "stream {"
@@ -197,7 +189,7 @@ up_nginx() {
 		echo "server { listen $service:$sink udp reuseport; proxy_pass p$sink; proxy_timeout 5s; }"
 		echo "}"
 	} >"$work/nginx.conf"
-	background lb-1 nginx.log nginx -e "$work/nginx-error.log" -c "$work/nginx.conf"
+	background lb-1 nginx.log "${unpacked[@]}" nginx -e "$work/nginx-error.log" -c "$work/nginx.conf"
 }
 down_nginx() { in_ns lb-1 ip addr del "$service/32" dev lo; }
 
