@@ -190,7 +190,7 @@ public sealed record ClusterState
 
     /// <summary>Whether a node asks for a drain and serves nothing else.</summary>
     internal bool AsksForDrain(NodeRecord node) =>
-        !node.DrainRequests.IsEmpty && !ServicesOf(node).Any(service => node.Serves(service.Name));
+        !node.DrainRequests.IsEmpty && !ServicesOf(node).Any(service => node.Passes(service.Name));
 
     /// <summary>Returns the services that a node belongs to.</summary>
     public IEnumerable<ServiceRecord> ServicesOf(NodeRecord node) =>

@@ -23,7 +23,7 @@ internal static class ServiceNodeRules
             for (int i = 0; i < definition.Nodes.Items.Length; i++)
             {
                 string name = definition.Nodes.Items[i].Name;
-                if (named[name].Any(node => !node.IsFor(definition.Name)))
+                if (named[name].Any(node => !node.Offers(definition.Name)))
                 {
                     service.Section.Warn(LoadBalancerSchema.Services.Nodes, i,
                         $"node \"{name}\" has a list of services without \"{definition.Name}\"; expected the service there, or no list");
@@ -35,7 +35,7 @@ internal static class ServiceNodeRules
                 }
             }
 
-            bool hasNodes = nodes.Any(definition.Includes) || sources.Any(source => IsFor(source, definition));
+            bool hasNodes = nodes.Any(definition.Includes) || sources.Any(source => FindsMembers(source, definition));
             if (hasNodes && definition is { Protocol: Protocol.Udp, HealthCheck: null })
             {
                 service.Section.Warn(service.PortKey,
@@ -52,6 +52,6 @@ internal static class ServiceNodeRules
         }
     }
 
-    private static bool IsFor(NodeSource source, ServiceDefinition service) =>
-        (source.Services.IsEmpty || source.Services.Contains(service.Name)) && service.Admits($"{source.Name}-");
+    private static bool FindsMembers(NodeSource source, ServiceDefinition service) =>
+        (source.Services.IsEmpty || source.Services.Contains(service.Name)) && service.Lists($"{source.Name}-");
 }

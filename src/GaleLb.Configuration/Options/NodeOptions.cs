@@ -47,7 +47,7 @@ public sealed record NodeIdentityOptions
 
     /// <summary>Whether the node serves a service.</summary>
     /// <param name="group">The owner of the service; empty for none.</param>
-    public bool IsFor(string service, string group) => Services.IsEmpty ? group.Length == 0 : Services.Contains(service);
+    public bool Offers(string service, string group) => Services.IsEmpty ? group.Length == 0 : Services.Contains(service);
 }
 
 /// <summary>

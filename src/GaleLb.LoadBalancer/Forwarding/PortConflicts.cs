@@ -89,8 +89,7 @@ internal sealed class PortConflicts
 
     /// <param name="node">A node that has a port of its own.</param>
     private static bool IsConflict(NodeRecord node, ServiceDefinition service) =>
-        node.Port != service.TargetPort && node.BelongsTo(service.Name) && service.Admits(node.Name)
-        && service.IsOpenTo(node.Group, node.Services);
+        node.Port != service.TargetPort && service.Includes(node);
 
     private string Words(ServiceDefinition service) =>
         $"target_port {service.TargetPort} {(IsInForce ? "wins" : "will win")} over the service_port of "

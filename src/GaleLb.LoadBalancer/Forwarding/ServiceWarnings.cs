@@ -18,7 +18,7 @@ internal static class ServiceWarnings
     {
         string[] absent =
         [
-            .. service.Definition.Nodes.Items.Where(item => item.IsOneNode && state.FindNode(item.Name)?.BelongsTo(service.Name) != true)
+            .. service.Definition.Nodes.Items.Where(item => item.IsOneNode && state.FindNode(item.Name)?.Offers(service.Name) != true)
                 .Select(item => item.Name),
         ];
         return absent.Length == 0 ? null : $"these listed nodes do not exist or are for other services: {PortConflicts.Join(absent)}";

@@ -313,7 +313,7 @@ internal sealed class NodeChecker(
     private static CheckOutcome? StateOf(NodeRecord node, string service) =>
         node.Phase != NodePhase.Routable ? null
         : node.DrainRequests.Contains(service) ? CheckOutcome.Draining
-        : node.Serves(service) ? CheckOutcome.Passed : null;
+        : node.Passes(service) ? CheckOutcome.Passed : null;
 
     /// <summary>When in each interval a node is checked. Nodes with similar names are spread over all of it.</summary>
     internal static long TurnOf(string node, double turn, long interval) =>

@@ -105,7 +105,7 @@ internal static class StateDocuments
         Draining = node.Draining,
         SuspectSinceLogMs = node.SuspectSince?.Milliseconds,
         Weight = node.Weight,
-        OrderedWeight = node.OrderedWeight,
+        OrderedWeight = node.WeightOverride,
         MaxConnections = node.MaxConnections > 0 ? node.MaxConnections : null,
         LoadShare = node.LoadShare,
         Fails = node.Fails,

@@ -81,7 +81,7 @@ internal static class CheckPlan
 
     /// <summary>Returns the services that this node belongs to.</summary>
     public static ServiceConfig[] Mine(NodeOptions options, IReadOnlyCollection<ServiceConfig> services) =>
-        [.. services.Where(service => options.Node.IsFor(service.Name, service.Group))];
+        [.. services.Where(service => options.Node.Offers(service.Name, service.Group))];
 
     /// <summary>Whether a TCP connection can check a service. The ports of a range may be open only while they are used.</summary>
     private static bool IsChecked(ServiceConfig service) => service.Protocol == "tcp" && !IsRange(service);

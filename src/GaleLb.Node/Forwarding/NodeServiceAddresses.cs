@@ -50,7 +50,7 @@ internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork net
                 .Where(
                     service => service.Forwarding == "l2"
                     || (service.Forwarding == "l3" && options.Forwarding.Mode == NodeForwardingMode.L3))
-                .Where(service => options.Node.IsFor(service.Name, service.Group))
+                .Where(service => options.Node.Offers(service.Name, service.Group))
                 .SelectMany(service => service.Addresses)
                 .Select(text => IPAddress.TryParse(text, out IPAddress? address) ? address : null)
                 .OfType<IPAddress>()

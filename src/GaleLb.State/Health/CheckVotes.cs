@@ -104,7 +104,7 @@ internal sealed class CheckVotes
     /// changes, a little earlier or later. That is no failure of the machine, which may still have connections of other lists.
     /// </summary>
     private static bool IsSpare(NodeRecord node, ServiceRecord[] services) => node.InRing && services.All(
-        service => service.Definition.Names(node.Name) && !service.HasAsRegular(node) && !service.HasAsBackup(node));
+        service => service.Definition.ListsByName(node.Name) && !service.HasAsRegular(node) && !service.HasAsBackup(node));
 
     /// <summary>
     /// A replica that reaches no node of the service has no vote, unless no replica does. Of the others, one that forwards nothing has none
@@ -126,7 +126,7 @@ internal sealed class CheckVotes
         return !IsIn(node, service) && 2 * all.Count(vote => !vote.Fails(service)) <= all.Length;
     }
 
-    private static bool IsIn(NodeRecord node, string service) => node.Phase == NodePhase.Routable && node.Serves(service);
+    private static bool IsIn(NodeRecord node, string service) => node.Phase == NodePhase.Routable && node.Passes(service);
 
     private void NoteDifferences(
         Vote[] votes, NodeRecord node, ServiceRecord service, bool isOut, List<(CheckDisagreement Difference, TimeSpan LastingAt)> before,

@@ -57,14 +57,14 @@ public sealed partial class NodeHealthEvaluator
         {
             Status = ServingStatus.Serving,
             NotServing = NodeDescription.Canonical(
-                [.. failing.Except(frozen), .. frozen.Where(service => !IsUsed(service) || !record.Serves(service))]),
+                [.. failing.Except(frozen), .. frozen.Where(service => !IsUsed(service) || !record.Passes(service))]),
             Draining = [.. last.Draining.Except(frozen), .. record.DrainRequests.Intersect(frozen)],
         };
 
-        bool IsIn(string service) => record.Phase == NodePhase.Routable && record.Serves(service);
+        bool IsIn(string service) => record.Phase == NodePhase.Routable && record.Passes(service);
 
         bool IsUsed(string service) =>
-            record.Phase == NodePhase.Routable && (record.Serves(service) || record.DrainRequests.Contains(service));
+            record.Phase == NodePhase.Routable && (record.Passes(service) || record.DrainRequests.Contains(service));
     }
 
     private void ProposeCheckResults(ImmutableArray<Command>.Builder commands, TimeSpan now)
@@ -118,7 +118,7 @@ public sealed partial class NodeHealthEvaluator
 
     /// <summary>A node that asks for a drain works. It stays until the next decision about it, in case all nodes ask.</summary>
     private static bool IsPassed(Heartbeat last, NodeRecord node, string service) => last.Status == ServingStatus.Serving
-        && (!last.NotServing.Contains(service) || (last.Draining.Contains(service) && node.Serves(service)));
+        && (!last.NotServing.Contains(service) || (last.Draining.Contains(service) && node.Passes(service)));
 
     /// <param name="since">When this leader first saw the change.</param>
     private sealed class AwaitedCheck(string service, LogIndex change, TimeSpan since)

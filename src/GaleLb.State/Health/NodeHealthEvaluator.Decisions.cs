@@ -156,7 +156,7 @@ public sealed partial class NodeHealthEvaluator
         Heartbeat last = Counted(holder, record)!;
         // gale-node also checks services whose lists leave it out.
         ImmutableArray<string> reported =
-            last.NotServing.RemoveAll(name => _state.FindService(name)?.Definition.Admits(record.Name) == false);
+            last.NotServing.RemoveAll(name => _state.FindService(name)?.Definition.Lists(record.Name) == false);
         ImmutableArray<string> asking = _state.StateVersion >= NodeDrainRequests.VersionMin ? last.Draining : [];
         if (asking.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
             return null;

@@ -72,7 +72,7 @@ internal static class StateFields
         ];
         Add(fields, "address", node.Place?.Address.ToString());
         Add(fields, "generation", node.Place is { } place ? Text(place.Generation.Value) : null);
-        Add(fields, "ordered_weight", node.OrderedWeight is { } weight ? Text(weight) : null);
+        Add(fields, "ordered_weight", node.WeightOverride is { } weight ? Text(weight) : null);
         Add(fields, "max_connections", node.MaxConnections > 0 ? Text(node.MaxConnections) : null);
         Add(fields, "load_share", node.LoadShare < 100 ? Text(node.LoadShare) : null);
         Add(fields, "group", node.Group);

@@ -24,8 +24,8 @@ public sealed record NodeDefinition(string Name, IPAddress Address, ushort Port,
     public (string Field, string Message)? Check() =>
         NameRules.CheckNode(Name) is { } name ? ("name", name) : Describe(instance: 0).Check();
 
-    /// <summary>Whether the node serves a service, as far as its definition says.</summary>
-    public bool IsFor(string service) => Services.IsEmpty || Services.BinarySearch(service, StringComparer.Ordinal) >= 0;
+    /// <summary>Whether the node names a service, or names none.</summary>
+    public bool Offers(string service) => Services.IsEmpty || Services.BinarySearch(service, StringComparer.Ordinal) >= 0;
 
     /// <param name="instance">Changes whenever the checks have to start again.</param>
     public NodeDescription Describe(ulong instance) => new(instance, Address, Port, Weight, Services) { MaxConnections = MaxConnections };

@@ -27,7 +27,7 @@ public sealed record NodeRecord
     public required ushort Weight { get; init; }
 
     /// <summary>The weight that an operator set instead; null if there is none.</summary>
-    public ushort? OrderedWeight { get; init; }
+    public ushort? WeightOverride { get; init; }
 
     /// <summary>How many connections each replica opens to the node at most; 0 for no limit.</summary>
     public uint MaxConnections { get; init; }
@@ -91,7 +91,7 @@ public sealed record NodeRecord
         Group = Group,
     } : null;
 
-    public ushort EffectiveWeight => OrderedWeight ?? Weight;
+    public ushort EffectiveWeight => WeightOverride ?? Weight;
     public bool IsSuspect => SuspectSince is not null;
 
     /// <summary>Whether the node can get new flows. It is then in the rings of the services that it serves.</summary>
@@ -106,9 +106,10 @@ public sealed record NodeRecord
         _ => NodeState.Probing,
     };
 
-    /// <summary>Whether the node is for a service. <see cref="Services.ServiceRecord.Includes"/> considers its list too.</summary>
-    public bool BelongsTo(string service) => Services.IsEmpty || Services.BinarySearch(service, StringComparer.Ordinal) >= 0;
+    /// <summary>Whether the node names a service, or names none.</summary>
+    public bool Offers(string service) => Services.IsEmpty || Services.BinarySearch(service, StringComparer.Ordinal) >= 0;
 
-    public bool Serves(string service) =>
-        BelongsTo(service) && (NotServing.IsEmpty || NotServing.BinarySearch(service, StringComparer.Ordinal) < 0);
+    /// <summary>Whether the node offers a service, and neither fails its check nor asks for a drain.</summary>
+    public bool Passes(string service) =>
+        Offers(service) && (NotServing.IsEmpty || NotServing.BinarySearch(service, StringComparer.Ordinal) < 0);
 }

@@ -61,7 +61,7 @@ public sealed record CommandPreview(CommandAnswer Answer, ImmutableArray<Service
         {
             ServiceChecked passed = new(
                 service.Name, service.CheckChange,
-                [.. state.Nodes.Values.Where(node => node.Place is not null && node.Serves(service.Name)).Select(n => n.Place!.Index)]);
+                [.. state.Nodes.Values.Where(node => node.Place is not null && node.Passes(service.Name)).Select(n => n.Place!.Index)]);
             state = CommandRules.Apply(state, state.AppliedIndex.Next(), new CommandEnvelope(passed)).State;
         }
 

@@ -22,7 +22,7 @@ internal static class CommandGuard
 
         foreach (ServiceRecord service in state.Services.Values)
         {
-            if (service.DependsOn(node))
+            if (service.HasAsLast(node))
                 return t.Conflict($"node '{node.Name}' is the last one of service '{service.Name}'; set force to do it anyway", "force");
         }
 

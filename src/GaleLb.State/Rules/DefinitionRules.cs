@@ -65,7 +65,7 @@ internal static class DefinitionRules
     private static void AwaitChecks(Transition t, NodeRecord before)
     {
         NodeRecord node = t.State.Nodes[before.Name];
-        ImmutableArray<string> added = [.. t.State.ServicesOf(node).Select(s => s.Name).Where(s => node.Serves(s) && !before.Serves(s))];
+        ImmutableArray<string> added = [.. t.State.ServicesOf(node).Select(s => s.Name).Where(s => node.Passes(s) && !before.Passes(s))];
         if (node.Phase == NodePhase.Routable && !added.IsEmpty)
             t.PutNode(node, node with { NotServing = NodeDescription.Canonical(node.NotServing.AddRange(added)) });
     }

@@ -99,5 +99,5 @@ internal static class DepartureRules
             : begun;
     }
 
-    private static bool Answers(NodeRecord node, string service) => node.Serves(service) || node.DrainRequests.Contains(service);
+    private static bool Answers(NodeRecord node, string service) => node.Passes(service) || node.DrainRequests.Contains(service);
 }

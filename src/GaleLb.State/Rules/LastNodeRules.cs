@@ -53,7 +53,7 @@ internal static class LastNodeRules
             return null;
         IEnumerable<string> candidates = node.Services.IsEmpty ? deserted : node.Services;
         return candidates.FirstOrDefault(
-            service => deserted.Contains(service) && node.Serves(service) && state.Services[service].Includes(node)
+            service => deserted.Contains(service) && node.Passes(service) && state.Services[service].Includes(node)
             && state.Services[service].WeightOf(node) > 0);
     }
 
@@ -93,7 +93,7 @@ internal static class LastNodeRules
             if (node.Services.IsEmpty)
                 everywhere++;
             foreach (string service in node.Services)
-                services[service] = services.GetValueOrDefault(service) + (node.Serves(service) ? 1 : 0);
+                services[service] = services.GetValueOrDefault(service) + (node.Passes(service) ? 1 : 0);
             if (node.Services.IsEmpty)
             {
                 foreach (string service in node.NotServing)

@@ -56,12 +56,12 @@ internal static class NodeCommandRules
     {
         if (command.Weight > NodeDescription.WeightMax)
             return t.Invalid("weight", $"a weight is from 0 to {NodeDescription.WeightMax}, not {command.Weight}");
-        if (command.Weight == node.OrderedWeight)
+        if (command.Weight == node.WeightOverride)
             return t.Ok(TextCode.NothingToChange);
         bool leaves = (command.Weight ?? node.Weight) == 0;
         if (leaves && CommandGuard.Refuse(t, node, command.Force) is { } refusal)
             return refusal;
-        t.PutNode(node, node with { OrderedWeight = command.Weight });
+        t.PutNode(node, node with { WeightOverride = command.Weight });
         t.Record(EventKind.NodeChanged, node.Name,
             command.Weight is { } weight
                 ? new(TextCode.WeightOrdered, node.EffectiveWeight, weight) : new(TextCode.WeightOwn, node.Weight));

@@ -72,10 +72,10 @@ internal static class ServiceCheckRules
         HashSet<NodeIndex> passed = [.. command.Passed];
         ILookup<bool, NodeRecord> nodes = t.State.Nodes.Values.Where(service.Includes)
             .ToLookup(node => node.Place is { } place && passed.Contains(place.Index));
-        foreach (NodeRecord node in nodes[true].Where(node => !node.Serves(service.Name) && !node.DrainRequests.Contains(service.Name)))
+        foreach (NodeRecord node in nodes[true].Where(node => !node.Passes(service.Name) && !node.DrainRequests.Contains(service.Name)))
             SetHealth(t, node, node.NotServing.Remove(service.Name));
         // Nodes in other phases are checked before they return.
-        foreach (NodeRecord node in nodes[false].Where(n => n.Serves(service.Name) && n.Phase is (NodePhase.Routable or NodePhase.Probing)))
+        foreach (NodeRecord node in nodes[false].Where(n => n.Passes(service.Name) && n.Phase is (NodePhase.Routable or NodePhase.Probing)))
             SetHealth(t, node, node.NotServing.Add(service.Name));
         t.PutService((t.State.Services[service.Name] with { Pending = null }).Count(t.State.Nodes.Values));
         StateText cause = new(TextCode.ServiceChecked, nodes[true].Count(), nodes[true].Count() + nodes[false].Count());

@@ -80,7 +80,7 @@ internal sealed class LoadShares
 
         // A node reports one load for all of its services, so only nodes with the same services are comparable.
         foreach (IGrouping<string, NodeRecord> alike in state.Nodes.Values
-            .Where(node => node.InRing && services.Any(node.Serves))
+            .Where(node => node.InRing && services.Any(node.Passes))
             .GroupBy(node => string.Join(',', node.Services), StringComparer.Ordinal))
         {
             Adjust([.. alike], commands);

@@ -46,5 +46,5 @@ internal static class NodeChoice
         && (order == 0 ? string.CompareOrdinal(node.Name, other.Name) : order) < 0;
 
     private static bool IsAboutToServe(ServiceRecord service, NodeRecord node) =>
-        node.Phase == NodePhase.Probing && service.CanServe(node with { Phase = NodePhase.Routable }) && node.Serves(service.Name);
+        node.Phase == NodePhase.Probing && service.CanServe(node with { Phase = NodePhase.Routable }) && node.Passes(service.Name);
 }

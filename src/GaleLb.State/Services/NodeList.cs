@@ -65,7 +65,7 @@ public sealed class NodeList : IEquatable<NodeList>
     }
 
     /// <summary>Whether the list has the whole name of a node.</summary>
-    public bool Names(string node) => _names.ContainsKey(node);
+    public bool ListsByName(string node) => _names.ContainsKey(node);
 
     /// <summary>Returns the weight that the list gives a node; null if it gives none.</summary>
     public ushort? WeightOf(string node) => IndexOf(node) is >= 0 and int index ? Items[index].Weight : null;

@@ -1,5 +1,4 @@
 using GaleLb.State.Forwarding;
-using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Settings;
 
@@ -25,7 +24,7 @@ public sealed partial record ServiceDefinition
     public const long IdleTimeoutMsMin = 1_000;
     public const long IdleTimeoutMsMax = 7 * 86_400_000L;
 
-    /// <summary>The nodes of the service, beside its backup nodes. Empty: all nodes that are for it.</summary>
+    /// <summary>The nodes of the service, beside its backup nodes. Empty: all nodes that offer it.</summary>
     public NodeList Nodes { get; init; } = NodeList.None;
 
     /// <summary>With <see cref="Scheduler.First"/>: whether a node that returns takes over from one that is later in the list.</summary>
@@ -67,27 +66,6 @@ public sealed partial record ServiceDefinition
     internal bool HasPolicy =>
         !Nodes.IsEmpty || !Failback || BackupUse != BackupUse.All || FlowGraceMs is not null || IdleTimeoutMs != 0
         || ClientLimits is not null;
-
-    /// <summary>Whether the service uses a node of this name, if the node is for it.</summary>
-    public bool Admits(string node) => Nodes.IsEmpty || Nodes.IndexOf(node) >= 0 || BackupIndexOf(node) >= 0;
-
-    /// <summary>Whether the service lists a node by its whole name, also as a backup node.</summary>
-    public bool Names(string node) => Nodes.Names(node) || (!Nodes.IsEmpty && BackupNodes.Contains(node));
-
-    /// <summary>Whether a defined node belongs to the service.</summary>
-    public bool Includes(NodeDefinition node) => node.IsFor(Name) && IsOpenTo(node.Group, node.Services) && Admits(node.Name);
-
-    /// <summary>Returns the position of a node in <see cref="BackupNodes"/>; -1 if it is no backup node.</summary>
-    public int BackupIndexOf(string node)
-    {
-        for (int i = 0; i < BackupNodes.Length; i++)
-        {
-            if (ListedNode.Matches(BackupNodes[i], node))
-                return i;
-        }
-
-        return -1;
-    }
 
     /// <summary>Returns the invalid field of the policy and the reason; null if it is valid and fits the other fields.</summary>
     public (string Field, string Message)? CheckPolicy()

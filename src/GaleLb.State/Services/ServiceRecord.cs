@@ -71,9 +71,8 @@ public sealed record ServiceRecord
 
     public string Name => Definition.Name;
 
-    /// <summary>Whether a node belongs to the service, whatever its state.</summary>
-    public bool Includes(NodeRecord node) =>
-        node.BelongsTo(Name) && Definition.IsOpenTo(node.Group, node.Services) && Definition.Admits(node.Name);
+    /// <inheritdoc cref="ServiceDefinition.Includes(NodeRecord)"/>
+    public bool Includes(NodeRecord node) => Definition.Includes(node);
 
     public bool HasInRing(NodeRecord node) => CanServe(node)
         && (Definition.Scheduler == Scheduler.First ? node.Name == Chosen
@@ -81,7 +80,7 @@ public sealed record ServiceRecord
             : !IsBackup(node) || (IsOnBackup && (!ChoosesNode || node.Name == Chosen)));
 
     /// <summary>Whether the service would have no node without this one, or only backup nodes.</summary>
-    public bool DependsOn(NodeRecord node) => HasAsRegular(node) ? Regular.Nodes == 1
+    public bool HasAsLast(NodeRecord node) => HasAsRegular(node) ? Regular.Nodes == 1
         : HasInRing(node) && Regular.Nodes + (Backups.Nodes > 0 ? Backups.Nodes : Draining.Nodes) == 1;
 
     /// <summary>Returns the weight of a node in this service, without a slow start.</summary>
@@ -162,9 +161,9 @@ public sealed record ServiceRecord
     }
 
     /// <summary>Whether a node can get connections if it is needed.</summary>
-    public bool CanServe(NodeRecord node) => Pending is not { IsNew: true } && node.InRing && (node.Serves(Name) || AsksForDrain(node))
-        && Definition.IsOpenTo(node.Group, node.Services)
-        && (Definition.Nodes.IsEmpty || (Definition.Admits(node.Name) && ListedWeight(node) != 0));
+    public bool CanServe(NodeRecord node) => Pending is not { IsNew: true } && node.InRing && (node.Passes(Name) || AsksForDrain(node))
+        && Definition.OwnersMatch(node.Group, node.Services)
+        && (Definition.Nodes.IsEmpty || (Definition.Lists(node.Name) && ListedWeight(node) != 0));
 
     /// <summary>Returns the service with the result of <see cref="NodeChoice"/>.</summary>
     internal ServiceRecord Choose(NodeRecord? node) => this with
@@ -175,7 +174,7 @@ public sealed record ServiceRecord
 
     /// <summary>A weight that an operator has set for the node takes precedence over that of the list, unless that is 0.</summary>
     private ushort? ListedWeight(NodeRecord node) =>
-        Definition.Nodes.WeightOf(node.Name) is { } weight && (weight == 0 || node.OrderedWeight is null) ? weight : null;
+        Definition.Nodes.WeightOf(node.Name) is { } weight && (weight == 0 || node.WeightOverride is null) ? weight : null;
 
     private ref RingInput Of(NodeRecord node, ref RingInput regular, ref RingInput backups, ref RingInput draining) =>
         ref AsksForDrain(node) ? ref draining : ref IsBackup(node) ? ref backups : ref regular;

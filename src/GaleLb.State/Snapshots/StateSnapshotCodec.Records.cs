@@ -43,7 +43,7 @@ public static partial class StateSnapshotCodec
         Port = codec.U16(value?.Port),
         Weight = codec.Weight(value?.Weight, value?.MaxConnections, out uint maxConnections),
         MaxConnections = maxConnections,
-        OrderedWeight = codec.OptionalU16(value?.OrderedWeight),
+        WeightOverride = codec.OptionalU16(value?.WeightOverride),
         Services = codec.Texts(value?.Services, NodeDescription.ServicesMax),
         NotServing = codec.Texts(value?.NotServing, NodeDescription.ServicesMax),
         Phase = Phase(ref codec, value, out bool isDefined, out asksForDrain),

@@ -225,7 +225,7 @@ public sealed class DefinedNodeTests
 
         Switch(cluster, file with { Nodes = [Define("db-2", "10.0.0.22")] });
         cluster.State.Nodes.Keys.Should().Equal("db-2");
-        cluster.Node("db-2").OrderedWeight.Should().Be(5, "the file has not changed this node");
+        cluster.Node("db-2").WeightOverride.Should().Be(5, "the file has not changed this node");
     }
 
     [Fact]

@@ -39,7 +39,7 @@ internal sealed class MixedLog(Cluster cluster)
         { Phase: NodePhase.Down } node => new NodeReturned(node.Name, node.LastChange),
         { Phase: NodePhase.Probing } node => new NodeRoutable(node.Name, node.LastChange),
         { Draining: true } node => new UndrainNode(node.Name),
-        { OrderedWeight: 0 } node => new SetNodeWeight(node.Name, null, Force: false),
+        { WeightOverride: 0 } node => new SetNodeWeight(node.Name, null, Force: false),
         { IsSuspect: true } node when Next(3) == 0 => new NodeSuspectCleared(node.Name, node.LastChange),
         { } node => new NodeServiceHealth(node.Name, node.LastChange, []),
     };

@@ -25,7 +25,7 @@ internal sealed class NaiveNodes(
         Fails = n.Fails,
         Draining = n.Draining,
         Refused = n.FlowsRefused,
-        Weight = n.OrderedWeight,
+        Weight = n.WeightOverride,
         Since = n.PhaseSince.Milliseconds,
     });
 

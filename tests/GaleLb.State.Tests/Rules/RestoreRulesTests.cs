@@ -29,7 +29,7 @@ public sealed class RestoreRulesTests
         answer.Message.Should().Be($"the state of cluster {old.State.ClusterId} at index {old.State.AppliedIndex}; services: 2, nodes: 4");
         ClusterState state = fresh.State;
         state.Services.Keys.Should().Equal("db", "web");
-        (fresh.Node("node-1").OrderedWeight, fresh.Node("node-3").Draining).Should().Be(((ushort)7, true));
+        (fresh.Node("node-1").WeightOverride, fresh.Node("node-3").Draining).Should().Be(((ushort)7, true));
         state.Blacklist["node-4"].Until.Since(state.LogTime).Should().Be(50_000);
         state.Blocks[Noise].Until!.Value.Since(state.LogTime).Should().Be(80_000);
         Slots(fresh).Should().Equal(Slots(old));

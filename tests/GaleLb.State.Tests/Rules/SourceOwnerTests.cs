@@ -25,7 +25,7 @@ public sealed class SourceOwnerTests
 
         _cluster.Apply(Of(group, new DefineNode(Node))).IsOk.Should().BeTrue();
         _cluster.Apply(Of(group, new SetNodeWeight(Name, 7, Force: true))).IsOk.Should().BeTrue();
-        (_cluster.Node(Name).Group, _cluster.Node(Name).OrderedWeight).Should().Be((group, (ushort?)7));
+        (_cluster.Node(Name).Group, _cluster.Node(Name).WeightOverride).Should().Be((group, (ushort?)7));
         _cluster.Apply(Of(group, new RemoveNode(Name, Force: true))).IsOk.Should().BeTrue();
         _cluster.State.Nodes.Should().BeEmpty();
     }

@@ -111,11 +111,11 @@ internal static class StateInvariants
             if (state.Services[service].Pending is { IsNew: true })
                 continue;
             NodeRecord[] listed = Listed(state, service);
-            if (listed.Any(n => n.InRing && !n.IsSuspect && n.Serves(service) && !backups.Contains(n.Name)))
+            if (listed.Any(n => n.InRing && !n.IsSuspect && n.Passes(service) && !backups.Contains(n.Name)))
                 continue;
             foreach (NodeRecord node in listed)
             {
-                bool couldServe = node.Place is not null && !node.Draining && node.EffectiveWeight > 0 && node.Serves(service);
+                bool couldServe = node.Place is not null && !node.Draining && node.EffectiveWeight > 0 && node.Passes(service);
                 if (couldServe && state.Blacklist.TryGetValue(node.Name, out BlacklistEntry? entry) && !entry.Ordered)
                     Assert.Fail($"service {service} has no node, and {node.Name} is blacklisted: {entry.Reason}");
             }
@@ -131,7 +131,7 @@ internal static class StateInvariants
         bool usesLoad = defined.Scheduler == Scheduler.LeastLoad;
         NodeRecord[] able = [.. Listed(state, service).Where(
             n => n.Phase == NodePhase.Routable && !n.Draining && n.Place is not null && n.EffectiveWeight > 0)];
-        NodeRecord[] serving = [.. able.Where(n => n.Serves(service))];
+        NodeRecord[] serving = [.. able.Where(n => n.Passes(service))];
         NodeRecord[] regular = [.. serving.Where(n => !defined.BackupNodes.Contains(n.Name))];
         NodeRecord[] members = serving.Length == 0 ? [.. able.Where(n => n.DrainRequests.Contains(service))]
             : regular.Length < defined.MinNodes ? serving : regular;

@@ -128,7 +128,7 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
         {
             if (node.Weight == 0)
             {
-                if (node.OrderedWeight is > 0)
+                if (node.WeightOverride is > 0)
                     yield return new SetNodeWeight(node.Name, null, Force: true);
             }
             else if (_answeredAt - _missingSince.GetValueOrDefault(node.Name, _answeredAt) >= _hold)
