@@ -95,7 +95,7 @@ internal static class AddressesCommand
     {
         Argument<string> address = new("ADDRESS") { Description = "The service address" };
         Argument<string> replica = new("REPLICA") { Description = "The replica's id or IP, as `galectl cluster` shows them" };
-        return globals.HandleOrder(new Command("move", "Move a service address to another replica") { address, replica }, parsed =>
+        return globals.HandleWrite(new Command("move", "Move a service address to another replica") { address, replica }, parsed =>
         {
             string text = parsed.GetRequiredValue(address);
             return AddressText.TryParse(text, out IPAddress? moved)

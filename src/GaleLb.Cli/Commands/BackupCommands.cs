@@ -46,7 +46,7 @@ internal static class BackupCommands
     private static Command Restore(GlobalOptions globals)
     {
         Argument<FileInfo> file = new("FILE") { Description = "A file that galectl backup has written" };
-        Command command = globals.HandleOrder(
+        Command command = globals.HandleWrite(
             new Command("restore", "Give the cluster the services, nodes, bans and blocks of a backup") { file },
             parsed => new ApiRequest(HttpMethod.Post, "restore")
             {

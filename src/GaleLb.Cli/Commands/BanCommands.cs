@@ -18,7 +18,7 @@ internal static class BanCommands
         Argument<string> node = completions.Node();
         Option<string?> duration = new("--for") { Description = "Duration (default: black_list_expiry)", HelpName = "DURATION" };
         Option<string?> reason = new("--reason") { Description = "Reason, shown in lists and events", HelpName = "TEXT" };
-        return globals.HandleOrder(new Command("ban", "Put a node on the blacklist") { node, duration, reason }, parsed => ApiRequest.Of(
+        return globals.HandleWrite(new Command("ban", "Put a node on the blacklist") { node, duration, reason }, parsed => ApiRequest.Of(
             HttpMethod.Post, "blacklist",
             new BanRequest(
                 parsed.GetRequiredValue(node), DurationArgument.Check("--for", parsed.GetValue(duration)), parsed.GetValue(reason)),
@@ -28,7 +28,7 @@ internal static class BanCommands
     private static Command Unban(GlobalOptions globals, Completions completions)
     {
         Argument<string> node = completions.Node();
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("unban", "Remove a node from the blacklist and reset its failures") { node },
             parsed => new ApiRequest(HttpMethod.Delete, $"blacklist/{Uri.EscapeDataString(parsed.GetRequiredValue(node))}"));
     }

@@ -24,7 +24,7 @@ internal static class BlockCommands
         Argument<string> network = Network();
         Option<string?> duration = new("--for") { Description = "Duration (default: until unblocked)", HelpName = "DURATION" };
         Option<string?> reason = new("--reason") { Description = "Reason, shown in lists and events", HelpName = "TEXT" };
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("block", "Drop the packets of a client or a network of clients") { network, duration, reason },
             parsed =>
             {
@@ -37,7 +37,7 @@ internal static class BlockCommands
     private static Command Unblock(GlobalOptions globals)
     {
         Argument<string> network = Network();
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("unblock", "Unblock a client or a network of clients") { network },
             parsed => new ApiRequest(HttpMethod.Delete, $"blocks/{Uri.EscapeDataString(Cidr(parsed.GetRequiredValue(network)))}"));
     }

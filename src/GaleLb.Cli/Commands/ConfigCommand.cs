@@ -56,7 +56,7 @@ internal static class ConfigCommand
     private static Command Stage(GlobalOptions globals)
     {
         Argument<FileInfo> file = new("FILE") { Description = "The new configuration file of gale-lb" };
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("stage", "Announce a new configuration file; it takes effect once all voters use it") { file },
             parsed => new ApiRequest(HttpMethod.Put, "config/staged")
             {
@@ -66,7 +66,7 @@ internal static class ConfigCommand
     }
 
     private static Command Unstage(GlobalOptions globals) =>
-        globals.HandleOrder(
+        globals.HandleWrite(
             new Command("unstage", "Withdraw the staged configuration"), _ => new ApiRequest(HttpMethod.Delete, "config/staged"));
 
     /// <summary>Reads and validates the file, so that errors contain its name.</summary>

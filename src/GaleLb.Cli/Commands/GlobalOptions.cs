@@ -104,7 +104,7 @@ internal sealed class GlobalOptions
         });
 
     /// <summary>Sets the action of a command that sends one write request, and adds the options of such commands.</summary>
-    public Command HandleOrder(Command command, Func<ParseResult, ApiRequest> request, bool isAboutMembers = false)
+    public Command HandleWrite(Command command, Func<ParseResult, ApiRequest> request, bool isAboutMembers = false)
     {
         WriteOptions write = new(_environment, isAboutMembers);
         write.AddTo(command);

@@ -12,7 +12,7 @@ internal static class GroupsCommand
     {
         Command command = globals.Show("groups", "Show or remove groups of services and nodes", CliJson.Default.GroupsDocument, Write);
         Argument<string> name = new("NAME") { Description = "The name of the group" };
-        command.Subcommands.Add(globals.HandleOrder(
+        command.Subcommands.Add(globals.HandleWrite(
             new Command("remove", "Remove a group with its services and nodes, and release its addresses") { name },
             parsed => new ApiRequest(HttpMethod.Delete, PathOf(parsed.GetRequiredValue(name)))));
         return command;

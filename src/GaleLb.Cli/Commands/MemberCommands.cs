@@ -19,7 +19,7 @@ internal static class MemberCommands
     private static Command Add(GlobalOptions globals)
     {
         Argument<string> address = new("ADDRESS") { Description = "The waiting replica's IP:PORT, as `galectl cluster` shows it" };
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("add", "Add a waiting replica; it votes once it has received the log") { address },
             parsed => Admission(ReplicaAddress(parsed.GetRequiredValue(address))), isAboutMembers: true);
     }
@@ -27,7 +27,7 @@ internal static class MemberCommands
     private static Command Remove(GlobalOptions globals)
     {
         Argument<string> id = new("ID") { Description = "The member's id" };
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("remove", "Remove a replica from the cluster") { id },
             parsed => new ApiRequest(HttpMethod.Delete, $"cluster/members/{Uri.EscapeDataString(parsed.GetRequiredValue(id))}"),
             isAboutMembers: true);
@@ -119,7 +119,7 @@ internal static class MemberCommands
             Description = "Id of the new leader (default: the leader chooses)",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("transfer", "Transfer leadership to another replica") { id },
             parsed => ApiRequest.Of(
                 HttpMethod.Post, "cluster/transfer-leadership", new TransferRequest(parsed.GetValue(id)), CliJson.Default.TransferRequest),

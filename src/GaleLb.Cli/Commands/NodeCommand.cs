@@ -47,7 +47,7 @@ internal static class NodeCommand
             Description = "Connections that each replica opens to the node at most (default: no limit)",
             HelpName = "NUMBER",
         };
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("add", "Add a node that does not run gale-node, or change it; the replicas check its services")
             {
                 name, address, services, port, weight, connections,
@@ -64,7 +64,7 @@ internal static class NodeCommand
         GlobalOptions globals, Completions completions, string name, string description, HttpMethod method, string suffix)
     {
         Argument<string> id = completions.Node();
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command(name, description) { id },
             parsed => new ApiRequest(method, $"nodes/{Uri.EscapeDataString(parsed.GetRequiredValue(id))}{suffix}"));
     }
@@ -78,7 +78,7 @@ internal static class NodeCommand
             Description = $"0 to {WeightMax}, or default: the weight that the node reports",
         };
         weight.CompletionSources.Add("default");
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("weight", "Set the node's weight relative to other nodes; 0: no new connections") { id, weight },
             parsed => ApiRequest.Of(
                 HttpMethod.Put, $"nodes/{Uri.EscapeDataString(parsed.GetRequiredValue(id))}/weight",

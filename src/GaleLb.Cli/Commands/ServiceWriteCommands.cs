@@ -114,7 +114,7 @@ internal sealed class ServiceWriteCommands
     {
         Argument<string> name = new("NAME") { Description = "The new service's name" };
         _ports.Required = true;
-        return globals.HandleOrder(Described("add", "Add a service", name), parsed => ApiRequest.Of(
+        return globals.HandleWrite(Described("add", "Add a service", name), parsed => ApiRequest.Of(
             HttpMethod.Post, "services", Request(parsed, parsed.GetRequiredValue(name), null), CliJson.Default.ServiceRequest));
     }
 
@@ -146,7 +146,7 @@ internal sealed class ServiceWriteCommands
     private static Command Remove(GlobalOptions globals, Completions completions)
     {
         Argument<string> name = completions.Service();
-        return globals.HandleOrder(
+        return globals.HandleWrite(
             new Command("remove", "Remove a service") { name },
             parsed => new ApiRequest(HttpMethod.Delete, $"services/{Uri.EscapeDataString(parsed.GetRequiredValue(name))}"));
     }

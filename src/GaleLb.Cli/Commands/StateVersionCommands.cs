@@ -12,7 +12,7 @@ internal static class StateVersionCommands
     public static IEnumerable<Command> Create(GlobalOptions globals) =>
     [
         Hold(globals),
-        globals.HandleOrder(
+        globals.HandleWrite(
             new Command("release", "End the hold: the state version rises for good once all replicas support it"),
             _ => new ApiRequest(HttpMethod.Delete, Path), isAboutMembers: true),
     ];

@@ -77,6 +77,6 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
             return Problem.Invalid("body", RestoreState.TooLarge);
         return state.StateVersion < RestoreState.VersionMin
             ? Problem.TooNew("body")
-            : await runner.CarryOutAsync(request, terms => restore with { Force = terms.Force });
+            : await runner.CarryOutAsync(request, options => restore with { Force = options.Force });
     }
 }

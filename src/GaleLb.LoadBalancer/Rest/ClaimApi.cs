@@ -24,7 +24,7 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
 
     private async Task<IResult> ReplaceAsync(HttpRequest request, string group)
     {
-        RequestOptions terms = RequestOptions.Read(request);
+        RequestOptions options = RequestOptions.Read(request);
         if (GroupRecord.CheckName(group) is { } wrong)
             return Problem.Invalid("name", wrong);
         (ClaimsRequest wanted, ulong hash) = await runner.Bodies.ReadAsync(
@@ -41,14 +41,14 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
                 return Problem.NoLeader("The cluster is still being created, and may not have its pools yet.");
             (ChangeClaims command, ImmutableArray<ClaimResult> results) =
                 ClaimPlanner.Plan(state, machines.UsersIn(state), group, pools, claims);
-            bool isRepeated = terms.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key);
-            IResult result = command.IsEmpty && !terms.DryRun && !isRepeated
-                ? terms.Conditions.Check(command.Seen) ?? await runner.RespondAsync(
-                    new(command.Seen, CommandOutcome.Ok, "nothing to change", "", []), "unchanged", terms,
+            bool isRepeated = options.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key);
+            IResult result = command.IsEmpty && !options.DryRun && !isRepeated
+                ? options.Conditions.Check(command.Seen) ?? await runner.RespondAsync(
+                    new(command.Seen, CommandOutcome.Ok, "nothing to change", "", []), "unchanged", options,
                     request.HttpContext.RequestAborted)
-                : await runner.CarryOutAsync(request, terms, _ => command with { Request = hash }, report: null);
+                : await runner.CarryOutAsync(request, options, _ => command with { Request = hash }, report: null);
             bool isStale = result is Problem { Status: StatusCodes.Status412PreconditionFailed };
-            if (!isStale || terms.Conditions.Check(command.Seen) is not null)
+            if (!isStale || options.Conditions.Check(command.Seen) is not null)
                 return WithAddresses(result, isRepeated ? AsTheyAre(results, state, group) : results, state.Pools);
         }
 

@@ -149,9 +149,9 @@ internal sealed class ClusterApi(
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
         return MemberId.TryParse(id, out MemberId member)
-            ? await RunAsync(request, "committed", terms => new MembersRequest
+            ? await RunAsync(request, "committed", options => new MembersRequest
             {
-                Expel = new ExpelMember { MemberId = member.Value, Force = terms.Force },
+                Expel = new ExpelMember { MemberId = member.Value, Force = options.Force },
             })
             : Problem.NotFound("member", id);
     }
@@ -167,22 +167,22 @@ internal sealed class ClusterApi(
 
     private async Task<IResult> RunAsync(HttpRequest request, string outcome, Func<RequestOptions, MembersRequest> build)
     {
-        RequestOptions terms = RequestOptions.Read(request);
-        if (terms.Conditions.IfNoneMatch is not null || terms.Conditions is { IfMatch: not null, IsAnyMatch: false })
+        RequestOptions options = RequestOptions.Read(request);
+        if (options.Conditions.IfNoneMatch is not null || options.Conditions is { IfMatch: not null, IsAnyMatch: false })
         {
             return Problem.Invalid(
-                terms.Conditions.IfNoneMatch is null ? "If-Match" : "If-None-Match",
+                options.Conditions.IfNoneMatch is null ? "If-Match" : "If-None-Match",
                 "the members of a cluster have no ETag; omit this header");
         }
 
-        MembersRequest asked = build(terms);
-        asked.DryRun = terms.DryRun;
-        asked.Origin = terms.Origin;
-        asked.IdempotencyKey = terms.IdempotencyKey ?? "";
-        return await CarryOutAsync(asked, outcome, terms, request.HttpContext.RequestAborted);
+        MembersRequest asked = build(options);
+        asked.DryRun = options.DryRun;
+        asked.Origin = options.Origin;
+        asked.IdempotencyKey = options.IdempotencyKey ?? "";
+        return await CarryOutAsync(asked, outcome, options, request.HttpContext.RequestAborted);
     }
 
-    private async Task<IResult> CarryOutAsync(MembersRequest command, string outcome, RequestOptions terms, CancellationToken aborted)
+    private async Task<IResult> CarryOutAsync(MembersRequest command, string outcome, RequestOptions options, CancellationToken aborted)
     {
         using TimeLimit timeout = new(CommandRunner.WriteTimeout, time, aborted);
         CommandResult result = await membership.SubmitAsync(command, timeout.Token);
@@ -204,6 +204,6 @@ internal sealed class ClusterApi(
                     Services = [],
                     AppliedIndex = answer.Index.Value,
                 }, RestJson.Answers.DryRunDocument)
-            : await runner.RespondAsync(answer, outcome, terms, aborted);
+            : await runner.RespondAsync(answer, outcome, options, aborted);
     }
 }

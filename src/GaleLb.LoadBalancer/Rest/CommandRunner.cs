@@ -40,14 +40,14 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
 
     /// <param name="report">Adds the list of changes to the response; null for none.</param>
     public async Task<IResult> CarryOutAsync(
-        HttpRequest request, RequestOptions terms, Func<RequestOptions, Command> build, ChangeReport? report)
+        HttpRequest request, RequestOptions options, Func<RequestOptions, Command> build, ChangeReport? report)
     {
         CancellationToken aborted = request.HttpContext.RequestAborted;
         // Fields that the request omits keep their values from the version in If-Match, which this replica may not have applied yet.
-        if (terms.Conditions.Index > states.State.AppliedIndex && !await ReadBarrier.PassAsync(replica, time, aborted))
+        if (options.Conditions.Index > states.State.AppliedIndex && !await ReadBarrier.PassAsync(replica, time, aborted))
             return Problem.NoLeader("No leader could confirm that this replica is up to date, so it cannot check If-Match.");
-        Command command = build(terms);
-        if (!terms.Force && states.State.GroupChangedBy(command) is { } group)
+        Command command = build(options);
+        if (!options.Force && states.State.GroupChangedBy(command) is { } group)
         {
             return new Problem(
                 StatusCodes.Status409Conflict, "Refused",
@@ -57,25 +57,25 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
 
         CommandEnvelope envelope = new(command)
         {
-            Origin = terms.Origin,
-            IdempotencyKey = terms.IdempotencyKey,
-            IfMatch = await CheckAsync(terms, command, aborted),
+            Origin = options.Origin,
+            IdempotencyKey = options.IdempotencyKey,
+            IfMatch = await CheckAsync(options, command, aborted),
         };
         if (CommandTexts.Check(envelope) is { } wrong)
             return Problem.Invalid(wrong.Field, wrong.Message);
         if (EntrySize.FindExcess(command, states.State.StateVersion) is { } excess)
             return new Problem(StatusCodes.Status413PayloadTooLarge, "Change too large", excess);
-        if (terms.DryRun)
+        if (options.DryRun)
             return await PreviewAsync(envelope, report, aborted);
         TimeSpan limit = WriteTimeout + (WriteTimePerMiB * ((request.ContentLength ?? 0) >> 20));
-        return await SubmitAsync(envelope, terms, report, limit, aborted);
+        return await SubmitAsync(envelope, options, report, limit, aborted);
     }
 
     public async Task<IResult> RunAsync<T>(HttpRequest request, JsonTypeInfo<T> type, Func<T, RequestOptions, Command> command)
         where T : class
     {
         T body = await RequestBody.ReadAsync(request, type);
-        return await CarryOutAsync(request, terms => command(body, terms));
+        return await CarryOutAsync(request, options => command(body, options));
     }
 
     /// <summary>Refuses a request that the cluster's state version cannot store. This replica may only be behind.</summary>
@@ -99,9 +99,9 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
     /// service includes the first results of its check, and of the new nodes that it depends on.
     /// </summary>
     public async Task<IResult> RespondAsync(
-        CommandAnswer answer, string outcome, RequestOptions terms, CancellationToken aborted, ChangesDocument? changes = null)
+        CommandAnswer answer, string outcome, RequestOptions options, CancellationToken aborted, ChangesDocument? changes = null)
     {
-        AppliedReport? report = terms.Wait is { } limit
+        AppliedReport? report = options.Wait is { } limit
             ? await applied.WaitAsync(answer.Index, () => FindCompletion(answer.Index), limit, aborted)
             : null;
         string detail = report is not null && FindWaiting(states.State, answer.Index) is { } waiting
@@ -145,10 +145,10 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
     /// <summary>
     /// Checks the conditions of a request. The state machine can compare only one index; if there is a result, it must still do so.
     /// </summary>
-    private async Task<LogIndex?> CheckAsync(RequestOptions terms, Command command, CancellationToken aborted)
+    private async Task<LogIndex?> CheckAsync(RequestOptions options, Command command, CancellationToken aborted)
     {
-        if (terms.Conditions.IsEmpty || terms.Conditions.Index is not null)
-            return terms.Conditions.Index;
+        if (options.Conditions.IsEmpty || options.Conditions.Index is not null)
+            return options.Conditions.Index;
         if (!await ReadBarrier.PassAsync(replica, time, aborted))
         {
             throw Problem.NoLeader(
@@ -157,19 +157,19 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
 
         State.ClusterState state = states.State;
         // A repeated request gets the first answer, even if that request changed the resource.
-        if (terms.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key))
+        if (options.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key))
             return null;
         LogIndex? lastChange = CommandRules.LastChangeOf(state, command);
         // A missing resource leads to 404, with or without conditions (RFC 9110, section 13.2.1).
         if (lastChange is null && command is not (BanNode or DefineNode or AddService or BlockClients or ChangeGroup))
             return null;
-        if (terms.Conditions.Check(lastChange) is { } failed)
+        if (options.Conditions.Check(lastChange) is { } failed)
             throw failed;
-        return terms.Conditions.IfMatch is null || terms.Conditions.IsAnyMatch ? null : lastChange;
+        return options.Conditions.IfMatch is null || options.Conditions.IsAnyMatch ? null : lastChange;
     }
 
     private async Task<IResult> SubmitAsync(
-        CommandEnvelope envelope, RequestOptions terms, ChangeReport? report, TimeSpan limit, CancellationToken aborted)
+        CommandEnvelope envelope, RequestOptions options, ChangeReport? report, TimeSpan limit, CancellationToken aborted)
     {
         using TimeLimit timeout = new(limit, time, aborted);
         CommandResult result = await proposer.SubmitAsync(envelope, timeout.Token);
@@ -180,7 +180,7 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
         // The report compares the states before and after the entry. It says so if they are missing.
         if (report is not null && states.State.AppliedIndex < answer.Index)
             await ReadBarrier.PassAsync(replica, time, aborted);
-        return await RespondAsync(answer, "committed", terms, aborted, report?.Of(answer));
+        return await RespondAsync(answer, "committed", options, aborted, report?.Of(answer));
     }
 
     /// <summary>Evaluates the request against the current state without changing it.</summary>

@@ -78,11 +78,11 @@ internal sealed class ConfigApi(
         List<string> warnings = [.. file.Warnings.Select(warning => warning.ToString())];
         if (bytes > ConfigurationFile.BytesMax)
             warnings.Add($"{BodyName}: {ExportWarnings.TooLargeForReplicas}");
-        RequestOptions terms = RequestOptions.Read(request, prune);
+        RequestOptions options = RequestOptions.Read(request, prune);
         ClusterSettings settings = Require(file);
         await runner.RequireVersionAsync(MemberFile.VersionMin, request);
         return obstacles.Find(settings) ?? await runner.CarryOutAsync(
-            request, terms, _ => new ApplySettings(settings, members.List(), TableQuery.Flag(request, prune), terms.Force),
+            request, options, _ => new ApplySettings(settings, members.List(), TableQuery.Flag(request, prune), options.Force),
             new ChangeReport(parts.Machine, parts.DataPlane, SettingsInEffect.Of) { Warnings = warnings });
     }
 

@@ -54,7 +54,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
 
     private async Task<IResult> ReplaceAsync(HttpRequest request, string name)
     {
-        RequestOptions terms = RequestOptions.Read(request);
+        RequestOptions options = RequestOptions.Read(request);
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
         await runner.RequireVersionAsync(GroupRecord.VersionMin, request);
@@ -72,17 +72,17 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
             GroupContent content =
                 await guard.AdmitAsync(wanted, name, ApiAccess.GroupOf(request), state, request.HttpContext.RequestAborted);
             ChangeReport report = Report(name, content);
-            ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, hash, terms.Force);
-            if (!terms.DryRun && !(terms.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key))
+            ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, hash, options.Force);
+            if (!options.DryRun && !(options.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key))
                 && command.AnswerIfUnchanged(state) is { } unchanged)
             {
                 // Controllers repeat their requests all the time. Nothing is written for that.
-                return terms.Conditions.Check(command.Seen) ?? await runner.RespondAsync(
-                    unchanged, "unchanged", terms, request.HttpContext.RequestAborted, report.Of(unchanged, state, state));
+                return options.Conditions.Check(command.Seen) ?? await runner.RespondAsync(
+                    unchanged, "unchanged", options, request.HttpContext.RequestAborted, report.Of(unchanged, state, state));
             }
 
-            IResult result = await runner.CarryOutAsync(request, terms, _ => command, report);
-            if (result is not Problem { Status: StatusCodes.Status412PreconditionFailed } || !terms.Conditions.IsEmpty
+            IResult result = await runner.CarryOutAsync(request, options, _ => command, report);
+            if (result is not Problem { Status: StatusCodes.Status412PreconditionFailed } || !options.Conditions.IsEmpty
                 || attempt == AttemptsMax)
             {
                 return result;
@@ -95,7 +95,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
         await runner.RequireVersionAsync(GroupRecord.VersionMin, request);
-        return await runner.CarryOutAsync(request, RequestOptions.Read(request), terms => new RemoveGroup(name, terms.Force), Report(name));
+        return await runner.CarryOutAsync(request, RequestOptions.Read(request), options => new RemoveGroup(name, options.Force), Report(name));
     }
 
     private ChangeReport Report(string group, GroupContent? content = null) =>

@@ -37,13 +37,13 @@ internal sealed class NodeApi(
             await heartbeats.RefreshAsync(request.HttpContext.RequestAborted);
             return await states.ReadAsync(request, () => Node(request.HttpContext, id));
         });
-        routes.Map(ApiEndpoints.DrainNode, (request, id) => runner.RunAsync(request, terms => new DrainNode(id, terms.Force)));
+        routes.Map(ApiEndpoints.DrainNode, (request, id) => runner.RunAsync(request, options => new DrainNode(id, options.Force)));
         routes.Map(ApiEndpoints.UndrainNode, (request, id) => runner.RunAsync(request, _ => new UndrainNode(id)));
         routes.Map(ApiEndpoints.WeighNode, (request, id) =>
-            runner.RunAsync(request, RestJson.Default.WeightRequest, (body, terms) => Weigh(id, body, terms)));
+            runner.RunAsync(request, RestJson.Default.WeightRequest, (body, options) => Weigh(id, body, options)));
         routes.Map(ApiEndpoints.DefineNode, (request, id) =>
             runner.RunAsync(request, RestJson.Default.NodeRequest, (body, _) => new DefineNode(definitions.Read(id, body))));
-        routes.Map(ApiEndpoints.RemoveNode, (request, id) => runner.RunAsync(request, terms => new RemoveNode(id, terms.Force)));
+        routes.Map(ApiEndpoints.RemoveNode, (request, id) => runner.RunAsync(request, options => new RemoveNode(id, options.Force)));
         routes.Map(ApiEndpoints.Blacklist, request => states.ReadAsync(request, Blacklist));
         routes.Map(ApiEndpoints.BanNode, request => runner.RunAsync(request, RestJson.Default.BanRequest, Ban));
         routes.Map(ApiEndpoints.UnbanNode, (request, id) => runner.RunAsync(request, _ => new UnbanNode(id)));
@@ -168,11 +168,11 @@ internal sealed class NodeApi(
         };
     }
 
-    private static SetNodeWeight Weigh(string id, WeightRequest body, RequestOptions terms) => body.Weight is null or (>= 0 and <= 1000)
-        ? new SetNodeWeight(id, (ushort?)body.Weight, terms.Force)
+    private static SetNodeWeight Weigh(string id, WeightRequest body, RequestOptions options) => body.Weight is null or (>= 0 and <= 1000)
+        ? new SetNodeWeight(id, (ushort?)body.Weight, options.Force)
         : throw Problem.Invalid("weight", $"0 to 1000, or null for the weight that the node reports, expected; not {body.Weight}");
 
-    private static BanNode Ban(BanRequest body, RequestOptions terms) => string.IsNullOrEmpty(body.Node)
+    private static BanNode Ban(BanRequest body, RequestOptions options) => string.IsNullOrEmpty(body.Node)
         ? throw Problem.Invalid("node", "the name of a node expected")
-        : new BanNode(body.Node, RequestValues.ReadDuration(body.Duration), body.Reason ?? "", terms.Force);
+        : new BanNode(body.Node, RequestValues.ReadDuration(body.Duration), body.Reason ?? "", options.Force);
 }

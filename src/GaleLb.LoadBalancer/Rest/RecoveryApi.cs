@@ -19,15 +19,15 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
 
     private async Task<IResult> RecoverAsync(HttpRequest request)
     {
-        RequestOptions terms = RequestOptions.Read(request, IgnoreRunning);
+        RequestOptions options = RequestOptions.Read(request, IgnoreRunning);
         bool ignoresRunning = TableQuery.Flag(request, IgnoreRunning);
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
-        if (terms.Wait is not null)
+        if (options.Wait is not null)
             return Problem.Invalid("wait", "the replica starts again after this request, so it cannot wait; ask /readyz instead");
         if (!parts.Replica.Status.LeaderContact)
             await LookForOthersAsync(request.HttpContext.RequestAborted);
-        return await slow.RunAsync(request, _ => Recover(request.HttpContext.Response, terms, ignoresRunning));
+        return await slow.RunAsync(request, _ => Recover(request.HttpContext.Response, options, ignoresRunning));
     }
 
     /// <summary>Gives unknown members the time to call a replica that has just started, and asks all known replicas again.</summary>
@@ -39,7 +39,7 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
         await Task.WhenAll(parts.Network.Links.Select(link => link.ExamineAsync()));
     }
 
-    private IResult Recover(HttpResponse response, RequestOptions terms, bool ignoresRunning)
+    private IResult Recover(HttpResponse response, RequestOptions options, bool ignoresRunning)
     {
         ReplicaStatus status = parts.Replica.Status;
         if (status.LeaderContact)
@@ -68,14 +68,14 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
         string plan = Describe(last, status, recovery.Directory);
         if (running.Length > 0)
             plan += $"\nThis is ignored: {Describe(running)}.";
-        if (terms.DryRun)
+        if (options.DryRun)
         {
             return Results.Json(
                 new DryRunDocument { DryRun = true, Outcome = "would_recover", Detail = plan, AppliedIndex = last.AppliedIndex.Value },
                 RestJson.Answers.DryRunDocument);
         }
 
-        if (!terms.Force)
+        if (!options.Force)
             return Refuse($"{plan}\nSet force to confirm that the other members are gone", "force");
 
         // The replica stops for the recovery, so the answer has to leave first.

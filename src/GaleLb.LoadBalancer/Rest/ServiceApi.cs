@@ -25,7 +25,7 @@ internal sealed class ServiceApi(
             request, RestJson.Default.ServiceRequest, (body, _) => AddService(body)));
         routes.Map(ApiEndpoints.ReplaceService, (request, name) => runner.RunAsync(
             request, RestJson.Default.ServiceRequest,
-            (body, terms) => new ReplaceService(Define(name, body, terms.Conditions.Index))));
+            (body, options) => new ReplaceService(Define(name, body, options.Conditions.Index))));
         routes.Map(ApiEndpoints.RemoveService, (request, name) => runner.RunAsync(request, _ => new RemoveService(name)));
     }
 
