@@ -26,7 +26,7 @@ public sealed record ClusterState
     public const int EventsMax = 10_000;
     public const int AnswersMax = 10_000;
 
-    /// <summary>The items that are stored of one answer, from state version <see cref="StateSize.VersionMin"/> on.</summary>
+    /// <summary>The items that are stored of one answer, from state version <see cref="StateVersions.SizeLimits"/> on.</summary>
     public const int AnswerItemsMax = 32;
 
     public static readonly ClusterState Empty = new();

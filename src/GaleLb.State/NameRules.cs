@@ -8,9 +8,9 @@ public static class NameRules
     public const int NodeNameMax = 253;
     public const int ServiceNameMax = 253;
 
-    /// <summary>The longest name of a group, and of a service before <see cref="LongNamesVersionMin"/>.</summary>
+    /// <summary>The longest name of a group, and of a service before <see cref="StateVersions.LongNames"/>.</summary>
     public const int ShortNameMax = 63;
-    public const uint LongNamesVersionMin = 7;
+
     public const int TextMax = 1024;
 
     private static readonly SearchValues<char> Allowed =
@@ -22,8 +22,9 @@ public static class NameRules
 
     /// <summary>Returns why a state version cannot store these names of services; null if it can.</summary>
     public static string? CheckServicesAt(uint stateVersion, IEnumerable<string> names) =>
-        stateVersion < LongNamesVersionMin && names.FirstOrDefault(name => name.Length > ShortNameMax) is { } tooLong
-            ? $"a service name has 1 to {ShortNameMax} characters before state version {LongNamesVersionMin}; this one has {tooLong.Length}"
+        stateVersion < StateVersions.LongNames && names.FirstOrDefault(name => name.Length > ShortNameMax) is { } tooLong
+            ? $"a service name has 1 to {ShortNameMax} characters before state version {StateVersions.LongNames}; "
+                + $"this one has {tooLong.Length}"
             : null;
 
     private static string? Check(string what, string name, int lengthMax)

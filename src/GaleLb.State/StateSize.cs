@@ -11,9 +11,6 @@ namespace GaleLb.State;
 /// </summary>
 public sealed record StateSize
 {
-    /// <summary>The first state version with these limits.</summary>
-    public const uint VersionMin = 8;
-
     public const long TotalBytesMax = 256 << 20;
 
     /// <summary>For a group, and for all that belongs to no group.</summary>
@@ -47,7 +44,9 @@ public sealed record StateSize
     {
         long former = state.FindNode(node) is { } record ? BytesOf(node, record.Services) : 0;
         long total = state.Size.TotalBytes;
-        return state.StateVersion < VersionMin ? null : FindTotalExcess(total, total - former + BytesOf(node, description.Services));
+        return state.StateVersion < StateVersions.SizeLimits
+            ? null
+            : FindTotalExcess(total, total - former + BytesOf(node, description.Services));
     }
 
     /// <summary>Returns why a state must not follow another one; null if it may. What is too large already may stay or shrink.</summary>
@@ -97,7 +96,7 @@ public sealed record StateSize
         if (service is null)
             return this;
         CanonicalWriter writer = new();
-        FieldCodec codec = new(writer, VersionMin);
+        FieldCodec codec = new(writer, StateVersions.SizeLimits);
         codec.Service(service);
         return Add(service.Group, sign * writer.Written.Length);
     }

@@ -18,7 +18,7 @@ public static class ExportWarnings
     public static string? Find(ClusterState state, string group, long exportBytes)
     {
         long bytes = StateSize.OfOwner(state, group);
-        long bytesMax = state.StateVersion < StateSize.VersionMin ? EntrySize.FormerBytesMax : StateSize.OwnerBytesMax;
+        long bytesMax = state.StateVersion < StateVersions.SizeLimits ? EntrySize.FormerBytesMax : StateSize.OwnerBytesMax;
         if (bytes > bytesMax)
         {
             return $"these services and nodes take {bytes} bytes in the log, and galectl apply can add at most {bytesMax} with state "

@@ -47,7 +47,7 @@ internal sealed class SourceAddresses(
             _areNamed = _own.SetEquals(_present.Select(a => IpKey.Of(a.Address)));
         }
 
-        if (!_proposing.IsCompleted || ReferenceEquals(state, _seen) || state.StateVersion < AssignAddress.VersionMin)
+        if (!_proposing.IsCompleted || ReferenceEquals(state, _seen) || state.StateVersion < StateVersions.AddressFailover)
             return _areNamed;
         if (_refusedAt is { } refused && time.GetElapsedTime(refused) < RefusalDelay)
             return _areNamed;

@@ -129,8 +129,8 @@ internal sealed class FileReloader(
                 return null;
             }
 
-            if (state.StateVersion < MemberFile.VersionMin || state.IsBootstrapIncomplete)
-                return $"a reload needs state version {MemberFile.VersionMin}. Until then: galectl config stage {path}";
+            if (state.StateVersion < StateVersions.AppliedFiles || state.IsBootstrapIncomplete)
+                return $"a reload needs state version {StateVersions.AppliedFiles}. Until then: galectl config stage {path}";
             (CommandResult result, string? obstacle) = await ProposeAsync(file, state, stop);
             if (result.Answer is { IsOk: true } answer)
             {
@@ -210,7 +210,7 @@ internal sealed class FileReloader(
     /// <summary>Returns whether the log now has the file as this replica's.</summary>
     private async Task<bool> AcknowledgeAsync(FileComparison file, ClusterState state, CancellationToken stop)
     {
-        if (state.StateVersion < MemberFile.VersionMin || !replica.Status.LeaderContact
+        if (state.StateVersion < StateVersions.AppliedFiles || !replica.Status.LeaderContact
             || file.Acknowledge(members.List()) is not { } command)
         {
             return false;
@@ -227,7 +227,7 @@ internal sealed class FileReloader(
             yield break;
         HashSet<string> edited = [.. file.Edits.SelectMany(change => change.Paths)];
         ILookup<bool, string> keys = file.FindDifferences().ToLookup(edited.Contains);
-        bool canApply = state.StateVersion >= MemberFile.VersionMin;
+        bool canApply = state.StateVersion >= StateVersions.AppliedFiles;
         if (keys[true].Any())
         {
             yield return $"{path} has changes that are not in effect: {List(keys[true])}. To apply them: "

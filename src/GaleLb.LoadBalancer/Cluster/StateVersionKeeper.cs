@@ -53,7 +53,8 @@ internal sealed class StateVersionKeeper(
             if (!state.IsBootstrapped)
                 return [];
             string waiting = state.StateVersion < machine.VersionMax
-                ? $". These features wait for version {machine.VersionMax}: {string.Join("; ", StateFeatures.After(state.StateVersion))}"
+                ? $". These features wait for version {machine.VersionMax}: "
+                    + string.Join("; ", StateVersions.FeaturesAfter(state.StateVersion))
                 : "";
             if (Current.IsHeld)
                 return [$"the cluster is held at state version {state.StateVersion} until galectl cluster release{waiting}"];

@@ -83,9 +83,9 @@ internal sealed class PortConflicts
     }
 
     /// <summary>Whether set target ports take precedence. For that, all replicas must run a release that supports them.</summary>
-    private bool IsInForce => _state.StateVersion >= ServiceDefinition.TargetPortSetVersionMin;
+    private bool IsInForce => _state.StateVersion >= StateVersions.TargetPortSet;
 
-    private string Condition => IsInForce ? "" : $" from state version {ServiceDefinition.TargetPortSetVersionMin} on";
+    private string Condition => IsInForce ? "" : $" from state version {StateVersions.TargetPortSet} on";
 
     /// <param name="node">A node that has a port of its own.</param>
     private static bool IsConflict(NodeRecord node, ServiceDefinition service) =>

@@ -69,7 +69,7 @@ internal sealed class NodeConfig(ClusterMachine machine)
                 UsesLoad = definition.Scheduler == Scheduler.LeastLoad,
                 ProxyProtocol = definition.ProxyProtocol,
                 TargetPortSet = (definition.TargetPortSet || definition.IsRange)
-                && state.StateVersion >= ServiceDefinition.TargetPortSetVersionMin,
+                && state.StateVersion >= StateVersions.TargetPortSet,
             };
             if (definition.HealthCheck is { } check)
                 CheckMessages.AddTo(config, check);

@@ -21,7 +21,7 @@ internal sealed class NodeDeparture(ClusterMachine machine, AppliedWait applied)
     public void Complete(HeartbeatResponse answer, Heartbeat heard)
     {
         ClusterState state = machine.State;
-        if (heard.Status != ServingStatus.Leaving || state.StateVersion < ForwardingTable.LeavingVersionMin)
+        if (heard.Status != ServingStatus.Leaving || state.StateVersion < StateVersions.LeavingNodes)
             return;
         answer.ReplicasBehind = state.FindNode(heard.Node) is { } node && node.Instance == heard.Description.Instance
             ? (uint)applied.CountBehind(DepartedAt(node))

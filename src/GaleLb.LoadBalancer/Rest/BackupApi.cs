@@ -75,7 +75,7 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
             return Problem.NoLeader("The cluster is still being created; try again in a moment.");
         if (restore.Deflated.Length > RestoreState.DeflatedBytesMaxIn(state.StateVersion))
             return Problem.Invalid("body", RestoreState.TooLarge);
-        return state.StateVersion < RestoreState.VersionMin
+        return state.StateVersion < StateVersions.Restore
             ? Problem.TooNew("body")
             : await runner.CarryOutAsync(request, options => restore with { Force = options.Force });
     }

@@ -80,7 +80,7 @@ internal sealed class ConfigApi(
             warnings.Add($"{BodyName}: {ExportWarnings.TooLargeForReplicas}");
         RequestOptions options = RequestOptions.Read(request, prune);
         ClusterSettings settings = Require(file);
-        await runner.RequireVersionAsync(MemberFile.VersionMin, request);
+        await runner.RequireVersionAsync(StateVersions.AppliedFiles, request);
         return obstacles.Find(settings) ?? await runner.CarryOutAsync(
             request, options, _ => new ApplySettings(settings, members.List(), TableQuery.Flag(request, prune), options.Force),
             new ChangeReport(parts.Machine, parts.DataPlane, SettingsInEffect.Of) { Warnings = warnings });

@@ -57,7 +57,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         RequestOptions options = RequestOptions.Read(request);
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
-        await runner.RequireVersionAsync(GroupRecord.VersionMin, request);
+        await runner.RequireVersionAsync(StateVersions.Groups, request);
         // The addresses of the services may just have been assigned through another replica.
         if (ApiAccess.GroupOf(request)?.Pools is not null)
             await runner.CatchUpAsync(request);
@@ -94,8 +94,9 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
     {
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
-        await runner.RequireVersionAsync(GroupRecord.VersionMin, request);
-        return await runner.CarryOutAsync(request, RequestOptions.Read(request), options => new RemoveGroup(name, options.Force), Report(name));
+        await runner.RequireVersionAsync(StateVersions.Groups, request);
+        return await runner.CarryOutAsync(
+            request, RequestOptions.Read(request), options => new RemoveGroup(name, options.Force), Report(name));
     }
 
     private ChangeReport Report(string group, GroupContent? content = null) =>

@@ -25,7 +25,7 @@ internal sealed class GroupGuard(SelfPorts selfPorts, Func<ClusterState, OwnPort
         GroupContent content = request.Copy();
         ImmutableArray<NodeSource> present = state.SourcesOf(group);
         KeepServices(content, service => selfPorts.FindTaken(state, service, group));
-        if (state.StateVersion < ChangeSourceNode.VersionMin)
+        if (state.StateVersion < StateVersions.SourceOwners)
             KeepNodes(content, node => present.Any(source => source.Name == node.Name) ? FindForeign(state, node, group) : null);
         if (scope is not null)
         {
@@ -36,7 +36,7 @@ internal sealed class GroupGuard(SelfPorts selfPorts, Func<ClusterState, OwnPort
 
         // A command lists all sources, so it must repeat those that stay as they are.
         IEnumerable<NodeSource> sources = content.Settings.Sources.Concat(present.Where(source => IsKept(content, source.Name)));
-        if (state.StateVersion >= TargetLimits.VersionMin)
+        if (state.StateVersion >= StateVersions.TargetLimits)
             sources = sources.Select(source => source with { Limits = scope?.Targets ?? LimitsOfOperator(source, present) });
         content.Settings = content.Settings with { Sources = [.. sources] };
         return content;
@@ -58,7 +58,7 @@ internal sealed class GroupGuard(SelfPorts selfPorts, Func<ClusterState, OwnPort
         HashSet<IPEndPoint> known = [.. present.SelectMany(source => source.NameServers)];
         if (content.Settings.Sources.Any(source => FindInServers(source) is not null))
             known.UnionWith(await ReadMachineServersAsync(aborted));
-        bool canStoreLimits = limits.Networks.IsEmpty || state.StateVersion >= TargetLimits.VersionMin;
+        bool canStoreLimits = limits.Networks.IsEmpty || state.StateVersion >= StateVersions.TargetLimits;
         content.Settings = content.Settings with
         {
             Sources = Keep(

@@ -38,6 +38,6 @@ internal sealed class NodeRequestParser(NodeAccess access, HeartbeatRegistry hea
             throw Problem.Invalid(wrong.Field, wrong.Message);
         if (FindObstacle(address) is { } obstacle)
             throw Problem.Invalid("address", obstacle);
-        return state().StateVersion >= NodeDefinition.VersionMin ? node : throw Problem.TooNew("address");
+        return state().StateVersion >= StateVersions.DefinedNodes ? node : throw Problem.TooNew("address");
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.State.Services;
 
@@ -12,9 +13,6 @@ namespace GaleLb.LoadBalancer.Rest;
 internal sealed class ReservedPorts(
     ImmutableArray<ushort> controlPorts, ImmutableArray<ushort> protectedPorts, Func<IPAddress, bool> isOwnAddress)
 {
-    /// <summary>Replicas of earlier releases keep these ports at all addresses, so that clients would reach the replica itself.</summary>
-    public const uint ServiceAddressesVersionMin = 7;
-
     /// <summary>Why clients could not reach a service; null if they can.</summary>
     public string? Refusal(ServiceDefinition service, Membership membership, uint stateVersion)
     {
@@ -26,9 +24,9 @@ internal sealed class ReservedPorts(
             return $"{taken}; expected another port, or addresses that are no replica's own";
         if (service.Addresses.FirstOrDefault(address => isOwnAddress(address) || IsOfMember(address)) is { } own)
             return $"{taken}, and {own} is a replica's own address; expected another port or address";
-        return stateVersion >= ServiceAddressesVersionMin
+        return stateVersion >= StateVersions.ControlPortsAtServices
             ? null
-            : $"{taken}; a service can have it from state version {ServiceAddressesVersionMin} on";
+            : $"{taken}; a service can have it from state version {StateVersions.ControlPortsAtServices} on";
 
         bool Has(ushort port) => port >= service.Port && port <= service.LastPort;
 

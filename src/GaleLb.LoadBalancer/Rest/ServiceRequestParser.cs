@@ -66,12 +66,12 @@ internal sealed class ServiceRequestParser(
             ?? throw Problem.TooNew(
                 NameRules.CheckServicesAt(stateVersion, [name]) is not null ? "name"
                 : stateVersion < scheduler.Implementation().StateVersionMin ? "scheduler"
-                : service.Policy.Any() && stateVersion < ServiceDefinition.PolicyVersionMin ? service.Policy.First().Key
+                : service.Policy.Any() && stateVersion < StateVersions.ServicePolicy ? service.Policy.First().Key
                 : stateVersion < service.HealthCheck?.StateVersionMin ? "check"
-                : !service.Allow.IsEmpty && stateVersion < ServiceDefinition.ProxyProtocolVersionMin ? "allow"
-                : !service.BackupNodes.IsEmpty && stateVersion < ServiceDefinition.ProxyProtocolVersionMin ? "backup_nodes"
-                : service.SlowStartMs > 0 && stateVersion < SlowStart.VersionMin ? "slow_start"
-                : service.ProxyProtocol && stateVersion < ServiceDefinition.ProxyProtocolVersionMin ? "proxy_protocol" : "port");
+                : !service.Allow.IsEmpty && stateVersion < StateVersions.ProxyProtocol ? "allow"
+                : !service.BackupNodes.IsEmpty && stateVersion < StateVersions.ProxyProtocol ? "backup_nodes"
+                : service.SlowStartMs > 0 && stateVersion < StateVersions.SlowStart ? "slow_start"
+                : service.ProxyProtocol && stateVersion < StateVersions.ProxyProtocol ? "proxy_protocol" : "port");
     }
 
     /// <param name="read">The definition that the request is based on; null if unknown. A client that repeats its port without last_port

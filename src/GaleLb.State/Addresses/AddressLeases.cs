@@ -136,7 +136,7 @@ public sealed class AddressLeases
     /// </param>
     public ImmutableArray<AssignAddress> Decide(ClusterState state, Func<Membership> members, TimeSpan now)
     {
-        if (_term is not { } term || state.StateVersion < AssignAddress.VersionMin || _asked.Count == 0)
+        if (_term is not { } term || state.StateVersion < StateVersions.AddressFailover || _asked.Count == 0)
             return [];
         Follow(state, now);
         if (AreAllGranted(now))

@@ -7,7 +7,7 @@ namespace GaleLb.State.Commands;
 
 /// <summary>
 /// Assigns a service address to a replica. The leader proposes it when no other replica can have a lease for the address. From state
-/// version <see cref="VersionMin"/> on.
+/// version <see cref="StateVersions.AddressFailover"/> on.
 /// </summary>
 /// <param name="Epoch">The assignment that this one replaces; zero: the address has none. The command has no effect on any other.</param>
 /// <param name="Term">
@@ -15,19 +15,17 @@ namespace GaleLb.State.Commands;
 /// date.
 /// </param>
 public sealed record AssignAddress(IPAddress Address, LogIndex Epoch, MemberId To, AssignmentReason Reason, Term Term)
-    : Command(CommandKind.AssignAddress)
-{
-    public const uint VersionMin = 5;
-}
+    : Command(CommandKind.AssignAddress);
 
 /// <summary>
-/// Asks the holder of a service address to hand it over to another replica. From state version <see cref="AssignAddress.VersionMin"/> on.
+/// Asks the holder of a service address to hand it over to another replica. From state version
+/// <see cref="StateVersions.AddressFailover"/> on.
 /// </summary>
 public sealed record MoveAddress(IPAddress Address, MemberId To) : Command(CommandKind.MoveAddress);
 
 /// <summary>
 /// Names the NAT source addresses of a replica, instead of those that it had. They move like service addresses, so that others can continue
-/// its connections. From state version <see cref="AssignAddress.VersionMin"/> on.
+/// its connections. From state version <see cref="StateVersions.AddressFailover"/> on.
 /// </summary>
 /// <param name="Home">The replica.</param>
 public sealed record SetSourceAddresses(MemberId Home, ImmutableArray<IPAddress> Addresses) : Command(CommandKind.SetSourceAddresses)

@@ -10,7 +10,7 @@ public sealed record KeyAddress(string Key, IpKey Address);
 
 /// <summary>
 /// Releases and assigns addresses of pools for a group, which it creates if necessary. <see cref="ClaimPlanner"/> has chosen them. If one
-/// of them cannot be had any more, nothing changes. Requires state version <see cref="AddressPool.VersionMin"/>.
+/// of them cannot be had any more, nothing changes. Requires state version <see cref="StateVersions.Pools"/>.
 /// </summary>
 /// <param name="Seen">The last change of the group's addresses that the plan was based on; zero for none.</param>
 /// <param name="Request">A hash of the whole request, by which a repeated one is recognized.</param>

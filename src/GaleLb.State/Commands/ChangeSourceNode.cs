@@ -4,7 +4,7 @@ namespace GaleLb.State.Commands;
 
 /// <summary>
 /// Defines, drains or removes a node for a source. It is refused if the source's owner has changed its definitions since the leader has
-/// decided, or if the node belongs to another owner. Requires state version <see cref="VersionMin"/>.
+/// decided, or if the node belongs to another owner. Requires state version <see cref="StateVersions.SourceOwners"/>.
 /// </summary>
 /// <param name="Group">The owner of the source; empty for the configuration files.</param>
 /// <param name="Seen">The owner's <see cref="ClusterState.LastChangeOfOwner"/> on which the decision is based.</param>
@@ -14,8 +14,4 @@ namespace GaleLb.State.Commands;
 /// </param>
 /// <param name="Change">A <see cref="DefineNode"/>, <see cref="SetNodeWeight"/> or <see cref="RemoveNode"/>.</param>
 public sealed record ChangeSourceNode(string Group, string Source, LogIndex Seen, bool IsAtMember, NodeCommand Change)
-    : Command(CommandKind.ChangeSourceNode)
-{
-    /// <summary>From this state version on, no rule concludes the owner of a node from its name.</summary>
-    public const uint VersionMin = 8;
-}
+    : Command(CommandKind.ChangeSourceNode);

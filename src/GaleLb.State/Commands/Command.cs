@@ -19,9 +19,6 @@ public abstract record Command(CommandKind Kind)
 /// <summary>Creates a cluster. <paramref name="HashSeed"/> permanently determines the permutations of the rings.</summary>
 public sealed record Bootstrap(ClusterId ClusterId, ulong HashSeed, ClusterSettings Settings) : Command(CommandKind.Bootstrap)
 {
-    /// <summary>The first state version in which the command can complete a bootstrap with incomplete settings.</summary>
-    public const uint RepeatVersionMin = 4;
-
     /// <summary>
     /// The origin of a bootstrap with a part of the leader's configuration file, because the first state version cannot store the rest.
     /// Once the state version allows it, the leader repeats the command with the whole file.
@@ -89,20 +86,14 @@ public sealed record SwitchSettings(LogIndex Staged) : Command(CommandKind.Switc
 /// <summary>
 /// Records a request about members as an event. Such a request changes the Raft configuration, not this state. The leader proposes this
 /// command before it carries out the request, so that the event names the caller. Later events show whether the change took effect.
-/// Requires state version <see cref="VersionMin"/>.
+/// Requires state version <see cref="StateVersions.MemberCommands"/>.
 /// </summary>
 /// <param name="Member">The id or address of the member concerned.</param>
 /// <param name="Text">The request as text, for display.</param>
-/// <param name="Request">The type of the request, from state version <see cref="RequestVersionMin"/> on.</param>
+/// <param name="Request">The type of the request, from state version <see cref="StateVersions.MemberRequests"/> on.</param>
 public sealed record RecordMemberCommand(string Member, string Text, MemberRequestKind Request = MemberRequestKind.None)
     : Command(CommandKind.RecordMemberCommand)
 {
-    public const uint VersionMin = 2;
-    public const uint RequestVersionMin = 5;
-
-    /// <summary>The version from which on all members can continue on another consensus engine.</summary>
-    public const uint MoveVersionMin = 6;
-
     public override CommandKind Kind =>
         Request == MemberRequestKind.None ? CommandKind.RecordMemberCommand : CommandKind.RecordMemberRequest;
 }

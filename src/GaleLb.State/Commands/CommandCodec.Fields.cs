@@ -18,43 +18,44 @@ public static partial class CommandCodec
         CommandKind.StageSettings => new StageSettings(codec.Settings(((StageSettings?)value)?.Settings)),
         CommandKind.UnstageSettings => new UnstageSettings(),
         CommandKind.SwitchSettings => new SwitchSettings(codec.Index(((SwitchSettings?)value)?.Staged)),
-        >= CommandKind.ApplySettings and <= CommandKind.RemoveGroup when codec.StateVersion >= Settings.MemberFile.VersionMin =>
+        >= CommandKind.ApplySettings and <= CommandKind.RemoveGroup when codec.StateVersion >= StateVersions.AppliedFiles =>
             SettingsCommandFormat.Fields(ref codec, kind, value),
         CommandKind.RecordMemberCommand => Fields(ref codec, (RecordMemberCommand?)value, hasKind: false),
-        CommandKind.RecordMemberRequest when codec.StateVersion >= RecordMemberCommand.RequestVersionMin =>
+        CommandKind.RecordMemberRequest when codec.StateVersion >= StateVersions.MemberRequests =>
             Fields(ref codec, (RecordMemberCommand?)value, hasKind: true),
         >= CommandKind.NodeRegister and <= CommandKind.BlacklistExpired => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeDrainRequests
-            when codec.StateVersion >= NodeDrainRequests.VersionMin => Decision(ref codec, kind, (NodeDecision?)value),
+            when codec.StateVersion >= StateVersions.DrainRequests => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeFailureConfirmed
-            when codec.StateVersion >= NodeFailureConfirmed.VersionMin => Decision(ref codec, kind, (NodeDecision?)value),
+            when codec.StateVersion >= StateVersions.ConfirmedFailures => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
         CommandKind.BlockExpired => Fields(ref codec, (BlockExpired?)value),
-        CommandKind.SetLoadShare when codec.StateVersion >= SetLoadShare.VersionMin => Fields(ref codec, (SetLoadShare?)value),
-        CommandKind.DeparturesExpired when codec.StateVersion >= ServiceDeparture.VersionMin =>
+        CommandKind.SetLoadShare when codec.StateVersion >= StateVersions.LeastLoad => Fields(ref codec, (SetLoadShare?)value),
+        CommandKind.DeparturesExpired when codec.StateVersion >= StateVersions.Departures =>
             new DeparturesExpired(codec.Text(((DeparturesExpired?)value)?.Node)),
-        CommandKind.AdvanceSlowStart when codec.StateVersion >= SlowStart.VersionMin =>
+        CommandKind.AdvanceSlowStart when codec.StateVersion >= StateVersions.SlowStart =>
             new AdvanceSlowStart(codec.Text(((AdvanceSlowStart?)value)?.Service)),
-        CommandKind.ServiceChecked when codec.StateVersion >= PendingCheck.VersionMin => Fields(ref codec, (ServiceChecked?)value),
+        CommandKind.ServiceChecked when codec.StateVersion >= StateVersions.PendingChecks => Fields(ref codec, (ServiceChecked?)value),
         CommandKind.DrainNode => Fields(ref codec, (DrainNode?)value),
         CommandKind.UndrainNode => new UndrainNode(codec.Text(((UndrainNode?)value)?.Node)),
         CommandKind.SetNodeWeight => Fields(ref codec, (SetNodeWeight?)value),
         CommandKind.RemoveNode => Fields(ref codec, (RemoveNode?)value),
         CommandKind.BanNode => Fields(ref codec, (BanNode?)value),
         CommandKind.UnbanNode => new UnbanNode(codec.Text(((UnbanNode?)value)?.Node)),
-        CommandKind.DefineNode when codec.StateVersion >= NodeDefinition.VersionMin =>
+        CommandKind.DefineNode when codec.StateVersion >= StateVersions.DefinedNodes =>
             new DefineNode(codec.Definition(((DefineNode?)value)?.Definition)),
-        CommandKind.ChangeSourceNode when codec.StateVersion >= ChangeSourceNode.VersionMin => Fields(ref codec, (ChangeSourceNode?)value),
+        CommandKind.ChangeSourceNode when codec.StateVersion >= StateVersions.SourceOwners => Fields(ref codec, (ChangeSourceNode?)value),
         CommandKind.AddService => new AddService(codec.Service(((AddService?)value)?.Definition)),
         CommandKind.ReplaceService => new ReplaceService(codec.Service(((ReplaceService?)value)?.Definition)),
         CommandKind.RemoveService => new RemoveService(codec.Text(((RemoveService?)value)?.Name)),
         CommandKind.BlockClients => Fields(ref codec, (BlockClients?)value),
         CommandKind.UnblockClients => new UnblockClients(codec.Prefix(((UnblockClients?)value)?.Prefix)),
-        CommandKind.AssignAddress when codec.StateVersion >= AssignAddress.VersionMin => Fields(ref codec, (AssignAddress?)value),
-        CommandKind.MoveAddress when codec.StateVersion >= AssignAddress.VersionMin => Fields(ref codec, (MoveAddress?)value),
-        CommandKind.SetSourceAddresses when codec.StateVersion >= AssignAddress.VersionMin => Fields(ref codec, (SetSourceAddresses?)value),
-        CommandKind.ChangeClaims when codec.StateVersion >= Pools.AddressPool.VersionMin => codec.Claims((ChangeClaims?)value),
-        CommandKind.RestoreState when codec.StateVersion >= RestoreState.VersionMin => Fields(ref codec, (RestoreState?)value),
+        CommandKind.AssignAddress when codec.StateVersion >= StateVersions.AddressFailover => Fields(ref codec, (AssignAddress?)value),
+        CommandKind.MoveAddress when codec.StateVersion >= StateVersions.AddressFailover => Fields(ref codec, (MoveAddress?)value),
+        CommandKind.SetSourceAddresses when codec.StateVersion >= StateVersions.AddressFailover =>
+            Fields(ref codec, (SetSourceAddresses?)value),
+        CommandKind.ChangeClaims when codec.StateVersion >= StateVersions.Pools => codec.Claims((ChangeClaims?)value),
+        CommandKind.RestoreState when codec.StateVersion >= StateVersions.Restore => Fields(ref codec, (RestoreState?)value),
         _ when codec.IsWriting => throw new ArgumentException($"{kind} has no encoding.", nameof(value)),
         _ => throw codec.Bad(new(TextCode.UnknownCommand, (byte)kind)),
     };

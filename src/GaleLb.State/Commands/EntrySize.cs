@@ -9,7 +9,7 @@ public static class EntrySize
     /// <summary>The definitions of one owner, and the file of a replica beside them.</summary>
     public const int BytesMax = (int)StateSize.OwnerBytesMax + (2 << 20);
 
-    /// <summary>Releases that lack state version <see cref="StateSize.VersionMin"/> accept smaller messages.</summary>
+    /// <summary>Releases that lack state version <see cref="StateVersions.SizeLimits"/> accept smaller messages.</summary>
     public const int FormerBytesMax = 6 << 20;
 
     /// <summary>Returns why a command does not fit into an entry; null if it does.</summary>
@@ -22,8 +22,9 @@ public static class EntrySize
                 + $"{StateSize.OwnerBytesMax >> 20} MiB of definitions; move some to another group";
         }
 
-        return bytes > FormerBytesMax && stateVersion < StateSize.VersionMin
-            ? $"the change takes {bytes} bytes in the log; expected at most {FormerBytesMax} before state version {StateSize.VersionMin}. "
+        return bytes > FormerBytesMax && stateVersion < StateVersions.SizeLimits
+            ? $"the change takes {bytes} bytes in the log; expected at most {FormerBytesMax} before state version "
+                + $"{StateVersions.SizeLimits}. "
                 + "Make it in several steps, or upgrade all replicas first"
             : null;
     }

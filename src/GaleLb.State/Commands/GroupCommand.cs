@@ -5,7 +5,7 @@ using GaleLb.State.Settings;
 
 namespace GaleLb.State.Commands;
 
-/// <summary>A request about all services and nodes of a group. Requires state version <see cref="GroupRecord.VersionMin"/>.</summary>
+/// <summary>A request about all services and nodes of a group. Requires state version <see cref="StateVersions.Groups"/>.</summary>
 public abstract record GroupCommand(CommandKind Kind, string Group, bool Force) : Command(Kind);
 
 /// <summary>

@@ -12,10 +12,7 @@ public sealed record PlaceReleased(NodeIndex Index, Generation Generation) : Com
 /// Sets the share of its weight that a node gets in services with the scheduler least_load: 1 to 100 percent. Proposed when the node's load
 /// changes.
 /// </summary>
-public sealed record SetLoadShare(string Node, byte Percent) : Command(CommandKind.SetLoadShare)
-{
-    public const uint VersionMin = 5;
-}
+public sealed record SetLoadShare(string Node, byte Percent) : Command(CommandKind.SetLoadShare);
 
 /// <summary>
 /// Raises the weights of the nodes that have begun to get connections of a service lately. Its slow_start decides by how much.

@@ -33,6 +33,6 @@ public sealed record UnbanNode(string Node) : NodeCommand(CommandKind.UnbanNode,
 
 /// <summary>
 /// Adds a node that sends no heartbeats, or changes its definition. The replicas check its services. Requires state version
-/// <see cref="NodeDefinition.VersionMin"/>.
+/// <see cref="StateVersions.DefinedNodes"/>.
 /// </summary>
 public sealed record DefineNode(NodeDefinition Definition) : NodeCommand(CommandKind.DefineNode, Definition.Name);

@@ -28,20 +28,13 @@ public sealed record NodeRoutable(string Node, LogIndex Seen) : NodeDecision(Com
 public sealed record NodeSuspectCleared(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeSuspectCleared, Node, Seen);
 
 /// <summary>Removes a node from its rings. A guard can keep it in the rings as suspect.</summary>
-public sealed record NodeDown(string Node, LogIndex Seen, DownReason Reason) : NodeDecision(CommandKind.NodeDown, Node, Seen)
-{
-    /// <summary>The first state version with <see cref="DownReason.Unanswered"/>.</summary>
-    public const uint UnansweredVersionMin = 5;
-}
+public sealed record NodeDown(string Node, LogIndex Seen, DownReason Reason) : NodeDecision(CommandKind.NodeDown, Node, Seen);
 
 /// <summary>
 /// Like <see cref="NodeDown"/> with <see cref="DownReason.NotServing"/>, for a node that has answered: it reports the failure itself, or a
 /// majority of the replicas got a wrong answer or a refusal. The guards do not keep it if another node can take over.
 /// </summary>
-public sealed record NodeFailureConfirmed(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeFailureConfirmed, Node, Seen)
-{
-    public const uint VersionMin = 7;
-}
+public sealed record NodeFailureConfirmed(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeFailureConfirmed, Node, Seen);
 
 /// <summary>Sets the services whose check on the node fails, in ordinal order. The node continues to serve the others.</summary>
 public sealed record NodeServiceHealth(string Node, LogIndex Seen, ImmutableArray<string> NotServing)
@@ -52,10 +45,7 @@ public sealed record NodeServiceHealth(string Node, LogIndex Seen, ImmutableArra
 /// </summary>
 /// <param name="Draining">Those of <paramref name="NotServing"/> that the node asks to drain.</param>
 public sealed record NodeDrainRequests(string Node, LogIndex Seen, ImmutableArray<string> NotServing, ImmutableArray<string> Draining)
-    : NodeDecision(CommandKind.NodeDrainRequests, Node, Seen)
-{
-    public const uint VersionMin = 6;
-}
+    : NodeDecision(CommandKind.NodeDrainRequests, Node, Seen);
 
 /// <summary>The connections of a node that is out are refused, because flow_grace has passed.</summary>
 public sealed record NodeFlowsRefused(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeFlowsRefused, Node, Seen);

@@ -9,8 +9,6 @@ namespace GaleLb.State.Commands;
 /// <param name="Force">Also restores into a cluster that is in use.</param>
 public sealed record RestoreState(ImmutableArray<byte> Deflated, bool Force) : Command(CommandKind.RestoreState)
 {
-    public const uint VersionMin = 7;
-
     /// <summary>Of the snapshot before it is compressed, and of the file that a replica accepts for it.</summary>
     public const int InflatedBytesMax = 256 << 20;
 
@@ -20,7 +18,7 @@ public sealed record RestoreState(ImmutableArray<byte> Deflated, bool Force) : C
         + "gale-lb --config FILE --restore BACKUP";
 
     public static int DeflatedBytesMaxIn(uint stateVersion) =>
-        stateVersion < StateSize.VersionMin ? EntrySize.FormerBytesMax : (int)StateSize.OwnerBytesMax;
+        stateVersion < StateVersions.SizeLimits ? EntrySize.FormerBytesMax : (int)StateSize.OwnerBytesMax;
 
     /// <summary>Whether a running cluster with a state version can restore a backup whose file has <paramref name="fileBytes"/>.</summary>
     public static bool Fits(ClusterState saved, int fileBytes, uint stateVersion)

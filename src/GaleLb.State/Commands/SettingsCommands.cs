@@ -9,7 +9,7 @@ public sealed record MemberDigest(MemberId Member, string Digest);
 
 /// <summary>
 /// Replaces the baseline at once, although the files of the members stay as they are. Requires state version
-/// <see cref="MemberFile.VersionMin"/>.
+/// <see cref="StateVersions.AppliedFiles"/>.
 /// </summary>
 /// <param name="Members">All members. Their files stay acceptable for them.</param>
 public abstract record BaselineChange(CommandKind Kind, ClusterSettings Settings, ImmutableArray<MemberDigest> Members) : Command(Kind);

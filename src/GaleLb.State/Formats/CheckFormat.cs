@@ -12,7 +12,7 @@ internal static class CheckFormat
     public static ServiceCheck Check(this scoped ref FieldCodec codec, ServiceCheck? value)
     {
         byte first = codec.U8(value is null ? null : (byte)((byte)value.Type | (value.IsExtended ? IsExtended : 0)));
-        bool isExtended = (first & IsExtended) != 0 && codec.StateVersion >= ServiceCheck.ExtendedVersionMin;
+        bool isExtended = (first & IsExtended) != 0 && codec.StateVersion >= StateVersions.ExtendedChecks;
         int type = isExtended ? first & ~IsExtended : first;
         byte lastType = (byte)(isExtended ? ServiceCheck.Types[^1].Value : CheckType.Https);
         if (type > lastType)

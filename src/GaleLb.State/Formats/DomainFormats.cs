@@ -61,7 +61,7 @@ internal static class DomainFormats
     {
         ushort stored = codec.U16((ushort?)(limit > 0 ? weight | HasMaxConnections : weight));
         maxConnections = 0;
-        if ((stored & HasMaxConnections) == 0 || codec.StateVersion < NodeDescription.MaxConnectionsVersionMin)
+        if ((stored & HasMaxConnections) == 0 || codec.StateVersion < StateVersions.MaxConnections)
             return stored;
         maxConnections = codec.U32(limit);
         return maxConnections > 0 ? (ushort)(stored & ~HasMaxConnections) : throw codec.Bad(TextCode.RedundantFlags);
@@ -96,7 +96,7 @@ internal static class DomainFormats
             (HashPolicy)codec.Choice((byte?)value?.Hash, (byte)HashPolicy.Source, TextCode.HashPolicy),
             codec.U16(value?.TargetPort));
         byte last = codec.U8(value is null ? null : (byte)((byte)value.Scheduler | (value.NeedsFlags ? HasFlags : 0)));
-        bool hasFlags = (last & HasFlags) != 0 && codec.StateVersion >= ServiceDefinition.TargetPortSetVersionMin;
+        bool hasFlags = (last & HasFlags) != 0 && codec.StateVersion >= StateVersions.TargetPortSet;
         int scheduler = hasFlags ? last & ~HasFlags : last;
         byte lastScheduler = (byte)Schedulers.LastIn(codec.StateVersion);
         if (scheduler > lastScheduler)
@@ -108,10 +108,10 @@ internal static class DomainFormats
     private static ServiceDefinition WithFlags(scoped ref FieldCodec codec, ServiceDefinition plain, ServiceDefinition? value)
     {
         ServiceFlags all = ServiceFlags.TargetPortSet | ServiceFlags.Range
-            | (codec.StateVersion >= ServiceDefinition.ProxyProtocolVersionMin
+            | (codec.StateVersion >= StateVersions.ProxyProtocol
                 ? ServiceFlags.ProxyProtocol | ServiceFlags.Check | ServiceFlags.Allow | ServiceFlags.Backups | ServiceFlags.SlowStart
                 : ServiceFlags.None)
-            | (codec.StateVersion >= ServiceDefinition.PolicyVersionMin ? ServiceFlags.Policy : ServiceFlags.None);
+            | (codec.StateVersion >= StateVersions.ServicePolicy ? ServiceFlags.Policy : ServiceFlags.None);
         ServiceFlags written = (value is { TargetPortSet: true } ? ServiceFlags.TargetPortSet : ServiceFlags.None)
             | (value is { IsRange: true } ? ServiceFlags.Range : ServiceFlags.None)
             | (value is { ProxyProtocol: true } ? ServiceFlags.ProxyProtocol : ServiceFlags.None)
@@ -180,14 +180,14 @@ internal static class DomainFormats
         };
 
     public static DownReason Reason(this scoped ref FieldCodec codec, DownReason? value) => (DownReason)codec.Choice(
-        (byte?)value, (byte)(codec.StateVersion >= ServiceDefinition.PolicyVersionMin ? DownReason.Drained : DownReason.Unanswered),
+        (byte?)value, (byte)(codec.StateVersion >= StateVersions.ServicePolicy ? DownReason.Drained : DownReason.Unanswered),
         TextCode.Reason);
 
     public static ClusterSettings Settings(this scoped ref FieldCodec codec, ClusterSettings? value)
     {
         // Pools come last if flow_grace is stored as its complement, which is negative.
         ClusterSettings settings = WithoutPools(ref codec, value is { Pools.IsEmpty: false } ? Complement(value) : value);
-        if (value?.Pools.IsEmpty ?? (settings.NodeHealth.FlowGraceMs >= 0 || codec.StateVersion < AddressPool.VersionMin))
+        if (value?.Pools.IsEmpty ?? (settings.NodeHealth.FlowGraceMs >= 0 || codec.StateVersion < StateVersions.Pools))
             return settings;
         settings = Complement(settings) with { Pools = codec.Pools(value?.Pools) };
         return settings.Pools.IsEmpty ? throw codec.Bad(TextCode.RedundantFlags) : settings;
@@ -204,7 +204,7 @@ internal static class DomainFormats
         NodeHealthSettings health = codec.Health(written);
         ClusterSettings settings = new(
             health, codec.List(value?.Services, ForwardingTable.ServicesMax, 15, static (scoped ref c, service) => c.Service(service)));
-        if (health.ForgetAfterMs >= 0 || codec.StateVersion < NodeDefinition.VersionMin)
+        if (health.ForgetAfterMs >= 0 || codec.StateVersion < StateVersions.DefinedNodes)
             return settings;
         settings = settings with
         {

@@ -34,7 +34,7 @@ internal static class SourceFormat
 
     private static NodeSource WithLimits(scoped ref FieldCodec codec, NodeSource source, TargetLimits? value)
     {
-        if ((source.Weight & HasLimits) == 0 || codec.StateVersion < TargetLimits.VersionMin)
+        if ((source.Weight & HasLimits) == 0 || codec.StateVersion < StateVersions.TargetLimits)
             return source;
         TargetLimits limits = new(
             codec.Bool(value?.AllowsLocal), codec.Bool(value?.AllowsOwnPorts),
@@ -46,7 +46,7 @@ internal static class SourceFormat
 
     private static NodeSource WithDnsOptions(scoped ref FieldCodec codec, NodeSource source, NodeSource? value)
     {
-        if ((source.Weight & HasDnsOptions) == 0 || codec.StateVersion < NodeSource.DnsOptionsVersionMin)
+        if ((source.Weight & HasDnsOptions) == 0 || codec.StateVersion < StateVersions.DnsOptions)
             return source;
         source = source with
         {

@@ -15,7 +15,7 @@ internal sealed class FlowEndings(ClusterState state)
     {
         NodeFlows flows = node.FlowsRefused ? NodeFlows.Refuse
             : node is { Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained }
-                && state.StateVersion >= ForwardingTable.LeavingVersionMin ? NodeFlows.KeepConnections
+                && state.StateVersion >= StateVersions.LeavingNodes ? NodeFlows.KeepConnections
             : NodeFlows.Keep;
         if (node.Departures.IsEmpty && _withOneNode.Length == 0)
             return (flows, []);

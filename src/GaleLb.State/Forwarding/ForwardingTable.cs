@@ -56,7 +56,7 @@ public enum NodeFlows : byte
 
     /// <summary>
     /// The node has reported that it will stop. Existing connections can end there, but UDP packets go to the node that the ring selects.
-    /// Requires state version <see cref="ForwardingTable.LeavingVersionMin"/>.
+    /// Requires state version <see cref="StateVersions.LeavingNodes"/>.
     /// </summary>
     KeepConnections = 2,
 }
@@ -168,24 +168,15 @@ public sealed record ForwardingTable(
     /// <summary>The maximum number of rows in <see cref="Services"/>, one for each address. Their ids go from 1 to this number.</summary>
     public const int AddressesMax = 2_000;
 
-    /// <summary>The first state version that allows more rows than services.</summary>
-    public const uint AddressesVersionMin = 4;
-
     /// <summary>The maximum number of rows in a state of this version.</summary>
-    public static int AddressesMaxIn(uint stateVersion) => stateVersion >= AddressesVersionMin ? AddressesMax : ServicesMax;
+    public static int AddressesMaxIn(uint stateVersion) => stateVersion >= StateVersions.ManyAddresses ? AddressesMax : ServicesMax;
 
     /// <summary>Client ranges whose packets are dropped, in order of address and length.</summary>
     public ImmutableArray<ClientPrefix> Blocks { get; init; } = [];
 
-    /// <summary>The first state version with a seed for the flow hash.</summary>
-    public const uint HashSeedVersionMin = 3;
-
-    /// <summary>The first state version in which the table contains nodes that are about to stop.</summary>
-    public const uint LeavingVersionMin = 4;
-
     /// <summary>
     /// The seed of the hash that selects the slot of a flow. With equal seeds, all replicas select the same slot. Without knowing the seed,
-    /// clients cannot choose packets that share a slot. 0 before state version <see cref="HashSeedVersionMin"/>.
+    /// clients cannot choose packets that share a slot. 0 before state version <see cref="StateVersions.HashSeed"/>.
     /// </summary>
     public uint HashSeed { get; init; }
 

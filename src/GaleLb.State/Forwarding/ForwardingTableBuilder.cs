@@ -51,7 +51,7 @@ public sealed class ForwardingTableBuilder
         byte[] encodedRows)
     {
         ImmutableArray<ClientPrefix> blocks = [.. state.Blocks.Keys];
-        uint hashSeed = state.StateVersion >= ForwardingTable.HashSeedVersionMin ? (uint)state.HashSeed : 0;
+        uint hashSeed = state.StateVersion >= StateVersions.HashSeed ? (uint)state.HashSeed : 0;
         return new ForwardingTable(state.AppliedIndex, services, rings, nodes)
         {
             Blocks = blocks,
@@ -67,7 +67,7 @@ public sealed class ForwardingTableBuilder
     private static ImmutableArray<ServiceRow> ServiceRows(ClusterState state)
     {
         List<ServiceRow> rows = [];
-        bool knowsSetPorts = state.StateVersion >= ServiceDefinition.TargetPortSetVersionMin;
+        bool knowsSetPorts = state.StateVersion >= StateVersions.TargetPortSet;
         foreach (ServiceRecord service in state.Services.Values)
         {
             ServiceDefinition defined = service.Forwarded;

@@ -83,9 +83,9 @@ public sealed partial class NodeHealthEvaluator
                 ? ReasonOfFailedCheck(record, holder)
                 : neverHeard
                 ? DownReason.Silent
-                : holder.IsUnanswered && _state.StateVersion >= NodeDown.UnansweredVersionMin ? DownReason.Unanswered : DownReason.Timeout;
+                : holder.IsUnanswered && _state.StateVersion >= StateVersions.UnansweredNodes ? DownReason.Unanswered : DownReason.Timeout;
             bool isConfirmed = reason == DownReason.NotServing && holder.Last is { Silent.IsEmpty: true }
-                && _state.StateVersion >= NodeFailureConfirmed.VersionMin;
+                && _state.StateVersion >= StateVersions.ConfirmedFailures;
             if (record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow, isConfirmed) is not null)
                 return null;
             return isConfirmed
@@ -111,7 +111,7 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>A drained node may close its ports. If it does not even refuse connections, those that are open are lost too.</summary>
     private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance holder) =>
         (record.Draining || record.EffectiveWeight == 0 || !record.DrainRequests.IsEmpty) && holder.Last is { Silent.IsEmpty: true }
-        && _state.StateVersion >= Services.ServiceDefinition.PolicyVersionMin ? DownReason.Drained
+        && _state.StateVersion >= StateVersions.ServicePolicy ? DownReason.Drained
         : record.DrainRequests.IsEmpty ? DownReason.NotServing
         : DownReason.Leaving;
 
@@ -157,7 +157,7 @@ public sealed partial class NodeHealthEvaluator
         // gale-node also checks services whose lists leave it out.
         ImmutableArray<string> reported =
             last.NotServing.RemoveAll(name => _state.FindService(name)?.Definition.Lists(record.Name) == false);
-        ImmutableArray<string> asking = _state.StateVersion >= NodeDrainRequests.VersionMin ? last.Draining : [];
+        ImmutableArray<string> asking = _state.StateVersion >= StateVersions.DrainRequests ? last.Draining : [];
         if (asking.IsEmpty && record.DrainRequests.IsEmpty && reported.AsSpan().SequenceEqual(record.NotServing.AsSpan()))
             return null;
         bool calm = holder.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
@@ -183,7 +183,7 @@ public sealed partial class NodeHealthEvaluator
 
     /// <summary>Returns what the log can contain of a description while some replicas run an earlier release.</summary>
     private NodeDescription Supported(NodeDescription description) =>
-        _state.StateVersion >= NodeDescription.MaxConnectionsVersionMin ? description : description with { MaxConnections = 0 };
+        _state.StateVersion >= StateVersions.MaxConnections ? description : description with { MaxConnections = 0 };
 
     private bool IsSilent(NodeInstance process, TimeSpan now) => now - process.HeardAt >= Timeout;
 

@@ -11,9 +11,6 @@ namespace GaleLb.State.Nodes;
 /// </summary>
 public sealed record NodeDefinition(string Name, IPAddress Address, ushort Port, ushort Weight, ImmutableArray<string> Services)
 {
-    /// <summary>The first state version with defined nodes.</summary>
-    public const uint VersionMin = 6;
-
     /// <summary>As in <see cref="NodeDescription"/>.</summary>
     public uint MaxConnections { get; init; }
 

@@ -17,9 +17,6 @@ public sealed record NodeDescription(
     public const int ServicesMax = 512;
     public const uint ConnectionsMax = 1_000_000;
 
-    /// <summary>The first state version in which nodes can limit their connections.</summary>
-    public const uint MaxConnectionsVersionMin = 6;
-
     /// <summary>How many connections each replica opens to the node at most, up to <see cref="ConnectionsMax"/>; 0 for no limit.</summary>
     public uint MaxConnections { get; init; }
 

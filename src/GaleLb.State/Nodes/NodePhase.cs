@@ -38,7 +38,7 @@ public enum DownReason : byte
 
     /// <summary>
     /// No replica could connect to its services, although it was sending heartbeats. Counts as a failure. Requires state version
-    /// <see cref="Commands.NodeDown.UnansweredVersionMin"/>.
+    /// <see cref="StateVersions.UnansweredNodes"/>.
     /// </summary>
     Unanswered = 6,
 

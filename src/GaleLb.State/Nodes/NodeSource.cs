@@ -30,9 +30,6 @@ public sealed record NodeSource(
     /// <summary>Leaves space for an address and a port in the names of nodes.</summary>
     public const int NameMax = 200;
 
-    /// <summary>The first state version with <see cref="HasDnsOptions"/>.</summary>
-    public const uint DnsOptionsVersionMin = 7;
-
     private static readonly IPNetwork GlobalUnicast = IPNetwork.Parse("2000::/3");
 
     public const long HoldMsMax = 24 * 3_600_000;
@@ -54,7 +51,7 @@ public sealed record NodeSource(
     public bool IsFile => NameServers.IsEmpty && !UsesMachineServers;
 
     /// <summary>The first state version that can store this source in a file's settings, where it has no limits.</summary>
-    public uint StateVersionMin => HasDnsOptions ? DnsOptionsVersionMin : NodeDefinition.VersionMin;
+    public uint StateVersionMin => HasDnsOptions ? StateVersions.DnsOptions : StateVersions.DefinedNodes;
 
     internal bool HasDnsOptions => UsesMachineServers || Family != SourceFamily.Both || HoldMs != 0;
 

@@ -7,8 +7,6 @@ namespace GaleLb.State.Nodes;
 /// <param name="Since">When the node left; null once flow_grace has passed and the flows have to end.</param>
 public sealed record ServiceDeparture(string Service, LogTime? Since)
 {
-    public const uint VersionMin = 7;
-
     /// <summary>Whether the node had asked for a drain before its check failed. Its connections then last.</summary>
     public bool IsDrained { get; init; }
 }

@@ -10,8 +10,6 @@ namespace GaleLb.State.Nodes;
 /// <param name="Networks">The networks of all other addresses; empty for no limit.</param>
 public sealed record TargetLimits(bool AllowsLocal, bool AllowsOwnPorts, ImmutableArray<ClientPrefix> Networks)
 {
-    /// <summary>The first state version in which a source stores other limits than <see cref="Default"/>.</summary>
-    public const uint VersionMin = 8;
     public const int NetworksMax = 128;
 
     /// <summary>The limits of a group's token without options.</summary>

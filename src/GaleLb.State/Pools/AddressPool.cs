@@ -6,7 +6,6 @@ namespace GaleLb.State.Pools;
 /// <summary>Addresses that groups can claim for their services.</summary>
 public sealed record AddressPool(string Name, ImmutableArray<AddressRange> Ranges)
 {
-    public const uint VersionMin = 7;
     public const int PoolsMax = 64;
     public const int RangesMax = 64;
     public const int NameMax = 63;

@@ -15,10 +15,11 @@ internal static class AddressRules
 {
     public static CommandAnswer Apply(Transition t, Command command)
     {
-        if (t.State.StateVersion < AssignAddress.VersionMin)
+        if (t.State.StateVersion < StateVersions.AddressFailover)
         {
             return t.Conflict(
-                $"addresses are assigned from state version {AssignAddress.VersionMin} on; the current version is {t.State.StateVersion}");
+                $"addresses are assigned from state version {StateVersions.AddressFailover} on; "
+                + $"the current version is {t.State.StateVersion}");
         }
 
         return command switch

@@ -41,7 +41,8 @@ internal static class ClusterRules
     /// <summary>Adds the part of the leader's configuration file that the first state version could not store.</summary>
     private static CommandAnswer CompleteBootstrap(Transition t, Bootstrap command)
     {
-        if (t.State.StateVersion < Bootstrap.RepeatVersionMin || !t.State.IsBootstrapIncomplete || command.ClusterId != t.State.ClusterId)
+        bool canRepeat = t.State.StateVersion >= StateVersions.RepeatedBootstrap && t.State.IsBootstrapIncomplete;
+        if (!canRepeat || command.ClusterId != t.State.ClusterId)
             return t.Conflict($"the cluster is already bootstrapped, with id {t.State.ClusterId}");
         if ((CheckSettings(t, command.Settings) ?? CheckOverlay(t, command.Settings)) is { } refusal)
             return refusal;
@@ -72,9 +73,9 @@ internal static class ClusterRules
     {
         uint versionMin = command.Request switch
         {
-            MemberRequestKind.None => RecordMemberCommand.VersionMin,
-            MemberRequestKind.MoveConsensus => RecordMemberCommand.MoveVersionMin,
-            _ => RecordMemberCommand.RequestVersionMin,
+            MemberRequestKind.None => StateVersions.MemberCommands,
+            MemberRequestKind.MoveConsensus => StateVersions.EngineMove,
+            _ => StateVersions.MemberRequests,
         };
         if (t.State.StateVersion < versionMin)
         {
@@ -157,7 +158,7 @@ internal static class ClusterRules
     {
         HashSet<string> gone = [.. old.Nodes.Select(n => n.Name).Except(settings.Nodes.Select(n => n.Name))];
         NodeSource[] sources = [.. old.Sources.ExceptBy(settings.Sources.Select(s => s.Name), s => s.Name)];
-        bool sparesGroups = t.State.StateVersion >= ChangeSourceNode.VersionMin;
+        bool sparesGroups = t.State.StateVersion >= StateVersions.SourceOwners;
         return
         [
             .. t.State.Nodes.Values.Where(n => !sparesGroups || n.Group.Length == 0).Where(
@@ -180,7 +181,7 @@ internal static class ClusterRules
     private static bool IsNewOrChanged(ClusterSettings old, ServiceDefinition service) => !service.Equals(Find(old, service.Name));
 
     private static CommandAnswer? CheckSettings(Transition t, ClusterSettings settings) =>
-        settings.Check(t.State.StateVersion, mayNameOthers: t.State.StateVersion >= MemberFile.VersionMin) is { } wrong
+        settings.Check(t.State.StateVersion, mayNameOthers: t.State.StateVersion >= StateVersions.AppliedFiles) is { } wrong
             ? t.Invalid(wrong.Field, wrong.Message) : null;
 
     /// <summary>

@@ -116,9 +116,9 @@ public static class CommandRules
     private static CommandAnswer Storable(Transition transition, CommandAnswer answer)
     {
         uint version = transition.State.StateVersion;
-        if (version < StateText.VersionMin)
+        if (version < StateVersions.TextCodes)
             return answer;
-        int itemsMax = version < StateSize.VersionMin ? int.MaxValue : ClusterState.AnswerItemsMax;
+        int itemsMax = version < StateVersions.SizeLimits ? int.MaxValue : ClusterState.AnswerItemsMax;
         return answer with { Items = [.. answer.Items.Take(itemsMax).Select(item => item.IsOk ? item : item with { Text = "" })] };
     }
 

@@ -15,7 +15,7 @@ internal static class DefinitionRules
     public static CommandAnswer Define(Transition t, NodeDefinition definition)
     {
         string? group = t.State.FindNode(definition.Name)?.Group;
-        if (t.State.StateVersion < ChangeSourceNode.VersionMin)
+        if (t.State.StateVersion < StateVersions.SourceOwners)
             group ??= t.State.Groups.Values.FirstOrDefault(other => other.Sources.AnyOwns(definition))?.Name;
         return Define(t, definition, group ?? "");
     }

@@ -18,7 +18,7 @@ internal static class DepartureRules
     public static ImmutableArray<ServiceDeparture> After(
         ClusterState state, NodeRecord? before, NodeRecord after, ServiceRecord? former = null)
     {
-        if (before is null || state.StateVersion < ServiceDeparture.VersionMin)
+        if (before is null || state.StateVersion < StateVersions.Departures)
             return [];
         ImmutableArray<ServiceDeparture>.Builder departures = ImmutableArray.CreateBuilder<ServiceDeparture>();
         foreach (ServiceRecord service in state.Services.Values)

@@ -154,7 +154,7 @@ internal static class GroupRules
         foreach ((object node, string name) in named)
         {
             CommandAnswer? refusal = Refuse("node", name, nodes.GetValueOrDefault(name) ?? state.FindNode(name)?.Group);
-            if (node is NodeDefinition && state.StateVersion >= ChangeSourceNode.VersionMin)
+            if (node is NodeDefinition && state.StateVersion >= StateVersions.SourceOwners)
                 refusal ??= state.FindNode(name) is { } present ? Refuse("node", name, present.Group) : RefuseReserved(name);
             if (refusal is not null)
                 yield return (node, refusal);

@@ -82,8 +82,8 @@ internal static class HealthRules
     {
         if (reason == DownReason.None)
             return t.Invalid("reason", "a node goes down for a reason");
-        if (reason == DownReason.Unanswered && t.State.StateVersion < NodeDown.UnansweredVersionMin)
-            return t.Invalid("reason", $"{reason} requires state version {NodeDown.UnansweredVersionMin}");
+        if (reason == DownReason.Unanswered && t.State.StateVersion < StateVersions.UnansweredNodes)
+            return t.Invalid("reason", $"{reason} requires state version {StateVersions.UnansweredNodes}");
         if (reason == DownReason.AddressLost && node.Place is not null)
         {
             RegistrationRules.LoseAddress(t, node, TextCode.ClaimedAfterSilence);
@@ -125,7 +125,7 @@ internal static class HealthRules
             ? new(TextCode.FailureOf, Describe(reason), fails, limit)
             : new(TextCode.Failure, Describe(reason), fails);
         bool isAtLimit = limit > 0 && fails >= limit;
-        if (isAtLimit && t.State.StateVersion < LastNodeRules.VersionMin)
+        if (isAtLimit && t.State.StateVersion < StateVersions.LastNodeGuard)
         {
             BlacklistRules.BlacklistForFails(t, node, after with { DownReason = DownReason.None }, cause);
             return t.Ok();

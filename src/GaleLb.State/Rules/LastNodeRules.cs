@@ -16,15 +16,12 @@ namespace GaleLb.State.Rules;
 /// </remarks>
 internal static class LastNodeRules
 {
-    /// <summary>The first state version with these rules. Before, nodes were blacklisted in any case.</summary>
-    public const uint VersionMin = 4;
-
     public static void Apply(Transition t, ClusterState before)
     {
         ClusterState state = t.State;
         bool isChanged = !ReferenceEquals(state.Nodes, before.Nodes) || !ReferenceEquals(state.Services, before.Services)
             || state.StateVersion != before.StateVersion;
-        if (state.StateVersion < VersionMin || !isChanged || (t.AtFailLimit.Count == 0 && state.Blacklist.IsEmpty))
+        if (state.StateVersion < StateVersions.LastNodeGuard || !isChanged || (t.AtFailLimit.Count == 0 && state.Blacklist.IsEmpty))
             return;
         SortedSet<string> deserted = Deserted(state);
         foreach ((string name, StateText cause) in t.AtFailLimit)

@@ -7,7 +7,7 @@ namespace GaleLb.State.Rules;
 internal static class LongNameRules
 {
     public static CommandAnswer? Check(Transition t, Command command) =>
-        t.State.StateVersion < NameRules.LongNamesVersionMin && Stored(command) is var (field, names)
+        t.State.StateVersion < StateVersions.LongNames && Stored(command) is var (field, names)
         && NameRules.CheckServicesAt(t.State.StateVersion, names) is { } wrong
             ? t.Invalid(field, wrong)
             : null;

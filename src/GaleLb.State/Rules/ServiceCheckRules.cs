@@ -19,7 +19,7 @@ internal static class ServiceCheckRules
     /// <param name="before">Null if the service is new.</param>
     public static ServiceRecord Await(Transition t, ServiceRecord? before, ServiceRecord after)
     {
-        if (t.State.StateVersion < PendingCheck.VersionMin)
+        if (t.State.StateVersion < StateVersions.PendingChecks)
             return after;
         NodeRecord[] nodes = [.. t.State.Nodes.Values.Where(after.Includes)];
         if (after.Definition.EffectiveCheck is null || nodes.Length == 0)
@@ -46,7 +46,7 @@ internal static class ServiceCheckRules
     {
         ServiceRecord service = t.State.Services[former.Name];
         if (service.Definition.EffectiveCheck is not { } check || service.Pending is { IsNew: true }
-            || t.State.StateVersion < ServiceDefinition.PolicyVersionMin)
+            || t.State.StateVersion < StateVersions.ServicePolicy)
         {
             return;
         }

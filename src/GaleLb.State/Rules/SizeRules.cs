@@ -8,7 +8,7 @@ internal static class SizeRules
     /// <summary>Runs the rule of a command, and discards its result if that is too large.</summary>
     public static CommandAnswer Limit(Transition t, Command command, Func<Transition, Command, CommandAnswer> rule)
     {
-        if (t.State.StateVersion < StateSize.VersionMin || !CanGrow(command))
+        if (t.State.StateVersion < StateVersions.SizeLimits || !CanGrow(command))
             return rule(t, command);
         Transition.Savepoint before = t.Save();
         CommandAnswer answer = rule(t, command);

@@ -36,9 +36,9 @@ public static class Schedulers
     public static ImmutableArray<SchedulerKind> All { get; } =
     [
         new("maglev", 1),
-        new("least_load", SetLoadShare.VersionMin, UsesLoad: true),
-        new("first", ServiceDefinition.PolicyVersionMin),
-        new("least_connections", ServiceDefinition.PolicyVersionMin),
+        new("least_load", StateVersions.LeastLoad, UsesLoad: true),
+        new("first", StateVersions.ServicePolicy),
+        new("least_connections", StateVersions.ServicePolicy),
     ];
 
     /// <summary>The names for configuration files and requests, with their values.</summary>

@@ -9,8 +9,6 @@ namespace GaleLb.State.Services;
 /// <param name="ProxyProtocol">Whether the servers at that port expect a PROXY protocol header.</param>
 public sealed record PendingCheck(bool IsNew, ushort TargetPort, bool TargetPortSet, bool ProxyProtocol)
 {
-    public const uint VersionMin = 7;
-
     public static readonly PendingCheck New = new(IsNew: true, 0, TargetPortSet: false, ProxyProtocol: false);
 
     /// <summary>Returns a definition that sends its packets to the former target port.</summary>

@@ -30,11 +30,6 @@ public enum CheckType : byte
 /// </summary>
 public sealed record ServiceCheck
 {
-    /// <summary>The first state version that stores checks.</summary>
-    public const uint VersionMin = 6;
-
-    /// <summary>The first state version that stores checks with <see cref="IsExtended"/>.</summary>
-    public const uint ExtendedVersionMin = 7;
     public const int TextMax = 1024;
     public const int StepsMax = 32;
     public const int HeadersMax = 16;
@@ -152,7 +147,7 @@ public sealed record ServiceCheck
         || Query.Length > 0 || QueryType != Default.QueryType || User.Length > 0 || Files.Any();
 
     /// <summary>The first state version that can store this check.</summary>
-    public uint StateVersionMin => IsExtended ? ExtendedVersionMin : VersionMin;
+    public uint StateVersionMin => IsExtended ? StateVersions.ExtendedChecks : StateVersions.Checks;
 
     /// <summary>Returns the invalid field and the reason; null if the check is valid.</summary>
     public (string Field, string Message)? Check() => CheckValidation.FindFault(this);

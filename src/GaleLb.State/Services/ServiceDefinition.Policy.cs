@@ -16,9 +16,6 @@ public enum BackupUse : byte
 // The policy of a service: which nodes it uses, how long connections last, and how many a client gets.
 public sealed partial record ServiceDefinition
 {
-    /// <summary>The first state version that stores the properties in this file.</summary>
-    public const uint PolicyVersionMin = 7;
-
     /// <summary>The value of <see cref="FlowGraceMs"/> with which connections never end for a failed check.</summary>
     public const long Forever = long.MaxValue;
     public const long IdleTimeoutMsMin = 1_000;

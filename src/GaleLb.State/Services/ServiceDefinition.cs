@@ -19,9 +19,6 @@ public sealed partial record ServiceDefinition(
     public const int AddressesMax = 64;
     public const int AllowMax = 128;
 
-    /// <summary>The first state version that supports port ranges.</summary>
-    public const uint RangeVersionMin = 4;
-
     private readonly bool? _targetPortSet;
     private readonly ushort? _lastPort;
 
@@ -37,9 +34,6 @@ public sealed partial record ServiceDefinition(
     /// <summary>The number of rows in the forwarding table: one for each address, and one for <em>self</em>.</summary>
     public int Rows => Math.Max(1, Addresses.Length);
 
-    /// <summary>The first state version that stores and uses <see cref="TargetPortSet"/>.</summary>
-    public const uint TargetPortSetVersionMin = 4;
-
     /// <summary>
     /// Whether the target port was set explicitly. If so, it takes precedence over the port that a node reports (service_port). Earlier
     /// state versions do not store this. There, a target port counts as set if it differs from the service's own port.
@@ -49,9 +43,6 @@ public sealed partial record ServiceDefinition(
         get => _targetPortSet ?? TargetPort != Port;
         init => _targetPortSet = value;
     }
-
-    /// <summary>The first state version that supports <see cref="ProxyProtocol"/>.</summary>
-    public const uint ProxyProtocolVersionMin = 6;
 
     /// <summary>Whether nodes get a PROXY protocol header with the client's address before the data of each connection.</summary>
     public bool ProxyProtocol { get; init; }
@@ -102,9 +93,9 @@ public sealed partial record ServiceDefinition(
     /// <summary>The first state version that can store this definition.</summary>
     public uint StateVersionMin => Math.Max(
         Math.Max(Scheduler.Implementation().StateVersionMin, HealthCheck?.StateVersionMin ?? 1),
-        HasPolicy ? PolicyVersionMin
-        : HasLongName ? NameRules.LongNamesVersionMin
-        : NeedsVersion6 ? ProxyProtocolVersionMin : IsRange ? RangeVersionMin : NeedsFlags ? TargetPortSetVersionMin : 1);
+        HasPolicy ? StateVersions.ServicePolicy
+        : HasLongName ? StateVersions.LongNames
+        : NeedsVersion6 ? StateVersions.ProxyProtocol : IsRange ? StateVersions.PortRanges : NeedsFlags ? StateVersions.TargetPortSet : 1);
 
     private bool HasLongName => Name.Length > NameRules.ShortNameMax;
 

@@ -59,7 +59,7 @@ public sealed record ServiceRecord
 
     /// <summary>
     /// The index of the entry that added the service, or last changed how or where it is checked. Earlier results do not count. Zero before
-    /// state version <see cref="PendingCheck.VersionMin"/>.
+    /// state version <see cref="StateVersions.PendingChecks"/>.
     /// </summary>
     public LogIndex CheckChange { get; init; }
 

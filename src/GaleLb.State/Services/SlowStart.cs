@@ -15,7 +15,6 @@ public sealed record StartingNode(string Name, LogTime Since);
 /// </summary>
 public sealed record SlowStart
 {
-    public const uint VersionMin = 6;
     public const long DurationMsMin = 1_000;
     public const long DurationMsMax = 3_600_000;
     private const int PercentMin = 20;

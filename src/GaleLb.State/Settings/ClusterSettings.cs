@@ -23,14 +23,14 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
 
     /// <summary>The first state version that can store these settings.</summary>
     public uint StateVersionMin =>
-        Math.Max(Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1), Pools.IsEmpty ? 1 : AddressPool.VersionMin);
+        Math.Max(Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1), Pools.IsEmpty ? 1 : StateVersions.Pools);
 
-    private uint NodesVersionMin => Sources.IsEmpty ? NodeDefinition.VersionMin : Sources.Max(s => s.StateVersionMin);
+    private uint NodesVersionMin => Sources.IsEmpty ? StateVersions.DefinedNodes : Sources.Max(s => s.StateVersionMin);
 
     private uint ServicesVersionMin =>
         Math.Max(
             Services.IsEmpty ? 1 : Services.Max(s => s.StateVersionMin),
-            Rows > ForwardingTable.AddressesMaxIn(1) ? ForwardingTable.AddressesVersionMin : 1);
+            Rows > ForwardingTable.AddressesMaxIn(1) ? StateVersions.ManyAddresses : 1);
 
     private int Rows => Services.Sum(s => s.Rows);
 
@@ -42,9 +42,9 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
         {
             Services = [.. Services.Select(s => s.For(stateVersion)).OfType<ServiceDefinition>()
                 .TakeWhile(s => (rows += s.Rows) <= ForwardingTable.AddressesMaxIn(stateVersion))],
-            Nodes = stateVersion >= NodeDefinition.VersionMin ? Nodes : [],
+            Nodes = stateVersion >= StateVersions.DefinedNodes ? Nodes : [],
             Sources = [.. Sources.Where(s => stateVersion >= s.StateVersionMin)],
-            Pools = stateVersion >= AddressPool.VersionMin ? Pools : [],
+            Pools = stateVersion >= StateVersions.Pools ? Pools : [],
         };
     }
 

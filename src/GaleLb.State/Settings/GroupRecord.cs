@@ -10,7 +10,6 @@ namespace GaleLb.State.Settings;
 /// <param name="LastChange">The index of the entry that last changed one of its definitions; its ETag.</param>
 public sealed record GroupRecord(string Name, ImmutableArray<NodeSource> Sources, LogIndex LastChange)
 {
-    public const uint VersionMin = 7;
     public const int GroupsMax = 512;
 
     /// <summary>The index of the entry that last assigned or released one of its addresses; their ETag. Zero for none.</summary>

@@ -10,9 +10,6 @@ namespace GaleLb.State.Settings;
 /// <param name="Taken">The member's file as the cluster last took it. A reload applies the differences from it.</param>
 public sealed record MemberFile(MemberId Member, string Running, ClusterSettings Taken)
 {
-    /// <summary>The first state version in which files can be applied and reloaded.</summary>
-    public const uint VersionMin = 7;
-
     /// <summary>Far more than a cluster has.</summary>
     public const int MembersMax = 256;
 }

@@ -56,8 +56,8 @@ public static partial class StateSnapshotCodec
         FlowsRefused = codec.Bool(value?.FlowsRefused),
         RegisteredIndex = codec.Index(value?.RegisteredIndex),
         LastChange = codec.Index(value?.LastChange),
-        LoadShare = codec.StateVersion >= SetLoadShare.VersionMin ? LoadShare(ref codec, value?.LoadShare) : (byte)100,
-        Departures = codec.StateVersion < ServiceDeparture.VersionMin
+        LoadShare = codec.StateVersion >= StateVersions.LeastLoad ? LoadShare(ref codec, value?.LoadShare) : (byte)100,
+        Departures = codec.StateVersion < StateVersions.Departures
             ? [] : codec.List(value?.Departures, ForwardingTable.ServicesMax, elementBytesMin: 3, Departure),
     };
 
@@ -73,8 +73,8 @@ public static partial class StateSnapshotCodec
     {
         byte phase = codec.U8(value is null ? null
             : (byte)((byte)value.Phase | (value.IsDefined ? DefinedFlag : 0) | (value.DrainRequests.IsEmpty ? 0 : DrainingFlag)));
-        isDefined = (phase & DefinedFlag) != 0 && codec.StateVersion >= NodeDefinition.VersionMin;
-        asksForDrain = (phase & DrainingFlag) != 0 && codec.StateVersion >= NodeDrainRequests.VersionMin;
+        isDefined = (phase & DefinedFlag) != 0 && codec.StateVersion >= StateVersions.DefinedNodes;
+        asksForDrain = (phase & DrainingFlag) != 0 && codec.StateVersion >= StateVersions.DrainRequests;
         NodePhase read = (NodePhase)(phase & ~(isDefined ? DefinedFlag : 0) & ~(asksForDrain ? DrainingFlag : 0));
         return read <= NodePhase.Blacklisted ? read : throw codec.Bad($"no phase has the number {phase}");
     }
@@ -110,7 +110,7 @@ public static partial class StateSnapshotCodec
             service = service with { SlowStart = Start(ref codec, value?.SlowStart).WithToken(service.Definition.SlowStartMs) };
         if (service.ChoosesNode)
             service = service with { Chosen = codec.OptionalText(value?.Chosen) };
-        return codec.StateVersion < PendingCheck.VersionMin ? service : service with
+        return codec.StateVersion < StateVersions.PendingChecks ? service : service with
         {
             CheckChange = codec.Index(value?.CheckChange),
             Pending = codec.Bool(value?.Pending is not null) ? Pending(ref codec, value?.Pending) : null,
@@ -163,7 +163,7 @@ public static partial class StateSnapshotCodec
         StateEvent read = new(
             codec.Index(value?.Index), codec.Time(value?.LogTime), codec.I64(value?.WallTimeMs), EventKind(ref codec, value?.Kind),
             codec.Text(value?.Subject), codec.Text(value?.Origin), codec.StateText(value?.Text));
-        if (read.Kind != Events.EventKind.MemberOrdered || codec.StateVersion < RecordMemberCommand.RequestVersionMin)
+        if (read.Kind != Events.EventKind.MemberOrdered || codec.StateVersion < StateVersions.MemberRequests)
             return read;
         MemberRequestKind request = (MemberRequestKind)codec.U8((byte?)value?.MemberRequest);
         return Enum.IsDefined(request)

@@ -91,7 +91,7 @@ public static partial class StateSnapshotCodec
             Services = codec.Map(value?.Services, ForwardingTable.ServicesMax, 30, Service, s => s.Name, StringComparer.Ordinal),
             Blocks = codec.Map(value?.Blocks, BlockRules.BlocksMax, 17, Block, b => b.Prefix),
         };
-        if (codec.StateVersion >= AssignAddress.VersionMin)
+        if (codec.StateVersion >= StateVersions.AddressFailover)
         {
             int addressesMax = ForwardingTable.AddressesMaxIn(codec.StateVersion) + SourcesMax;
             state = state with { Addresses = codec.Map(value?.Addresses, addressesMax, 38, Address, a => IpKey.Of(a.Address)) };

@@ -9,9 +9,6 @@ namespace GaleLb.State.Texts;
 /// </summary>
 public sealed class StateText : IEquatable<StateText>
 {
-    /// <summary>The first state version that stores codes. Earlier ones store the sentences of <see cref="ReleasedTexts"/>.</summary>
-    public const uint VersionMin = 6;
-
     private readonly string _literal = "";
 
     public StateText(TextCode code, params ReadOnlySpan<StateText> values) => (Code, Values) = (code, [.. values]);
@@ -31,7 +28,7 @@ public sealed class StateText : IEquatable<StateText>
     /// <summary>Returns the text as a state of this version stores it.</summary>
     internal StateText For(uint stateVersion) =>
         Code == TextCode.Literal ? CanonicalWriter.Fit(_literal)
-        : stateVersion < VersionMin ? CanonicalWriter.Fit(Format(ReleasedTexts.Of))
+        : stateVersion < StateVersions.TextCodes ? CanonicalWriter.Fit(Format(ReleasedTexts.Of))
         : new StateText(Code, [.. Values.Select(v => v.For(stateVersion))]);
 
     public override string ToString() => Format(CurrentTexts.Of);

@@ -2,13 +2,13 @@ using GaleLb.State.Formats;
 
 namespace GaleLb.State.Texts;
 
-/// <summary>The encoding of texts. Before <see cref="StateText.VersionMin"/>, they are stored as sentences.</summary>
+/// <summary>The encoding of texts. Before <see cref="StateVersions.TextCodes"/>, they are stored as sentences.</summary>
 internal static class TextFormat
 {
     /// <summary>More than any sentence needs, so that a damaged state cannot exhaust the stack.</summary>
     private const int DepthMax = 8;
 
-    public static StateText StateText(this scoped ref FieldCodec codec, StateText? value) => codec.StateVersion < Texts.StateText.VersionMin
+    public static StateText StateText(this scoped ref FieldCodec codec, StateText? value) => codec.StateVersion < StateVersions.TextCodes
         ? codec.Text(value is null ? null : CanonicalWriter.Fit(value.ToString()))
         : Coded(ref codec, value, depth: 0);
 

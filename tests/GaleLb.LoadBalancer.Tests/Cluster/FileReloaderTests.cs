@@ -193,7 +193,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     [Theory]
     [InlineData(0, "test", true, "this replica has no leader")]
     [InlineData(ClusterState.StateVersionMax, "test", false, "this replica has no leader")]
-    [InlineData(MemberFile.VersionMin - 1, "test", true, "a reload needs state version")]
+    [InlineData(StateVersions.AppliedFiles - 1, "test", true, "a reload needs state version")]
     [InlineData(ClusterState.StateVersionMax, Bootstrap.PartialOrigin, true, "a reload needs state version")]
     public async Task Reload_ClusterCannotTakeIt_FailsWithTheReason(uint version, string origin, bool hasLeader, string reason)
     {
@@ -317,11 +317,11 @@ public sealed class FileReloaderTests : IAsyncLifetime
     [Fact]
     public async Task Round_EarlierStateVersion_AdvisesStagingUntilItIsRaised()
     {
-        await CreateClusterAsync(MemberFile.VersionMin - 1);
+        await CreateClusterAsync(StateVersions.AppliedFiles - 1);
         await EditAsync(Web + Db);
         _reloader.Warnings.Should().ContainSingle().Which.Should().EndWith($"galectl config stage {_path}");
 
-        _replica.Apply(new RaiseStateVersion(MemberFile.VersionMin));
+        _replica.Apply(new RaiseStateVersion(StateVersions.AppliedFiles));
         await _reloader.RunOnceAsync(CancellationToken.None);
 
         _reloader.Warnings.Should().ContainSingle().Which.Should().EndWith("systemctl reload gale-lb");

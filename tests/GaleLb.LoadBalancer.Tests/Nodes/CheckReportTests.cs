@@ -4,6 +4,7 @@ using GaleLb.Checks;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Health;
@@ -57,7 +58,7 @@ public sealed class CheckReportTests : IAsyncDisposable
     private async Task<Dictionary<string, Heartbeat>> CheckAsync(Func<IPAddress, bool> isAllowed)
     {
         ushort port = (ushort)((IPEndPoint)_listener.LocalEndpoint).Port;
-        _side.Replica.Apply(new RaiseStateVersion(NodeDefinition.VersionMin)).IsOk.Should().BeTrue();
+        _side.Replica.Apply(new RaiseStateVersion(StateVersions.DefinedNodes)).IsOk.Should().BeTrue();
         ServiceDefinition web = new("web", [], port, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, port)
         {
             HealthCheck = new ServiceCheck { Rise = 1 },

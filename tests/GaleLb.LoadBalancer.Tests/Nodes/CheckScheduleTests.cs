@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.Checks;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -21,7 +22,7 @@ public sealed class CheckScheduleTests : IAsyncDisposable
 
     public CheckScheduleTests()
     {
-        _side.Apply(new RaiseStateVersion(NodeDefinition.VersionMin));
+        _side.Apply(new RaiseStateVersion(StateVersions.DefinedNodes));
         _side.Apply(new DefineNode(Db));
         _side.Replica.Role = RaftRole.Follower;
         _side.Checker.Probe = (target, _) =>

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
@@ -51,7 +52,7 @@ public sealed class NodeCheckerTests : IDisposable
     public async Task Round_EqualChecksOfManyServices_RunOnceForAllOfThem()
     {
         await using NodeSide side = new();
-        side.Replica.Apply(new RaiseStateVersion(NodeDefinition.VersionMin)).IsOk.Should().BeTrue();
+        side.Replica.Apply(new RaiseStateVersion(StateVersions.DefinedNodes)).IsOk.Should().BeTrue();
         string[] names = [.. Enumerable.Range(1, 20).Select(n => $"web-{n}").Order(StringComparer.Ordinal)];
         foreach ((int index, string name) in names.Index())
         {
@@ -79,7 +80,7 @@ public sealed class NodeCheckerTests : IDisposable
     public async Task Warnings_ServicesThatCannotBeChecked_AreNamedIfTheyHaveDefinedNodes()
     {
         await using NodeSide side = new();
-        side.Replica.Apply(new RaiseStateVersion(ServiceCheck.ExtendedVersionMin)).IsOk.Should().BeTrue();
+        side.Replica.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks)).IsOk.Should().BeTrue();
         ServiceDefinition udp = Service("log", Port) with { Protocol = Protocol.Udp };
         ServiceCheck login = new() { Type = CheckType.MySql, User = "check", PasswordFile = "db" };
         foreach (ServiceDefinition service in new[]
@@ -119,7 +120,7 @@ public sealed class NodeCheckerTests : IDisposable
     private async Task CheckAsync(string expected, ServiceDefinition service)
     {
         await using NodeSide side = new();
-        side.Replica.Apply(new RaiseStateVersion(NodeDefinition.VersionMin)).IsOk.Should().BeTrue();
+        side.Replica.Apply(new RaiseStateVersion(StateVersions.DefinedNodes)).IsOk.Should().BeTrue();
         side.Replica.Apply(new AddService(service)).IsOk.Should().BeTrue();
         side.Replica.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Loopback, 0, 100, [service.Name]))).IsOk.Should().BeTrue();
 

@@ -1,6 +1,7 @@
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
@@ -38,7 +39,7 @@ public sealed class NodeConfigTests
         side.Apply(new AddService(web));
         config.Current.Services[1].TargetPortSet.Should().BeFalse();
 
-        side.Apply(new RaiseStateVersion(ServiceDefinition.TargetPortSetVersionMin));
+        side.Apply(new RaiseStateVersion(StateVersions.TargetPortSet));
         config.Current.Services.Select(service => service.TargetPortSet).Should().Equal(false, true);
 
         side.Apply(new StageSettings(SampleOptions.Of(checksTimeout: "7s").ToClusterSettings()));

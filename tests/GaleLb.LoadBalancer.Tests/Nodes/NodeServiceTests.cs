@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
@@ -79,7 +80,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
     [Fact]
     public async Task Heartbeat_NodeLeaves_ReportsWhetherReplicasStillForwardThere()
     {
-        _side.Replica.Apply(new RaiseStateVersion(ForwardingTable.LeavingVersionMin)).IsOk.Should().BeTrue();
+        _side.Replica.Apply(new RaiseStateVersion(StateVersions.LeavingNodes)).IsOk.Should().BeTrue();
         Task stream = Open(From("10.98.2.101"));
         await _side.RoundAsync();
         (await BeatAsync(Beat(sequence: 1))).HasReplicasBehind.Should().BeFalse("it stays");
@@ -120,7 +121,7 @@ public sealed class NodeServiceTests : IAsyncDisposable
     {
         Task stream = Open(From("10.98.2.101"));
         Action<HeartbeatRequest>? release = isEarlier ? null : beat => beat.ChecksIndex = 0;
-        _side.Replica.Apply(new RaiseStateVersion(ServiceCheck.ExtendedVersionMin)).IsOk.Should().BeTrue();
+        _side.Replica.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks)).IsOk.Should().BeTrue();
         await BeatAsync(Beat(1, release));
         _side.Service.Warnings.Should().BeEmpty();
 

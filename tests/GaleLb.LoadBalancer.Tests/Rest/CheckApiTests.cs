@@ -2,6 +2,7 @@ using System.Text.Json;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Services;
 
@@ -15,7 +16,7 @@ public sealed class CheckApiTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _api = await ApiHarness.StartAsync();
-        _api.Replica.Apply(new RaiseStateVersion(ServiceCheck.VersionMin)).IsOk.Should().BeTrue();
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.Checks)).IsOk.Should().BeTrue();
     }
 
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
@@ -33,7 +34,7 @@ public sealed class CheckApiTests : IAsyncLifetime
         ];
         ApiAnswer early = await _api.SendAsync("POST", "services", $$"""{"name":"db","port":53,"check":{{checks[0]}}}""");
         early["field"].Should().Be("check", "state version 6 cannot store it");
-        _api.Replica.Apply(new RaiseStateVersion(ServiceCheck.ExtendedVersionMin)).IsOk.Should().BeTrue();
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks)).IsOk.Should().BeTrue();
         (await _api.SendAsync("POST", "services", """{"name":"db","port":53}""")).Being(200);
         foreach (string check in checks)
         {

@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
@@ -14,7 +15,7 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _api = (await ApiHarness.StartAsync()).WithRoutable(1);
-        _api.Replica.Apply(new RaiseStateVersion(NodeDefinition.VersionMin)).IsOk.Should().BeTrue();
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.DefinedNodes)).IsOk.Should().BeTrue();
     }
 
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();

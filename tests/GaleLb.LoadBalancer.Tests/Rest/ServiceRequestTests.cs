@@ -36,7 +36,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     {
         const string Git = """{"name":"git","port":22,"addresses":["203.0.113.10"]}""";
         (await _api.SendAsync("POST", "services", Git)).Being(409)["detail"].Should().EndWith("from state version 7 on");
-        _api.Replica.Apply(new RaiseStateVersion(ReservedPorts.ServiceAddressesVersionMin));
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.ControlPortsAtServices));
 
         (await _api.SendAsync("POST", "services", Git)).Being(200)["outcome"].Should().Be("committed");
     }
@@ -76,12 +76,12 @@ public sealed class ServiceRequestTests : IAsyncLifetime
     public async Task Post_LeastLoad_NeedsItsStateVersion()
     {
         const string Body = """{"name":"web","port":80,"scheduler":"least_load"}""";
-        _api.Replica.Apply(new RaiseStateVersion(SetLoadShare.VersionMin - 1));
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.LeastLoad - 1));
         ApiAnswer refused = await _api.SendAsync("POST", "services", Body);
         refused.Being(409)["field"].Should().Be("scheduler");
         refused["detail"].Should().Contain("upgrade all of them first");
 
-        _api.Replica.Apply(new RaiseStateVersion(SetLoadShare.VersionMin));
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.LeastLoad));
         (await _api.SendAsync("POST", "services", Body)).Being(200);
 
         ApiAnswer shown = await _api.GetAsync("services/web");

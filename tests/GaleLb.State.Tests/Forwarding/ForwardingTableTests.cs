@@ -31,11 +31,11 @@ public sealed class ForwardingTableTests
     [Fact]
     public void Next_OnceTheStateIsOfTheVersionThatSeedsTheFlowHash_HasTheClustersSeed()
     {
-        Cluster cluster = Cluster.BootstrappedAt(ForwardingTable.HashSeedVersionMin - 1).WithRoutable(2);
+        Cluster cluster = Cluster.BootstrappedAt(StateVersions.HashSeed - 1).WithRoutable(2);
         ForwardingTableBuilder builder = new();
         ForwardingTable before = builder.Next(cluster.State);
 
-        cluster.Apply(new RaiseStateVersion(ForwardingTable.HashSeedVersionMin)).IsOk.Should().BeTrue();
+        cluster.Apply(new RaiseStateVersion(StateVersions.HashSeed)).IsOk.Should().BeTrue();
         ForwardingTable after = builder.Next(cluster.State);
 
         before.HashSeed.Should().Be(0, "replicas of an earlier release have none, and would choose other nodes");

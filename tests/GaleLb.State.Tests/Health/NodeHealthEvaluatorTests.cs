@@ -238,8 +238,8 @@ public sealed class NodeHealthEvaluatorTests
 
     /// <summary>Earlier releases cannot read the limit in the log.</summary>
     [Theory]
-    [InlineData(NodeDescription.MaxConnectionsVersionMin, 1, 500)]
-    [InlineData(NodeDescription.MaxConnectionsVersionMin - 1, 0, 0)]
+    [InlineData(StateVersions.MaxConnections, 1, 500)]
+    [InlineData(StateVersions.MaxConnections - 1, 0, 0)]
     public void Decide_NodeLimitsItsConnections_IsLoggedOnceAllReplicasKnowLimits(uint version, int proposed, uint limit)
     {
         HealthSimulation simulation = new HealthSimulation(version).AddRoutable(2);
@@ -274,7 +274,7 @@ public sealed class NodeHealthEvaluatorTests
 
     [Theory]
     [InlineData(ClusterState.StateVersionMax, NodeState.Draining)]
-    [InlineData(NodeDrainRequests.VersionMin - 1, NodeState.Routable)]
+    [InlineData(StateVersions.DrainRequests - 1, NodeState.Routable)]
     public void Decide_NodeAsksForADrain_GetsNoConnectionsUntilItsCheckPasses(uint version, NodeState state)
     {
         HealthSimulation simulation = new HealthSimulation(version).AddRoutable(2);

@@ -44,7 +44,7 @@ internal sealed class MixedLog(Cluster cluster)
         { } node => new NodeServiceHealth(node.Name, node.LastChange, []),
     };
 
-    private Command Registration(int number) => number < 3 || State.StateVersion < NodeDefinition.VersionMin
+    private Command Registration(int number) => number < 3 || State.StateVersion < StateVersions.DefinedNodes
         ? new NodeRegister($"n{number}", cluster.Seen($"n{number}"), Node(number).Describe((ulong)Next(2)), Serving: Next(5) > 0)
         : new DefineNode(Node(number) with { MaxConnections = OneOf(0u, 50u) });
 

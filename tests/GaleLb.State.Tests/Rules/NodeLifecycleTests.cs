@@ -83,7 +83,7 @@ public sealed class NodeLifecycleTests
     [Fact]
     public void Down_UnansweredBeforeItsStateVersion_IsInvalid()
     {
-        Cluster cluster = Cluster.BootstrappedAt(NodeDown.UnansweredVersionMin - 1).WithRoutable(2);
+        Cluster cluster = Cluster.BootstrappedAt(StateVersions.UnansweredNodes - 1).WithRoutable(2);
 
         cluster.Down("node-1", DownReason.Unanswered).IsOk.Should().BeFalse();
 
@@ -91,9 +91,9 @@ public sealed class NodeLifecycleTests
     }
 
     [Theory]
-    [InlineData(ForwardingTable.LeavingVersionMin, DownReason.Leaving, NodeFlows.KeepConnections)]
-    [InlineData(ForwardingTable.LeavingVersionMin, DownReason.Timeout, NodeFlows.Keep)]
-    [InlineData(ForwardingTable.LeavingVersionMin - 1, DownReason.Leaving, NodeFlows.Keep)]
+    [InlineData(StateVersions.LeavingNodes, DownReason.Leaving, NodeFlows.KeepConnections)]
+    [InlineData(StateVersions.LeavingNodes, DownReason.Timeout, NodeFlows.Keep)]
+    [InlineData(StateVersions.LeavingNodes - 1, DownReason.Leaving, NodeFlows.Keep)]
     public void Down_ByStateVersion_LosesItsDatagramsWhereItSaidThatItLeaves(uint version, DownReason reason, NodeFlows expected)
     {
         Cluster cluster = Cluster.BootstrappedAt(version).WithRoutable(2);

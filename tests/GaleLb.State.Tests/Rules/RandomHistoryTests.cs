@@ -168,14 +168,14 @@ public sealed class RandomHistoryTests
         LogIndex seen = random.Next(10) == 0 ? new LogIndex((ulong)random.Next(50)) : state.FindNode(name)?.LastChange ?? LogIndex.Zero;
         string service = $"s{random.Next(1, 5)}";
         ClientPrefix prefix = new(IPAddress.Parse($"192.0.{random.Next(3)}.0"), 24);
-        return random.Next(state.StateVersion >= PendingCheck.VersionMin ? 32 : 27) switch
+        return random.Next(state.StateVersion >= StateVersions.PendingChecks ? 32 : 27) switch
         {
             0 or 1 or 2 => new NodeRegister(name, seen, Description(random), random.Next(4) != 0),
             3 or 4 => new NodeReturned(name, seen),
             5 or 6 or 7 => new NodeRoutable(name, seen),
             8 => new NodeDown(name, seen, (DownReason)random.Next(8)),
             9 => new NodeSuspectCleared(name, seen),
-            10 => random.Next(2) == 0 || state.StateVersion < NodeDrainRequests.VersionMin
+            10 => random.Next(2) == 0 || state.StateVersion < StateVersions.DrainRequests
                 ? new NodeServiceHealth(name, seen, random.Next(2) == 0 ? [] : [service]) : new NodeDrainRequests(
                     name, seen, [service], [service]),
             11 => new NodeFlowsRefused(name, seen),
@@ -198,7 +198,7 @@ public sealed class RandomHistoryTests
                 SlowStartMs = random.Next(2) * 30_000,
             }),
             24 or 25 => new DefineNode(Definition(random, name)),
-            23 => random.Next(2) == 0 || state.StateVersion < SlowStart.VersionMin
+            23 => random.Next(2) == 0 || state.StateVersion < StateVersions.SlowStart
                 ? new SetLoadShare(name, (byte)(10 * random.Next(12))) : new AdvanceSlowStart(service),
             30 => new ReplaceService(WithPolicy(random, Cluster.Service(service, (ushort)random.Next(1, 6)))),
             31 => new DeparturesExpired(name),

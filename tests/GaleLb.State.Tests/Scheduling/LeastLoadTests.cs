@@ -80,13 +80,13 @@ public sealed class LeastLoadTests
     [Fact]
     public void Apply_EarlierStateVersion_CannotReadTheScheduler()
     {
-        Cluster cluster = Cluster.BootstrappedAt(SetLoadShare.VersionMin - 1).WithRoutable(2);
+        Cluster cluster = Cluster.BootstrappedAt(StateVersions.LeastLoad - 1).WithRoutable(2);
 
         cluster.Apply(new AddService(Balanced)).Message.Should().Contain("a scheduler from 0 to 0 expected, 1 found");
         cluster.Apply(new SetLoadShare("node-1", 50)).Message.Should().Contain("no command is of kind 22");
 
         cluster.State.FindService("balanced").Should().BeNull();
-        Balanced.For(SetLoadShare.VersionMin - 1).Should().BeNull();
+        Balanced.For(StateVersions.LeastLoad - 1).Should().BeNull();
         cluster.Node("node-1").LoadShare.Should().Be(100);
     }
 

@@ -104,5 +104,5 @@ public sealed class BackupNodeTests
     }
 
     [Fact]
-    public void For_EarlierStateVersion_IsRefused() => Web.For(ServiceDefinition.ProxyProtocolVersionMin - 1).Should().BeNull();
+    public void For_EarlierStateVersion_IsRefused() => Web.For(StateVersions.ProxyProtocol - 1).Should().BeNull();
 }

@@ -75,7 +75,7 @@ public sealed class DepartureTests
     [Fact]
     public void Apply_BeforeTheVersion_RecordsNoDeparture()
     {
-        Cluster cluster = Started(ServiceDeparture.VersionMin - 1);
+        Cluster cluster = Started(StateVersions.Departures - 1);
 
         cluster.Apply(Fails(cluster, "dns")).IsOk.Should().BeTrue();
 

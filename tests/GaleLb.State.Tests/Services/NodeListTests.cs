@@ -157,7 +157,7 @@ public sealed class NodeListTests
     [Fact]
     public void Replace_BeforeTheVersion_CannotBeRead()
     {
-        Cluster cluster = Cluster.BootstrappedAt(ServiceDefinition.PolicyVersionMin - 1);
+        Cluster cluster = Cluster.BootstrappedAt(StateVersions.ServicePolicy - 1);
 
         cluster.Apply(new ReplaceService(Cluster.Web with { Nodes = List("a") })).Outcome.Should().Be(CommandOutcome.Invalid);
 

@@ -24,7 +24,7 @@ public sealed class PortRangeTests
     [Fact]
     public void Apply_RangeBeforeItsStateVersion_IsRefused()
     {
-        Cluster cluster = Cluster.BootstrappedAt(ServiceDefinition.RangeVersionMin - 1);
+        Cluster cluster = Cluster.BootstrappedAt(StateVersions.PortRanges - 1);
 
         cluster.Apply(new AddService(Rtp)).Outcome.Should().Be(CommandOutcome.Invalid);
 

@@ -21,7 +21,7 @@ public sealed class ProxyProtocolTests
     [Fact]
     public void Apply_HeaderBeforeItsStateVersion_IsRefused()
     {
-        Cluster cluster = Cluster.BootstrappedAt(ServiceDefinition.ProxyProtocolVersionMin - 1);
+        Cluster cluster = Cluster.BootstrappedAt(StateVersions.ProxyProtocol - 1);
 
         cluster.Apply(new AddService(Mail)).Outcome.Should().Be(CommandOutcome.Invalid);
 

@@ -126,7 +126,7 @@ public sealed class SlowStartTests
     }
 
     [Fact]
-    public void For_EarlierStateVersion_IsRefused() => Web.For(SlowStart.VersionMin - 1).Should().BeNull();
+    public void For_EarlierStateVersion_IsRefused() => Web.For(StateVersions.SlowStart - 1).Should().BeNull();
 
     private double Share(string node, string service = "web") => (double)_cluster.Shares(service)[node] / ForwardingTable.RingSlots;
 }

@@ -38,9 +38,9 @@ internal sealed class TextHistory
         history.ChangeSettings();
         history.KeepLastNodes();
         history.AddUnreadableEntries();
-        if (version >= AddressPool.VersionMin)
+        if (version >= StateVersions.Pools)
             history.ClaimAddress();
-        if (version >= RestoreState.VersionMin)
+        if (version >= StateVersions.Restore)
             history.Do(RestoreState.Of(Cluster.Bootstrapped().State, force: true));
         return history._cluster.State;
     }
@@ -62,7 +62,7 @@ internal sealed class TextHistory
         Do(new NodeRoutable("node-1", Seen("node-1")));
         Do(new NodeServiceHealth("node-1", Seen("node-1"), ["dns", "web"]));
         Do(new NodeServiceHealth("node-1", Seen("node-1"), []));
-        if (_cluster.State.StateVersion >= NodeDrainRequests.VersionMin)
+        if (_cluster.State.StateVersion >= StateVersions.DrainRequests)
         {
             Do(new NodeDrainRequests("node-1", Seen("node-1"), ["web"], ["web"]));
             Do(new NodeServiceHealth("node-1", Seen("node-1"), []));
@@ -112,7 +112,7 @@ internal sealed class TextHistory
         Do(new NodeSuspectCleared("node-4", Seen("node-4")));
         Return("node-3");
         _cluster.Wait(6000);
-        if (_cluster.State.StateVersion >= NodeDown.UnansweredVersionMin)
+        if (_cluster.State.StateVersion >= StateVersions.UnansweredNodes)
         {
             Fail("node-4", DownReason.Unanswered);
             Return("node-4");
@@ -135,19 +135,19 @@ internal sealed class TextHistory
         Do(new ReplaceService(Cluster.Service("one", 8000) with { Hash = HashPolicy.Source, TargetPort = 9000 }));
         Do(new ReplaceService(Cluster.Service("one", 8000, "192.0.2.7", "2001:db8::7") with { Forwarding = ForwardingMode.L3 }));
         Do(new ReplaceService(Cluster.Service("one", 8000, "192.0.2.7") with { Forwarding = ForwardingMode.L2 }));
-        if (_cluster.State.StateVersion >= ServiceDefinition.RangeVersionMin)
+        if (_cluster.State.StateVersion >= StateVersions.PortRanges)
         {
             Do(new ReplaceService(Cluster.Service("one", 8000) with { LastPort = 8009, TargetPortSet = true }));
             Do(new ReplaceService(Cluster.Service("one", 8000) with { TargetPort = 1, TargetPortSet = false }));
         }
 
-        if (_cluster.State.StateVersion >= SetLoadShare.VersionMin)
+        if (_cluster.State.StateVersion >= StateVersions.LeastLoad)
             Do(new ReplaceService(Cluster.Service("one", 8000) with { Scheduler = Scheduler.LeastLoad }));
-        if (_cluster.State.StateVersion >= ServiceDefinition.ProxyProtocolVersionMin)
+        if (_cluster.State.StateVersion >= StateVersions.ProxyProtocol)
             Do(new ReplaceService(Cluster.Service("one", 8000) with { ProxyProtocol = true }));
-        if (_cluster.State.StateVersion >= PendingCheck.VersionMin)
+        if (_cluster.State.StateVersion >= StateVersions.PendingChecks)
             Do(new ServiceChecked("one", _cluster.State.Services["one"].CheckChange, []));
-        if (_cluster.State.StateVersion >= ServiceDefinition.PolicyVersionMin)
+        if (_cluster.State.StateVersion >= StateVersions.ServicePolicy)
             ChooseAndDrain();
         Do(new RemoveService("one"));
         ClientPrefix prefix = new(IPAddress.Parse("198.51.100.0"), 24);
@@ -160,7 +160,7 @@ internal sealed class TextHistory
 
     private void MoveAddresses()
     {
-        if (_cluster.State.StateVersion < AssignAddress.VersionMin)
+        if (_cluster.State.StateVersion < StateVersions.AddressFailover)
             return;
         foreach (AssignmentReason reason in Enum.GetValues<AssignmentReason>())
         {
@@ -180,9 +180,9 @@ internal sealed class TextHistory
 
     private void ChangeSettings()
     {
-        if (_cluster.State.StateVersion >= RecordMemberCommand.VersionMin)
+        if (_cluster.State.StateVersion >= StateVersions.MemberCommands)
             Do(new RecordMemberCommand($"{One}", "remove 10.98.2.1:9090"));
-        if (_cluster.State.StateVersion >= RecordMemberCommand.RequestVersionMin)
+        if (_cluster.State.StateVersion >= StateVersions.MemberRequests)
             Do(new RecordMemberCommand($"{One}", "remove 10.98.2.1:9090", MemberRequestKind.Remove));
         ClusterSettings settings = _cluster.State.Baseline;
         Do(new StageSettings(settings));

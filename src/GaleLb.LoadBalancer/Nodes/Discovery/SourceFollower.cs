@@ -144,7 +144,7 @@ internal sealed class SourceFollower(
         }
 
         ChangeSourceNode command = new(followed.Group, followed.Source.Name, state.LastChangeOfOwner(followed.Group), isAtMember, change);
-        bool isEarlier = state.StateVersion < ChangeSourceNode.VersionMin;
+        bool isEarlier = state.StateVersion < StateVersions.SourceOwners;
         if (isEarlier && EarlierSourceCommands.FindRefusal(state, command) is { } refusal)
             return refusal;
         CommandEnvelope envelope = isEarlier ? EarlierSourceCommands.Translate(state, command) : new CommandEnvelope(command);

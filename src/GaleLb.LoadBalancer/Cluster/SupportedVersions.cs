@@ -7,7 +7,7 @@ using GaleLb.State.Log;
 namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>Decides which state versions this replica supports and when the leader may raise the cluster's version.</summary>
-internal static class StateVersions
+internal static class SupportedVersions
 {
     /// <summary>The highest version that this process may apply.</summary>
     /// <exception cref="InvalidDataException">The value is not a state version that this program supports.</exception>

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Cluster;
 
-public sealed class StateVersionsTests
+public sealed class SupportedVersionsTests
 {
     private static readonly MemberId One = new(0x11);
     private static readonly Member Two = new(new MemberId(0x22), "10.98.2.2:9090", MemberRole.Voter);
@@ -87,7 +87,7 @@ public sealed class StateVersionsTests
     {
         Says(Two, leaderMax);
 
-        StateVersions.IsLeftToFollowers(hasPlaceholder ? WithPlaceholder : All, Two.Id, _directory).Should().Be(expected);
+        SupportedVersions.IsLeftToFollowers(hasPlaceholder ? WithPlaceholder : All, Two.Id, _directory).Should().Be(expected);
     }
 
     [Fact]
@@ -96,11 +96,11 @@ public sealed class StateVersionsTests
 
     [Fact]
     public void Rehearsed_WithoutTheVariable_IsWhatThisReleaseApplies() =>
-        StateVersions.Rehearsed(_ => null, NullLogger.Instance).Should().Be(ClusterState.StateVersionMax);
+        SupportedVersions.Rehearsed(_ => null, NullLogger.Instance).Should().Be(ClusterState.StateVersionMax);
 
     [Fact]
     public void Rehearsed_OlderVersion_IsThatOne() =>
-        StateVersions.Rehearsed(_ => "1", NullLogger.Instance).Should().Be(1);
+        SupportedVersions.Rehearsed(_ => "1", NullLogger.Instance).Should().Be(1);
 
     [Theory]
     [InlineData("0")]
@@ -108,7 +108,7 @@ public sealed class StateVersionsTests
     [InlineData("-1")]
     [InlineData("one")]
     public void Rehearsed_NoVersionOfThisRelease_IsRefusedByName(string text) =>
-        FluentActions.Invoking(() => StateVersions.Rehearsed(_ => text, NullLogger.Instance))
+        FluentActions.Invoking(() => SupportedVersions.Rehearsed(_ => text, NullLogger.Instance))
         .Should().Throw<InvalidDataException>().WithMessage(
             $"GALE_STATE_VERSION_MAX: \"{text}\"; expected 1 to {ClusterState.StateVersionMax}");
 
@@ -118,11 +118,11 @@ public sealed class StateVersionsTests
         Says(Two, ClusterState.StateVersionMax);
         Says(Three, ClusterState.StateVersionMax);
 
-        StateVersions.Due(Old, ownMax: 1, All, One, _directory, []).Should().BeNull();
+        SupportedVersions.Due(Old, ownMax: 1, All, One, _directory, []).Should().BeNull();
     }
 
     private uint? Due(ClusterState state, Membership members, params PeerRecord[] running) =>
-        StateVersions.Due(state, ClusterState.StateVersionMax, members, One, _directory, running);
+        SupportedVersions.Due(state, ClusterState.StateVersionMax, members, One, _directory, running);
 
     private void Says(Member member, uint version) => _directory.Update(
         member.Address,

@@ -1,0 +1,113 @@
+namespace GaleLb.State;
+
+/// <summary>
+/// What each state version has added. A constant is the first version with its feature, and rules and encodings compare the version of the
+/// state with it. docs/internals/state-format.md has the commits.
+/// </summary>
+public static class StateVersions
+{
+    /// <summary>Commands about members are recorded with their caller.</summary>
+    public const uint MemberCommands = 2;
+
+    /// <summary>The forwarding table has a seed for the flow hash.</summary>
+    public const uint HashSeed = 3;
+
+    public const uint PortRanges = 4;
+
+    /// <summary>A service stores whether its target port was set, which then takes precedence over the port of a node.</summary>
+    public const uint TargetPortSet = 4;
+
+    /// <summary>The forwarding table may have more rows than services.</summary>
+    public const uint ManyAddresses = 4;
+
+    /// <summary>The forwarding table contains nodes that are about to stop.</summary>
+    public const uint LeavingNodes = 4;
+
+    /// <summary>A second bootstrap command can complete the settings of the first.</summary>
+    public const uint RepeatedBootstrap = 4;
+
+    /// <summary>The last nodes of a service are not blacklisted automatically.</summary>
+    public const uint LastNodeGuard = 4;
+
+    public const uint AddressFailover = 5;
+    public const uint LeastLoad = 5;
+
+    /// <summary>Commands about members are recorded with their kind.</summary>
+    public const uint MemberRequests = 5;
+
+    /// <summary>A node can be down because no replica can connect to it.</summary>
+    public const uint UnansweredNodes = 5;
+
+    public const uint DefinedNodes = 6;
+    public const uint MaxConnections = 6;
+    public const uint DrainRequests = 6;
+    public const uint Checks = 6;
+    public const uint ProxyProtocol = 6;
+    public const uint AllowedClients = 6;
+    public const uint BackupNodes = 6;
+    public const uint SlowStart = 6;
+
+    /// <summary>Texts are stored as codes with values, and no longer as sentences.</summary>
+    public const uint TextCodes = 6;
+
+    /// <summary>All members can continue on another consensus engine.</summary>
+    public const uint EngineMove = 6;
+
+    public const uint Restore = 7;
+    public const uint AppliedFiles = 7;
+    public const uint Groups = 7;
+    public const uint Pools = 7;
+    public const uint LongNames = 7;
+    public const uint DnsOptions = 7;
+
+    /// <summary>New and changed services wait for the results of their checks.</summary>
+    public const uint PendingChecks = 7;
+
+    /// <summary>Connections end after their node has left a service.</summary>
+    public const uint Departures = 7;
+
+    /// <summary>An answer of a node can confirm its failure.</summary>
+    public const uint ConfirmedFailures = 7;
+
+    /// <summary>A service says which nodes it uses, how long connections last, and how many a client gets.</summary>
+    public const uint ServicePolicy = 7;
+
+    /// <summary>Checks can use TLS, UDP, DNS and MySQL, and have steps, headers and files.</summary>
+    public const uint ExtendedChecks = 7;
+
+    /// <summary>Replicas keep their own ports only at their own addresses, so that services can use them at others.</summary>
+    public const uint ControlPortsAtServices = 7;
+
+    public const uint SizeLimits = 8;
+
+    /// <summary>No rule concludes the owner of a node from its name.</summary>
+    public const uint SourceOwners = 8;
+
+    /// <summary>A source of nodes stores where its nodes may be.</summary>
+    public const uint TargetLimits = 8;
+
+    /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
+    private static readonly (uint Version, string Feature)[] Features =
+    [
+        (PortRanges, "port ranges"),
+        (AddressFailover, "failover of addresses"),
+        (LeastLoad, "the scheduler least_load"),
+        (DefinedNodes, "nodes without gale-node"),
+        (ProxyProtocol, "proxy_protocol, allow, backup_nodes and slow_start of services"),
+        (AppliedFiles, "galectl restore, galectl apply, reloads and groups"),
+        (Pools, "pools of addresses"),
+        (PendingChecks, "new services that wait for their checks"),
+        (Departures, "connections that end after their node has left a service"),
+        (ServicePolicy, "nodes, backup_use, flow_grace, idle_timeout and client_limits of services"),
+        (LongNames, "names of services with more than 63 characters"),
+        (ServicePolicy, "the schedulers first and least_connections"),
+        (ExtendedChecks, "checks of type tls, udp, dns and mysql, and those with steps, headers or files"),
+        (DnsOptions, "hold, family and the default name_servers of nodes from DNS"),
+        (SourceOwners, "sources of nodes whose commands name their owner"),
+        (SizeLimits, "changes and restores above 6 MiB, and limits that keep exports and backups usable"),
+        (TargetLimits, "nodes from DNS for tokens with nodes: or allow:local"),
+    ];
+
+    /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>
+    public static IEnumerable<string> FeaturesAfter(uint version) => Features.Where(f => f.Version > version).Select(f => f.Feature);
+}
