@@ -80,6 +80,9 @@ public static class StateVersions
 
     public const uint SizeLimits = 8;
 
+    /// <summary>Services, nodes and settings are encoded with tags.</summary>
+    public const uint TaggedFields = 8;
+
     /// <summary>No rule concludes the owner of a node from its name.</summary>
     public const uint SourceOwners = 8;
 

@@ -6,6 +6,7 @@ using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Configuration;
 using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Commands;
 

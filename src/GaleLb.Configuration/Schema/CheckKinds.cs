@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Toml;
+using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Schema;
 

@@ -28,6 +28,21 @@ internal ref struct CanonicalReader(string format, ReadOnlySpan<byte> bytes)
     public ulong U64() => BinaryPrimitives.ReadUInt64LittleEndian(Take(8, TextCode.Number64));
     public long I64() => BinaryPrimitives.ReadInt64LittleEndian(Take(8, TextCode.Number64));
 
+    public long Varint()
+    {
+        long value = 0;
+        for (int shift = 0; ; shift += 7)
+        {
+            byte part = U8();
+            bool isPadding = part == 0 && shift > 0, overflows = shift == 63 && part > 1;
+            if (isPadding || overflows)
+                throw Bad(TextCode.BadVarint);
+            value |= (long)(part & 0x7F) << shift;
+            if (part < 0x80)
+                return value;
+        }
+    }
+
     public bool Bool() => U8() switch
     {
         0 => false,

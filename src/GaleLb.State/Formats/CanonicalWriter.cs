@@ -6,7 +6,7 @@ using System.Text;
 namespace GaleLb.State.Formats;
 
 /// <summary>
-/// Writes the only valid encoding of a value: little-endian integers of fixed size, UTF-8 text, and lists after their length.
+/// Writes the only valid encoding of a value: little-endian integers, UTF-8 text, and lists after their length.
 /// <see cref="CanonicalReader"/> accepts nothing else.
 /// </summary>
 internal sealed class CanonicalWriter(int capacity = 256)
@@ -43,6 +43,16 @@ internal sealed class CanonicalWriter(int capacity = 256)
     public ulong U64(ulong value)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(Take(8), value);
+        return value;
+    }
+
+    /// <summary>Writes seven bits a byte, the lowest first. The highest bit says that another byte follows (LEB128).</summary>
+    public long Varint(long value)
+    {
+        ulong rest = (ulong)value;
+        for (; rest >= 0x80; rest >>= 7)
+            U8((byte)(rest | 0x80));
+        U8((byte)rest);
         return value;
     }
 

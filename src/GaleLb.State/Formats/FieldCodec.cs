@@ -37,6 +37,17 @@ internal ref struct FieldCodec
     /// </summary>
     public uint StateVersion { get; set; }
 
+    /// <summary>Set for a command that was encoded before the cluster had <see cref="StateVersions.TaggedFields"/>.</summary>
+    public bool IsFormerCommand { get; set; }
+
+    /// <summary>Whether services, nodes and settings have the encoding of <see cref="TaggedFormat"/>.</summary>
+    public readonly bool IsTagged => StateVersion >= StateVersions.TaggedFields && !IsFormerCommand;
+
+    /// <summary>If it is set, writing notes in <see cref="LaterKey"/> the first key that needs a later state version.</summary>
+    public uint? KeyVersionMax { get; init; }
+
+    public string? LaterKey { get; set; }
+
     /// <summary>Read in place of each log index but zero; null to read them as they are.</summary>
     public LogIndex? IndexInstead { get; init; }
 
@@ -53,6 +64,7 @@ internal ref struct FieldCodec
     public int I32(int? value) => _writer?.I32(value!.Value) ?? _reader.I32();
     public ulong U64(ulong? value) => _writer?.U64(value!.Value) ?? _reader.U64();
     public long I64(long? value) => _writer?.I64(value!.Value) ?? _reader.I64();
+    public long Varint(long? value) => _writer?.Varint(value!.Value) ?? _reader.Varint();
     public string Text(string? value) => _writer?.Text(value!) ?? _reader.Text();
     public IPAddress Address(IPAddress? value) => _writer?.Address(value!) ?? _reader.Address();
 

@@ -59,6 +59,9 @@ internal static class CurrentTexts
 
         TextCode.BadTime => "a replicated time of 0 or more expected, {0} found",
         TextCode.RedundantFlags => "flags that add no information",
+        TextCode.UnknownField => "the tag {0} is unknown in this state version, or out of order",
+        TextCode.BadFieldValue => "the field with the tag {0} has its default, or a value that it cannot have",
+        TextCode.BadVarint => "a number of at most 64 bits in its shortest form expected",
         _ => ReleasedTexts.Of(code),
     };
 }

@@ -151,6 +151,9 @@ public enum TextCode : byte
     ServiceFlags = 168,
     BadProtocol = 169,
     RedundantFlags = 170,
+    UnknownField = 171,
+    BadFieldValue = 172,
+    BadVarint = 173,
 
     // Backups.
     Restored = 200,

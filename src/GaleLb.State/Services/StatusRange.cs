@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace GaleLb.Configuration;
+namespace GaleLb.State.Services;
 
 /// <summary>The HTTP status that a check expects: <c>200</c> or <c>"200-399"</c>.</summary>
 public readonly record struct StatusRange(ushort First, ushort Last)
@@ -11,14 +11,16 @@ public readonly record struct StatusRange(ushort First, ushort Last)
     {
         string[] parts = text.Split('-');
         range = default;
-        if (parts.Length > 2 || !TryParseOne(parts[0], out ushort first) || !TryParseOne(parts[^1], out ushort last) || last < first)
+        if (parts.Length > 2 || !TryParseOne(parts[0], out ushort first) || !TryParseOne(parts[^1], out ushort last))
         {
             return false;
         }
 
         range = new StatusRange(first, last);
-        return true;
+        return first <= last;
     }
+
+    public override string ToString() => First == Last ? $"{First}" : $"{First}-{Last}";
 
     private static bool TryParseOne(string text, out ushort status) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out status) && status is >= 100 and <= 599;

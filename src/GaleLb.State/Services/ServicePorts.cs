@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace GaleLb.Configuration;
+namespace GaleLb.State.Services;
 
 /// <summary>The ports of a service: one, or a range such as "10000-10999".</summary>
 public readonly record struct ServicePorts(ushort First, ushort Last)
@@ -13,14 +13,16 @@ public readonly record struct ServicePorts(ushort First, ushort Last)
     {
         ports = default;
         string[] ends = text.Split('-');
-        if (ends.Length != 2 || !TryParsePort(ends[0], out ushort first) || !TryParsePort(ends[1], out ushort last) || last < first)
+        if (ends.Length != 2 || !TryParsePort(ends[0], out ushort first) || !TryParsePort(ends[1], out ushort last))
         {
             return false;
         }
 
         ports = new ServicePorts(first, last);
-        return true;
+        return first <= last;
     }
+
+    public override string ToString() => PortText.Of(First, Last);
 
     private static bool TryParsePort(string text, out ushort port) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port) && port > 0;
