@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using GaleLb.State.Keys;
 using GaleLb.State.Services;
 
 namespace GaleLb.Checks;
@@ -72,8 +73,8 @@ public sealed class CheckSecrets(string directory)
 
     private Stamp Find(string field, string name)
     {
-        if (!CheckValidation.IsFileName(name))
-            throw new CheckSecretException($"{field}: {CheckValidation.FileNameExpected}, expected");
+        if (!TextKind.IsFileName(name))
+            throw new CheckSecretException($"{field}: {TextKind.SecretFileExpected}, expected");
         FileInfo file = new(Path.Combine(directory, name));
         if (file.LinkTarget is not null)
             file = (FileInfo)file.ResolveLinkTarget(returnFinalTarget: true)!;

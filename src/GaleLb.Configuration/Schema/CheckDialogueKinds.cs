@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using GaleLb.Configuration.Toml;
+using GaleLb.State.Keys;
 using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Schema;
@@ -11,7 +12,7 @@ internal static class CheckDialogueKinds
 {
     public static readonly ValueKind<string> Text = TextKinds.Text("text", _ => true);
 
-    public static readonly ValueKind<string> SecretFile = TextKinds.Text(CheckValidation.FileNameExpected, CheckValidation.IsFileName);
+    public static readonly ValueKind<string> SecretFile = TextKinds.Text(TextKind.SecretFileExpected, TextKind.IsFileName);
 
     public static readonly ValueKind<ImmutableArray<CheckStep>> Steps =
         new("a list of steps such as [{ send = \"PING\\r\\n\" }, { expect = \"+PONG\" }]", ReadSteps) { Empty = [] };

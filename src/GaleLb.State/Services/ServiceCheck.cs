@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using System.Globalization;
+using GaleLb.State.Keys;
 
 namespace GaleLb.State.Services;
 
@@ -30,7 +30,7 @@ public enum CheckType : byte
 /// </summary>
 public sealed record ServiceCheck
 {
-    public const int TextMax = 1024;
+    public const int TextMax = TextKind.LengthMax;
     public const int StepsMax = 32;
     public const int HeadersMax = 16;
     public const int CountMax = 100;
@@ -60,6 +60,8 @@ public sealed record ServiceCheck
     public bool IsHttp => Type is CheckType.Http or CheckType.Https;
 
     public bool UsesTls => Type is CheckType.Https or CheckType.Tls;
+
+    public bool HasDialogue => Type is CheckType.Tcp or CheckType.Tls or CheckType.Udp;
 
     /// <summary>Whether the check can test the port of a UDP service.</summary>
     public bool SpeaksUdp => Type is CheckType.Udp or CheckType.Dns;
@@ -136,73 +138,22 @@ public sealed record ServiceCheck
 
     /// <summary>The files that the check reads, each with its key.</summary>
     public IEnumerable<(string Field, string Name)> Files =>
-        new (string Field, string Name)[]
-        {
-            ("password_file", PasswordFile), ("ca_file", CaFile), ("cert_file", CertFile), ("key_file", KeyFile),
-        }.Where(file => file.Name.Length > 0);
+        CheckKeys.All.Keys.Where(key => key.Kind is TextKind { Form: TextForm.SecretFile } && key.IsSetIn(this))
+            .Select(key => (key.Name, key.TextIn(this)));
 
     /// <summary>Whether the check needs more than state version 6 can store, and than the nodes of its release can run.</summary>
-    public bool IsExtended =>
-        Type > CheckType.Https || (IsHttp && Expect.Length > 0) || !Steps.IsEmpty || Method != Default.Method || !Headers.IsEmpty
-        || Query.Length > 0 || QueryType != Default.QueryType || User.Length > 0 || Files.Any();
+    public bool IsExtended => CheckKeys.All.StateVersionMinOf(this) > StateVersions.Checks;
 
     /// <summary>The first state version that can store this check.</summary>
-    public uint StateVersionMin => IsExtended ? StateVersions.ExtendedChecks : StateVersions.Checks;
+    public uint StateVersionMin => Math.Max(StateVersions.Checks, CheckKeys.All.StateVersionMinOf(this));
 
     /// <summary>Returns the invalid field and the reason; null if the check is valid.</summary>
     public (string Field, string Message)? Check() => CheckValidation.FindFault(this);
 
-    public string StatusText => StatusFirst == StatusLast
-        ? StatusFirst.ToString(CultureInfo.InvariantCulture)
-        : string.Create(CultureInfo.InvariantCulture, $"{StatusFirst}-{StatusLast}");
+    public string StatusText => new StatusRange(StatusFirst, StatusLast).ToString();
 
     /// <summary>Lists all fields that differ from the defaults, as in a configuration file. Replicas compare this text.</summary>
-    public override string ToString()
-    {
-        List<string> fields = [$"type = \"{TypeName}\""];
-        Add("port", Port, Default.Port);
-        Add("path", Path, Default.Path);
-        Add("host", Host, Default.Host);
-        Add("verify", Verify ? "true" : "false", "true");
-        Add("status", StatusText, Default.StatusText);
-        Add("drain_status", DrainStatus, Default.DrainStatus);
-        Add("send", Send, Default.Send);
-        Add("expect", Expect, Default.Expect);
-        if (!Steps.IsEmpty)
-            fields.Add($"steps = [{string.Join(", ", Steps.Select(step => $"{{ {step.Key} = {Quote(step.Text)} }}"))}]");
-        Add("method", Method, Default.Method);
-        if (!Headers.IsEmpty)
-            fields.Add($"headers = {{ {string.Join(", ", Headers.Select(header => $"{header.Name} = {Quote(header.Value)}"))} }}");
-        if (Query.Length > 0)
-            fields.Add($"query = {Quote(Query)}");
-        Add("query_type", QueryTypeName, Default.QueryTypeName);
-        if (User.Length > 0)
-            fields.Add($"user = {Quote(User)}");
-        foreach ((string field, string name) in Files)
-            Add(field, name, "");
-        Add("interval_ms", IntervalMs, Default.IntervalMs);
-        Add("timeout_ms", TimeoutMs, Default.TimeoutMs);
-        Add("rise", Rise, Default.Rise);
-        Add("fall", Fall, Default.Fall);
-        return string.Join(", ", fields);
-
-        void Add<T>(string name, T value, T usual)
-        {
-            if (!EqualityComparer<T>.Default.Equals(value, usual))
-            {
-                fields.Add(
-                    value is string text ? $"{name} = \"{text}\"" : string.Create(CultureInfo.InvariantCulture, $"{name} = {value}"));
-            }
-        }
-    }
-
-    private static string Quote(string text) => '"' + string.Concat(text.Select(c => c switch
-    {
-        '"' or '\\' => $"\\{c}",
-        '\r' => "\\r",
-        '\n' => "\\n",
-        _ => char.IsControl(c) ? string.Create(CultureInfo.InvariantCulture, $"\\u{(int)c:X4}") : c.ToString(),
-    })) + '"';
+    public override string ToString() => CheckText.Of(this);
 
     /// <summary>Lets the record compare the items of a list.</summary>
     private readonly record struct ComparedList<T>(ImmutableArray<T> Items)
