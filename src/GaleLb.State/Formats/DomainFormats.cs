@@ -95,7 +95,7 @@ internal static class DomainFormats
             (ForwardingMode)codec.Choice((byte?)value?.Forwarding, (byte)ForwardingMode.L2, TextCode.ForwardingMode),
             (HashPolicy)codec.Choice((byte?)value?.Hash, (byte)HashPolicy.Source, TextCode.HashPolicy),
             codec.U16(value?.TargetPort));
-        byte last = codec.U8(value is null ? null : (byte)((byte)value.Scheduler | (value.NeedsFlags ? HasFlags : 0)));
+        byte last = codec.U8(value is null ? null : (byte)((byte)value.Scheduler | (NeedsFlags(value) ? HasFlags : 0)));
         bool hasFlags = (last & HasFlags) != 0 && codec.StateVersion >= StateVersions.TargetPortSet;
         int scheduler = hasFlags ? last & ~HasFlags : last;
         byte lastScheduler = (byte)Schedulers.LastIn(codec.StateVersion);
@@ -104,6 +104,9 @@ internal static class DomainFormats
         service = service with { Scheduler = (Scheduler)scheduler };
         return hasFlags ? WithFlags(ref codec, service, value) : service;
     }
+
+    private static bool NeedsFlags(ServiceDefinition service) =>
+        (service with { Name = "", Scheduler = Scheduler.Maglev, MinNodes = 1 }).StateVersionMin > 1;
 
     private static ServiceDefinition WithFlags(scoped ref FieldCodec codec, ServiceDefinition plain, ServiceDefinition? value)
     {
@@ -119,7 +122,7 @@ internal static class DomainFormats
             | (value is { Allow.IsEmpty: false } ? ServiceFlags.Allow : ServiceFlags.None)
             | (value is { BackupNodes.IsEmpty: false } ? ServiceFlags.Backups : ServiceFlags.None)
             | (value is { SlowStartMs: > 0 } ? ServiceFlags.SlowStart : ServiceFlags.None)
-            | (value is { HasPolicy: true } ? ServiceFlags.Policy : ServiceFlags.None);
+            | (value?.Policy.Any() == true ? ServiceFlags.Policy : ServiceFlags.None);
         ServiceFlags flags = (ServiceFlags)codec.Choice((byte)written, (byte)all, TextCode.ServiceFlags);
         ServiceDefinition service = plain with
         {
@@ -151,8 +154,8 @@ internal static class DomainFormats
             service = service with { SlowStartMs = codec.I64(value?.SlowStartMs) };
         if (flags.HasFlag(ServiceFlags.Policy))
             service = WithPolicy(ref codec, service, value);
-        return service.NeedsFlags && service.SlowStartMs > 0 == flags.HasFlag(ServiceFlags.SlowStart)
-            && service.HasPolicy == flags.HasFlag(ServiceFlags.Policy)
+        return NeedsFlags(service) && service.SlowStartMs > 0 == flags.HasFlag(ServiceFlags.SlowStart)
+            && service.Policy.Any() == flags.HasFlag(ServiceFlags.Policy)
             && service.IsRange == flags.HasFlag(ServiceFlags.Range)
             && service.Allow.IsEmpty != flags.HasFlag(ServiceFlags.Allow)
             && service.BackupNodes.IsEmpty != flags.HasFlag(ServiceFlags.Backups)

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using GaleLb.State.Blocks;
+using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
-using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
@@ -32,31 +32,27 @@ internal static class StateFields
         ServiceDefinition defined = service.Definition;
         List<Setting> fields =
         [
-            new("port", PortText.Of(defined.Port, defined.LastPort)),
-            new("protocol", Word(defined.Protocol)),
-            new("forwarding", Word(defined.Forwarding)),
-            new("scheduler", defined.Scheduler.Implementation().Name),
-            new("hash", Word(defined.Hash)),
-            new("target_port", Text(defined.TargetPort)),
+            .. ServiceKeys.All.DigestOf(defined).Select(setting => setting.Key switch
+            {
+                // "nodes" is the number of those in the ring.
+                "nodes" => setting with { Key = "listed_nodes" },
+                "slow_start" => setting with { Key = "slow_start_ms" },
+
+                // The digest sorts the networks.
+                "allow" => setting with { Value = ServiceKeys.Allow.TextIn(defined) },
+                _ => setting,
+            }),
             new("nodes", Text((ulong)service.Input.Nodes)),
         ];
         Add(fields, "group", defined.Group);
         Add(fields, "target_port_set", defined.TargetPortSet ? "true" : null);
-        Add(fields, "proxy_protocol", defined.ProxyProtocol ? "true" : null);
-        Add(fields, "allow", string.Join(',', defined.Allow));
         Add(fields, "addresses", string.Join(',', defined.Addresses));
-        Add(fields, "check", defined.HealthCheck?.ToString());
         Add(fields, "checking", service.Pending is null ? null : "true");
-        Add(fields, "backup_nodes", string.Join(',', defined.BackupNodes));
-        Add(fields, "slow_start_ms", defined.SlowStartMs > 0 ? Text((ulong)defined.SlowStartMs) : null);
         Add(
             fields, "starting",
             string.Join(
                 ',', service.SlowStart.Nodes.Keys.Select(node => $"{node} {service.SlowStart.PercentOf(node, defined.SlowStartMs)} %")));
-        Add(fields, "min_nodes", defined.BackupNodes.IsEmpty ? null : Text(defined.MinNodes));
         Add(fields, "chosen", service.Chosen);
-        // "nodes" is the number of those in the ring.
-        fields.AddRange(defined.Policy.Select(setting => setting.Key == "nodes" ? setting with { Key = "listed_nodes" } : setting));
         return fields;
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.State.Blocks;
+using GaleLb.State.Keys;
 
 namespace GaleLb.State.Services;
 
@@ -15,24 +16,19 @@ public sealed record ClientLimits(uint Connections, uint PerSecond)
     public ImmutableArray<ClientPrefix> Except { get; init; } = [];
 
     /// <summary>Returns the invalid field and the reason; null if the limits are valid.</summary>
-    public (string Field, string Message)? Check() =>
-        Connections > LimitMax ? ("connections", $"1 to {LimitMax} expected, not {Connections}")
-        : PerSecond > LimitMax ? ("per_second", $"1 to {LimitMax} expected, not {PerSecond}")
-        : Connections == 0 && PerSecond == 0 ? ("connections", "no limit is given; expected connections, per_second or both")
-        : ClientPrefix.CheckList(Except, ExceptMax) is { } wrong ? ("except", wrong)
-        : null;
+    public (string Field, string Message)? Check()
+    {
+        if (ClientLimitKeys.All.FindFault(this) is { } fault)
+            return fault;
+        if (Connections == 0 && PerSecond == 0)
+            return ("connections", "no limit is given; expected connections, per_second or both");
+        return ClientPrefix.CheckList(Except, ExceptMax) is { } wrong ? ("except", wrong) : null;
+    }
 
-    public bool Equals(ClientLimits? other) =>
-        other is not null && Connections == other.Connections && PerSecond == other.PerSecond
-        && Except.AsSpan().SequenceEqual(other.Except.AsSpan());
+    public bool Equals(ClientLimits? other) => ClientLimitKeys.All.AreSame(this, other);
 
     public override int GetHashCode() => HashCode.Combine(Connections, PerSecond);
 
     /// <summary>Replicas compare this text.</summary>
-    public override string ToString() => string.Join(", ", ((string?[])
-    [
-        Connections > 0 ? $"connections = {Connections}" : null,
-        PerSecond > 0 ? $"per_second = {PerSecond}" : null,
-        Except.IsEmpty ? null : $"except = {string.Join(',', Except.Order())}",
-    ]).OfType<string>());
+    public override string ToString() => string.Join(", ", ClientLimitKeys.All.DigestOf(this).Select(key => $"{key.Key} = {key.Value}"));
 }

@@ -1,4 +1,5 @@
 using GaleLb.State.Forwarding;
+using GaleLb.State.Keys;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Settings;
 
@@ -17,7 +18,7 @@ public enum BackupUse : byte
 public sealed partial record ServiceDefinition
 {
     /// <summary>The value of <see cref="FlowGraceMs"/> with which connections never end for a failed check.</summary>
-    public const long Forever = long.MaxValue;
+    public const long Forever = DurationKind.Forever;
     public const long IdleTimeoutMsMin = 1_000;
     public const long IdleTimeoutMsMax = 7 * 86_400_000L;
 
@@ -40,29 +41,9 @@ public sealed partial record ServiceDefinition
 
     public ClientLimits? ClientLimits { get; init; }
 
-    /// <summary>The keys of the policy that differ from their defaults. Replicas compare these texts.</summary>
-    public IEnumerable<Setting> Policy
-    {
-        get
-        {
-            if (!Nodes.IsEmpty)
-                yield return new("nodes", Nodes.ToString());
-            if (!Failback)
-                yield return new("failback", "false");
-            if (BackupUse == BackupUse.First)
-                yield return new("backup_use", "first");
-            if (FlowGraceMs is { } grace)
-                yield return new("flow_grace", grace == Forever ? "forever" : $"{grace}");
-            if (IdleTimeoutMs != 0)
-                yield return new("idle_timeout", $"{IdleTimeoutMs}");
-            if (ClientLimits is not null)
-                yield return new("client_limits", ClientLimits.ToString());
-        }
-    }
-
-    internal bool HasPolicy =>
-        !Nodes.IsEmpty || !Failback || BackupUse != BackupUse.All || FlowGraceMs is not null || IdleTimeoutMs != 0
-        || ClientLimits is not null;
+    /// <summary>The keys of the policy and of later state versions that differ from their defaults.</summary>
+    public IEnumerable<Setting> Policy => ServiceKeys.All.Stored
+        .Where(key => key.Since >= StateVersions.ServicePolicy && key.IsSetIn(this)).Select(key => new Setting(key.Name, key.TextIn(this)));
 
     /// <summary>Returns the invalid field of the policy and the reason; null if it is valid and fits the other fields.</summary>
     public (string Field, string Message)? CheckPolicy()
@@ -79,10 +60,6 @@ public sealed partial record ServiceDefinition
             return ("hash", "\"least_connections\" does not keep a client with one node; expected another scheduler, or no hash");
         if (BackupUse != BackupUse.All && BackupNodes.IsEmpty)
             return ("backup_use", "there are no backup_nodes; expected those too, or nothing");
-        if (FlowGraceMs is (< 0 or > NodeHealthSettings.DurationMsMax) and not Forever)
-            return ("flow_grace", $"from 0 to 10 years, or \"forever\", expected; not {FlowGraceMs} ms");
-        if (IdleTimeoutMs is not 0 and (< IdleTimeoutMsMin or > IdleTimeoutMsMax))
-            return ("idle_timeout", $"from 1 s to 7 days expected, not {IdleTimeoutMs} ms");
         if (IdleTimeoutMs != 0 && Forwarding != ForwardingMode.L4)
             return ("idle_timeout", "replicas time the flows of a service only with forwarding \"l4\"; expected that, or nothing");
         if (ClientLimits is not null && (Protocol != Protocol.Tcp || Forwarding != ForwardingMode.L4))
@@ -93,14 +70,10 @@ public sealed partial record ServiceDefinition
     private (string Field, string Message)? CheckFirst()
     {
         const string reason = "the scheduler \"first\" gives all connections to one node";
-        return Nodes.Items.FirstOrDefault(node => node.Weight > 0) is { } weighted
-                ? ("nodes", $"{reason}; expected no weight for '{weighted.Name}', or 0")
-            : SlowStartMs != 0 ? ("slow_start", $"{reason}; expected another scheduler, or nothing")
-            : MinNodes != 1 ? ("min_nodes", $"{reason}; expected another scheduler, or nothing")
-            : null;
+        if (Nodes.Items.FirstOrDefault(node => node.Weight > 0) is { } weighted)
+            return ("nodes", $"{reason}; expected no weight for '{weighted.Name}', or 0");
+        if (SlowStartMs != 0)
+            return ("slow_start", $"{reason}; expected another scheduler, or nothing");
+        return MinNodes != 1 ? ("min_nodes", $"{reason}; expected another scheduler, or nothing") : null;
     }
-
-    private bool HasSamePolicy(ServiceDefinition other) =>
-        Nodes.Equals(other.Nodes) && Failback == other.Failback && BackupUse == other.BackupUse && FlowGraceMs == other.FlowGraceMs
-        && IdleTimeoutMs == other.IdleTimeoutMs && ClientLimits == other.ClientLimits;
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Texts;
@@ -10,7 +11,7 @@ namespace GaleLb.State.Services;
 
 /// <summary>
 /// A service as defined in a configuration file or a request. If <paramref name="Addresses"/> is empty (<em>self</em>), each replica uses
-/// its own public address. <paramref name="TargetPort"/> is the port on the nodes.
+/// its own public address. <paramref name="TargetPort"/> is the port on the nodes. <see cref="ServiceKeys"/> describes its keys.
 /// </summary>
 public sealed partial record ServiceDefinition(
     string Name, ImmutableArray<IPAddress> Addresses, ushort Port, Protocol Protocol, ForwardingMode Forwarding,
@@ -74,41 +75,42 @@ public sealed partial record ServiceDefinition(
     public ServiceCheck? EffectiveCheck => HealthCheck ?? (IsCheckable ? ServiceCheck.Default : null);
 
     /// <summary>Why the check needs a port; null if it has one, or can use that of the service.</summary>
-    public string? CheckPortFault => HealthCheck is { Port: 0 } check && !IsCheckable && (IsRange || !check.SpeaksUdp)
+    public string? CheckPortFault => HealthCheck is { Port: 0 } check && !HasPortFor(check)
         ? "a port is expected, because the service has no single TCP port"
         : null;
 
     private bool IsCheckable => Protocol == Protocol.Tcp && !IsRange;
 
+    private bool HasPortFor(ServiceCheck check) => !IsRange && (Protocol == Protocol.Tcp || check.SpeaksUdp);
+
     /// <summary>The port on which a node receives the service's packets; the first one of a range.</summary>
     /// <param name="nodePort">The port that the node has for all services; 0 for none.</param>
-    public ushort PortOn(ushort nodePort) =>
-        Forwarding != ForwardingMode.L4 ? Port : IsRange || TargetPortSet || nodePort == 0 ? TargetPort : nodePort;
+    public ushort PortOn(ushort nodePort)
+    {
+        if (Forwarding != ForwardingMode.L4)
+            return Port;
+        return IsRange || TargetPortSet || nodePort == 0 ? TargetPort : nodePort;
+    }
 
     /// <summary>Whether the server at a port of a node expects a PROXY protocol header.</summary>
     /// <param name="nodePort">As in <see cref="PortOn"/>.</param>
-    public bool ExpectsHeaderAt(int port, ushort nodePort) =>
-        ProxyProtocol && port - PortOn(nodePort) is var offset && offset >= 0 && offset <= LastPort - Port;
+    public bool ExpectsHeaderAt(int port, ushort nodePort)
+    {
+        int offset = port - PortOn(nodePort);
+        return ProxyProtocol && offset >= 0 && offset <= LastPort - Port;
+    }
 
     /// <summary>The first state version that can store this definition.</summary>
-    public uint StateVersionMin => Math.Max(
-        Math.Max(Scheduler.Implementation().StateVersionMin, HealthCheck?.StateVersionMin ?? 1),
-        HasPolicy ? StateVersions.ServicePolicy
-        : HasLongName ? StateVersions.LongNames
-        : NeedsVersion6 ? StateVersions.ProxyProtocol : IsRange ? StateVersions.PortRanges : NeedsFlags ? StateVersions.TargetPortSet : 1);
-
-    private bool HasLongName => Name.Length > NameRules.ShortNameMax;
-
-    private bool NeedsVersion6 => ProxyProtocol || HealthCheck is not null || !Allow.IsEmpty || !BackupNodes.IsEmpty || SlowStartMs != 0;
-
-    /// <summary>Whether the encoding of state version 1 cannot express this definition.</summary>
-    internal bool NeedsFlags => IsRange || NeedsVersion6 || HasPolicy || TargetPortSet != (TargetPort != Port);
+    public uint StateVersionMin =>
+        Math.Max(ServiceKeys.All.StateVersionMinOf(this), TargetPortSet == (TargetPort != Port) ? 1 : StateVersions.TargetPortSet);
 
     /// <summary>Returns the definition as a state version can store it; null if it would become a different service.</summary>
-    public ServiceDefinition? For(uint stateVersion) =>
-        stateVersion >= StateVersionMin ? this
-        : IsRange || NeedsVersion6 || HasPolicy || HasLongName || stateVersion < Scheduler.Implementation().StateVersionMin ? null
-        : this with { TargetPortSet = TargetPort != Port };
+    public ServiceDefinition? For(uint stateVersion)
+    {
+        if (stateVersion < ServiceKeys.All.StateVersionMinOf(this))
+            return null;
+        return stateVersion >= StateVersions.TargetPortSet ? this : this with { TargetPortSet = TargetPort != Port };
+    }
 
     /// <summary>Returns the invalid field and the reason; null if the service can be added.</summary>
     public (string Field, string Message)? Check()
@@ -146,10 +148,10 @@ public sealed partial record ServiceDefinition(
 
         if (ClientPrefix.CheckList(Allow, AllowMax) is { } allow)
             return ("allow", allow);
+        if (ServiceKeys.All.FindFault(this) is { } beyondLimits)
+            return beyondLimits;
         if (CheckBackupNodes() is { } backups)
             return backups;
-        if (SlowStartMs is not 0 and (< SlowStart.DurationMsMin or > SlowStart.DurationMsMax))
-            return ("slow_start", $"from 1 s to 1 h expected, not {SlowStartMs} ms");
         if (CheckPolicy() is { } policy)
             return policy;
         if (HealthCheck?.Check() is { } check)
@@ -169,28 +171,25 @@ public sealed partial record ServiceDefinition(
                 return ("backup_nodes", $"'{BackupNodes[i]}' is listed twice");
         }
 
-        return MinNodes is < 1 or > MinNodesMax ? ("min_nodes", $"1 to {MinNodesMax} expected, not {MinNodes}")
-            : MinNodes != 1 && BackupNodes.IsEmpty ? ("min_nodes", "it needs backup_nodes, which are missing")
-            : null;
+        return MinNodes != 1 && BackupNodes.IsEmpty ? ("min_nodes", "it needs backup_nodes, which are missing") : null;
     }
 
     /// <summary>Returns why a text is neither the name of a node nor the beginning of one followed by <c>*</c>; null if it is.</summary>
-    public static string? CheckBackupNode(string text) =>
-        text == "*" ? "'*' would make all nodes backup nodes" : NameRules.CheckNode(text.EndsWith('*') ? text[..^1] : text);
+    public static string? CheckBackupNode(string text) => text switch
+    {
+        "*" => "'*' would make all nodes backup nodes",
+        [.. var beginning, '*'] => NameRules.CheckNode(beginning),
+        _ => NameRules.CheckNode(text),
+    };
 
     /// <summary>Compares by value, including the order of the addresses.</summary>
-    public bool Equals(ServiceDefinition? other) =>
-        other is not null && Name == other.Name && Port == other.Port && Protocol == other.Protocol
-        && Forwarding == other.Forwarding && Hash == other.Hash && TargetPort == other.TargetPort && TargetPortSet == other.TargetPortSet
-        && LastPort == other.LastPort && ProxyProtocol == other.ProxyProtocol && HealthCheck == other.HealthCheck
-        && Scheduler == other.Scheduler && Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
-        && Allow.AsSpan().SequenceEqual(other.Allow.AsSpan()) && HasSamePolicy(other)
-        && SlowStartMs == other.SlowStartMs && MinNodes == other.MinNodes && BackupNodes.AsSpan().SequenceEqual(other.BackupNodes.AsSpan());
+    public bool Equals(ServiceDefinition? other) => ReferenceEquals(this, other) || ServiceKeys.All.AreSame(this, other);
 
     public override int GetHashCode() => HashCode.Combine(Name, Port, Protocol, TargetPort);
 
     public override string ToString() => $"{Name} {Describe()}";
 
+    /// <summary>Events store this text, so the keys before <see cref="Policy"/> keep the forms that they were released with.</summary>
     internal StateText Describe()
     {
         List<StateText> options = [Hash == HashPolicy.Source ? TextCode.Source : TextCode.FiveTuple];

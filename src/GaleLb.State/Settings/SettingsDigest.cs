@@ -2,10 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using GaleLb.State.Forwarding;
+using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
-using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.State.Settings;
@@ -38,35 +37,7 @@ public static class SettingsDigest
         AddNumber("node_health.flow_grace", health.FlowGraceMs);
         AddNumber("node_health.forget_after", health.ForgetAfterMs);
         foreach (ServiceDefinition service in settings.Services)
-        {
-            string prefix = $"services.{service.Name}.";
-            Add(prefix + "protocol", service.Protocol == Protocol.Udp ? "udp" : "tcp");
-            Add(prefix + "port", PortText.Of(service.Port, service.LastPort));
-            AddNumber(prefix + "target_port", service.TargetPort);
-            Add(prefix + "forwarding", service.Forwarding.ToString().ToLowerInvariant());
-            Add(prefix + "scheduler", service.Scheduler.Implementation().Name);
-            Add(prefix + "hash", service.Hash == HashPolicy.Source ? "source" : "five_tuple");
-            // Earlier releases do not know these keys, and have the same digest without them.
-            if (service.ProxyProtocol)
-                Add(prefix + "proxy_protocol", "true");
-            if (!service.Allow.IsEmpty)
-                Add(prefix + "allow", string.Join(',', service.Allow.Order()));
-            if (service.HealthCheck is { } check)
-                Add(prefix + "check", check.ToString());
-
-            // As above.
-            if (!service.BackupNodes.IsEmpty)
-            {
-                Add(prefix + "backup_nodes", string.Join(',', service.BackupNodes));
-                AddNumber(prefix + "min_nodes", service.MinNodes);
-            }
-
-            if (service.SlowStartMs > 0)
-                AddNumber(prefix + "slow_start", service.SlowStartMs);
-            foreach (Setting setting in service.Policy)
-                Add(prefix + setting.Key, setting.Value);
-        }
-
+            AddAll($"services.{service.Name}.", ServiceKeys.All.DigestOf(service));
         foreach (NodeDefinition node in settings.Nodes)
         {
             string prefix = $"nodes.{node.Name}.";
@@ -102,6 +73,7 @@ public static class SettingsDigest
         return [.. list];
 
         void Add(string key, string value) => list.Add(new Setting(key, value));
+        void AddAll(string prefix, IEnumerable<Setting> keys) => list.AddRange(keys.Select(key => key with { Key = prefix + key.Key }));
         void AddNumber(string key, long value) => Add(key, value.ToString(CultureInfo.InvariantCulture));
     }
 
@@ -126,7 +98,7 @@ public static class SettingsDigest
         int j = 0;
         while (i < ours.Length || j < theirs.Length)
         {
-            int order = i == ours.Length ? 1 : j == theirs.Length ? -1 : string.CompareOrdinal(ours[i].Key, theirs[j].Key);
+            int order = CompareNext();
             string? mine = order <= 0 ? ours[i].Value : null;
             string? other = order >= 0 ? theirs[j].Value : null;
             if (mine != other)
@@ -136,6 +108,13 @@ public static class SettingsDigest
         }
 
         return differences.ToImmutable();
+
+        int CompareNext()
+        {
+            if (i == ours.Length)
+                return 1;
+            return j == theirs.Length ? -1 : string.CompareOrdinal(ours[i].Key, theirs[j].Key);
+        }
     }
 
     /// <summary>
@@ -149,13 +128,14 @@ public static class SettingsDigest
         [
             .. Compare(List(ours), List(theirs)),
             .. theirs.Services
-                .Where(
-                    s => present.GetValueOrDefault(s.Name) is { } other && other.TargetPortSet != s.TargetPortSet && other.Port == s.Port
-                    && other.LastPort == s.LastPort && other.TargetPort == s.TargetPort)
+                .Where(s => present.GetValueOrDefault(s.Name) is { } own && own.TargetPortSet != s.TargetPortSet && HaveSamePorts(own, s))
                 .Select(
                     s => new SettingDifference(
                         $"services.{s.Name}.target_port", TargetPort(!s.TargetPortSet, s), TargetPort(s.TargetPortSet, s))),
         ];
+
+        static bool HaveSamePorts(ServiceDefinition one, ServiceDefinition other) =>
+            one.Port == other.Port && one.LastPort == other.LastPort && one.TargetPort == other.TargetPort;
 
         static string? TargetPort(bool isSet, ServiceDefinition service) =>
             isSet ? service.TargetPort.ToString(CultureInfo.InvariantCulture) : null;
