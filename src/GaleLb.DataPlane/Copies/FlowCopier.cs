@@ -190,12 +190,11 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
                 for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
                 {
                     // If the flow is reported after this, it gets another number, and the program leaves it.
-                    if (_table.CopiedIn(set, slot) is not { } copied || copied == current
-                        || !_table.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow)
-                        || !from.Contains(flow.Source))
-                    {
+                    if (_table.CopiedIn(set, slot) is not { } copied || copied == current)
                         continue;
-                    }
+                    bool isInPass = _table.TryRead(set, slot, out GaleFlowKey key, out GaleFlow flow) && from.Contains(flow.Source);
+                    if (!isInPass)
+                        continue;
 
                     bool isKept = copied == 0
                         && ((int)(flow.LastSeenMs - (sinceMs - SeenGrainMs)) >= 0 || (int)(flow.CreatedMs - (sinceMs - NewMs)) >= 0);

@@ -133,7 +133,8 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
                     return;
                 FlowBatch batch = new();
                 ContinuePass(batch, flows);
-                if (flows.Count > 0 || batch.Begins is not null || batch.Ends || time.GetElapsedTime(sent) >= StepInterval)
+                bool hasContent = flows.Count > 0 || batch.Begins is not null || batch.Ends;
+                if (hasContent || time.GetElapsedTime(sent) >= StepInterval)
                 {
                     (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = encoder.Encode(
                         CollectionsMarshal.AsSpan(flows), copier.NowMs);
