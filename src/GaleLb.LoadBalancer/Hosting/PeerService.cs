@@ -77,8 +77,16 @@ internal sealed class PeerService(
     private void Take(MemberId caller, Message message, RaftFrame frame)
     {
         receive(message);
-        if (frame.LeaseRequest is not null || frame.LeaseAnswer is not null)
-            Leases?.Received(caller, frame);
+        try
+        {
+            if (frame.LeaseRequest is not null || frame.LeaseAnswer is not null)
+                Leases?.Received(caller, frame);
+        }
+        catch (FormatException error)
+        {
+            log.LogError("Replica {Peer} sent an invalid lease: {Reason}", caller, error.Message);
+            throw new RpcException(new Status(StatusCode.InvalidArgument, $"lease: {error.Message}", error));
+        }
         if (frame.Observations is { } nothing)
             observations.Delivered(caller, nothing);
     }

@@ -95,6 +95,22 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
         _leases.Take().Should().NotBeNull();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Exchange_MalformedLeaseAddress_IsAnInvalidArgument(bool isAnswer)
+    {
+        _leases.Ask(Caller, new LeaseRequest(SoleReplica.Id, 1, TakesAddresses: true, [], new Term(1), null));
+        Rpc.V1.AddressEpoch malformed = new() { Address = "web" };
+        RaftFrame frame = Frame(Caller);
+        if (isAnswer)
+            frame.LeaseAnswer = new() { Granted = { malformed } };
+        else
+            frame.LeaseRequest = new() { Returned = { malformed } };
+
+        await FailsAsync(() => ExchangeAsync(frame), StatusCode.InvalidArgument);
+    }
+
     [Fact]
     public async Task Exchange_FramesSayThatTheFollowerIsBehind_KeepSilentNodes()
     {
