@@ -179,8 +179,10 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
         return (int)refused;
     }
 
-    public void Forget(IReadOnlySet<GaleAddress> from, ushort current, uint sinceMs)
+    public void Forget(IReadOnlySet<GaleAddress> from, ushort current, uint sinceMs, Predicate<GaleAddress> isSpared)
     {
+        if (from.Count == 0)
+            return;
         List<GaleCopy> old = [];
         for (int set = 0; set < Sets; set++)
         {
@@ -198,7 +200,7 @@ internal sealed class FlowCopier : IFlowCopier, IDisposable
 
                     bool isKept = copied == 0
                         && ((int)(flow.LastSeenMs - (sinceMs - SeenGrainMs)) >= 0 || (int)(flow.CreatedMs - (sinceMs - NewMs)) >= 0);
-                    if (!isKept)
+                    if (!isKept && !isSpared(flow.Source))
                         old.Add(new GaleCopy { Key = key, Flow = flow with { State = GaleFlowState.None }, Copied = copied });
                 }
             }

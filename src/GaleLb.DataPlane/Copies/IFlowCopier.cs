@@ -48,7 +48,11 @@ public interface IFlowCopier
     /// <param name="from">The NAT source addresses of that replica.</param>
     /// <param name="current">The number of the flows that it has reported.</param>
     /// <param name="sinceMs">
-    /// When it began. Flows whose packets have come here since then stay, and those that were opened here shortly before.
+    /// The earliest time at which it may have begun. Flows whose packets have come here since then stay, and those that were opened here
+    /// shortly before.
     /// </param>
-    void Forget(IReadOnlySet<GaleAddress> from, ushort current, uint sinceMs);
+    /// <param name="isSpared">
+    /// Whether the flows of an address must stay. Called after each flow was read, because other threads insert flows meanwhile.
+    /// </param>
+    void Forget(IReadOnlySet<GaleAddress> from, ushort current, uint sinceMs, Predicate<GaleAddress> isSpared);
 }

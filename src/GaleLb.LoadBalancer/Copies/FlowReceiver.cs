@@ -14,13 +14,21 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// If nobody reports the connections of a source address for so long, nobody continues them, and their copies only take up room.
+    /// If a source address is neither in the log nor reported for so long, the copies of its connections only take up room.
     /// </summary>
     private static readonly TimeSpan AbandonedTime = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
 
-    /// <summary>When the connections of each source address were last reported, or this replica had the address.</summary>
+    /// <summary>Keeps the insertions of all streams in the order of their claims.</summary>
+    private readonly Lock _inserting = new();
+    private readonly SourceClaims _claims = new(time);
+
+    /// <summary>The stream on which each replica's last message arrived.</summary>
+    private readonly Dictionary<MemberId, long> _lastStream = [];
+    private long _streamCount;
+
+    /// <summary>When each source address was last reported or in the log.</summary>
     private readonly Dictionary<GaleAddress, long> _reported = [];
 
     /// <summary>The replicas that have sent all their flows and copies since this one started, or was cut off.</summary>
@@ -60,12 +68,20 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     }
 
     /// <summary>Begins a stream of another replica.</summary>
-    public FlowIntake Begin(MemberId peer) => new(this, peer);
+    public FlowIntake Begin(MemberId peer) => new(this, peer, Interlocked.Increment(ref _streamCount), time);
 
-    private void NoteHeard()
+    /// <summary>
+    /// Notes a message, or refuses a late one of a replaced stream. Its flows would look younger than they are, and displace later
+    /// connections at the same ports.
+    /// </summary>
+    private void Admit(MemberId peer, long stream, long? answeredAt)
     {
         lock (_gate)
         {
+            bool isLate = answeredAt is { } answered && time.GetElapsedTime(answered) >= FlowStream.AnswerTimeout;
+            if (isLate && _lastStream[peer] != stream)
+                throw new TimeoutException("the message is late, and another stream of flows has replaced this one");
+            _lastStream[peer] = stream;
             NoticeSilence();
             _heardAt = time.GetTimestamp();
         }
@@ -125,11 +141,14 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     {
         lock (_gate)
         {
-            foreach (GaleAddress address in reported.Concat(copier.Sources))
+            foreach (GaleAddress address in reported.Concat(copier.Sources).Concat(copier.AllSources))
                 _reported[address] = time.GetTimestamp();
             GaleAddress[] abandoned = [.. _reported.Where(r => time.GetElapsedTime(r.Value) >= AbandonedTime).Select(r => r.Key)];
             foreach (GaleAddress address in abandoned)
+            {
                 _reported.Remove(address);
+                _claims.Remove(address);
+            }
             return abandoned;
         }
     }
@@ -142,54 +161,77 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     }
 
     /// <summary>One stream. Not thread-safe.</summary>
-    internal sealed class FlowIntake(FlowReceiver receiver, MemberId peer)
+    internal sealed class FlowIntake(FlowReceiver receiver, MemberId peer, long stream, TimeProvider time)
     {
         private readonly IFlowCopier _copier = receiver.Copier;
         private readonly FlowDecoder _decoder = new();
         private HashSet<GaleAddress> _sources = [];
         private ushort _number;
-        private uint _begunMs;
         private bool _hasRefused;
         private bool _omitsCopies;
 
+        /// <summary>When the last message was answered, as a time stamp and on the clock of flows.</summary>
+        private (long At, uint Ms)? _answered;
+
+        /// <summary>
+        /// The last answer before the present pass. The sender waited for it, so the pass is younger, however late it arrives. Null for the
+        /// first pass, whose age is unknown.
+        /// </summary>
+        private (long At, uint Ms)? _begunAfter;
+
         /// <summary>Inserts the flows of a message, and returns its answer.</summary>
         /// <exception cref="InvalidDataException">The message is malformed. The stream cannot continue.</exception>
+        /// <exception cref="TimeoutException">The sender has given this stream up.</exception>
         public FlowsCopied Take(FlowBatch batch)
         {
-            receiver.NoteHeard();
+            receiver.Admit(peer, stream, _answered?.At);
             if (batch.Begins is { } pass)
             {
                 _sources = [.. pass.SourceAddresses.Select(SourceCodec.Read)];
-                (_number, _begunMs, _hasRefused, _omitsCopies) = (_copier.NextNumber(), _copier.NowMs, false, pass.OmitsCopies);
+                (_number, _begunAfter, _hasRefused, _omitsCopies) = (_copier.NextNumber(), _answered, false, pass.OmitsCopies);
             }
             else if (_number == 0)
             {
                 throw new InvalidDataException("the first message of a stream does not begin with all flows");
             }
 
-            List<FlowRecord> flows = _decoder.Decode(batch.Routes.Span, batch.Flows.Span, _copier.NowMs);
-            List<FlowRecord> onlySeen = flows.FindAll(f => !_sources.Contains(f.Flow.Source));
-            if (onlySeen.Count > 0)
-                flows.RemoveAll(f => !_sources.Contains(f.Flow.Source));
-            int refused = _copier.Insert(CollectionsMarshal.AsSpan(flows), _number)
-                + _copier.Insert(CollectionsMarshal.AsSpan(onlySeen), 0);
+            int refused = Insert(_decoder.Decode(batch.Routes.Span, batch.Flows.Span, _copier.NowMs));
             _hasRefused |= refused > 0;
             if (refused > 0)
                 receiver.NoteRefused(peer, refused);
             if (batch.Ends)
                 EndPass();
+            _answered = (time.GetTimestamp(), _copier.NowMs);
             return receiver.Answer(peer);
+        }
+
+        /// <summary>Returns how many flows found no room.</summary>
+        private int Insert(List<FlowRecord> flows)
+        {
+            List<FlowRecord> onlySeen = flows.FindAll(f => !_sources.Contains(f.Flow.Source));
+            if (onlySeen.Count > 0)
+                flows.RemoveAll(f => !_sources.Contains(f.Flow.Source));
+            lock (receiver._inserting)
+            {
+                foreach (GaleAddress source in _sources)
+                    receiver._claims.Note(source, peer, stream);
+                return _copier.Insert(CollectionsMarshal.AsSpan(flows), _number) + _copier.Insert(CollectionsMarshal.AsSpan(onlySeen), 0);
+            }
         }
 
         private void EndPass()
         {
             if (!_hasRefused)
                 receiver.NoteRoom(peer);
-            // An address may have moved here meanwhile.
-            _copier.Forget(_sources.Except(_copier.Sources).Concat(receiver.TakeAbandoned(_sources)).ToHashSet(), _number, _begunMs);
+            HashSet<GaleAddress> from = [.. _sources.Concat(receiver.TakeAbandoned(_sources)).Where(source => !IsSpared(source))];
+            _copier.Forget(from, _number, _begunAfter?.Ms ?? _copier.NowMs, IsSpared);
             if (!_omitsCopies)
                 receiver.Complete(peer);
         }
+
+        /// <summary>Whether the address has moved here, or this pass may be out of date for it.</summary>
+        private bool IsSpared(GaleAddress source) =>
+            _copier.Sources.Contains(source) || receiver._claims.IsContested(source, stream, _begunAfter?.At);
     }
 
     private IFlowCopier Copier => copier;

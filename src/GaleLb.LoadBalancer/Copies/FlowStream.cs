@@ -23,9 +23,11 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
     /// <summary>Less than COPY_KEPT_MS in bpf/flow_copies.bpf.c: copies do not expire in between.</summary>
     public static readonly TimeSpan PassInterval = TimeSpan.FromSeconds(30);
 
+    /// <summary>The stream ends if a message has no answer after this time.</summary>
+    public static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>Later passes are spread over the interval, in steps of this length.</summary>
     private static readonly TimeSpan StepInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
     private const int BatchMax = 8192, BacklogMax = 1 << 18, SetsAtOnce = 64;
 
     private readonly Lock _gate = new();
@@ -114,6 +116,7 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
         }
     }
 
+    /// <summary>Reads the table for a message only after the previous one was answered. The receiver dates passes by that.</summary>
     private async Task SendAsync(AsyncDuplexStreamingCall<FlowBatch, FlowsCopied> call, CancellationToken stop)
     {
         FlowEncoder encoder = new();

@@ -226,6 +226,10 @@ internal sealed class PeerService(
                 log.LogError("Replica {Peer} sent invalid flows: {Reason}", caller, error.Message);
                 throw new RpcException(new Status(StatusCode.InvalidArgument, error.Message, error));
             }
+            catch (TimeoutException error)
+            {
+                throw new RpcException(new Status(StatusCode.Aborted, error.Message, error));
+            }
             catch (ObjectDisposedException error)
             {
                 throw new RpcException(new Status(StatusCode.Unavailable, "this replica stops", error));

@@ -237,7 +237,7 @@ public sealed class FlowCopierTests : IDisposable
         found.LastSeenMs.Should().Be(seen.Flow.LastSeenMs, "that was the last packet");
         copier.Insert([own], Number);
         copier.Insert([seen], 0);
-        copier.Forget(new HashSet<GaleAddress> { own.Flow.Source }, Number, copier.NowMs);
+        copier.Forget(new HashSet<GaleAddress> { own.Flow.Source }, Number, copier.NowMs, _ => false);
         Count(table).Should().Be(1, "the report of a third replica changes nothing about whose copy it is");
     }
 
@@ -347,11 +347,26 @@ public sealed class FlowCopierTests : IDisposable
         table.Put(newHere.Key, newHere.Flow);
         copier.Insert(flows.AsSpan(0, 100), Number + 1).Should().Be(0);
 
-        copier.Forget(new HashSet<GaleAddress> { theirs.Flow.Source }, Number + 1, usedHere.Flow.LastSeenMs + 10);
+        copier.Forget(new HashSet<GaleAddress> { theirs.Flow.Source }, Number + 1, usedHere.Flow.LastSeenMs + 10, _ => false);
 
         Count(table).Should().Be(103);
         foreach (FlowRecord flow in (FlowRecord[])[.. flows[..100], usedHere, newHere, ofAnother])
             table.TryLookUp(flow.Key, out _).Should().BeTrue();
+    }
+
+    [RootFact]
+    public void Forget_AddressIsSparedMeanwhile_KeepsTheRemainingFlows()
+    {
+        using KernelDataPlane plane = Start();
+        using FlowTable table = Table();
+        IFlowCopier copier = plane.Copier!;
+        FlowRecord[] flows = [.. Enumerable.Range(0, 10).Select(n => Flow(copier, n))];
+        copier.Insert(flows, Number);
+        int calls = 0;
+
+        copier.Forget(new HashSet<GaleAddress> { flows[0].Flow.Source }, Number + 1, copier.NowMs, _ => ++calls > 3);
+
+        Count(table).Should().Be(7);
     }
 
     /// <summary>The time stamps are those of the last report, which comes every 30 s.</summary>

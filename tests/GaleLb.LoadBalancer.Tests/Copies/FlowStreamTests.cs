@@ -425,9 +425,9 @@ public sealed class FlowStreamTests : IAsyncLifetime
             return Refused;
         }
 
-        public void Forget(IReadOnlySet<GaleAddress> from, ushort current, uint sinceMs)
+        public void Forget(IReadOnlySet<GaleAddress> from, ushort current, uint sinceMs, Predicate<GaleAddress> isSpared)
         {
-            foreach (GaleAddress address in from)
+            foreach (GaleAddress address in from.Where(source => !isSpared(source)))
                 Forgotten.Enqueue(address);
             Passes++;
             Tell();

@@ -201,6 +201,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
 
         public int Insert(ReadOnlySpan<FlowRecord> flows, ushort copied) => throw new NotSupportedException();
 
-        public void Forget(IReadOnlySet<GaleAddress> from, ushort current, uint sinceMs) => throw new NotSupportedException();
+        public void Forget(IReadOnlySet<GaleAddress> from, ushort current, uint sinceMs, Predicate<GaleAddress> isSpared) =>
+            throw new NotSupportedException();
     }
 }
