@@ -171,7 +171,7 @@ int gale_copy(struct __sk_buff *skb)
 		return 0;
 	counts->next++;
 
-	flow_turn(&copy->flow, copy->key.protocol, &args->key);
+	flow_reverse_key(&copy->flow, copy->key.protocol, &args->key);
 	if (flow_find_reverse_global(FLOW_ARGS_SWEEP) >= 0) {
 		if (copy->flow.state == GALE_FLOW_NONE) {
 			if (has_client(&args->found, &copy->key))

@@ -102,7 +102,7 @@ static __always_inline void move_flow(struct gale_move *counts, struct flow_args
 			move_changes(args);
 	} else if (flow_restore(args)) {
 		/* These flows may have lost their port to another one in the former table already. */
-		counts->lost += !state_gives_way(args->flow.state) && args->flow.state != GALE_FLOW_CLOSED;
+		counts->lost += !state_is_evictable(args->flow.state) && args->flow.state != GALE_FLOW_CLOSED;
 	} else {
 		counts->moved++;
 	}
@@ -181,7 +181,7 @@ int gale_move_entries(struct xdp_md *ctx)
 	 * The node may have sent packets since the client's last one: their time is in the other entry. A flow in TIME_WAIT may have lost
 	 * that entry and its port to another flow.
 	 */
-	if (!state_gives_way(args->flow.state))
+	if (!state_is_evictable(args->flow.state))
 		args->flow.last_seen_ms = bpf_ktime_get_ns() / 1000000;
 	move_flow(counts, args);
 	return XDP_DROP;

@@ -7,7 +7,7 @@
 #include "flows/flow_end.h"
 
 /* Returns the key of packets of the other direction. */
-static __always_inline void flow_turn(const struct gale_flow *flow, __u8 protocol, struct gale_flow_key *other)
+static __always_inline void flow_reverse_key(const struct gale_flow *flow, __u8 protocol, struct gale_flow_key *other)
 {
 	other->source = flow->destination;
 	other->destination = flow->source;
@@ -76,7 +76,7 @@ maybe_unused static __noinline int flow_track_close(struct gale_flow *flow, __u8
 }
 
 /* Confirms the half-open flow that was found last. 0, or -1 if it has just lost its port or slot. */
-static __always_inline int flow_settle(__u8 state, __u32 now_ms)
+static __always_inline int flow_confirm(__u8 state, __u32 now_ms)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 
@@ -100,7 +100,7 @@ static __always_inline void flow_note_datagram(const struct packet *packet, cons
 	if (flow->fin_node &&
 	    (1 + flow->fin_client + flow->fin_node >= BRIEF_DATAGRAMS || ms_since(flow->created_ms, now_ms) >= BRIEF_MS) &&
 	    (flow->direction & GALE_FLOW_REVERSE ? flow->source_port : packet->key.destination_port) != bpf_htons(PORT_DNS))
-		flow_settle(GALE_FLOW_UDP, now_ms);
+		flow_confirm(GALE_FLOW_UDP, now_ms);
 	else
 		flow_change(FLOW_DATAGRAM, flow->direction & GALE_FLOW_REVERSE, now_ms);
 }

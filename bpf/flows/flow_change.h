@@ -28,7 +28,7 @@ static __always_inline int port_replace(__u32 port_index, __u64 expected, __u64 
 }
 
 /* Whether a new flow may take the port of a flow that is not half-open. */
-static __always_inline int port_is_over(const struct gale_config *settings, __u64 word, __u32 port_index, __u32 now_ms, __u32 claim)
+static __always_inline int port_is_reusable(const struct gale_config *settings, __u64 word, __u32 port_index, __u32 now_ms, __u32 claim)
 {
 	__u32 slot_number = word, number = slot_number >> SLOT_BITS;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
@@ -39,20 +39,20 @@ static __always_inline int port_is_over(const struct gale_config *settings, __u6
 	slot = slot_at(set, slot_number);
 	if (!slot->protocol || slot->port_index != port_index)
 		return 1; /* another flow has that slot */
-	if (slot_is_deserted(slot, now_ms, settings->timeout_ms[GALE_FLOW_FIN]))
+	if (slot_is_lingering(slot, now_ms, settings->timeout_ms[GALE_FLOW_FIN]))
 		return 1;
 	if (claim == CLAIM_OWN)
 		return slot->state == GALE_FLOW_TIME_WAIT || slot->state == GALE_FLOW_CLOSED;
 	return slot->state == GALE_FLOW_TIME_WAIT && (__s32)(now_ms - slot->last_seen_ms) >= PORT_REUSE_DELAY_MS;
 }
 
-enum { HARM_CLAIM_SHIFT = 16 };
+enum { COST_CLAIM_SHIFT = 16 };
 
 /*
- * How harmful it is to take a port with GALE_PORT_HALF_OPEN. 0 if no UDP flow may still get an answer there. Otherwise the enum flow_claim
+ * The cost of taking a port with GALE_PORT_HALF_OPEN. 0 if no UDP flow may still get an answer there. Otherwise the enum flow_claim
  * that it needs, above the time for which it would still be kept.
  */
-static __always_inline __u32 port_harm(const struct flow_args *args, __u64 word, __u32 port_index)
+static __always_inline __u32 port_reuse_cost(const struct flow_args *args, __u64 word, __u32 port_index)
 {
 	__u32 slot_number = word, number = slot_number >> SLOT_BITS, claim = CLAIM_WAITING, age, seen_ms;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
@@ -73,7 +73,7 @@ static __always_inline __u32 port_harm(const struct flow_args *args, __u64 word,
 		seen_ms = slot->created_ms; /* The flow was deleted or evicted before this one took its slot. */
 	}
 	age = ms_since(seen_ms, args->flow.last_seen_ms);
-	return age < QUESTION_MS ? claim << HARM_CLAIM_SHIFT | (QUESTION_MS - age) : 0;
+	return age < UDP_REPLY_WAIT_MS ? claim << COST_CLAIM_SHIFT | (UDP_REPLY_WAIT_MS - age) : 0;
 }
 
 enum { RESERVED_PORTS = 3 }; /* a mask: every fourth port */
@@ -82,7 +82,7 @@ enum { RESERVED_PORTS = 3 }; /* a mask: every fourth port */
  * Whether a handshake keeps the port with GALE_PORT_HALF_OPEN from the SYN in args: if it is young, and at some ports from all first SYNs.
  * So a flood leaves old handshakes there, whose ports repeated SYNs can take.
  */
-static __always_inline int port_is_spared(const struct flow_args *args, __u64 word, __u32 port_index)
+static __always_inline int port_is_protected(const struct flow_args *args, __u64 word, __u32 port_index)
 {
 	__u32 slot_number = word, number = slot_number >> SLOT_BITS;
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
@@ -99,21 +99,21 @@ static __always_inline int port_is_spared(const struct flow_args *args, __u64 wo
 
 /*
  * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's index in args,
- * or -EEXIST. If it was that of another connection, fin_node of the new flow says so. If it is or was that of a recent UDP flow, port_harm
+ * or -EEXIST. If it was that of another connection, fin_node of the new flow says so. If it is or was that of a recent UDP flow, reuse_cost
  * in args does.
  */
 __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 {
 	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
-	__u64 *word, found, expected = 0, spare = 0;
-	__u32 port_index, free = 0, mark, harm, spare_index = 0;
+	__u64 *word, found, expected = 0, victim = 0;
+	__u32 port_index, free = 0, mark, cost, victim_index = 0;
 	struct port_candidates candidates;
 	int has_free = 0;
 
 	if (!settings || !args)
 		return -EINVAL;
-	args->port_harm = 0;
+	args->reuse_cost = 0;
 	port_candidates(settings, &args->other_key, &candidates);
 #pragma clang loop unroll(disable)
 	for (int n = 0; n < PORT_CANDIDATES; n++) {
@@ -126,7 +126,7 @@ __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 		if (port_has_tag(found, candidates.tag)) {
 			if (claim == CLAIM_FREE)
 				return -EEXIST;
-			if (mark != GALE_PORT_HALF_OPEN && !port_is_over(settings, found, port_index, args->flow.last_seen_ms, claim))
+			if (mark != GALE_PORT_HALF_OPEN && !port_is_reusable(settings, found, port_index, args->flow.last_seen_ms, claim))
 				return -EEXIST;
 			has_free = 1;
 			free = port_index;
@@ -138,42 +138,42 @@ __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 			free = port_index;
 		}
 		/* If the flow that ended was evicted, nothing else frees its word. */
-		if (mark == GALE_PORT_HALF_OPEN || (mark == GALE_PORT_ENDED && !has_free && !spare && claim != CLAIM_FREE &&
-						    port_is_over(settings, found, port_index, args->flow.last_seen_ms, CLAIM_TAKEN))) {
-			spare = found;
-			spare_index = port_index;
+		if (mark == GALE_PORT_HALF_OPEN || (mark == GALE_PORT_ENDED && !has_free && !victim && claim != CLAIM_FREE &&
+						    port_is_reusable(settings, found, port_index, args->flow.last_seen_ms, CLAIM_TAKEN))) {
+			victim = found;
+			victim_index = port_index;
 		}
 	}
 	if (!has_free) {
-		if (claim == CLAIM_FREE || !spare)
+		if (claim == CLAIM_FREE || !victim)
 			return -EEXIST;
-		free = spare_index;
-		expected = spare;
+		free = victim_index;
+		expected = victim;
 	}
 	if (args->syn && claim == CLAIM_TAKEN && expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN &&
-	    port_is_spared(args, expected, free)) {
-		args->has_spared = 1;
+	    port_is_protected(args, expected, free)) {
+		args->met_protected_port = 1;
 		return -EEXIST;
 	}
 	if (args->syn && has_free && expected && claim != CLAIM_OWN)
 		args->flow.fin_node |= PORT_INHERITED;
 	/* A SYN that takes the very port of a half-open flow takes that of a SYN. */
 	if (expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN && (!has_free || args->key.protocol == IPPROTO_UDP)) {
-		args->port_harm = port_harm(args, expected, free);
-		if (has_free && args->port_harm >> HARM_CLAIM_SHIFT > claim)
+		args->reuse_cost = port_reuse_cost(args, expected, free);
+		if (has_free && args->reuse_cost >> COST_CLAIM_SHIFT > claim)
 			return -EEXIST;
 	}
-	/* All candidates hold other ports. Another port would be no better, so this one takes the word that does the least harm. */
+	/* All candidates hold other ports. Another port would be no better, so this one takes the word with the lowest cost. */
 #pragma clang loop unroll(disable)
-	for (int n = 0; n < PORT_CANDIDATES && !has_free && args->port_harm; n++) {
+	for (int n = 0; n < PORT_CANDIDATES && !has_free && args->reuse_cost; n++) {
 		port_index = port_candidate(&candidates, n);
 		word = bpf_map_lookup_elem(&flow_ports, &port_index);
 		found = word ? *(volatile __u64 *)word : 0;
 		if (found >> PORT_MARK_SHIFT != GALE_PORT_HALF_OPEN)
 			continue;
-		harm = port_harm(args, found, port_index);
-		if (harm < args->port_harm) {
-			args->port_harm = harm;
+		cost = port_reuse_cost(args, found, port_index);
+		if (cost < args->reuse_cost) {
+			args->reuse_cost = cost;
 			free = port_index;
 			expected = found;
 		}
@@ -321,7 +321,7 @@ __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change,
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && !error && before != after)
 		limit_count(node_index, slot_number, limit_state(node_index, before, slot_seen_ms(slot)), after);
 	/* The port of a deleted UDP flow waits for late answers too. */
-	if (after == GALE_FLOW_NONE && before >= GALE_FLOW_UDP_ONE_WAY && ms_since(slot->last_seen_ms, clock_ms()) < QUESTION_MS)
+	if (after == GALE_FLOW_NONE && before >= GALE_FLOW_UDP_ONE_WAY && ms_since(slot->last_seen_ms, clock_ms()) < UDP_REPLY_WAIT_MS)
 		mark = GALE_PORT_HALF_OPEN;
 	if (marks && change != FLOW_ABANDON)
 		port_set(args, mark);

@@ -43,12 +43,12 @@ __attribute__((noinline)) int ring_choose(__u32 ring_number, __u32 hash, __u32 i
 	int node_index = -1;
 
 #pragma clang loop unroll(disable)
-	for (int try = 0; try < FAMILY_TRIES_MAX; try++) {
+	for (int attempt = 0; attempt < FAMILY_TRIES_MAX; attempt++) {
 		node_index = ring_lookup(ring_number, ring_slot(hash));
 		node = node_index < 0 ? NULL : node_lookup(node_index);
 		if (likely(!node || address_is_ipv4(&node->address) == !ipv6))
 			break;
-		hash = hash_word(hash, try) >> 32;
+		hash = hash_word(hash, attempt) >> 32;
 	}
 	return node_index;
 }
@@ -120,7 +120,7 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 		}
 	}
 	if (unlikely(opening->moves) && packet->key.protocol == IPPROTO_TCP)
-		flow->fin_node = opening->moves << SYN_MOVES;
+		flow->fin_node = opening->moves << SYN_MOVES_SHIFT;
 	reason = settings->flags & GALE_CONFIG_NO_SOURCE_NAT ? source_keep() : source_choose();
 	if (unlikely(limits_are_counted(settings)))
 		limit_hold(node_index, -1);
@@ -174,7 +174,7 @@ __attribute__((noinline)) int syn_has_successor(void)
 	if (!opening || !settings)
 		return 0;
 	flow = &opening->flow;
-	moves = flow->fin_node >> SYN_MOVES;
+	moves = flow->fin_node >> SYN_MOVES_SHIFT;
 	if (port_has_changed(&opening->packet, &opening->service, flow) ||
 	    (!moves && ring_has_moved(&opening->packet, &opening->service, settings, flow->node_index)))
 		return 1;
@@ -260,7 +260,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		return reason;
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && node_lets_wait(flow->node_index))
 		return GALE_DROP_NODE_FULL;
-	if (flow_settle(GALE_FLOW_ESTABLISHED, now_ms))
+	if (flow_confirm(GALE_FLOW_ESTABLISHED, now_ms))
 		return GALE_DROP_TABLE_FULL;
 	if (packet->tcp_flags & TCP_FIN)
 		flow_change(FLOW_CLOSE, CLOSE_CLIENT_FIN, 0);
@@ -337,7 +337,7 @@ __attribute__((noinline)) int flow_open_global(void)
 			return result;
 	}
 #pragma clang loop unroll(disable)
-	for (int try = 0; try < 3; try++) {
+	for (int attempt = 0; attempt < 3; attempt++) {
 		result = flow_create(opening, &opening->packet, &opening->service, &opening->flow);
 		if (likely(result != GALE_DROP_UNRESOLVED && result != GALE_DROP_NODE_FULL && result != GALE_DROP_PORTS))
 			break;

@@ -22,7 +22,7 @@ enum {
 	TAG_WORDS = (GALE_FLOW_SLOTS + 2) / 4,
 	SLOT_BITS = 5,
 	SLOT_MASK = (1 << SLOT_BITS) - 1,
-	RANK_GIVES_WAY = 0x8000,
+	RANK_EVICTABLE = 0x8000,
 	RANK_AGE_MASK = 0x7fff,
 	RANK_SHIFT = 5,	    /* from milliseconds */
 	CANDIDATES_MAX = 4, /* compared slots with the same tag: a bucket has a fifth one once in 10^14 */
@@ -138,7 +138,7 @@ static __always_inline int state_is_half_open(__u8 state)
 }
 
 /* Whether others may take the source port and slots of a flow if none are free: it is half-open, or both sides have closed it. */
-static __always_inline int state_gives_way(__u8 state)
+static __always_inline int state_is_evictable(__u8 state)
 {
 	return state_is_half_open(state) || state == GALE_FLOW_TIME_WAIT;
 }

@@ -75,7 +75,7 @@ enum {
 	/* After its FIN, a node may retransmit lost segments for this long: three times the minimum timeout of Linux. */
 	PORT_REUSE_DELAY_MS = 2000 + LAST_SEEN_GRAIN_MS,
 	/* A node may answer a datagram for this long: resolvers wait 5 s. */
-	QUESTION_MS = 5000 + LAST_SEEN_GRAIN_MS,
+	UDP_REPLY_WAIT_MS = 5000 + LAST_SEEN_GRAIN_MS,
 	/* A UDP flow is a brief exchange, such as the questions for all kinds of addresses of a name, until it exceeds one of these. */
 	BRIEF_MS = 2000,
 	BRIEF_DATAGRAMS = 6,
@@ -96,20 +96,20 @@ static __always_inline __u64 slot_is_silent(const struct gale_flow_slot *slot, _
 }
 
 /* Whether the flow is half-closed and has been silent for closing_ms, or was reset and has been silent for PORT_REUSE_DELAY_MS. */
-static __always_inline __u64 slot_is_deserted(const struct gale_flow_slot *slot, __u32 now_ms, __u32 closing_ms)
+static __always_inline __u64 slot_is_lingering(const struct gale_flow_slot *slot, __u32 now_ms, __u32 closing_ms)
 {
 	return slot_is_silent(slot, GALE_FLOW_FIN, now_ms, closing_ms) |
 	       slot_is_silent(slot, GALE_FLOW_CLOSED, now_ms, PORT_REUSE_DELAY_MS);
 }
 
-/* Selects a deserted flow to evict from a bucket without evictable ones, or -1. Without branches, like set_oldest. */
-static __always_inline int set_deserted(struct gale_flow_set *set, __u32 now_ms, __u32 closing_ms)
+/* Selects a lingering flow to evict from a bucket without evictable ones, or -1. Without branches, like set_oldest. */
+static __always_inline int set_lingering(struct gale_flow_set *set, __u32 now_ms, __u32 closing_ms)
 {
 	__u64 found = 0;
 
 #pragma clang loop unroll(disable)
 	for (__u32 index = 0; index < GALE_FLOW_SLOTS; index++)
-		found += (index + 1 - found) * slot_is_deserted(slot_at(set, index), now_ms, closing_ms);
+		found += (index + 1 - found) * slot_is_lingering(slot_at(set, index), now_ms, closing_ms);
 	return (int)found - 1;
 }
 
@@ -128,7 +128,7 @@ enum syn_kind { SYN_NONE = 0, SYN_FIRST = 1, SYN_REPEATED = 2 };
 
 static __always_inline __u16 flow_rank(__u8 state, __u32 last_seen_ms)
 {
-	return state_gives_way(state) ? RANK_GIVES_WAY | (last_seen_ms >> RANK_SHIFT & RANK_AGE_MASK) : 0;
+	return state_is_evictable(state) ? RANK_EVICTABLE | (last_seen_ms >> RANK_SHIFT & RANK_AGE_MASK) : 0;
 }
 
 /* fin_node in SYN_SENT: what is known of the source port. */
@@ -142,17 +142,17 @@ enum flow_port {
 
 /* The other bits of fin_node in SYN_SENT: what became of the SYN. */
 enum flow_syn {
-	SYN_REFUSED = 4, /* the node refused it */
-	SYN_SPOKE = 8,	 /* the node sent something else */
-	SYN_MOVES = 4,	 /* shift of how many nodes had it before this one */
+	SYN_REFUSED = 4,     /* the node refused it */
+	SYN_OTHER_REPLY = 8, /* the node sent something else */
+	SYN_MOVES_SHIFT = 4, /* shift of how many nodes had it before this one */
 	SYN_MOVES_MAX = 15,
 };
 
 /* When a new flow may take a source port that another flow has. */
 enum flow_claim {
 	CLAIM_FREE = 0,	    /* never */
-	CLAIM_TAKEN = 1,    /* if that flow is half-open, has been in TIME_WAIT for PORT_REUSE_DELAY_MS, or is deserted */
-	CLAIM_ANSWERED = 2, /* also within QUESTION_MS of the last datagram of a UDP flow, if it has all its answers */
+	CLAIM_TAKEN = 1,    /* if that flow is half-open, has been in TIME_WAIT for PORT_REUSE_DELAY_MS, or is lingering */
+	CLAIM_ANSWERED = 2, /* also within UDP_REPLY_WAIT_MS of the last datagram of a UDP flow, if it has all its answers */
 	CLAIM_WAITING = 3,  /* also if it has not */
 	CLAIM_OWN = 4,	    /* if that flow is half-open or closed: it belonged to the same client, or is older */
 };
@@ -165,7 +165,7 @@ static __always_inline struct flow_lock *flow_lock(__u32 number)
 
 /*
  * Takes a slot for the requested key: that of a flow with the same key, a free one, that of the oldest half-open flow, or that of a
- * deserted one. Until flow_write or flow_discard, the slot belongs to the caller. Returns 0 with the slot in args, -EEXIST if another
+ * lingering one. Until flow_write or flow_discard, the slot belongs to the caller. Returns 0 with the slot in args, -EEXIST if another
  * processor just opens this flow, -EBUSY if a first SYN would evict a young handshake, or -ENOSPC if no flow of the bucket gives way. These
  * are global functions, so that the verifier checks them once instead of on each path that leads here. Their arguments are in
  * flow_arguments, because kernels before 5.13 allow no pointers to them.
@@ -206,7 +206,7 @@ __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 		}
 	}
 	if (index < 0)
-		index = set_deserted(set, args->flow.last_seen_ms, settings->timeout_ms[GALE_FLOW_FIN]);
+		index = set_lingering(set, args->flow.last_seen_ms, settings->timeout_ms[GALE_FLOW_FIN]);
 	slot = slot_at(set, index);
 	if (index < 0) {
 		result = result ? result : -ENOSPC;

@@ -16,8 +16,8 @@ static __always_inline void inherited_port_is_known(const struct packet *packet,
 {
 	struct gale_node_ports *ports;
 
-	if (!(flow->fin_node & SYN_SPOKE) || ms_since(flow->created_ms, now_ms) < SYN_REPEAT_MS) {
-		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_SPOKE) << 8, now_ms);
+	if (!(flow->fin_node & SYN_OTHER_REPLY) || ms_since(flow->created_ms, now_ms) < SYN_REPEAT_MS) {
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_OTHER_REPLY) << 8, now_ms);
 		return;
 	}
 	ports = node_ports_lookup(flow->node_index);
@@ -49,7 +49,7 @@ __attribute__((noinline)) int inherited_port_is_left(void)
 
 static __always_inline int flow_leaves_port(const struct gale_flow *flow)
 {
-	return unlikely(flow->state == GALE_FLOW_SYN_SENT && flow->fin_node & PORT_INHERITED && flow->fin_node & SYN_SPOKE) &&
+	return unlikely(flow->state == GALE_FLOW_SYN_SENT && flow->fin_node & PORT_INHERITED && flow->fin_node & SYN_OTHER_REPLY) &&
 	       inherited_port_is_left();
 }
 

@@ -49,21 +49,19 @@ static __always_inline __u64 least_rank(__u32 node_index, __u32 weight, __u32 fi
  * Returns the rank of the node of a try. The hash selects where the tries begin, and so decides among nodes with equal loads. Global
  * functions, for the reason given at flow_reserve_global.
  */
-__attribute__((noinline)) __u64 least_try(__u32 service_id, __u32 hash, __u32 try)
+__attribute__((noinline)) __u64 least_try(__u32 service_id, __u32 hash, __u32 attempt)
 {
 	struct gale_service_policy *policy = policy_lookup(service_id);
 	struct gale_member *member;
 	__u32 members, key;
 
 	members = policy ? policy->members : 0;
-	if (!policy || try >= members)
+	if (!policy || attempt >= members)
 		return RANK_NONE;
-	key = members <= LEAST_TRIES_MAX ? hash % members +
-	try : hash_word(hash, try)
-		>> 32;
+	key = members <= LEAST_TRIES_MAX ? hash % members + attempt : hash_word(hash, attempt) >> 32;
 	key = (__u32)policy->first_id << 16 | key % members;
 	member = bpf_map_lookup_elem(&service_members, &key);
-	return member ? least_rank(member->node_index, member->weight, policy->first_id) | try << RANK_TRY : RANK_NONE;
+	return member ? least_rank(member->node_index, member->weight, policy->first_id) | attempt << RANK_TRY : RANK_NONE;
 }
 
 /* Returns the node for the packet in flow_openings, or -1 if none has room. Without branches, like set_oldest. */
@@ -75,8 +73,8 @@ __attribute__((noinline)) int least_choose(__u32 service_id, __u32 hash)
 	if (!policy)
 		return -1;
 #pragma clang loop unroll(disable)
-	for (__u32 try = 0; try < LEAST_TRIES_MAX && try < policy->members; try++) {
-		difference = least_try(service_id, hash, try) - best;
+	for (__u32 attempt = 0; attempt < LEAST_TRIES_MAX && attempt < policy->members; attempt++) {
+		difference = least_try(service_id, hash, attempt) - best;
 		best += difference * (difference >> 63);
 	}
 	return best == RANK_NONE ? -1 : (int)(best & (GALE_NODES_MAX - 1));

@@ -12,9 +12,9 @@
 static __always_inline int flow_restore(struct flow_args *args)
 {
 	__u8 state = args->flow.state;
-	__u32 claim = state_gives_way(state) || state == GALE_FLOW_CLOSED ? CLAIM_TAKEN : CLAIM_OWN, *start;
+	__u32 claim = state_is_evictable(state) || state == GALE_FLOW_CLOSED ? CLAIM_TAKEN : CLAIM_OWN, *start;
 
-	flow_turn(&args->flow, args->key.protocol, &args->other_key);
+	flow_reverse_key(&args->flow, args->key.protocol, &args->other_key);
 	if (flow_reserve_global(FLOW_ARGS_SWEEP))
 		return -EEXIST;
 	if (port_claim_global(FLOW_ARGS_SWEEP, state_is_half_open(state) ? CLAIM_FREE : claim)) {

@@ -19,13 +19,13 @@
 
 enum {
 	SILENCE_GRAIN_MS = 32,
-	SILENCE_PAUSE_MS = 4000, /* older SYNs say nothing about a node: clients repeat theirs after 1, 2 and 4 s */
-	SYN_REPEAT_MS = 500,	 /* clients repeat a SYN after 1 s. What comes sooner is a duplicate */
-	SYN_SPOKE_MS = 2000,	 /* the node has answered something else, and the repeated SYN may suit it */
-	SYN_NODES_MAX = 3,	 /* the client is told of the third refusal */
-	DEAD_MS = 900,		 /* L2 and L3: a node has not answered for so long, and */
-	DEAD_FLOWS = 4,		 /* at least about so many clients */
-	EXHAUSTED_MS = 1000,	 /* for so long, a node without a free port is not the first choice for the flows of others */
+	SILENCE_PAUSE_MS = 4000,   /* older SYNs say nothing about a node: clients repeat theirs after 1, 2 and 4 s */
+	SYN_REPEAT_MS = 500,	   /* clients repeat a SYN after 1 s. What comes sooner is a duplicate */
+	SYN_OTHER_REPLY_MS = 2000, /* the node has answered something else, and the repeated SYN may suit it */
+	SYN_NODES_MAX = 3,	   /* the client is told of the third refusal */
+	DEAD_MS = 900,		   /* L2 and L3: a node has not answered for so long, and */
+	DEAD_FLOWS = 4,		   /* at least about so many clients */
+	EXHAUSTED_MS = 1000,	   /* for so long, a node without a free port is not the first choice for the flows of others */
 	OTHER_TRIES_MAX = 32,
 	OTHER_DOUBTFUL = 1 << 16, /* the node does not answer either */
 	FREE_TRIES_MAX = 128,	  /* with one node of 20 that is not full, one SYN in 700 does not find it */
@@ -143,8 +143,8 @@ __attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, _
 	int node_index, doubtful = -1;
 
 #pragma clang loop unroll(disable)
-	for (int try = 0; try < OTHER_TRIES_MAX; try++) {
-		hash = hash_word(hash, try) >> 32;
+	for (int attempt = 0; attempt < OTHER_TRIES_MAX; attempt++) {
+		hash = hash_word(hash, attempt) >> 32;
 		node_index = ring_lookup(ring_number, ring_slot(hash));
 		if (node_index < 0)
 			return -1;
@@ -196,8 +196,8 @@ __attribute__((noinline)) int ring_choose_free(__u32 ring_number, __u32 hash, __
 	int node_index, room, silent = -1;
 
 #pragma clang loop unroll(disable)
-	for (int try = 0; try < FREE_TRIES_MAX; try++) {
-		hash = hash_word(hash, try < FREE_TRIES_SAME ? try : second) >> 32;
+	for (int attempt = 0; attempt < FREE_TRIES_MAX; attempt++) {
+		hash = hash_word(hash, attempt < FREE_TRIES_SAME ? attempt : second) >> 32;
 		node_index = ring_lookup(ring_number, ring_slot(hash));
 		room = node_index < 0 ? ROOM_NO : node_room(node_index, ipv6);
 		if (room == ROOM_YES)
@@ -215,7 +215,7 @@ __attribute__((noinline)) int ring_choose_free(__u32 ring_number, __u32 hash, __
 static __always_inline int syn_successor(const struct packet *packet, const struct gale_service *service,
 					 const struct gale_config *settings, const struct gale_flow *flow, __u32 now_ms)
 {
-	__u32 repeat_ms = flow->fin_node & (SYN_SPOKE | PORT_DISPUTED) ? SYN_SPOKE_MS : SYN_REPEAT_MS;
+	__u32 repeat_ms = flow->fin_node & (SYN_OTHER_REPLY | PORT_DISPUTED) ? SYN_OTHER_REPLY_MS : SYN_REPEAT_MS;
 	struct gale_silence *silence;
 	int other, answers = 0;
 
@@ -285,7 +285,7 @@ __attribute__((noinline)) int syn_is_retried_global(void)
 		silence->refused_service = flow->service_id + 1;
 	}
 	service = service_find(&key->destination, key->destination_port, key->protocol);
-	if (!service || flow->fin_node >> SYN_MOVES >= SYN_NODES_MAX - 1)
+	if (!service || flow->fin_node >> SYN_MOVES_SHIFT >= SYN_NODES_MAX - 1)
 		return 0;
 	other = choose_other(key, service, settings, flow->node_index);
 	return other >= 0 && !(other & OTHER_DOUBTFUL);
@@ -303,7 +303,7 @@ static __always_inline int syn_is_retried(struct gale_flow_key *key, const struc
 	if (!opening || flow->state != GALE_FLOW_SYN_SENT)
 		return 0;
 	other_key = &opening->packet.key;
-	flow_turn(flow, key->protocol, other_key);
+	flow_reverse_key(flow, key->protocol, other_key);
 	opening->flow = *flow;
 	if (!syn_is_retried_global())
 		return 0;

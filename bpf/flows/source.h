@@ -54,7 +54,7 @@ static __always_inline struct flow_opening *flow_opening(void)
 /* Claims the source port of the new flow in args. 0, or -EEXIST if it is taken. */
 static __always_inline int source_claim(struct flow_args *args, __u32 claim)
 {
-	flow_turn(&args->flow, args->key.protocol, &args->other_key);
+	flow_reverse_key(&args->flow, args->key.protocol, &args->other_key);
 	return is_explaining() ? 0 : port_claim_global(FLOW_ARGS_PACKET, claim);
 }
 
@@ -92,7 +92,7 @@ __attribute__((noinline)) int source_free_evicted(void)
 		return 0;
 	slot = slot_at(set, args->slot);
 	args->port_index = slot->port_index;
-	return ms_since(slot->last_seen_ms, args->flow.last_seen_ms) < QUESTION_MS ? 0 : port_set(args, GALE_PORT_FREE);
+	return ms_since(slot->last_seen_ms, args->flow.last_seen_ms) < UDP_REPLY_WAIT_MS ? 0 : port_set(args, GALE_PORT_FREE);
 }
 
 /* Reserves a slot for the flow of the opening. 0, or the reason why not. */
@@ -142,14 +142,14 @@ __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 	if (reason)
 		return reason;
 	reason = source_claim(args, claim == CLAIM_FREE && args->is_scarce ? CLAIM_TAKEN : claim);
-	if (likely(!args->port_harm) || is_explaining())
+	if (likely(!args->reuse_cost) || is_explaining())
 		return reason;
 	if (!reason) {
-		count_reason(args->port_harm >> HARM_CLAIM_SHIFT == CLAIM_ANSWERED ? GALE_PORT_REUSED_ANSWERED : GALE_PORT_REUSED_WAITING,
+		count_reason(args->reuse_cost >> COST_CLAIM_SHIFT == CLAIM_ANSWERED ? GALE_PORT_REUSED_ANSWERED : GALE_PORT_REUSED_WAITING,
 			     0);
-	} else if (!args->resort_harm || args->port_harm < args->resort_harm) {
-		args->resort_harm = args->port_harm;
-		args->resort_cursor = cursor;
+	} else if (!args->fallback_cost || args->reuse_cost < args->fallback_cost) {
+		args->fallback_cost = args->reuse_cost;
+		args->fallback_cursor = cursor;
 	}
 	return reason;
 }
@@ -193,23 +193,23 @@ __attribute__((noinline)) int source_choose(void)
 		return reason;
 	/* After a first start, the node may still have ports of an earlier process in TIME_WAIT. */
 	start = *stored ? *stored : bpf_get_prandom_u32();
-	args->resort_harm = 0;
-	args->has_spared = 0;
+	args->fallback_cost = 0;
+	args->met_protected_port = 0;
 	args->is_scarce = args->syn ? ports->is_scarce : 0;
 
 #pragma clang loop unroll(disable)
-	for (int try = 1; try <= SOURCE_TRIES_MAX; try++) {
+	for (int attempt = 1; attempt <= SOURCE_TRIES_MAX; attempt++) {
 		/* Long-lived flows that were opened together use adjacent ports, so the cursor must jump over them. */
-		cursor = try <= SOURCE_TRIES_FREE ? start +
-		try : try
-			<= SOURCE_TRIES_NEXT ? start + try - SOURCE_TRIES_FREE : bpf_get_prandom_u32();
+		cursor = attempt <= SOURCE_TRIES_FREE	? start + attempt
+			 : attempt <= SOURCE_TRIES_NEXT ? start + attempt - SOURCE_TRIES_FREE
+							: bpf_get_prandom_u32();
 		cursor %= candidates;
-		claim = try > SOURCE_TRIES_FREE ? CLAIM_TAKEN : CLAIM_FREE;
-		if (try % SOURCE_TRIES_ANSWERED == 0 && args->resort_harm &&
-		    (try % SOURCE_TRIES_WAITING == 0 || args->resort_harm >> HARM_CLAIM_SHIFT == CLAIM_ANSWERED)) {
-			cursor = args->resort_cursor;
-			claim = args->resort_harm >> HARM_CLAIM_SHIFT;
-			args->resort_harm = 0;
+		claim = attempt > SOURCE_TRIES_FREE ? CLAIM_TAKEN : CLAIM_FREE;
+		if (attempt % SOURCE_TRIES_ANSWERED == 0 && args->fallback_cost &&
+		    (attempt % SOURCE_TRIES_WAITING == 0 || args->fallback_cost >> COST_CLAIM_SHIFT == CLAIM_ANSWERED)) {
+			cursor = args->fallback_cursor;
+			claim = args->fallback_cost >> COST_CLAIM_SHIFT;
+			args->fallback_cost = 0;
 		}
 		reason = source_try(cursor, claim);
 		if (reason > 0)
@@ -226,7 +226,7 @@ __attribute__((noinline)) int source_choose(void)
 		return refusal;
 	flow_discard(args);
 	/* The cursor stays at the oldest handshakes. */
-	if (args->has_spared)
+	if (args->met_protected_port)
 		return syn_note_crowd(args);
 	*stored = (start + SOURCE_TRIES_MAX) % candidates + candidates;
 	return refusal;

@@ -23,11 +23,11 @@ __attribute__((noinline)) int ring_choose_l2(__u32 ring_number, __u32 hash)
 	int node_index;
 
 #pragma clang loop unroll(disable)
-	for (int try = 0; try < FAMILY_TRIES_MAX; try++) {
+	for (int attempt = 0; attempt < FAMILY_TRIES_MAX; attempt++) {
 		node_index = ring_lookup(ring_number, ring_slot(hash));
 		if (node_index < 0 || !node_is_beyond_l2(node_index))
 			return node_index;
-		hash = hash_word(hash, try) >> 32;
+		hash = hash_word(hash, attempt) >> 32;
 	}
 	return -1;
 }

@@ -203,15 +203,15 @@ struct flow_args {
 	__u32 slot;    /* of found, or reserved for flow */
 	__u32 version; /* of that slot */
 	__u32 port_index;
-	__u32 evicted;	     /* enum gale_flow_state: of the flow that had the reserved slot */
-	__u32 port_harm;     /* of the port that was claimed or tried last; see port_harm */
-	__u32 resort_harm;   /* the least one of the ports that were tried for flow; 0: there is none */
-	__u32 resort_cursor; /* the port with that harm */
-	__u32 syn;	     /* enum syn_kind: of the packet that opens flow */
-	__u32 is_scarce;     /* see gale_node_ports */
-	__u32 has_spared;    /* a handshake has kept one of the ports that were tried for flow */
-	__u32 copied;	     /* of flow; see gale_flow_slot */
-	__u32 proxy_start;   /* of flow; see gale_proxy_starts */
+	__u32 evicted;		  /* enum gale_flow_state: of the flow that had the reserved slot */
+	__u32 reuse_cost;	  /* of the port that was claimed or tried last; see port_reuse_cost */
+	__u32 fallback_cost;	  /* the lowest one of the ports that were tried for flow; 0: there is none */
+	__u32 fallback_cursor;	  /* the port with that cost */
+	__u32 syn;		  /* enum syn_kind: of the packet that opens flow */
+	__u32 is_scarce;	  /* see gale_node_ports */
+	__u32 met_protected_port; /* a handshake has kept one of the ports that were tried for flow */
+	__u32 copied;		  /* of flow; see gale_flow_slot */
+	__u32 proxy_start;	  /* of flow; see gale_proxy_starts */
 	/* Offsets in proxy_erase_multipath. In registers, the verifier of Linux 5.10 would follow each of their combinations. */
 	__u32 option_next;
 	__u32 option_erased;

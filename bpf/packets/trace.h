@@ -177,7 +177,7 @@ static __always_inline int trace_matches(const struct gale_trace_filter *filter,
 	       trace_matches_address(filter, &left->source) || trace_matches_address(filter, &left->destination);
 }
 
-static __always_inline void trace_tell(struct gale_trace_scratch *scratch)
+static __always_inline void trace_emit(struct gale_trace_scratch *scratch)
 {
 	struct gale_trace_filter *filter;
 	__u32 zero = 0;
@@ -204,7 +204,7 @@ static __noinline int trace_public_end(struct public_md *ctx, int verdict)
 	scratch->packet.verdict = verdict == PUBLIC_DROP ? XDP_DROP : verdict == PUBLIC_PASS ? XDP_PASS : XDP_REDIRECT;
 	if (verdict != PUBLIC_DROP && verdict != PUBLIC_PASS)
 		trace_parse((void *)(long)ctx->data, (void *)(long)ctx->data_end, 0, &scratch->packet.left, &flags);
-	trace_tell(scratch);
+	trace_emit(scratch);
 	return 0;
 }
 
@@ -220,7 +220,7 @@ static __noinline int trace_private_end(struct __sk_buff *skb, int verdict)
 	/* Packets to clients already have an Ethernet header; packets back to a node on a headerless interface have none. */
 	if (verdict == TC_ACT_REDIRECT)
 		trace_parse(data, end, options.private_headerless && version_ethertype(data, end) >= 0, &scratch->packet.left, &flags);
-	trace_tell(scratch);
+	trace_emit(scratch);
 	return 0;
 }
 

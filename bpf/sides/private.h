@@ -41,7 +41,7 @@ static __always_inline int is_disputed(const struct packet *packet, struct gale_
 	if (flow->state != GALE_FLOW_SYN_SENT || !settings)
 		return 0;
 	if (settings->flags & GALE_CONFIG_NO_SOURCE_NAT) {
-		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_SPOKE) << 8, now_ms);
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_OTHER_REPLY) << 8, now_ms);
 		return 0;
 	}
 	if (flow->fin_node & PORT_INHERITED && packet->ip_length <= length_before_data(packet)) {
@@ -103,7 +103,7 @@ static __noinline int flow_answer(struct packet *packet, struct gale_flow *flow)
 		return flow_accept(flow, now_ms);
 	else if (flow->state == GALE_FLOW_SYN_RECEIVED && packet->tcp_flags & TCP_ACK)
 		/* The client's acknowledgement went through another replica, because the service address has moved there. */
-		flow_settle(GALE_FLOW_ESTABLISHED, now_ms);
+		flow_confirm(GALE_FLOW_ESTABLISHED, now_ms);
 	else if (is_disputed(packet, flow, now_ms))
 		return -1;
 	return 0;
