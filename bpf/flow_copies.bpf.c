@@ -107,8 +107,8 @@ static __always_inline int copy_update(const struct flow_args *args, const struc
 		/* A new connection at the same ports, or one that the client had reset and the node has not given up. */
 		slot->state = flow->state;
 		slot->node_generation = flow->node_generation;
-		slot->fin_client = flow->fin_client;
-		slot->fin_node = flow->fin_node;
+		slot->client_progress = flow->client_progress;
+		slot->node_progress = flow->node_progress;
 		slot->created_ms = flow->created_ms;
 		slot->proxy = copy->proxy;
 	} else if (how) {

@@ -89,7 +89,7 @@ static __always_inline void move_changes(const struct flow_args *args)
 		port_set(args, GALE_PORT_HELD);
 	if (!flow_is_half_open(flow) || flow->state == GALE_FLOW_SYN_RECEIVED)
 		flow_change_from(FLOW_ARGS_SWEEP, FLOW_ADVANCE, flow->state, flow->last_seen_ms);
-	/* In UDP flows and half-open ones, fin_node has another meaning. */
+	/* fin_client and fin_node are valid only in confirmed TCP flows. */
 	if (how && args->key.protocol == IPPROTO_TCP && !flow_is_half_open(flow))
 		flow_change_from(FLOW_ARGS_SWEEP, FLOW_CLOSE, how, 0);
 }

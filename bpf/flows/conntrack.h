@@ -97,8 +97,8 @@ static __always_inline void flow_note_datagram(const struct packet *packet, cons
 {
 	if (packet->traits & PACKET_FRAGMENT_LATER)
 		return;
-	if (flow->fin_node &&
-	    (1 + flow->fin_client + flow->fin_node >= BRIEF_DATAGRAMS || ms_since(flow->created_ms, now_ms) >= BRIEF_MS) &&
+	if (flow->node_datagrams &&
+	    (1 + flow->client_datagrams + flow->node_datagrams >= BRIEF_DATAGRAMS || ms_since(flow->created_ms, now_ms) >= BRIEF_MS) &&
 	    (flow->direction & GALE_FLOW_REVERSE ? flow->source_port : packet->key.destination_port) != bpf_htons(PORT_DNS))
 		flow_confirm(GALE_FLOW_UDP, now_ms);
 	else

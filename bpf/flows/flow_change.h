@@ -65,7 +65,7 @@ static __always_inline __u32 port_reuse_cost(const struct flow_args *args, __u64
 	if (slot->protocol && slot->port_index == port_index) {
 		if (slot->protocol != IPPROTO_UDP)
 			return 0;
-		if (slot->fin_node > slot->fin_client)
+		if (slot->node_datagrams > slot->client_datagrams)
 			claim = CLAIM_ANSWERED;
 	} else if (args->key.protocol != IPPROTO_UDP) {
 		return 0;
@@ -99,7 +99,7 @@ static __always_inline int port_is_protected(const struct flow_args *args, __u64
 
 /*
  * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's index in args,
- * or -EEXIST. If it was that of another connection, fin_node of the new flow says so. If it is or was that of a recent UDP flow, reuse_cost
+ * or -EEXIST. If it was that of another connection, port_status of the new flow says so. If it is or was that of a recent UDP flow, reuse_cost
  * in args does.
  */
 __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
@@ -156,7 +156,7 @@ __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 		return -EEXIST;
 	}
 	if (args->syn && has_free && expected && claim != CLAIM_OWN)
-		args->flow.fin_node |= PORT_INHERITED;
+		args->flow.port_status |= PORT_INHERITED;
 	/* A SYN that takes the very port of a half-open flow takes that of a SYN. */
 	if (expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN && (!has_free || args->key.protocol == IPPROTO_UDP)) {
 		args->reuse_cost = port_reuse_cost(args, expected, free);
@@ -203,7 +203,7 @@ static __always_inline int port_set(const struct flow_args *args, enum gale_port
 }
 
 enum flow_change {
-	FLOW_ADVANCE = 0, /* sets the state, fin_node (shifted by 8) and the time of a half-open flow; a confirmed one stays as it is */
+	FLOW_ADVANCE = 0, /* sets the state, node_progress (shifted by 8) and the time, if the flow is half-open */
 	FLOW_CLOSE = 1,	  /* value: enum flow_close */
 	FLOW_DELETE = 2,
 	FLOW_EXPIRE = 3,   /* deletes it if it has been idle for longer than value, in ms */
@@ -268,8 +268,8 @@ __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change,
 	} else if (change == FLOW_ADVANCE) {
 		if (state_is_half_open(slot->state)) {
 			slot->state = value;
-			slot->fin_client = 0;
-			slot->fin_node = value >> 8;
+			slot->client_progress = 0;
+			slot->node_progress = value >> 8;
 			slot->last_seen_ms = now_ms;
 			*mark_at(set->rank, slot_number) = flow_rank(slot->state, now_ms);
 		}
@@ -277,11 +277,11 @@ __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change,
 		if (slot->state == GALE_FLOW_UDP_ONE_WAY) {
 			/* At their limits, the counts keep their difference, which tells whether an answer is outstanding. */
 			if (value == GALE_FLOW_REVERSE)
-				slot->fin_node += slot->fin_node <= BRIEF_DATAGRAMS;
-			else if (slot->fin_client < BRIEF_DATAGRAMS)
-				slot->fin_client++;
-			else if (slot->fin_node > 1)
-				slot->fin_node--;
+				slot->node_datagrams += slot->node_datagrams <= BRIEF_DATAGRAMS;
+			else if (slot->client_datagrams < BRIEF_DATAGRAMS)
+				slot->client_datagrams++;
+			else if (slot->node_datagrams > 1)
+				slot->node_datagrams--;
 			slot->last_seen_ms = now_ms;
 			*mark_at(set->rank, slot_number) = flow_rank(slot->state, now_ms);
 		}

@@ -36,8 +36,8 @@ __attribute__((noinline)) int flow_mark_ended(__u32 args_index, __u32 client_mar
 		if (slot->node_generation != GALE_GENERATION_ENDED)
 			slot->last_seen_ms = now_ms;
 		slot->node_generation = GALE_GENERATION_ENDED;
-		slot->fin_client |= client_marks;
-		slot->fin_node |= node_marks;
+		slot->client_end_marks |= client_marks;
+		slot->node_end_marks |= node_marks;
 		error = 0;
 	}
 	bpf_spin_unlock(&lock->lock);

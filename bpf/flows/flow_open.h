@@ -120,7 +120,7 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 		}
 	}
 	if (unlikely(opening->moves) && packet->key.protocol == IPPROTO_TCP)
-		flow->fin_node = opening->moves << SYN_MOVES_SHIFT;
+		flow->syn_status = opening->moves << SYN_MOVES_SHIFT;
 	reason = settings->flags & GALE_CONFIG_NO_SOURCE_NAT ? source_keep() : source_choose();
 	if (unlikely(limits_are_counted(settings)))
 		limit_hold(node_index, -1);
@@ -174,7 +174,7 @@ __attribute__((noinline)) int syn_has_successor(void)
 	if (!opening || !settings)
 		return 0;
 	flow = &opening->flow;
-	moves = flow->fin_node >> SYN_MOVES_SHIFT;
+	moves = flow->syn_status >> SYN_MOVES_SHIFT;
 	if (port_has_changed(&opening->packet, &opening->service, flow) ||
 	    (!moves && ring_has_moved(&opening->packet, &opening->service, settings, flow->node_index)))
 		return 1;
@@ -194,7 +194,7 @@ static __always_inline int has_successor(const struct packet *packet, const stru
 {
 	if (packet->key.protocol == IPPROTO_TCP)
 		return packet->tcp_flags & TCP_SYN && flow->state == GALE_FLOW_SYN_SENT && syn_has_successor();
-	return !flow->fin_node && is_opening(packet) &&
+	return !flow->node_datagrams && is_opening(packet) &&
 	       (ring_lacks(service->ring, flow->node_index) || port_has_changed(packet, service, flow)) &&
 	       choose_node(packet, service, settings) >= 0;
 }
@@ -244,7 +244,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 	}
 	if (packet->tcp_flags & TCP_SYN) {
 		if (flow_is_stale(flow, now_ms))
-			flow_change(FLOW_ADVANCE, flow->state | flow->fin_node << 8, now_ms);
+			flow_change(FLOW_ADVANCE, flow->state | flow->node_progress << 8, now_ms);
 		return 0;
 	}
 	/* A node ignores a reset without an acknowledgement. A forged packet could block a port for hours. */

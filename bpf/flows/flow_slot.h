@@ -118,7 +118,7 @@ static __always_inline __u32 flow_timeout_ms(const struct gale_config *settings,
 	__u32 service_id = flow->service_id, *idle_ms;
 	__u64 state = flow->state;
 
-	if (state == GALE_FLOW_UDP_ONE_WAY && flow->fin_node)
+	if (state == GALE_FLOW_UDP_ONE_WAY && flow->node_datagrams)
 		state = GALE_FLOW_UDP;
 	else if (state == GALE_FLOW_FIN)
 		state = GALE_FLOW_ESTABLISHED;
@@ -220,7 +220,7 @@ static __always_inline int slot_has(const struct gale_flow_slot *slot, __u32 num
 static __always_inline void slot_copy(const struct gale_flow_slot *slot, struct gale_flow_addresses *addresses, __u32 number,
 				      enum gale_flow_direction direction, struct gale_flow *flow)
 {
-	int reverse = direction == GALE_FLOW_REVERSE;
+	int reverse = direction == GALE_FLOW_REVERSE, ipv6 = slot->traits & GALE_FLOW_IPV6;
 	__u32 inverse = reverse ? ~0u : 0;
 
 	flow->source_port = reverse ? slot->service_port : slot->source_port;
@@ -232,13 +232,13 @@ static __always_inline void slot_copy(const struct gale_flow_slot *slot, struct 
 	flow->created_ms = slot->created_ms;
 	flow->state = slot->state;
 	flow->direction = direction | slot->proxy;
-	flow->fin_client = slot->fin_client;
-	flow->fin_node = slot->fin_node;
+	flow->client_progress = slot->client_progress;
+	flow->node_progress = slot->node_progress;
 	flow->address_csum_diff = slot->address_csum_diff ^ inverse;
 	flow->port_csum_diff = slot->port_csum_diff ^ inverse;
 	address_set(&flow->source, reverse ? slot->service : slot->source);
 	address_set(&flow->destination, reverse ? slot->client : slot->node);
-	if (unlikely(slot->traits & GALE_FLOW_IPV6 && addresses)) {
+	if (unlikely(ipv6 && addresses)) {
 		__builtin_memcpy(&flow->source, address_high(addresses, number, reverse ? END_SERVICE : END_SOURCE), 12);
 		__builtin_memcpy(&flow->destination, address_high(addresses, number, reverse ? END_CLIENT : END_NODE), 12);
 	}

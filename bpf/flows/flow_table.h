@@ -131,7 +131,7 @@ static __always_inline __u16 flow_rank(__u8 state, __u32 last_seen_ms)
 	return state_is_evictable(state) ? RANK_EVICTABLE | (last_seen_ms >> RANK_SHIFT & RANK_AGE_MASK) : 0;
 }
 
-/* fin_node in SYN_SENT: what is known of the source port. */
+/* port_status of a flow: what is known of its source port. */
 enum flow_port {
 	PORT_FREE = 0,
 	PORT_DISPUTED = 1,  /* the node has another connection there */
@@ -140,7 +140,7 @@ enum flow_port {
 	PORT_MASK = 3,
 };
 
-/* The other bits of fin_node in SYN_SENT: what became of the SYN. */
+/* syn_status of a flow: what became of its SYN. It shares a byte with port_status. */
 enum flow_syn {
 	SYN_REFUSED = 4,     /* the node refused it */
 	SYN_OTHER_REPLY = 8, /* the node sent something else */
@@ -258,8 +258,8 @@ static __always_inline void flow_write(struct flow_args *args)
 	slot->node_port = flow->destination_port;
 	slot->source_port = flow->source_port;
 	slot->state = flow->state;
-	slot->fin_client = flow->fin_client;
-	slot->fin_node = flow->fin_node;
+	slot->client_progress = flow->client_progress;
+	slot->node_progress = flow->node_progress;
 	slot->node_generation = flow->node_generation;
 	slot->node_index = flow->node_index;
 	slot->service_id = flow->service_id;

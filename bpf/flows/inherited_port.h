@@ -16,12 +16,12 @@ static __always_inline void inherited_port_is_known(const struct packet *packet,
 {
 	struct gale_node_ports *ports;
 
-	if (!(flow->fin_node & SYN_OTHER_REPLY) || ms_since(flow->created_ms, now_ms) < SYN_REPEAT_MS) {
-		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_OTHER_REPLY) << 8, now_ms);
+	if (!(flow->syn_status & SYN_OTHER_REPLY) || ms_since(flow->created_ms, now_ms) < SYN_REPEAT_MS) {
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->syn_status | SYN_OTHER_REPLY) << 8, now_ms);
 		return;
 	}
 	ports = node_ports_lookup(flow->node_index);
-	if (ports && (flow->fin_node & PORT_MASK) == PORT_RESET && packet->tcp_flags == TCP_ACK)
+	if (ports && (flow->port_status & PORT_MASK) == PORT_RESET && packet->tcp_flags == TCP_ACK)
 		ports->ignored_reset_ms = now_ms | 1;
 	flow_change(FLOW_ABANDON, 0, 0);
 }
@@ -39,7 +39,7 @@ __attribute__((noinline)) int inherited_port_is_left(void)
 	if (!opening)
 		return 0;
 	if (opening->packet.tcp_flags & TCP_RST) {
-		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (opening->flow.fin_node | PORT_RESET) << 8, now_ms);
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (opening->flow.port_status | PORT_RESET) << 8, now_ms);
 		return 0;
 	}
 	ports = node_ports_lookup(opening->flow.node_index);
@@ -49,7 +49,7 @@ __attribute__((noinline)) int inherited_port_is_left(void)
 
 static __always_inline int flow_leaves_port(const struct gale_flow *flow)
 {
-	return unlikely(flow->state == GALE_FLOW_SYN_SENT && flow->fin_node & PORT_INHERITED && flow->fin_node & SYN_OTHER_REPLY) &&
+	return unlikely(flow->state == GALE_FLOW_SYN_SENT && flow->port_status & PORT_INHERITED && flow->syn_status & SYN_OTHER_REPLY) &&
 	       inherited_port_is_left();
 }
 

@@ -215,11 +215,11 @@ __attribute__((noinline)) int ring_choose_free(__u32 ring_number, __u32 hash, __
 static __always_inline int syn_successor(const struct packet *packet, const struct gale_service *service,
 					 const struct gale_config *settings, const struct gale_flow *flow, __u32 now_ms)
 {
-	__u32 repeat_ms = flow->fin_node & (SYN_OTHER_REPLY | PORT_DISPUTED) ? SYN_OTHER_REPLY_MS : SYN_REPEAT_MS;
+	__u32 repeat_ms = flow->node_progress & (SYN_OTHER_REPLY | PORT_DISPUTED) ? SYN_OTHER_REPLY_MS : SYN_REPEAT_MS;
 	struct gale_silence *silence;
 	int other, answers = 0;
 
-	if (!(flow->fin_node & SYN_REFUSED)) {
+	if (!(flow->syn_status & SYN_REFUSED)) {
 		if (ms_since(flow->created_ms, now_ms) < repeat_ms)
 			return -1;
 		silence = silence_lookup(flow->node_index);
@@ -285,7 +285,7 @@ __attribute__((noinline)) int syn_is_retried_global(void)
 		silence->refused_service = flow->service_id + 1;
 	}
 	service = service_find(&key->destination, key->destination_port, key->protocol);
-	if (!service || flow->fin_node >> SYN_MOVES_SHIFT >= SYN_NODES_MAX - 1)
+	if (!service || flow->syn_status >> SYN_MOVES_SHIFT >= SYN_NODES_MAX - 1)
 		return 0;
 	other = choose_other(key, service, settings, flow->node_index);
 	return other >= 0 && !(other & OTHER_DOUBTFUL);
@@ -307,7 +307,7 @@ static __always_inline int syn_is_retried(struct gale_flow_key *key, const struc
 	opening->flow = *flow;
 	if (!syn_is_retried_global())
 		return 0;
-	flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_REFUSED) << 8, clock_ms());
+	flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->syn_status | SYN_REFUSED) << 8, clock_ms());
 	return 1;
 }
 

@@ -160,7 +160,7 @@ static __always_inline void source_note_scarcity(const struct flow_args *args)
 	struct gale_node_ports *ports = node_ports_lookup(args->flow.node_index);
 
 	if (ports)
-		ports->is_scarce = args->flow.fin_node & PORT_INHERITED;
+		ports->is_scarce = args->flow.port_status & PORT_INHERITED;
 }
 
 /*
@@ -218,7 +218,7 @@ __attribute__((noinline)) int source_choose(void)
 			continue;
 		if (!is_explaining())
 			*stored = cursor ? cursor : candidates;
-		if (args->syn && args->is_scarce != (args->flow.fin_node & PORT_INHERITED))
+		if (args->syn && args->is_scarce != (args->flow.port_status & PORT_INHERITED))
 			source_note_scarcity(args);
 		return source_finish(args, opening);
 	}

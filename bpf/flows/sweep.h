@@ -78,7 +78,7 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 		return 0;
 	args->port_index = slot->port_index;
 	args->found.state = slot->state;
-	args->found.fin_node = slot->fin_node;
+	args->found.node_progress = slot->node_progress;
 	args->found.service_id = slot->service_id;
 	is_half_open = flow_is_half_open(&args->found);
 	now_ms = clock_ms();

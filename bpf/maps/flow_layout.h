@@ -62,10 +62,22 @@ struct gale_flow {
 	__u16 service_id;
 	__u32 last_seen_ms;
 	__u32 created_ms;
-	__u8 state;		 /* enum gale_flow_state */
-	__u8 direction;		 /* enum gale_flow_direction, with the bits of enum gale_flow_proxy */
-	__u8 fin_client;	 /* 1 once the client's FIN was seen; in UDP_ONE_WAY: its datagrams after the first */
-	__u8 fin_node;		 /* in UDP_ONE_WAY: the node's datagrams; in SYN_SENT: enum flow_port and enum flow_syn */
+	__u8 state;	/* enum gale_flow_state */
+	__u8 direction; /* enum gale_flow_direction, with the bits of enum gale_flow_proxy */
+	union {
+		__u8 fin_client;       /* confirmed TCP: 1 once the client's FIN was seen */
+		__u8 client_datagrams; /* UDP_ONE_WAY: the client's datagrams after the first */
+		__u8 client_end_marks; /* GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN */
+		__u8 client_progress;  /* the whole byte, in any state */
+	};
+	union {
+		__u8 fin_node;	     /* confirmed TCP: 1 once the node's FIN was seen */
+		__u8 node_datagrams; /* UDP_ONE_WAY: the node's datagrams */
+		__u8 port_status;    /* SYN_SENT, bits 0 and 1: enum flow_port */
+		__u8 syn_status;     /* SYN_SENT, bits 2 to 7: enum flow_syn */
+		__u8 node_end_marks; /* GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN */
+		__u8 node_progress;  /* the whole byte, in any state */
+	};
 	__u32 address_csum_diff; /* ones-complement sum: new addresses less the key's */
 	__u32 port_csum_diff;
 } __attribute__((aligned(8)));
@@ -88,14 +100,26 @@ struct gale_flow_slot {
 	__be16 service_port;
 	__be16 node_port;
 	__be16 source_port;
-	__u8 protocol;	 /* 0: the slot is free or being replaced */
-	__u8 traits;	 /* enum gale_flow_trait */
-	__u8 state;	 /* enum gale_flow_state */
-	__u8 fin_client; /* 1 once the client's FIN was seen; in UDP_ONE_WAY: its datagrams after the first */
-	__u8 fin_node;	 /* in UDP_ONE_WAY: the node's datagrams; in SYN_SENT: enum flow_port */
-	__u8 proxy;	 /* enum gale_flow_proxy */
-	__u16 copied;	 /* not 0: another replica has reported the flow, and no packet has come here since. User space gives the number */
-	__u32 version;	 /* odd while the slot is being written; another one afterwards, and once the flow is deleted */
+	__u8 protocol; /* 0: the slot is free or being replaced */
+	__u8 traits;   /* enum gale_flow_trait */
+	__u8 state;    /* enum gale_flow_state */
+	union {
+		__u8 fin_client;       /* confirmed TCP: 1 once the client's FIN was seen */
+		__u8 client_datagrams; /* UDP_ONE_WAY: the client's datagrams after the first */
+		__u8 client_end_marks; /* GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN */
+		__u8 client_progress;  /* the whole byte, in any state */
+	};
+	union {
+		__u8 fin_node;	     /* confirmed TCP: 1 once the node's FIN was seen */
+		__u8 node_datagrams; /* UDP_ONE_WAY: the node's datagrams */
+		__u8 port_status;    /* SYN_SENT, bits 0 and 1: enum flow_port */
+		__u8 syn_status;     /* SYN_SENT, bits 2 to 7: enum flow_syn */
+		__u8 node_end_marks; /* GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN */
+		__u8 node_progress;  /* the whole byte, in any state */
+	};
+	__u8 proxy;    /* enum gale_flow_proxy */
+	__u16 copied;  /* not 0: another replica has reported the flow, and no packet has come here since. User space gives the number */
+	__u32 version; /* odd while the slot is being written; another one afterwards, and once the flow is deleted */
 	__u32 node_generation;
 	__u16 node_index;
 	__u16 service_id;
@@ -158,7 +182,7 @@ enum gale_port_mark {
 	GALE_PORT_HELD = 3,
 };
 
-/* Further bits of fin_client and fin_node in a flow with GALE_GENERATION_ENDED. */
+/* Bits of client_end_marks and node_end_marks, in a flow with GALE_GENERATION_ENDED. */
 enum gale_end_mark {
 	GALE_END_ASKED = 2, /* user space tries to make this side send a packet */
 	GALE_END_HEARD = 4, /* a packet of this side was refused */

@@ -4,7 +4,7 @@
  *
  * Every type has fixed-width fields, explicit zeroed padding and an asserted size. The types of C# are generated from them, with their
  * comments: GALELB_WRITE_LAYOUT=1 ./build.sh test DataPlane --filter Layout. A field whose comment begins with "enum NAME" has that type
- * there.
+ * there. An anonymous union becomes one field, with the name of its first member.
  *
  * Addresses are 16 bytes in network order; an IPv4 address is mapped (::ffff:a.b.c.d), so one key space
  * serves both families and the family can be read off the address.

@@ -41,10 +41,10 @@ static __always_inline int is_disputed(const struct packet *packet, struct gale_
 	if (flow->state != GALE_FLOW_SYN_SENT || !settings)
 		return 0;
 	if (settings->flags & GALE_CONFIG_NO_SOURCE_NAT) {
-		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->fin_node | SYN_OTHER_REPLY) << 8, now_ms);
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | (flow->syn_status | SYN_OTHER_REPLY) << 8, now_ms);
 		return 0;
 	}
-	if (flow->fin_node & PORT_INHERITED && packet->ip_length <= length_before_data(packet)) {
+	if (flow->port_status & PORT_INHERITED && packet->ip_length <= length_before_data(packet)) {
 		inherited_port_is_known(packet, flow, now_ms);
 		return 0;
 	}
@@ -55,10 +55,10 @@ static __always_inline int is_disputed(const struct packet *packet, struct gale_
 			*cursor = 0;
 		return packet->ip_length > length_before_data(packet);
 	}
-	if ((flow->fin_node & PORT_MASK) == PORT_DISPUTED)
+	if ((flow->port_status & PORT_MASK) == PORT_DISPUTED)
 		flow_change(FLOW_DELETE, 0, 0);
 	else
-		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | ((flow->fin_node & ~PORT_MASK) | PORT_DISPUTED) << 8, now_ms);
+		flow_change(FLOW_ADVANCE, GALE_FLOW_SYN_SENT | ((flow->port_status & ~PORT_MASK) | PORT_DISPUTED) << 8, now_ms);
 	return 1;
 }
 

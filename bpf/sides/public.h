@@ -63,12 +63,12 @@ static __noinline int flow_goes_one_way(struct packet *packet, struct gale_flow 
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_node *node;
 
-	if (!packet || !flow || !args || flow->state != GALE_FLOW_UDP_ONE_WAY || flow->fin_node || flow_is_stale(flow, clock_ms()))
+	if (!packet || !flow || !args || flow->state != GALE_FLOW_UDP_ONE_WAY || flow->node_datagrams || flow_is_stale(flow, clock_ms()))
 		return 0;
 	node = node_lookup(flow->node_index);
 	if (!node || !node_takes(node, flow->node_generation, flow->service_id, packet) || !flow_has_port(args))
 		return 0;
-	if (flow->fin_client < BRIEF_DATAGRAMS)
+	if (flow->client_datagrams < BRIEF_DATAGRAMS)
 		flow_note_datagram(packet, flow, clock_ms());
 	return 1;
 }

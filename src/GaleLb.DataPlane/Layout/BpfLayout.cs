@@ -142,9 +142,9 @@ public partial record struct GaleFlow
     [FieldOffset(52)] public GaleFlowState State;
     /// <summary>with the bits of enum gale_flow_proxy</summary>
     [FieldOffset(53)] public GaleFlowDirection Direction;
-    /// <summary>1 once the client's FIN was seen; in UDP_ONE_WAY: its datagrams after the first</summary>
+    /// <summary>fin_client (confirmed TCP: 1 once the client's FIN was seen), client_datagrams (UDP_ONE_WAY: the client's datagrams after the first), client_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), client_progress (the whole byte, in any state)</summary>
     [FieldOffset(54)] public byte FinClient;
-    /// <summary>in UDP_ONE_WAY: the node's datagrams; in SYN_SENT: enum flow_port and enum flow_syn</summary>
+    /// <summary>fin_node (confirmed TCP: 1 once the node's FIN was seen), node_datagrams (UDP_ONE_WAY: the node's datagrams), port_status (SYN_SENT, bits 0 and 1: enum flow_port), syn_status (SYN_SENT, bits 2 to 7: enum flow_syn), node_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), node_progress (the whole byte, in any state)</summary>
     [FieldOffset(55)] public byte FinNode;
     /// <summary>ones-complement sum: new addresses less the key's</summary>
     [FieldOffset(56)] public uint AddressCsumDiff;
@@ -197,9 +197,9 @@ public partial record struct GaleFlowSlot
     [FieldOffset(24)] public byte Protocol;
     [FieldOffset(25)] public GaleFlowTrait Traits;
     [FieldOffset(26)] public GaleFlowState State;
-    /// <summary>1 once the client's FIN was seen; in UDP_ONE_WAY: its datagrams after the first</summary>
+    /// <summary>fin_client (confirmed TCP: 1 once the client's FIN was seen), client_datagrams (UDP_ONE_WAY: the client's datagrams after the first), client_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), client_progress (the whole byte, in any state)</summary>
     [FieldOffset(27)] public byte FinClient;
-    /// <summary>in UDP_ONE_WAY: the node's datagrams; in SYN_SENT: enum flow_port</summary>
+    /// <summary>fin_node (confirmed TCP: 1 once the node's FIN was seen), node_datagrams (UDP_ONE_WAY: the node's datagrams), port_status (SYN_SENT, bits 0 and 1: enum flow_port), syn_status (SYN_SENT, bits 2 to 7: enum flow_syn), node_end_marks (GALE_GENERATION_ENDED: enum gale_end_mark, beside the FIN), node_progress (the whole byte, in any state)</summary>
     [FieldOffset(28)] public byte FinNode;
     [FieldOffset(29)] public GaleFlowProxy Proxy;
     /// <summary>not 0: another replica has reported the flow, and no packet has come here since. User space gives the number</summary>
@@ -611,7 +611,7 @@ public enum GaleConfigFlag : uint
     ReplicaMacs = 4096,
 }
 
-/// <summary>Further bits of fin_client and fin_node in a flow with GALE_GENERATION_ENDED.</summary>
+/// <summary>Bits of client_end_marks and node_end_marks, in a flow with GALE_GENERATION_ENDED.</summary>
 [Flags]
 public enum GaleEndMark : uint
 {

@@ -10,7 +10,8 @@ namespace GaleLb.DataPlane.Tests.Layout;
 
 /// <summary>
 /// Generates src/GaleLb.DataPlane/Layout/BpfLayout.cs. Names, offsets and sizes are those of the compiled objects. Comments are those of
-/// the declarations in bpf. A field whose comment begins with <c>enum NAME</c> has that type.
+/// the declarations in bpf. A field whose comment begins with <c>enum NAME</c> has that type. An anonymous union becomes one field, with
+/// the name and type of its first member.
 /// </summary>
 internal sealed partial class LayoutSource
 {
@@ -94,9 +95,13 @@ internal sealed partial class LayoutSource
         bool isComparable = true;
         foreach (BtfMember member in type.Members.Where(m => !m.Name.StartsWith("zero", StringComparison.Ordinal)))
         {
-            string path = $"{type.Name}.{member.Name}", fieldType = TypeOf(btf, member, path);
+            IReadOnlyList<BtfMember> aliases = member.Name.Length == 0 ? btf[member.TypeId].Members : [member];
+            BtfMember first = aliases[0];
+            string path = $"{type.Name}.{first.Name}", fieldType = TypeOf(btf, first, path);
+            if (aliases.Count > 1)
+                _comments[path] = string.Join(", ", aliases.Select(a => $"{a.Name} ({_comments[$"{type.Name}.{a.Name}"].Trim()})"));
             isComparable &= !fieldType.StartsWith("InlineArray", StringComparison.Ordinal);
-            fields.Append($"{Summary(path, "    ")}    [FieldOffset({member.Offset})] public {fieldType} {Pascal(member.Name)};\n");
+            fields.Append($"{Summary(path, "    ")}    [FieldOffset({member.Offset})] public {fieldType} {Pascal(first.Name)};\n");
         }
 
         // Records compare their fields, and inline arrays cannot be compared.
