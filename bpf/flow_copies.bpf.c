@@ -65,8 +65,17 @@ static __always_inline __u32 copy_last_seen(const struct gale_copy *copy, __u8 s
 /* Whether the flow that was found by its node's key has the client of the copy. */
 static __always_inline int has_client(const struct gale_flow *found, const struct gale_flow_key *key)
 {
-	return address_equal(&found->destination, &key->source) && address_equal(&found->source, &key->destination) &&
-	       found->destination_port == key->source_port && found->source_port == key->destination_port;
+	int has_addresses = address_equal(&found->destination, &key->source) && address_equal(&found->source, &key->destination);
+
+	return has_addresses && found->destination_port == key->source_port && found->source_port == key->destination_port;
+}
+
+/* Whether a copy is a new connection at the same ports, or one that the client had reset and the node has not given up. */
+static __always_inline int copy_reopens(const struct gale_flow_slot *slot, const struct gale_flow *flow, int is_later)
+{
+	if (state_is_over(slot->state) && is_later)
+		return 1;
+	return slot->state == GALE_FLOW_CLOSED && flow->state == GALE_FLOW_ESTABLISHED;
 }
 
 /*
@@ -102,9 +111,7 @@ static __always_inline int copy_update(const struct flow_args *args, const struc
 		}
 	} else if (slot->node_generation == GALE_GENERATION_ENDED && !is_later) {
 		/* The other replica has yet to learn that the connection was ended. */
-	} else if (state_is_half_open(slot->state) || (state_is_over(slot->state) && is_later) ||
-		   (slot->state == GALE_FLOW_CLOSED && flow->state == GALE_FLOW_ESTABLISHED)) {
-		/* A new connection at the same ports, or one that the client had reset and the node has not given up. */
+	} else if (state_is_half_open(slot->state) || copy_reopens(slot, flow, is_later)) {
 		slot->state = flow->state;
 		slot->node_generation = flow->node_generation;
 		slot->client_progress = flow->client_progress;
@@ -150,8 +157,9 @@ static __always_inline int copy_has_departed(const struct gale_copy *copy)
 {
 	struct gale_node *node = node_lookup(copy->flow.node_index);
 
-	return node && node->flags & GALE_NODE_DEPARTED && node->generation == copy->flow.node_generation &&
-	       node_has_departed(node, copy->flow.service_id);
+	if (!node || !(node->flags & GALE_NODE_DEPARTED))
+		return 0;
+	return node->generation == copy->flow.node_generation && node_has_departed(node, copy->flow.service_id);
 }
 
 SEC("tc")

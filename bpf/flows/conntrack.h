@@ -57,7 +57,9 @@ static __always_inline int flow_is_half_open(const struct gale_flow *flow)
 /* Whether both sides have closed the flow, or the node has reset it. A reset from the client may be forged, and its node may ignore it. */
 static __always_inline int flow_is_over(const struct gale_flow *flow)
 {
-	return flow->state == GALE_FLOW_TIME_WAIT || (flow->state == GALE_FLOW_CLOSED && flow->fin_client && flow->fin_node);
+	if (flow->state == GALE_FLOW_TIME_WAIT)
+		return 1;
+	return flow->state == GALE_FLOW_CLOSED && flow->fin_client && flow->fin_node;
 }
 
 /* Records FIN and RST of an established flow. */
@@ -88,6 +90,12 @@ static __always_inline int flow_confirm(__u8 state, __u32 now_ms)
 	return port_set(args, GALE_PORT_HELD) || flow_change(FLOW_ADVANCE, state, now_ms) ? -1 : 0;
 }
 
+/* Whether a half-open UDP flow is still a brief exchange. */
+static __always_inline int flow_is_brief(const struct gale_flow *flow, __u32 now_ms)
+{
+	return 1 + flow->client_datagrams + flow->node_datagrams < BRIEF_DATAGRAMS && ms_since(flow->created_ms, now_ms) < BRIEF_MS;
+}
+
 /*
  * Handles a datagram of the half-open flow that was found last. Most UDP flows are brief exchanges, such as DNS. They stay half-open, so
  * that others can take their ports. An answered flow that goes on is confirmed, except at the port of DNS: a busy resolver draws the same
@@ -97,8 +105,7 @@ static __always_inline void flow_note_datagram(const struct packet *packet, cons
 {
 	if (packet->traits & PACKET_FRAGMENT_LATER)
 		return;
-	if (flow->node_datagrams &&
-	    (1 + flow->client_datagrams + flow->node_datagrams >= BRIEF_DATAGRAMS || ms_since(flow->created_ms, now_ms) >= BRIEF_MS) &&
+	if (flow->node_datagrams && !flow_is_brief(flow, now_ms) &&
 	    (flow->direction & GALE_FLOW_REVERSE ? flow->source_port : packet->key.destination_port) != bpf_htons(PORT_DNS))
 		flow_confirm(GALE_FLOW_UDP, now_ms);
 	else

@@ -7,7 +7,9 @@
 
 static __always_inline enum gale_port_mark port_mark(__u8 state)
 {
-	return state_is_half_open(state) ? GALE_PORT_HALF_OPEN : state_may_lose_port(state) ? GALE_PORT_ENDED : GALE_PORT_HELD;
+	if (state_is_half_open(state))
+		return GALE_PORT_HALF_OPEN;
+	return state_may_lose_port(state) ? GALE_PORT_ENDED : GALE_PORT_HELD;
 }
 
 /* Replaces a word of flow_ports, unless it has changed. Before 5.12, BPF has no instruction for that. */
@@ -91,7 +93,9 @@ static __always_inline int port_is_protected(const struct flow_args *args, __u64
 	if (!set)
 		return 0;
 	slot = slot_at(set, slot_number);
-	if (!slot->protocol || slot->port_index != port_index || !slot_is_handshake(slot) || slot_number == args->slot)
+	if (!slot->protocol || slot->port_index != port_index)
+		return 0;
+	if (!slot_is_handshake(slot) || slot_number == args->slot)
 		return 0;
 	return slot_is_young(slot, args->flow.last_seen_ms) ||
 	       (args->syn == SYN_FIRST && (bpf_ntohs(slot->source_port) & RESERVED_PORTS) == RESERVED_PORTS);
@@ -109,7 +113,7 @@ __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 	__u64 *word, found, expected = 0, victim = 0;
 	__u32 port_index, free = 0, mark, cost, victim_index = 0;
 	struct port_candidates candidates;
-	int has_free = 0;
+	int has_free = 0, syn_evicts;
 
 	if (!settings || !args)
 		return -EINVAL;
@@ -137,12 +141,15 @@ __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 			has_free = 1;
 			free = port_index;
 		}
-		/* If the flow that ended was evicted, nothing else frees its word. */
-		if (mark == GALE_PORT_HALF_OPEN || (mark == GALE_PORT_ENDED && !has_free && !victim && claim != CLAIM_FREE &&
-						    port_is_reusable(settings, found, port_index, args->flow.last_seen_ms, CLAIM_TAKEN))) {
-			victim = found;
-			victim_index = port_index;
+		if (mark != GALE_PORT_HALF_OPEN) {
+			/* If the flow that ended was evicted, nothing else frees its word. */
+			if (mark != GALE_PORT_ENDED || has_free || victim)
+				continue;
+			if (claim == CLAIM_FREE || !port_is_reusable(settings, found, port_index, args->flow.last_seen_ms, CLAIM_TAKEN))
+				continue;
 		}
+		victim = found;
+		victim_index = port_index;
 	}
 	if (!has_free) {
 		if (claim == CLAIM_FREE || !victim)
@@ -150,13 +157,15 @@ __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 		free = victim_index;
 		expected = victim;
 	}
-	if (args->syn && claim == CLAIM_TAKEN && expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN &&
-	    port_is_protected(args, expected, free)) {
+	syn_evicts = args->syn && claim == CLAIM_TAKEN && expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN;
+	if (syn_evicts && port_is_protected(args, expected, free)) {
 		args->met_protected_port = 1;
 		return -EEXIST;
 	}
-	if (args->syn && has_free && expected && claim != CLAIM_OWN)
-		args->flow.port_status |= PORT_INHERITED;
+	if (args->syn && has_free && expected) {
+		if (claim != CLAIM_OWN)
+			args->flow.port_status |= PORT_INHERITED;
+	}
 	/* A SYN that takes the very port of a half-open flow takes that of a SYN. */
 	if (expected >> PORT_MARK_SHIFT == GALE_PORT_HALF_OPEN && (!has_free || args->key.protocol == IPPROTO_UDP)) {
 		args->reuse_cost = port_reuse_cost(args, expected, free);
@@ -235,6 +244,11 @@ static __always_inline void slot_close(struct gale_flow_slot *slot, __u32 how)
 		slot->state = slot->fin_client && slot->fin_node ? GALE_FLOW_TIME_WAIT : GALE_FLOW_FIN;
 }
 
+static __always_inline int change_deletes(__u32 change)
+{
+	return change == FLOW_DELETE || change == FLOW_WITHDRAW || change == FLOW_ABANDON;
+}
+
 /* The body of flow_change. */
 __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change, __u32 value, __u32 now_ms)
 {
@@ -245,7 +259,7 @@ __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change,
 	struct gale_flow_slot *slot;
 	struct gale_flow_set *set;
 	struct flow_lock *lock;
-	int error = 0, marks = 0;
+	int error = 0, marks = 0, may_report;
 
 	if (!args || !settings)
 		return -EINVAL;
@@ -302,8 +316,7 @@ __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change,
 		*mark_at(set->rank, slot_number) = flow_rank(slot->state, slot->last_seen_ms);
 		mark = port_mark(slot->state);
 		marks = 1;
-	} else if (change == FLOW_DELETE || change == FLOW_WITHDRAW || change == FLOW_ABANDON ||
-		   ms_since(slot->last_seen_ms, now_ms) > value) {
+	} else if (change_deletes(change) || ms_since(slot->last_seen_ms, now_ms) > value) {
 		*mark_at(set->tag, slot_number) = 0;
 		slot->protocol = 0;
 		barrier();
@@ -312,7 +325,8 @@ __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change,
 	} else {
 		error = -ENOENT;
 	}
-	if (changes && !error && slot->protocol && (!state_is_half_open(slot->state) || slot->state == GALE_FLOW_SYN_RECEIVED)) {
+	may_report = changes && !error && slot->protocol;
+	if (may_report && (!state_is_half_open(slot->state) || slot->state == GALE_FLOW_SYN_RECEIVED)) {
 		slot->copied = 0;
 		*changes |= 1u << (slot_number & SLOT_MASK);
 	}

@@ -85,7 +85,7 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 	struct gale_node *node;
 	int node_index, reason;
 
-	if (!settings || !packet || !service || !flow)
+	if (!settings)
 		return GALE_DROP_NO_NODES;
 	if (dead_man_expired(settings))
 		return GALE_DROP_DEAD_MAN;
@@ -194,8 +194,9 @@ static __always_inline int has_successor(const struct packet *packet, const stru
 {
 	if (packet->key.protocol == IPPROTO_TCP)
 		return packet->tcp_flags & TCP_SYN && flow->state == GALE_FLOW_SYN_SENT && syn_has_successor();
-	return !flow->node_datagrams && is_opening(packet) &&
-	       (ring_lacks(service->ring, flow->node_index) || port_has_changed(packet, service, flow)) &&
+	if (flow->node_datagrams || !is_opening(packet))
+		return 0;
+	return (ring_lacks(service->ring, flow->node_index) || port_has_changed(packet, service, flow)) &&
 	       choose_node(packet, service, settings) >= 0;
 }
 

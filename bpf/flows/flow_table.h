@@ -14,6 +14,13 @@
 
 #include "flows/flow_find.h"
 
+/* Whether the IPv6 addresses of a slot begin like those in a client's key. */
+static __always_inline int high_words_match(struct gale_flow_addresses *addresses, __u32 index, const struct gale_flow_key *key)
+{
+	return address_high_equals(address_high(addresses, index, END_CLIENT), &key->source) &&
+	       address_high_equals(address_high(addresses, index, END_SERVICE), &key->destination);
+}
+
 /* Returns the slot of a client's key, or -1. Requires the bucket's lock. */
 static __always_inline int set_find(struct gale_flow_set *set, struct gale_flow_addresses *addresses, const struct gale_flow_key *key,
 				    __u64 pattern)
@@ -31,8 +38,7 @@ static __always_inline int set_find(struct gale_flow_set *set, struct gale_flow_
 		if (!((slot->client ^ key->source.word[3]) | (slot->service ^ key->destination.word[3]) |
 		      (slot->client_port ^ key->source_port) | (slot->service_port ^ key->destination_port) |
 		      (slot->protocol ^ key->protocol) | (slot->traits ^ ipv6)) &&
-		    (!ipv6 || (address_high_equals(address_high(addresses, index, END_CLIENT), &key->source) &&
-			       address_high_equals(address_high(addresses, index, END_SERVICE), &key->destination))))
+		    (!ipv6 || high_words_match(addresses, index, key)))
 			return index;
 		equal &= equal - 1;
 	}
@@ -180,7 +186,7 @@ __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 	struct gale_flow_set *set;
 	struct flow_position position;
 	struct flow_lock *lock;
-	int index, result = 0;
+	int index, first_syn_evicts, result = 0;
 	__u32 evicted = GALE_FLOW_NONE, evicted_node = 0;
 
 	if (!settings || !args)
@@ -200,7 +206,8 @@ __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 	if (index < 0) {
 		index = set_oldest(set, args->flow.last_seen_ms >> RANK_SHIFT, position.pattern);
 		slot = slot_at(set, index);
-		if (index >= 0 && args->syn == SYN_FIRST && slot_is_handshake(slot) && slot_is_young(slot, args->flow.last_seen_ms)) {
+		first_syn_evicts = index >= 0 && args->syn == SYN_FIRST;
+		if (first_syn_evicts && slot_is_handshake(slot) && slot_is_young(slot, args->flow.last_seen_ms)) {
 			index = -1;
 			result = -EBUSY;
 		}

@@ -43,14 +43,16 @@ __attribute__((noinline)) int inherited_port_is_left(void)
 		return 0;
 	}
 	ports = node_ports_lookup(opening->flow.node_index);
-	return opening->packet.tcp_flags & TCP_SYN && ports && ports->ignored_reset_ms &&
-	       ms_since(ports->ignored_reset_ms, now_ms) < IGNORES_RESETS_MS && !flow_change(FLOW_ABANDON, 0, 0);
+	if (!(opening->packet.tcp_flags & TCP_SYN) || !ports)
+		return 0;
+	return ports->ignored_reset_ms && ms_since(ports->ignored_reset_ms, now_ms) < IGNORES_RESETS_MS && !flow_change(FLOW_ABANDON, 0, 0);
 }
 
 static __always_inline int flow_leaves_port(const struct gale_flow *flow)
 {
-	return unlikely(flow->state == GALE_FLOW_SYN_SENT && flow->port_status & PORT_INHERITED && flow->syn_status & SYN_OTHER_REPLY) &&
-	       inherited_port_is_left();
+	if (unlikely(flow->state == GALE_FLOW_SYN_SENT && flow->port_status & PORT_INHERITED && flow->syn_status & SYN_OTHER_REPLY))
+		return inherited_port_is_left();
+	return 0;
 }
 
 #endif

@@ -31,8 +31,10 @@ static __always_inline __u64 least_rank(__u32 node_index, __u32 weight, __u32 fi
 	__u64 open, rank;
 	int room;
 
+	if (!opening || !passes || !weight)
+		return RANK_NONE;
 	/* While a table is being written, the list may have nodes that the ring has not. */
-	if (!opening || !passes || !weight || ring_lacks(opening->service.ring, node_index))
+	if (ring_lacks(opening->service.ring, node_index))
 		return RANK_NONE;
 	tally_key(&key, first_id, 0, node_index, 0);
 	tally = bpf_map_lookup_elem(&node_tallies, &key);

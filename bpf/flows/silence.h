@@ -152,8 +152,9 @@ __attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, _
 			continue;
 		node = bpf_map_lookup_elem(&nodes, &node_index);
 		silence = silence_lookup(node_index);
-		if (!node || !silence || (node->flags & (GALE_NODE_VALID | GALE_NODE_REFUSE)) != GALE_NODE_VALID ||
-		    !node_is_reached(node_index, family))
+		if (!node || !silence)
+			continue;
+		if ((node->flags & (GALE_NODE_VALID | GALE_NODE_REFUSE)) != GALE_NODE_VALID || !node_is_reached(node_index, family))
 			continue;
 		if (family < FAMILY_ANY && address_is_ipv4(&node->address) != (family == FAMILY_IPV4))
 			continue;
@@ -182,8 +183,11 @@ __attribute__((noinline)) int node_room(__u32 node_index, __u32 ipv6)
 	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
 	__u32 now_ms;
 
-	if (!node || !silence || !node_accepts(node, node->generation) || address_is_ipv4(&node->address) == !!ipv6 ||
-	    !next_hop_lookup(node_index) || node_is_full(node_index, 0))
+	if (!node || !silence)
+		return ROOM_NO;
+	if (!node_accepts(node, node->generation) || address_is_ipv4(&node->address) == !!ipv6)
+		return ROOM_NO;
+	if (!next_hop_lookup(node_index) || node_is_full(node_index, 0))
 		return ROOM_NO;
 	now_ms = clock_ms();
 	return is_silent(silence, now_ms, SYN_REPEAT_MS) || is_exhausted(silence, now_ms) ? ROOM_BUT_SILENT : ROOM_YES;
@@ -240,7 +244,7 @@ static __always_inline int syn_successor(const struct packet *packet, const stru
  */
 __attribute__((noinline)) int syn_node(__u32 ring_number, __u32 family, __u32 hash, __u32 known_node, __u32 current)
 {
-	int other, is_resolved = !!next_hop_lookup(current);
+	int other, known_answers, is_resolved = !!next_hop_lookup(current);
 	struct flow_opening *opening = flow_opening();
 	struct gale_silence *silence;
 	__u32 now_ms = clock_ms();
@@ -253,8 +257,8 @@ __attribute__((noinline)) int syn_node(__u32 ring_number, __u32 family, __u32 ha
 			return current;
 		/* It has moved already. But known_node may also be that of an earlier connection, and have left the ring. */
 		silence = silence_lookup(known_node);
-		if (known_node != current && silence && !is_silent(silence, now_ms, SYN_REPEAT_MS) && node_is_reached(known_node, family) &&
-		    !ring_lacks(ring_number, known_node))
+		known_answers = known_node != current && silence && !is_silent(silence, now_ms, SYN_REPEAT_MS);
+		if (known_answers && node_is_reached(known_node, family) && !ring_lacks(ring_number, known_node))
 			return known_node;
 	}
 	other = ring_choose_other(ring_number, hash, current, opening->service.service_id, family);

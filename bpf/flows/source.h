@@ -102,7 +102,10 @@ static __always_inline int source_begin(struct flow_args *args, const struct flo
 
 	args->key = opening->packet.key;
 	args->flow = opening->flow;
-	args->syn = args->key.protocol != IPPROTO_TCP ? SYN_NONE : opening->half_open ? SYN_REPEATED : SYN_FIRST;
+	if (args->key.protocol != IPPROTO_TCP)
+		args->syn = SYN_NONE;
+	else
+		args->syn = opening->half_open ? SYN_REPEATED : SYN_FIRST;
 	if (args->syn && syn_meets_crowd(args))
 		return syn_drop();
 	error = is_explaining() ? 0 : flow_reserve_global(FLOW_ARGS_PACKET);
@@ -175,7 +178,7 @@ __attribute__((noinline)) int source_choose(void)
 	struct gale_node_ports *ports;
 	struct gale_next_hop *hop;
 	__u32 *stored;
-	int reason, refusal = GALE_DROP_PORTS;
+	int reason, may_fall_back, refusal = GALE_DROP_PORTS;
 
 	if (!settings || !opening || !args)
 		return GALE_DROP_NO_SOURCE;
@@ -200,13 +203,16 @@ __attribute__((noinline)) int source_choose(void)
 #pragma clang loop unroll(disable)
 	for (int attempt = 1; attempt <= SOURCE_TRIES_MAX; attempt++) {
 		/* Long-lived flows that were opened together use adjacent ports, so the cursor must jump over them. */
-		cursor = attempt <= SOURCE_TRIES_FREE	? start + attempt
-			 : attempt <= SOURCE_TRIES_NEXT ? start + attempt - SOURCE_TRIES_FREE
-							: bpf_get_prandom_u32();
+		if (attempt <= SOURCE_TRIES_FREE)
+			cursor = start + attempt;
+		else if (attempt <= SOURCE_TRIES_NEXT)
+			cursor = start + attempt - SOURCE_TRIES_FREE;
+		else
+			cursor = bpf_get_prandom_u32();
 		cursor %= candidates;
 		claim = attempt > SOURCE_TRIES_FREE ? CLAIM_TAKEN : CLAIM_FREE;
-		if (attempt % SOURCE_TRIES_ANSWERED == 0 && args->fallback_cost &&
-		    (attempt % SOURCE_TRIES_WAITING == 0 || args->fallback_cost >> COST_CLAIM_SHIFT == CLAIM_ANSWERED)) {
+		may_fall_back = attempt % SOURCE_TRIES_ANSWERED == 0 && args->fallback_cost;
+		if (may_fall_back && (attempt % SOURCE_TRIES_WAITING == 0 || args->fallback_cost >> COST_CLAIM_SHIFT == CLAIM_ANSWERED)) {
 			cursor = args->fallback_cursor;
 			claim = args->fallback_cost >> COST_CLAIM_SHIFT;
 			args->fallback_cost = 0;

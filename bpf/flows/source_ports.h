@@ -112,9 +112,12 @@ __attribute__((noinline)) int is_nat_destination_global(void)
 		return 0;
 	ipv6 = !address_is_ipv4(&args->key.destination);
 	index = source_index(settings, &args->key.destination, ipv6);
-	if (index >= 0 && ((__u32)index < (ipv6 ? ports->exclusive_v6 : ports->exclusive_v4) ||
-			   (port >= settings->port_first && port <= settings->port_last && !port_set_has(ports->skipped, port))))
-		return 1;
+	if (index >= 0) {
+		if ((__u32)index < (ipv6 ? ports->exclusive_v6 : ports->exclusive_v4))
+			return 1;
+		if (port >= settings->port_first && port <= settings->port_last && !port_set_has(ports->skipped, port))
+			return 1;
+	}
 	return settings->flags & GALE_CONFIG_LEASES && lease_is_source(&args->key.destination);
 }
 

@@ -68,7 +68,9 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	__u32 now_ms, timeout_ms;
 	int is_half_open, has_port, is_removed = 0;
 
-	if (!counts || !args || !set || !settings || !*mark_at(set->tag, slot_number))
+	if (!counts || !args || !set)
+		return 0;
+	if (!settings || !*mark_at(set->tag, slot_number))
 		return 0;
 	slot = slot_at(set, slot_number);
 	args->slot = slot_number;
