@@ -67,9 +67,10 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 	/* Before flow_node: a SYN that is dropped here must not move its flow to another node. */
 	if (unlikely(packet->ttl <= 1 && service->forwarding == GALE_FORWARD_L3))
 		return refuse(ctx, packet, GALE_DROP_TTL);
-	if (unlikely(settings->flags & GALE_CONFIG_DEAD_MAN) && choosing->key.protocol == IPPROTO_TCP && is_opening(choosing) &&
-	    dead_man_expired(settings))
-		return refuse(ctx, packet, GALE_DROP_DEAD_MAN);
+	if (unlikely(settings->flags & GALE_CONFIG_DEAD_MAN)) {
+		if (choosing->key.protocol == IPPROTO_TCP && is_opening(choosing) && dead_man_expired(settings))
+			return refuse(ctx, packet, GALE_DROP_DEAD_MAN);
+	}
 	hash = hash_flow(&choosing->key, service->hash, settings->hash_seed);
 	node_index = flow_node(ctx, choosing, service, hash, stateless_choose(service, hash));
 	if (unlikely(node_index == NODE_IS_HOST))

@@ -162,7 +162,9 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 		if (n >= tcp_length || at + 1 > end)
 			break;
 		if (n == args->option_next) {
-			if (at[0] == OPTION_END || n + 1 >= tcp_length || at + 2 > end || (at[0] != OPTION_PADDING && at[1] < 2))
+			if (at[0] == OPTION_END || n + 1 >= tcp_length || at + 2 > end)
+				break;
+			if (at[0] != OPTION_PADDING && at[1] < 2)
 				break;
 			args->option_next = n + (at[0] == OPTION_PADDING ? 1 : at[1]);
 			if (at[0] == TCP_OPTION_MULTIPATH)

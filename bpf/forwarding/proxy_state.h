@@ -72,6 +72,15 @@ static __always_inline int proxy_fits_cookie(__u32 excess, __u32 payload, __u32 
 	return excess <= 2 * COOKIE_SLACK;
 }
 
+/* Whether a client's segment has data or a FIN within its first bytes, and acknowledges only the node's SYN/ACK. */
+static __always_inline int proxy_is_first_data(const struct gale_proxy_check *check, const __u32 *start, __u32 flags, __u32 sequence,
+					       __u32 acknowledged, __u32 payload)
+{
+	if (!payload && !(flags & TCP_FIN))
+		return 0;
+	return acknowledged - *start == check->distance && sequence - *start <= PROXY_EARLY_BYTES;
+}
+
 /* Decides about a client's segment, whose flow was found last. Returns enum proxy_action. Inlined, because its caller is low on stack. */
 static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknowledged, __u32 payload, __u32 segment_size)
 {
@@ -93,7 +102,9 @@ static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknow
 				proxy_note_time(check);
 			set = GALE_PROXY_DOUBTED;
 		}
-		action = flags & TCP_SYN ? PROXY_OPEN : proxy & (GALE_PROXY_SENT | GALE_PROXY_TAKEN) ? PROXY_SHIFT : PROXY_KEEP;
+		action = proxy & (GALE_PROXY_SENT | GALE_PROXY_TAKEN) ? PROXY_SHIFT : PROXY_KEEP;
+		if (flags & TCP_SYN)
+			action = PROXY_OPEN;
 	} else if (proxy_is_open(proxy)) {
 		/* The node has sent its FIN, and may have forgotten the connection. Even an empty segment could begin another one. */
 		if (proxy & GALE_PROXY_ANSWERED &&
@@ -103,7 +114,7 @@ static __always_inline int proxy_admit(__u32 flags, __u32 sequence, __u32 acknow
 	} else if (proxy & GALE_PROXY_TAKEN) {
 		action = PROXY_PROBE;
 	} else if ((proxy & (GALE_PROXY_SENT | GALE_PROXY_ANSWERED | GALE_PROXY_DOUBTED)) == (GALE_PROXY_SENT | GALE_PROXY_ANSWERED) &&
-		   (payload || flags & TCP_FIN) && acknowledged - *start == check->distance && sequence - *start <= PROXY_EARLY_BYTES) {
+		   proxy_is_first_data(check, start, flags, sequence, acknowledged, payload)) {
 		/* Most clients send their first data before the node can acknowledge the header. */
 		proxy_note_time(check);
 		set = GALE_PROXY_EARLY;
@@ -126,7 +137,7 @@ __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 ac
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	__u32 set = 0, clear = 0, distance = sequence + 1 - acknowledged, *start;
 	struct gale_proxy_check *check;
-	int has_moved;
+	int has_moved, is_repeated;
 
 	if (!args)
 		return 0;
@@ -137,15 +148,16 @@ __attribute__((noinline)) int proxy_follow(__u32 flags, __u32 sequence, __u32 ac
 	if (flags & TCP_RST) {
 		proxy_note_time(check);
 		set = GALE_PROXY_DOUBTED;
-	} else if (proxy & GALE_PROXY_DOUBTED && (flags & TCP_SYN || acknowledged != *start) &&
-		   ms_since(check->since_ms, clock_ms()) >= PROXY_RESET_MS) {
+	} else if (proxy & GALE_PROXY_DOUBTED && (flags & TCP_SYN || acknowledged != *start)) {
 		/* A connection that acknowledges only the first number has begun with a probe. */
-		clear = GALE_PROXY_DOUBTED;
+		if (ms_since(check->since_ms, clock_ms()) >= PROXY_RESET_MS)
+			clear = GALE_PROXY_DOUBTED;
 	}
 	if ((flags & (TCP_SYN | TCP_ACK)) == (TCP_SYN | TCP_ACK)) {
 		has_moved = proxy & GALE_PROXY_ANSWERED && distance != check->distance;
 		/* A repeated one may be late. */
-		if (!set && proxy_is_open(proxy) && acknowledged == *start && !has_moved)
+		is_repeated = !set && proxy_is_open(proxy) && acknowledged == *start;
+		if (is_repeated && !has_moved)
 			return 0;
 		/* With two distances, the client may know a cookie that proxy_checks does not have. */
 		set |= GALE_PROXY_ANSWERED | (has_moved ? GALE_PROXY_NO_LATE_DATA : 0);
@@ -175,8 +187,9 @@ static __always_inline int proxy_hides_reset(__u32 proxy, __u8 flags)
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_proxy_check *check = args ? proxy_check(args->slot) : NULL;
 
-	if (!check || (flags & (TCP_RST | TCP_ACK)) != TCP_RST || proxy & (GALE_PROXY_TAKEN | GALE_PROXY_DOUBTED) ||
-	    ms_since(check->since_ms, clock_ms()) >= PROXY_EARLY_MS)
+	if (!check || (flags & (TCP_RST | TCP_ACK)) != TCP_RST)
+		return 0;
+	if (proxy & (GALE_PROXY_TAKEN | GALE_PROXY_DOUBTED) || ms_since(check->since_ms, clock_ms()) >= PROXY_EARLY_MS)
 		return 0;
 	proxy_change(proxy, 0, GALE_PROXY_SENT);
 	return 1;

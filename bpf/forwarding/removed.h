@@ -59,8 +59,9 @@ static __always_inline int is_for_other_end(const struct packet *packet, const s
 
 	if (packet->tcp_flags & TCP_RST)
 		return 1;
-	return flow->state != GALE_FLOW_CLOSED && refusal_policy(GALE_DROP_NODE_REFUSED) == GALE_REFUSE_RESET &&
-	       (packet->tcp_flags & TCP_FIN || packet->ip_length > headers);
+	if (flow->state == GALE_FLOW_CLOSED || refusal_policy(GALE_DROP_NODE_REFUSED) != GALE_REFUSE_RESET)
+		return 0;
+	return packet->tcp_flags & TCP_FIN || packet->ip_length > headers;
 }
 
 /* A client's packet for no service, while there are connections of removed ones. */
@@ -70,10 +71,11 @@ static __noinline int public_removed(struct public_md *ctx, struct packet *packe
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_next_hop *hop;
 	struct gale_flow *flow;
-	int goes_on;
+	int is_invalid, can_forward, goes_on, reset_failed;
 
-	if (!packet || !args || is_malformed(packet, public_length(ctx, packet, data + (packet->l3_offset & HEADER_OFFSET_MASK), end)) ||
-	    flow_find(args, &packet->key) < 0)
+	is_invalid =
+	    !packet || !args || is_malformed(packet, public_length(ctx, packet, data + (packet->l3_offset & HEADER_OFFSET_MASK), end));
+	if (is_invalid || flow_find(args, &packet->key) < 0)
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	flow = &args->found;
 	if (is_opening(packet) || packet->key.protocol != IPPROTO_TCP || !flow_has_port(args)) {
@@ -81,11 +83,13 @@ static __noinline int public_removed(struct public_md *ctx, struct packet *packe
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	}
 	hop = next_hop_lookup(flow->node_index);
-	goes_on = hop && packet->ttl > 1 && public_leaving_length(ctx, packet) <= hop->mtu && is_for_other_end(packet, flow);
+	can_forward = hop && packet->ttl > 1 && public_leaving_length(ctx, packet) <= hop->mtu;
+	goes_on = can_forward && is_for_other_end(packet, flow);
 	flow_give_up(flow);
 	if (!goes_on || !hop)
 		return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
-	if (public_make_reset(ctx, packet) || (unlikely(flow_has_proxy_header(flow)) && public_proxy(ctx, packet, flow)) ||
+	reset_failed = public_make_reset(ctx, packet) || (unlikely(flow_has_proxy_header(flow)) && public_proxy(ctx, packet, flow));
+	if (reset_failed ||
 	    public_rewrite(ctx, packet, flow, (void *)(long)ctx->data + (packet->l3_offset & HEADER_OFFSET_MASK),
 			   (void *)(long)ctx->data + (packet->l4_offset & HEADER_OFFSET_MASK)) ||
 	    public_send_framed(ctx, packet, hop))

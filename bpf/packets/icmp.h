@@ -103,7 +103,9 @@ static __always_inline int parse_quote(void *data, void *end, const struct packe
 	} else {
 		struct iphdr *ip = l3;
 
-		if ((void *)(ip + 1) > end || ip->version != 4 || ip->ihl < 5 || ip->frag_off & bpf_htons(IPV4_FRAGMENT_OFFSET))
+		if ((void *)(ip + 1) > end || ip->version != 4 || ip->ihl < 5)
+			return -1;
+		if (ip->frag_off & bpf_htons(IPV4_FRAGMENT_OFFSET))
 			return -1;
 		address_from_ipv4(&quoted->key.source, ip->daddr);
 		address_from_ipv4(&quoted->key.destination, ip->saddr);

@@ -95,7 +95,9 @@ static __always_inline int address_is_ipv4(const struct gale_address *address)
 
 static __always_inline int address_equal(const struct gale_address *a, const struct gale_address *b)
 {
-	return a->word[0] == b->word[0] && a->word[1] == b->word[1] && a->word[2] == b->word[2] && a->word[3] == b->word[3];
+	int same_prefix = a->word[0] == b->word[0] && a->word[1] == b->word[1];
+
+	return same_prefix && a->word[2] == b->word[2] && a->word[3] == b->word[3];
 }
 
 static __always_inline int address_is_zero(const struct gale_address *address)
@@ -126,7 +128,9 @@ static __always_inline int frame_is_for(const void *frame, __u64 own)
 	const __u16 *words = frame;
 	__u64 address = words[0] | (__u64)words[1] << 16 | (__u64)words[2] << 32;
 
-	return address == own || !own || (words[0] == 0 && words[1] == bpf_htons(0x5e00));
+	if (address == own || !own)
+		return 1;
+	return words[0] == 0 && words[1] == bpf_htons(0x5e00);
 }
 
 /* The ethertype behind at most two VLAN tags, or -1. */

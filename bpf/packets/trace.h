@@ -158,6 +158,16 @@ static __always_inline int trace_matches_address(const struct gale_trace_filter 
 	return 1;
 }
 
+static __always_inline int trace_key_has_port(const struct gale_trace_filter *filter, const struct gale_flow_key *key)
+{
+	return filter->port == key->source_port || filter->port == key->destination_port;
+}
+
+static __always_inline int trace_key_has_address(const struct gale_trace_filter *filter, const struct gale_flow_key *key)
+{
+	return trace_matches_address(filter, &key->source) || trace_matches_address(filter, &key->destination);
+}
+
 static __always_inline int trace_matches(const struct gale_trace_filter *filter, const struct gale_trace *packet)
 {
 	const struct gale_flow_key *came = &packet->came, *left = &packet->left;
@@ -170,11 +180,9 @@ static __always_inline int trace_matches(const struct gale_trace_filter *filter,
 		return 0;
 	if (filter->protocol && filter->protocol != came->protocol)
 		return 0;
-	if (filter->port && filter->port != came->source_port && filter->port != came->destination_port &&
-	    filter->port != left->source_port && filter->port != left->destination_port)
+	if (filter->port && !trace_key_has_port(filter, came) && !trace_key_has_port(filter, left))
 		return 0;
-	return trace_matches_address(filter, &came->source) || trace_matches_address(filter, &came->destination) ||
-	       trace_matches_address(filter, &left->source) || trace_matches_address(filter, &left->destination);
+	return trace_key_has_address(filter, came) || trace_key_has_address(filter, left);
 }
 
 static __always_inline void trace_emit(struct gale_trace_scratch *scratch)
@@ -201,7 +209,10 @@ static __noinline int trace_public_end(struct public_md *ctx, int verdict)
 	if (!scratch)
 		return 0;
 	/* Reported with XDP verdicts, also for decisions in TC. */
-	scratch->packet.verdict = verdict == PUBLIC_DROP ? XDP_DROP : verdict == PUBLIC_PASS ? XDP_PASS : XDP_REDIRECT;
+	if (verdict == PUBLIC_DROP)
+		scratch->packet.verdict = XDP_DROP;
+	else
+		scratch->packet.verdict = verdict == PUBLIC_PASS ? XDP_PASS : XDP_REDIRECT;
 	if (verdict != PUBLIC_DROP && verdict != PUBLIC_PASS)
 		trace_parse((void *)(long)ctx->data, (void *)(long)ctx->data_end, 0, &scratch->packet.left, &flags);
 	trace_emit(scratch);

@@ -134,8 +134,9 @@ static __always_inline int arp_is_fenced(void *data, void *end, __u32 l3_offset)
 	struct gale_address address;
 	struct gale_lease *lease;
 
-	if ((void *)(arp + 1) > end || arp->ethertype != bpf_htons(ETH_P_ARP) || arp->protocol != bpf_htons(ETH_P_IP) ||
-	    arp->hardware_length != 6 || arp->protocol_length != 4)
+	if ((void *)(arp + 1) > end || arp->ethertype != bpf_htons(ETH_P_ARP))
+		return 0;
+	if (arp->protocol != bpf_htons(ETH_P_IP) || arp->hardware_length != 6 || arp->protocol_length != 4)
 		return 0;
 	address_from_ipv4(&address, arp->sender[0] | (__u32)arp->sender[1] << 16);
 	lease_note_claim(&address, arp->sender_mac);

@@ -142,8 +142,9 @@ __attribute__((noinline)) int node_lets_wait(__u32 node_index)
 	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
 	__s64 handshakes;
 
-	return limit && limit->limit && limit->crowded_ms && limit_free(limit, &handshakes) <= 0 &&
-	       ms_since(limit->crowded_ms, clock_ms()) >= HANDSHAKES_MS;
+	if (!limit || !limit->limit || !limit->crowded_ms)
+		return 0;
+	return limit_free(limit, &handshakes) <= 0 && ms_since(limit->crowded_ms, clock_ms()) >= HANDSHAKES_MS;
 }
 
 #endif

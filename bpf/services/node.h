@@ -34,10 +34,12 @@ static __always_inline int node_has_departed(const struct gale_node *node, __u32
 static __always_inline int node_takes(const struct gale_node *node, __u32 generation, __u32 service_id, const struct packet *packet)
 {
 	if (unlikely(node->flags & (GALE_NODE_LEAVING | GALE_NODE_DEPARTED)) &&
-	    !(packet->traits & (PACKET_FRAGMENT_LATER | PACKET_QUOTED)) &&
-	    ((node->flags & GALE_NODE_LEAVING && packet->key.protocol == IPPROTO_UDP) ||
-	     (node->flags & GALE_NODE_DEPARTED && node_has_departed(node, service_id))))
-		return 0;
+	    !(packet->traits & (PACKET_FRAGMENT_LATER | PACKET_QUOTED))) {
+		if (node->flags & GALE_NODE_LEAVING && packet->key.protocol == IPPROTO_UDP)
+			return 0;
+		if (node->flags & GALE_NODE_DEPARTED && node_has_departed(node, service_id))
+			return 0;
+	}
 	return node_accepts(node, generation);
 }
 

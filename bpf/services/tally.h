@@ -47,8 +47,12 @@ static __always_inline void tally_key(struct gale_tally_key *key, __u32 first_id
 static __always_inline __s32 tally_open(const struct gale_tally *tally, const struct gale_tally_passes *passes)
 {
 	__u32 pass = *(const volatile __u32 *)&tally->pass;
-	__s32 open = pass > passes->complete ? tally->open : pass == passes->complete ? tally->swept : 0;
+	__s32 open = 0;
 
+	if (pass > passes->complete)
+		open = tally->open;
+	else if (pass == passes->complete)
+		open = tally->swept;
 	return open > 0 ? open : 0;
 }
 

@@ -87,7 +87,9 @@ static __noinline int flow_answer(struct packet *packet, struct gale_flow *flow)
 	struct gale_node *node;
 	__u32 now_ms;
 
-	if (!packet || !flow || !args || !flow_has_port(args))
+	if (!packet || !flow || !args)
+		return -1;
+	if (!flow_has_port(args))
 		return -1;
 	node = node_lookup(flow->node_index);
 	if (!node || !node_accepts(node, flow->node_generation)) {

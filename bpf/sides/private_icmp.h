@@ -51,9 +51,11 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 	struct gale_flow *flow;
 	void *data, *end;
 	__u64 diff = 0;
-	int nobody;
+	int is_error, has_quote, nobody;
 
-	if (!settings || !packet || !args || !quoted)
+	if (!settings || !packet)
+		return TC_ACT_OK;
+	if (!args || !quoted)
 		return TC_ACT_OK;
 	if (has_stopped(settings))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
@@ -63,9 +65,9 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 	end = (void *)(long)skb->data_end;
 	icmp = data + (packet->l4_offset & HEADER_OFFSET_MASK);
 	quoted->traits = packet->traits & PACKET_IPV6;
-	if ((void *)(icmp + 1) > end || !icmp_is_whole(packet) || !icmp_is_error(packet, icmp->type) ||
-	    packet->ip_length > skb->len - packet->l3_offset || parse_quote(data, end, packet, quoted) ||
-	    !address_equal(&quoted->key.destination, &packet->key.destination))
+	is_error = (void *)(icmp + 1) <= end && icmp_is_whole(packet) && icmp_is_error(packet, icmp->type);
+	has_quote = is_error && packet->ip_length <= skb->len - packet->l3_offset && !parse_quote(data, end, packet, quoted);
+	if (!has_quote || !address_equal(&quoted->key.destination, &packet->key.destination))
 		return private_exit(packet, GALE_PASS_NOT_OURS, TC_ACT_OK);
 	flow = &args->found;
 	if (find_quoted(args, quoted, GALE_FLOW_REVERSE))

@@ -17,6 +17,19 @@
 #include "forwarding/dsr.h"
 
 /*
+ * Whether an opening packet replaces a confirmed flow. If only the client has reset the flow, its node must answer the SYN: only the node
+ * knows whether the connection is over. Not if the ring has another node by now, or another flow the port.
+ */
+static __always_inline int flow_is_replaceable(const struct packet *packet, const struct gale_flow *flow,
+					       const struct gale_service *service, const struct gale_config *settings,
+					       const struct flow_args *args)
+{
+	if (flow_is_over(flow))
+		return 1;
+	return flow->state == GALE_FLOW_CLOSED && (!flow_has_port(args) || ring_has_moved(packet, service, settings, flow->node_index));
+}
+
+/*
  * Updates the state of an established flow with the client's packet. 0: forward it. -1: remove the flow and open a new one. Otherwise the
  * reason to refuse.
  */
@@ -25,15 +38,11 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
 
-	if (!packet || !flow || !settings || !args)
+	if (!packet || !flow)
 		return GALE_DROP_NO_FLOW;
-	/*
-	 * If only the client has reset the flow, its node must answer the SYN: only the node knows whether the connection is over. Not if
-	 * the ring has another node by now, or another flow the port.
-	 */
-	if (is_opening(packet) &&
-	    (refused || flow_is_over(flow) ||
-	     (flow->state == GALE_FLOW_CLOSED && (!flow_has_port(args) || ring_has_moved(packet, service, settings, flow->node_index))))) {
+	if (!settings || !args)
+		return GALE_DROP_NO_FLOW;
+	if (is_opening(packet) && (refused || flow_is_replaceable(packet, flow, service, settings, args))) {
 		/*
 		 * The node may still send packets, and keep the port in TIME_WAIT. Without source NAT, the new flow needs the same port.
 		 */
@@ -63,7 +72,9 @@ static __noinline int flow_goes_one_way(struct packet *packet, struct gale_flow 
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_node *node;
 
-	if (!packet || !flow || !args || flow->state != GALE_FLOW_UDP_ONE_WAY || flow->node_datagrams || flow_is_stale(flow, clock_ms()))
+	if (!packet || !flow || !args)
+		return 0;
+	if (flow->state != GALE_FLOW_UDP_ONE_WAY || flow->node_datagrams || flow_is_stale(flow, clock_ms()))
 		return 0;
 	node = node_lookup(flow->node_index);
 	if (!node || !node_takes(node, flow->node_generation, flow->service_id, packet) || !flow_has_port(args))
@@ -101,8 +112,11 @@ static __noinline int flow_has_ended(const struct packet *packet, __u32 length)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 
-	if (!packet || !args || packet->key.protocol != IPPROTO_TCP || (packet->tcp_flags & (TCP_SYN | TCP_ACK)) != TCP_ACK ||
-	    is_malformed(packet, length) || flow_find(args, &packet->key) < 0 || args->found.node_generation != GALE_GENERATION_ENDED)
+	if (!packet || !args)
+		return 0;
+	if (packet->key.protocol != IPPROTO_TCP || (packet->tcp_flags & (TCP_SYN | TCP_ACK)) != TCP_ACK)
+		return 0;
+	if (is_malformed(packet, length) || flow_find(args, &packet->key) < 0 || args->found.node_generation != GALE_GENERATION_ENDED)
 		return 0;
 	flow_mark_ended(FLOW_ARGS_PACKET, GALE_END_HEARD, 0);
 	return 1;
@@ -113,7 +127,9 @@ static __always_inline int is_fenced(const struct packet *packet)
 {
 	struct gale_config *settings = config_lookup();
 
-	return unlikely(settings && settings->flags & GALE_CONFIG_LEASES) && is_opening(packet) && lease_refuses(packet);
+	if (unlikely(settings && settings->flags & GALE_CONFIG_LEASES))
+		return is_opening(packet) && lease_refuses(packet);
+	return 0;
 }
 
 /* The MSS in a SYN limits the segments that the node sends, so it must fit the route to the clients. */
@@ -178,12 +194,16 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 		if (likely(!reason))
 			flow_touch(slot, flow, clock_ms());
 	}
-	if (unlikely(!confirmed || reason < 0) && !(!confirmed && slot >= 0 && flow_goes_one_way(packet, flow))) {
+	if (unlikely(!confirmed || reason < 0)) {
+		int half_open = !confirmed && slot >= 0;
+
+		if (half_open && flow_goes_one_way(packet, flow))
+			return 0;
 		if (is_fenced(packet)) {
 			*verdict = public_exit(packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
 			return -1;
 		}
-		reason = flow_open(packet, service, flow, !confirmed && slot >= 0);
+		reason = flow_open(packet, service, flow, half_open);
 	}
 	if (likely(!reason))
 		return 0;
@@ -202,11 +222,14 @@ static __always_inline int has_open_flow(struct public_md *ctx, struct packet *p
 	struct gale_node *node;
 	int slot;
 
-	if ((settings->flags & (GALE_CONFIG_FLOWS_FIRST | GALE_CONFIG_REMOVED)) != GALE_CONFIG_FLOWS_FIRST ||
-	    packet->key.protocol != IPPROTO_TCP || !is_likely_for_service(packet->key.destination_port) ||
-	    packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST) || packet->ttl <= 1 ||
-	    packet->traits & (PACKET_BLOCKED | PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER | PACKET_OPTIONS) ||
-	    public_is_for_tc(packet, l4, end, settings->public_mtu) || is_malformed(packet, public_length(ctx, packet, l3, end)))
+	if ((settings->flags & (GALE_CONFIG_FLOWS_FIRST | GALE_CONFIG_REMOVED)) != GALE_CONFIG_FLOWS_FIRST)
+		return 0;
+	if (packet->key.protocol != IPPROTO_TCP || !is_likely_for_service(packet->key.destination_port))
+		return 0;
+	if (packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST) || packet->ttl <= 1 ||
+	    packet->traits & (PACKET_BLOCKED | PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER | PACKET_OPTIONS))
+		return 0;
+	if (public_is_for_tc(packet, l4, end, settings->public_mtu) || is_malformed(packet, public_length(ctx, packet, l3, end)))
 		return 0;
 	slot = flow_find(args, &packet->key);
 	flow = &args->found;

@@ -118,6 +118,11 @@ static __noinline int public_icmp_l4(struct public_md *ctx, struct packet *packe
 	return bpf_redirect(hop->ifindex, 0);
 }
 
+static __always_inline int is_for_control_plane(const struct packet *packet, const struct gale_service *service)
+{
+	return !(service->flags & GALE_SERVICE_CONTROL_PORTS) && is_control_port(packet->key.protocol, packet->key.destination_port);
+}
+
 /* The service of the quoted packet determines how the error is forwarded. */
 static __noinline int public_icmp_error(struct public_md *ctx, struct packet *packet)
 {
@@ -131,8 +136,7 @@ static __noinline int public_icmp_error(struct public_md *ctx, struct packet *pa
 	if (parse_quote(data, end, packet, quoted) || !address_equal(&quoted->key.destination, &packet->key.destination))
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	service = service_lookup(&quoted->key);
-	if (!service || is_for_host(ctx, quoted, service) ||
-	    (!(service->flags & GALE_SERVICE_CONTROL_PORTS) && is_control_port(quoted->key.protocol, quoted->key.destination_port)))
+	if (!service || is_for_host(ctx, quoted, service) || is_for_control_plane(quoted, service))
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	if (packet->traits & PACKET_BLOCKED)
 		return public_icmp_blocked(packet);
