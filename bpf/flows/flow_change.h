@@ -102,9 +102,10 @@ static __always_inline int port_is_protected(const struct flow_args *args, __u64
 }
 
 /*
- * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's index in args,
- * or -EEXIST. If it was that of another connection, port_status of the new flow says so. If it is or was that of a recent UDP flow, reuse_cost
+ * Claims a source port for the reserved slot. The requested other_key is that of the node's packets. 0 with the port's index in args, or
+ * -EEXIST. If it was that of another connection, port_status of the new flow says so. If it is or was that of a recent UDP flow, reuse_cost
  * in args does.
+ * Reads args->other_key, key, flow, slot and syn. Writes args->port_index, reuse_cost, met_protected_port and flow.port_status.
  */
 __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 {
@@ -249,7 +250,10 @@ static __always_inline int change_deletes(__u32 change)
 	return change == FLOW_DELETE || change == FLOW_WITHDRAW || change == FLOW_ABANDON;
 }
 
-/* The body of flow_change. */
+/*
+ * The body of flow_change.
+ * Reads args->slot, version and port_index. Changes the table, but not the copy in args->found.
+ */
 __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change, __u32 value, __u32 now_ms)
 {
 	struct flow_args *args = flow_args(args_index);

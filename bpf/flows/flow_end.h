@@ -8,10 +8,7 @@
 
 #include "flows/flow_change.h"
 
-/*
- * Marks the flow that was found last as ended, and adds enum gale_end_mark to its sides. 0, or -ENOENT. A global function, for the reason
- * given at flow_reserve_global.
- */
+/* Marks the flow that was found last as ended, and adds enum gale_end_mark to its sides. 0, or -ENOENT. */
 __attribute__((noinline)) int flow_mark_ended(__u32 args_index, __u32 client_marks, __u32 node_marks)
 {
 	struct flow_args *args = flow_args(args_index);

@@ -5,7 +5,10 @@
 
 #include "flows/flow_slot.h"
 
-/* Finds the flow of a client's packet, by the requested key. Returns its slot, or -1 if there is none or it is being replaced right now. */
+/*
+ * Finds the flow of a client's packet, by the requested key. Returns its slot, or -1 if there is none or it is being replaced right now.
+ * Reads args->key. Writes args->found, slot, version and port_index.
+ */
 __attribute__((noinline)) int flow_find_global(__u32 args_index)
 {
 	struct flow_args *args = flow_args(args_index);

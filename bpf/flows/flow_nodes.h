@@ -88,10 +88,7 @@ static __always_inline struct flow_node_set *flow_node_set(const struct packet *
 						   : bpf_map_lookup_elem(&flow_nodes, &index);
 }
 
-/*
- * Like flow_node, for packets that may change the stored state. hash is that of the flow. Packet and service are in flow_openings. A global
- * function, for the reason given at flow_reserve_global.
- */
+/* Like flow_node, for packets that may change the stored state. hash is that of the flow. Packet and service are in flow_openings. */
 __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 {
 	__u32 first = hash >> 16, way = first, state, mark;

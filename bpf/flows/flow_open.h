@@ -35,7 +35,7 @@ enum { FAMILY_TRIES_MAX = 64 }; /* if one node in ten suits the packet, one new 
 
 /*
  * Returns the node in the ring for a hash, or -1. NAT does not translate between IPv4 and IPv6. If a service has nodes of both, the search
- * skips nodes of the other version. A global function, for the reason given at flow_reserve_global.
+ * skips nodes of the other version.
  */
 __attribute__((noinline)) int ring_choose(__u32 ring_number, __u32 hash, __u32 ipv6)
 {
@@ -161,7 +161,8 @@ static __always_inline int port_has_changed(const struct packet *packet, const s
 
 /*
  * Whether the repeated SYN in flow_openings, which no node has answered, leaves its node: it follows the current ring, or goes to a node
- * that answers. A global function, for the reason given at flow_reserve_global.
+ * that answers.
+ * Reads opening->packet, service and flow. Writes opening->node_index and moves, unless the SYN stays or follows the ring.
  */
 __attribute__((noinline)) int syn_has_successor(void)
 {
@@ -269,8 +270,8 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 }
 
 /*
- * Applies the policy of its service to the packet in flow_openings, which is to open a flow. 0, or the reason to refuse it. A global
- * function, for the reason given at flow_reserve_global.
+ * Applies the policy of its service to the packet in flow_openings, which is to open a flow. 0, or the reason to refuse it.
+ * Reads opening->packet, service and moves, and args->key. With least_connections, writes opening->node_index and moves.
  */
 __attribute__((noinline)) int flow_apply_policy(void)
 {
@@ -296,8 +297,8 @@ __attribute__((noinline)) int flow_apply_policy(void)
 }
 
 /*
- * Returns another node for the flow in flow_openings, whose own is full, has no free port or does not answer ARP, or -1. A global function,
- * for the reason given at flow_reserve_global.
+ * Returns another node for the flow in flow_openings, whose own is full, has no free port or does not answer ARP, or -1.
+ * Reads opening->packet, service and flow.
  */
 __attribute__((noinline)) int flow_choose_again(__u32 reason)
 {
@@ -315,8 +316,9 @@ __attribute__((noinline)) int flow_choose_again(__u32 reason)
 }
 
 /*
- * The body of flow_open. A global function, for the reason given at flow_reserve_global: opening flows is most of the program, and is
- * reached on many paths.
+ * The body of flow_open.
+ * Reads all of opening, and args as flow_find has left it. Writes the result to opening->flow, and its position to args->slot, version and
+ * port_index.
  */
 __attribute__((noinline)) int flow_open_global(void)
 {

@@ -172,9 +172,8 @@ static __always_inline struct flow_lock *flow_lock(__u32 number)
 /*
  * Takes a slot for the requested key: that of a flow with the same key, a free one, that of the oldest half-open flow, or that of a
  * lingering one. Until flow_write or flow_discard, the slot belongs to the caller. Returns 0 with the slot in args, -EEXIST if another
- * processor just opens this flow, -EBUSY if a first SYN would evict a young handshake, or -ENOSPC if no flow of the bucket gives way. These
- * are global functions, so that the verifier checks them once instead of on each path that leads here. Their arguments are in
- * flow_arguments, because kernels before 5.13 allow no pointers to them.
+ * processor just opens this flow, -EBUSY if a first SYN would evict a young handshake, or -ENOSPC if no flow of the bucket is evictable.
+ * Reads args->key, syn and flow.last_seen_ms. Writes args->slot and evicted.
  */
 __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 {

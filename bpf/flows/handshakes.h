@@ -33,10 +33,7 @@ static __always_inline struct gale_node_ports *node_ports_lookup(__u32 node_inde
 	return bpf_map_lookup_elem(&node_ports, &node_index);
 }
 
-/*
- * Whether the SYN with the requested key was dropped before. With is_dropped, notes that it is dropped now. A global function, for the
- * reason given at flow_reserve_global.
- */
+/* Whether the SYN with the requested key was dropped before. With is_dropped, notes that it is dropped now. */
 __attribute__((noinline)) int syn_was_dropped(__u32 is_dropped)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);

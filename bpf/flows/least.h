@@ -47,10 +47,7 @@ static __always_inline __u64 least_rank(__u32 node_index, __u32 weight, __u32 fi
 	return room == ROOM_YES && !is_refusing(silence, clock_ms(), opening->service.service_id) ? rank : rank | 1ull << RANK_DOUBTFUL;
 }
 
-/*
- * Returns the rank of the node of a try. The hash selects where the tries begin, and so decides among nodes with equal loads. Global
- * functions, for the reason given at flow_reserve_global.
- */
+/* Returns the rank of the node of a try. The hash selects where the tries begin, and so decides among nodes with equal loads. */
 __attribute__((noinline)) __u64 least_try(__u32 service_id, __u32 hash, __u32 attempt)
 {
 	struct gale_service_policy *policy = policy_lookup(service_id);

@@ -51,10 +51,7 @@ static __always_inline struct gale_silence *silence_lookup(__u32 node_index)
 	return bpf_map_lookup_elem(&node_silence, &node_index);
 }
 
-/*
- * Notes a SYN that goes to a node, unless the node has just answered another one. client and flow: a bit each. Global functions, for the
- * reason given at flow_reserve_global.
- */
+/* Notes a SYN that goes to a node, unless the node has just answered another one. client and flow: a bit each. */
 __attribute__((noinline)) int silence_begin(__u32 node_index, __u32 client, __u32 flow)
 {
 	struct gale_silence *silence = silence_lookup(node_index);
@@ -121,7 +118,7 @@ static __always_inline int is_exhausted(const struct gale_silence *silence, __u3
 	return silence->exhausted_ms && (__u32)(now_ms - silence->exhausted_ms) < EXHAUSTED_MS;
 }
 
-/* Notes that a new flow has found no source port towards a node. A global function, for the reason given at flow_reserve_global. */
+/* Notes that a new flow has found no source port towards a node. */
 __attribute__((noinline)) int silence_note_exhausted(__u32 node_index)
 {
 	struct gale_silence *silence = silence_lookup(node_index);
@@ -133,7 +130,7 @@ __attribute__((noinline)) int silence_note_exhausted(__u32 node_index)
 
 /*
  * Returns a node of a ring other than the avoided one, or -1. Adds OTHER_DOUBTFUL if all that were found have not answered lately or had no
- * free port. A global function, for the reason given at flow_reserve_global.
+ * free port.
  */
 __attribute__((noinline)) int ring_choose_other(__u32 ring_number, __u32 hash, __u32 avoided, __u32 service_id, __u32 family)
 {
@@ -174,7 +171,7 @@ static __always_inline int choose_other(const struct gale_flow_key *key, const s
 				 address_is_ipv4(&key->source) ? FAMILY_IPV4 : FAMILY_IPV6);
 }
 
-/* Whether a node has room for a new flow, and whether it answers. Global functions, for the reason given at flow_reserve_global. */
+/* Whether a node has room for a new flow, and whether it answers. */
 enum node_room { ROOM_NO = 0, ROOM_BUT_SILENT = 1, ROOM_YES = 2 };
 
 __attribute__((noinline)) int node_room(__u32 node_index, __u32 ipv6)
@@ -266,8 +263,8 @@ __attribute__((noinline)) int syn_node(__u32 ring_number, __u32 family, __u32 ha
 }
 
 /*
- * The body of syn_is_retried. key is that of the client's packets, in flow_openings. A global function, for the reason given at
- * flow_reserve_global.
+ * The body of syn_is_retried.
+ * Reads opening->flow, and opening->packet.key, which is the client's key. Notes the refusal in node_silence.
  */
 __attribute__((noinline)) int syn_is_retried_global(void)
 {

@@ -24,9 +24,8 @@ enum {
 };
 
 /*
- * Shared data of the functions that open a flow: the packet, its service and the flow. They are global functions, so that the verifier
- * checks them once instead of on each path that leads to them, and kernels before 5.13 allow no pointers in their arguments. Only the
- * programs use this map.
+ * Shared data of the functions that open a flow: the packet, its service and the flow. See "Rules of the verifier" in bpf/README.md. Only
+ * the programs use this map.
  */
 struct flow_opening {
 	struct packet packet;
@@ -74,8 +73,8 @@ static __always_inline int source_finish(struct flow_args *args, struct flow_ope
 }
 
 /*
- * Frees the port of the UDP flow that had the reserved slot, unless it may still get an answer. Its age cannot be told later. A global
- * function, for the reason given at flow_reserve_global.
+ * Frees the port of the UDP flow that had the reserved slot, unless it may still get an answer. Its age cannot be told later.
+ * Reads args->slot and flow. Overwrites args->port_index.
  */
 __attribute__((noinline)) int source_free_evicted(void)
 {
@@ -125,7 +124,9 @@ static __always_inline int source_begin(struct flow_args *args, const struct flo
 
 /*
  * Claims the port at cursor, among the ports of all source addresses, for the new flow in flow_arguments. 0, -EEXIST if it is taken, or the
- * reason to refuse the address. A global function, so that the verifier checks it once instead of for each try.
+ * reason to refuse the address.
+ * Reads args->key, flow, slot, syn and is_scarce. Writes the source of args->flow, args->other_key, fallback_cost and fallback_cursor, and
+ * the results of port_claim_global.
  */
 __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 {
@@ -168,6 +169,8 @@ static __always_inline void source_note_scarcity(const struct flow_args *args)
 
 /*
  * Chooses the source address and port of the new flow, which already has its destination, and inserts it. 0, or the reason why not.
+ * Reads opening->packet, flow and half_open. Builds the flow in args->flow, and copies it to opening->flow. Writes its position to
+ * args->slot, version and port_index, and advances the node's entry in source_cursors.
  */
 __attribute__((noinline)) int source_choose(void)
 {
@@ -238,7 +241,10 @@ __attribute__((noinline)) int source_choose(void)
 	return refusal;
 }
 
-/* source_nat = "off": uses the client's own address and port. */
+/*
+ * source_nat = "off": uses the client's own address and port.
+ * Reads and writes opening and args like source_choose, and has the same results.
+ */
 __attribute__((noinline)) int source_keep(void)
 {
 	struct flow_opening *opening = flow_opening();

@@ -56,7 +56,7 @@ static __always_inline void sweep_count(const struct gale_flow_slot *slot, __u32
 	tally_flow(node_index, slot_number, GALE_FLOW_NONE, state, TALLY_SWEPT);
 }
 
-/* Checks the flow in a slot. A global function, for the reason given at flow_reserve_global. */
+/* Checks the flow in a slot. */
 __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 {
 	__u32 args_index = walk == SWEEP_OF_USER ? FLOW_ARGS_SWEEP : FLOW_ARGS_UNATTENDED, number = slot_number >> SLOT_BITS;
@@ -145,7 +145,10 @@ static __always_inline int is_unattended(__u32 now_ms)
 	return counts && (__s32)(now_ms - counts->attended_ms) >= UNATTENDED_MS;
 }
 
-/* Checks some entries, called for a packet that opens a flow. */
+/*
+ * Checks some entries, called for a packet that opens a flow.
+ * Reads and advances sweep[SWEEP_OF_PACKETS]. Uses FLOW_ARGS_UNATTENDED, so the args of the packet stay as they are.
+ */
 __attribute__((noinline)) int sweep_unattended(void)
 {
 	__u32 walk = SWEEP_OF_PACKETS, number;

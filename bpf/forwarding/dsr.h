@@ -14,10 +14,7 @@
 #include "forwarding/refuse.h"
 #include "forwarding/rewrite.h"
 
-/*
- * Like ring_choose, but it skips the nodes that L2 cannot reach. So replicas that skip the same nodes choose the same one. A global
- * function, for the reason given at flow_reserve_global.
- */
+/* Like ring_choose, but it skips the nodes that L2 cannot reach. So replicas that skip the same nodes choose the same one. */
 __attribute__((noinline)) int ring_choose_l2(__u32 ring_number, __u32 hash)
 {
 	int node_index;

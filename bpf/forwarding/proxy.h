@@ -71,8 +71,8 @@ static __always_inline __u64 proxy_segment_sum(const __u32 *segment, const void 
 }
 
 /*
- * Replaces the payload of a client's segment, whose flow was found last, by its header or by nothing. action: PROXY_OPEN,
- * PROXY_HEADER or PROXY_PROBE. Returns the IP length, or -1. A global function, for the reason given at flow_reserve_global.
+ * Replaces the payload of a client's segment, whose flow was found last, by its header or by nothing. action: PROXY_OPEN, PROXY_HEADER or
+ * PROXY_PROBE. Returns the IP length, or -1.
  */
 __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 action)
 {
@@ -135,7 +135,7 @@ __attribute__((noinline)) int proxy_replace_payload(struct public_md *ctx, __u32
 
 /*
  * Overwrites options of Multipath TCP, with which a client could put its data before the header. It then uses plain TCP. Returns whether
- * there were any, or -1. The checksum is not updated. A global function, for the reason given at flow_reserve_global.
+ * there were any, or -1. The checksum is not updated.
  */
 __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32 l4_offset, __u32 tcp_length)
 {
@@ -178,7 +178,7 @@ __attribute__((noinline)) int proxy_erase_multipath(struct public_md *ctx, __u32
 
 /*
  * Prepares a client's segment for a node that gets a header. Its flow was found last. Returns the segment's IP length, or the negative
- * reason to drop it. A global function, for the reason given at flow_reserve_global.
+ * reason to drop it.
  */
 __attribute__((noinline)) int proxy_to_node(struct public_md *ctx, __u32 l3_offset, __u32 l4_offset, __u32 ip_length)
 {
@@ -265,10 +265,7 @@ static __always_inline __u32 proxy_translate_sack(struct tcphdr *tcp, void *end,
 	return found & 1 ? (__u16)(sum << 8 | sum >> 8) : sum;
 }
 
-/*
- * Translates a node's segment for the client. Its flow was found last. proxy and state are those before the segment. 0, or -1. A global
- * function, for the reason given at flow_reserve_global.
- */
+/* Translates a node's segment for the client. Its flow was found last. proxy and state are those before the segment. 0, or -1. */
 __attribute__((noinline)) int proxy_to_client(struct __sk_buff *skb, __u32 l4_offset, __u32 proxy, __u32 state)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);

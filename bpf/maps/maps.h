@@ -192,8 +192,8 @@ struct {
 } flow_locks SEC(".maps");
 
 /*
- * Arguments and results of the functions that read and write flows. These are global functions, so that the verifier checks them once
- * instead of on each path that leads to them, and kernels before 5.13 allow no pointers in their arguments. Only the programs use this map.
+ * Arguments and results of the functions that read and write flows. See "Rules of the verifier" in bpf/README.md. Only the programs use
+ * this map.
  */
 struct flow_args {
 	struct gale_flow_key key;

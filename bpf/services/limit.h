@@ -38,8 +38,7 @@ static __always_inline __u32 slot_seen_ms(const struct gale_flow_slot *slot)
 
 /*
  * Returns the state with which a flow counts, or GALE_FLOW_NONE if its node has most likely forgotten it: it has been half-closed and
- * silent for long, or silent since the node was given up. The flow stays in the table, and counts again if it goes on. A global function,
- * for the reason given at flow_reserve_global.
+ * silent for long, or silent since the node was given up. The flow stays in the table, and counts again if it goes on.
  */
 __attribute__((noinline)) int limit_state(__u32 node_index, __u32 state, __u32 seen_ms)
 {
@@ -63,7 +62,7 @@ __attribute__((noinline)) int limit_state(__u32 node_index, __u32 state, __u32 s
 
 /*
  * Counts a flow that has changed its state in node_limits. If gale_sweep has already passed its slot, also for the present pass. Returns
- * enum tally_count for that. Global functions, for the reason given at flow_reserve_global.
+ * enum tally_count for that.
  */
 __attribute__((noinline)) int limit_count_node(__u32 node_index, __u32 slot, __u64 change)
 {

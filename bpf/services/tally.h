@@ -95,7 +95,6 @@ static __always_inline struct gale_flow_slot *tally_slot(__u64 slot)
 	return set ? (struct gale_flow_slot *)set + (slot & 31) : NULL;
 }
 
-/* Global functions, for the reason given at flow_reserve_global. */
 __attribute__((noinline)) int tally_node(__u32 first_id, __u32 node_index, int change, __u32 counts)
 {
 	struct gale_tally_key key = {};

@@ -84,7 +84,10 @@ static __noinline int flow_goes_one_way(struct packet *packet, struct gale_flow 
 	return 1;
 }
 
-/* Whether a packet with the requested key belongs to a flow as a node's. A global function, for the reason given at flow_reserve_global. */
+/*
+ * Whether a packet with the requested key belongs to a flow as a node's.
+ * Reads args->key. Writes the flow to args->found, slot, version and port_index.
+ */
 __attribute__((noinline)) int is_response_global(void)
 {
 	return is_nat_destination_global() && flow_find_reverse_global(FLOW_ARGS_PACKET) >= 0;
