@@ -118,7 +118,8 @@ public sealed class AddressLeases
             || IsUselessForSources(request.From, now);
         foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
         {
-            if (assigned.Holder != request.From || IsClosed(key, assigned.Epoch) || (request.OnlySources && !assigned.IsSource))
+            bool acceptsAddress = assigned.IsSource || !request.OnlySources;
+            if (assigned.Holder != request.From || IsClosed(key, assigned.Epoch) || !acceptsAddress)
                 continue;
             AddressEpoch held = new(assigned.Address, assigned.Epoch);
             granted.Add(held);
@@ -151,14 +152,8 @@ public sealed class AddressLeases
             bool isDue = present is null ? HaveAllAsked(membership.Voters, now) : HasHadTime(key, present.Epoch, now);
             if (!isDue || !IsFree(key, now))
                 continue;
-            AssignmentReason reason = present is null or { Holder.IsNone: true } ? AssignmentReason.First
-                : _closed.TryGetValue(key, out (LogIndex Epoch, AssignmentReason Reason) closed)
-                && closed.Epoch == present.Epoch ? closed.Reason
-                : AssignmentReason.HolderLost;
-            MemberId to = present is not null && IsWanted(present, now) ? present.Next
-                : present is { Holder.IsNone: true } ? MemberId.None // a new source address, which no connection has yet
-                : Fittest(Takers(except: present?.Holder ?? MemberId.None, present is { IsSource: true }, now), key, present, load)
-                ?? (present is not null && CanHold(present.Holder, present.IsSource, now) ? present.Holder : MemberId.None);
+            AssignmentReason reason = ReasonToAssign(key, present);
+            MemberId to = ChooseHolder(key, present, load, now);
             if (to.IsNone)
                 continue;
             if (present is not null)
@@ -212,19 +207,45 @@ public sealed class AddressLeases
             _earlierGrantsUntil = times[quorum - 1] + Wait;
     }
 
+    private AssignmentReason ReasonToAssign(IpKey key, AddressAssignment? present)
+    {
+        if (present is null or { Holder.IsNone: true })
+            return AssignmentReason.First;
+        if (_closed.TryGetValue(key, out (LogIndex Epoch, AssignmentReason Reason) closed) && closed.Epoch == present.Epoch)
+            return closed.Reason;
+        return AssignmentReason.HolderLost;
+    }
+
+    /// <summary>Returns the replica that gets a free address; <see cref="MemberId.None"/> if the address is not assigned now.</summary>
+    private MemberId ChooseHolder(IpKey key, AddressAssignment? present, Dictionary<MemberId, int> load, TimeSpan now)
+    {
+        if (present is null)
+            return Fittest(Takers(except: MemberId.None, isSource: false, now), key, present, load) ?? MemberId.None;
+        if (IsWanted(present, now))
+            return present.Next;
+        if (present.Holder.IsNone)
+            return MemberId.None; // A new source address, which no connection has yet.
+        if (Fittest(Takers(except: present.Holder, present.IsSource, now), key, present, load) is { } successor)
+            return successor;
+        return CanHold(present.Holder, present.IsSource, now) ? present.Holder : MemberId.None;
+    }
+
     /// <summary>
     /// Ends the lease at once, if it is the last one that was granted. A late request of an earlier process ends nothing.
     /// </summary>
     private void Return(ClusterState state, LeaseRequest request, AddressEpoch returned)
     {
         IpKey key = IpKey.Of(returned.Address);
-        if (state.Addresses.GetValueOrDefault(key) is not { } assigned || assigned.Epoch != returned.Epoch
-            || assigned.Holder != request.From
-            || !_granted.TryGetValue(key, out (MemberId To, ulong Instance, TimeSpan At) last) || last.To != request.From
-            || last.Instance != request.Instance)
+        if (state.Addresses.GetValueOrDefault(key) is not { } assigned
+            || !_granted.TryGetValue(key, out (MemberId To, ulong Instance, TimeSpan At) last))
         {
             return;
         }
+
+        bool isCurrentAssignment = assigned.Epoch == returned.Epoch && assigned.Holder == request.From;
+        bool wasGrantedToSender = last.To == request.From && last.Instance == request.Instance;
+        if (!isCurrentAssignment || !wasGrantedToSender)
+            return;
 
         _closed[key] = (returned.Epoch, assigned.Next.IsNone ? AssignmentReason.HandedOver : AssignmentReason.Moved);
         _granted[key] = last with { At = TimeSpan.MinValue };
@@ -301,14 +322,22 @@ public sealed class AddressLeases
         ? FitnessOf(member).ReplacesSourceOf(FitnessOf(than))
         : FitnessOf(member).Replaces(FitnessOf(than), _servicesAt[key]);
 
-    private bool CanTake(MemberId member, bool isSource, TimeSpan now) =>
-        CanHold(member, isSource, now) && _asked[member].Takes && (isSource || !_withoutSource.Contains(member));
+    private bool CanTake(MemberId member, bool isSource, TimeSpan now)
+    {
+        if (!CanHold(member, isSource, now) || !_asked[member].Takes)
+            return false;
+        return isSource || !_withoutSource.Contains(member);
+    }
 
     private bool CanAnotherTake(MemberId than, bool isSource, TimeSpan now) => _asked.Keys.Any(m => m != than && CanTake(m, isSource, now));
 
-    private bool CanHold(MemberId member, bool isSource, TimeSpan now) =>
-        _asked.TryGetValue(member, out (TimeSpan At, bool Takes, bool OnlySources) asked) && now <= asked.At + Silence
-        && (isSource || !asked.OnlySources);
+    private bool CanHold(MemberId member, bool isSource, TimeSpan now)
+    {
+        if (!_asked.TryGetValue(member, out (TimeSpan At, bool Takes, bool OnlySources) asked))
+            return false;
+        bool hasAskedRecently = now <= asked.At + Silence;
+        return hasAskedRecently && (isSource || !asked.OnlySources);
+    }
 
     /// <summary>The replicas that are ready for one more address.</summary>
     private MemberId[] Takers(MemberId except, bool isSource, TimeSpan now) =>

@@ -32,26 +32,38 @@ public sealed record ReplicaFitness(
     public bool ReachesNothing => !Services.IsEmpty && Services.Values.All(s => s.IsUnreached);
 
     /// <summary>Whether this replica is free of one of the holder's faults, and serves each of these services at least as well.</summary>
-    public bool Replaces(ReplicaFitness holder, IEnumerable<string> services) =>
-        TakesAddresses
-        && ((holder.IsOutdated && IsCurrent && TableIndex >= holder.TableIndex)
-            || services.Any(s => holder.Of(s).IsUnreached && Reaches(s)))
-        && services.All(s => HasNoNodes(s) || ReachesAsLargeAShare(Of(s), holder.Of(s)));
+    public bool Replaces(ReplicaFitness holder, IEnumerable<string> services)
+    {
+        if (!TakesAddresses)
+            return false;
+        bool isMoreCurrent = holder.IsOutdated && IsCurrent && TableIndex >= holder.TableIndex;
+        bool hasAdvantage = isMoreCurrent || services.Any(s => holder.Of(s).IsUnreached && Reaches(s));
+        return hasAdvantage && services.All(s => HasNoNodes(s) || ReachesAsLargeAShare(Of(s), holder.Of(s)));
+    }
 
     /// <summary>
     /// Whether a replica that has withdrawn an address for this one should leave it withdrawn. Less is required than by
     /// <see cref="Replaces"/>, so that routes do not flap. Two replicas never meet this condition for each other.
     /// </summary>
-    public bool StillReplaces(ReplicaFitness holder, IEnumerable<string> services) =>
-        TakesAddresses
-        && ((holder.IsOutdated && !IsOutdated) || services.Any(s => holder.Services.ContainsKey(s) && !holder.Reaches(s) && Reaches(s)))
-        && services.All(s => HasNoNodes(s) || Reaches(s) || !holder.Reaches(s));
+    public bool StillReplaces(ReplicaFitness holder, IEnumerable<string> services)
+    {
+        if (!TakesAddresses)
+            return false;
+        bool isMoreCurrent = holder.IsOutdated && !IsOutdated;
+        bool hasAdvantage = isMoreCurrent || services.Any(s => holder.Services.ContainsKey(s) && !holder.Reaches(s) && Reaches(s));
+        return hasAdvantage && services.All(s => HasNoNodes(s) || Reaches(s) || !holder.Reaches(s));
+    }
 
     /// <summary>Whether this replica can continue connections from a NAT source address, and its holder can continue none.</summary>
     /// <param name="hasReplaced">This replica has the address. The other one gets it back only when it reaches a node reliably.</param>
-    public bool ReplacesSourceOf(ReplicaFitness holder, bool hasReplaced = false) =>
-        TakesAddresses && Services.Keys.Any(Reaches)
-        && (hasReplaced ? !holder.Services.IsEmpty && !holder.Services.Keys.Any(holder.Reaches) : holder.ReachesNothing);
+    public bool ReplacesSourceOf(ReplicaFitness holder, bool hasReplaced = false)
+    {
+        if (!TakesAddresses || !Services.Keys.Any(Reaches))
+            return false;
+        if (hasReplaced)
+            return !holder.Services.IsEmpty && !holder.Services.Keys.Any(holder.Reaches);
+        return holder.ReachesNothing;
+    }
 
     public bool Reaches(string service) => Of(service).Answering > 0;
 

@@ -59,10 +59,16 @@ public sealed record AddressRange(IpKey Low, IpKey High, bool IsPrefix)
 
         return range is not null;
 
-        // .NET also reads "10.1" and "010.0.0.1", zones and brackets.
-        static IpKey? Read(string part) => IPAddress.TryParse(part, out IPAddress? address)
-            && (address.AddressFamily == AddressFamily.InterNetwork ? address.ToString() == part : !part.AsSpan().ContainsAny('%', '['))
-                ? IpKey.Of(address) : null;
+        static IpKey? Read(string part)
+        {
+            if (!IPAddress.TryParse(part, out IPAddress? address))
+                return null;
+            // .NET also reads "10.1" and "010.0.0.1", zones and brackets.
+            bool isPlainForm = address.AddressFamily == AddressFamily.InterNetwork
+                ? address.ToString() == part
+                : !part.AsSpan().ContainsAny('%', '[');
+            return isPlainForm ? IpKey.Of(address) : null;
+        }
     }
 
     /// <summary>Returns why no pool can have this range, as the rest of a sentence about it; null if one can.</summary>
@@ -89,6 +95,10 @@ public sealed record AddressRange(IpKey Low, IpKey High, bool IsPrefix)
             yield return address;
     }
 
-    public override string ToString() =>
-        IsPrefix ? $"{Low.ToAddress()}/{PrefixLength}" : Low == High ? $"{Low.ToAddress()}" : $"{Low.ToAddress()}-{High.ToAddress()}";
+    public override string ToString()
+    {
+        if (IsPrefix)
+            return $"{Low.ToAddress()}/{PrefixLength}";
+        return Low == High ? $"{Low.ToAddress()}" : $"{Low.ToAddress()}-{High.ToAddress()}";
+    }
 }

@@ -17,11 +17,16 @@ public sealed class AddressUsers(ClusterState state, IReadOnlyDictionary<IpKey, 
         .ToLookup(pair => pair.Key, pair => pair.Service);
 
     /// <summary>Describes a machine's address, as "the address of node 'a'"; null if no machine is known to have it.</summary>
-    public string? FindMachine(IpKey address) =>
-        machines.GetValueOrDefault(address)
-        ?? (state.Addresses.GetValueOrDefault(address) is { IsSource: true } source ? $"the source address of replica {source.Home}"
-            : NodesFrom(address).FirstOrDefault() is { Node: { } name } node && node.Address == address ? $"the address of node '{name}'"
-            : null);
+    public string? FindMachine(IpKey address)
+    {
+        if (machines.GetValueOrDefault(address) is { } machine)
+            return machine;
+        if (state.Addresses.GetValueOrDefault(address) is { IsSource: true } source)
+            return $"the source address of replica {source.Home}";
+        if (NodesFrom(address).FirstOrDefault() is { Node: { } name } node && node.Address == address)
+            return $"the address of node '{name}'";
+        return null;
+    }
 
     /// <summary>Returns the addresses of machines in a pool.</summary>
     public IEnumerable<IpKey> MachinesIn(AddressPool pool) => machines.Keys.Order()
@@ -30,10 +35,14 @@ public sealed class AddressUsers(ClusterState state, IReadOnlyDictionary<IpKey, 
         .Distinct();
 
     /// <summary>Returns why a group cannot get an address that is not assigned; null if it can.</summary>
-    public string? FindObstacle(IpKey address, string group) =>
-        FindMachine(address) is { } machine ? $"{address.ToAddress()} is {machine}"
-        : Services[address].FirstOrDefault(service => service.Group != group) is { } other
-        ? $"{address.ToAddress()} is the address of service '{other.Name}', which is not of group '{group}'" : null;
+    public string? FindObstacle(IpKey address, string group)
+    {
+        if (FindMachine(address) is { } machine)
+            return $"{address.ToAddress()} is {machine}";
+        if (Services[address].FirstOrDefault(service => service.Group != group) is { } other)
+            return $"{address.ToAddress()} is the address of service '{other.Name}', which is not of group '{group}'";
+        return null;
+    }
 
     /// <inheritdoc cref="FindMachine(IpKey)"/>
     public string? FindMachine(IPAddress address) => FindMachine(IpKey.Of(address));

@@ -97,9 +97,14 @@ public sealed class ClaimPlanner
         return [.. claims.Select((claim, i) => new ClaimResult(claim, _held.GetValueOrDefault(claim.Id), refusals[i]))];
     }
 
-    private bool IsServed(AddressClaim claim) =>
-        _held.TryGetValue(claim.Id, out PoolAssignment? held) && (claim.Address ?? held.Address) == held.Address
-        && (claim.Pool is null || _before.IsOf(held, claim.Pool));
+    private bool IsServed(AddressClaim claim)
+    {
+        if (!_held.TryGetValue(claim.Id, out PoolAssignment? held))
+            return false;
+        if (claim.Address is { } named && named != held.Address)
+            return false;
+        return claim.Pool is null || _before.IsOf(held, claim.Pool);
+    }
 
     private IpKey? FormerOf(AddressClaim claim) => _former.TryGetValue(claim.Id, out IpKey address) ? address : null;
 
@@ -116,12 +121,21 @@ public sealed class ClaimPlanner
             return $"group '{_group}' takes no addresses from pool '{claim.Pool}'{(_pools.Count > 0 ? $", only from {Join(_pools)}" : "")}";
         if (!_held.ContainsKey(claim.Id) && (_held.Count >= PoolState.AssignedToGroupMax || _assigned.Count >= PoolState.AssignedMax))
             return $"a group can have at most {PoolState.AssignedToGroupMax} addresses, and all groups together {PoolState.AssignedMax}";
-        if (claim.Address is { } named)
-            return FindObstacle(claim, named, pools) ?? Assign(claim, named);
+        if (claim.Address is { } named && FindObstacle(claim, named, pools) is { } obstacle)
+            return obstacle;
+        if ((claim.Address ?? ChooseAddress(claim, pools)) is not { } address)
+            return DescribeShortage(claim, names, pools);
+        Assign(claim, address);
+        return null;
+    }
+
+    /// <summary>Returns the preferred address, the former one, or the next free one of the pools; null if none is free.</summary>
+    private IpKey? ChooseAddress(AddressClaim claim, AddressPool[] pools)
+    {
         foreach (IpKey wish in new[] { _held.ContainsKey(claim.Id) ? null : claim.Preferred, FormerOf(claim) }.OfType<IpKey>())
         {
             if (FindObstacle(claim, wish, pools) is null)
-                return Assign(claim, wish);
+                return wish;
         }
 
         foreach (AddressPool pool in pools)
@@ -129,9 +143,14 @@ public sealed class ClaimPlanner
             if (!_searches.TryGetValue((pool.Name, claim.V6), out IEnumerator<IpKey>? search))
                 _searches[(pool.Name, claim.V6)] = search = Candidates(pool, claim.V6).Where(IsUnused).GetEnumerator();
             if (search.MoveNext())
-                return Assign(claim, search.Current);
+                return search.Current;
         }
 
+        return null;
+    }
+
+    private static string DescribeShortage(AddressClaim claim, IReadOnlyList<string> names, AddressPool[] pools)
+    {
         string missing = names.Except(pools.Select(pool => pool.Name)).ToArray() is { Length: > 0 } unknown
             ? $"; no pool is named {Join(unknown)}" : "";
         return pools.Any(pool => pool.Count(claim.V6) > 0)
@@ -143,12 +162,17 @@ public sealed class ClaimPlanner
 
     private static string Describe(AddressPool[] pools) => $"pool {Join(pools.Select(pool => pool.Name))}";
 
-    private string? FindObstacle(AddressClaim claim, IpKey address, AddressPool[] pools) =>
-        address.V6 != claim.V6 ? $"{address.ToAddress()} is no {Family(claim.V6)} address"
-        : !pools.Any(pool => pool.Contains(address)) ? $"{address.ToAddress()} is not in {Describe(pools)}"
-        : _assigned.GetValueOrDefault(address) is { } taken
-        ? $"{address.ToAddress()} is assigned to {(taken.Group == _group ? taken.Key : $"group '{taken.Group}'")}"
-        : _users.FindObstacle(address, _group);
+    private string? FindObstacle(AddressClaim claim, IpKey address, AddressPool[] pools)
+    {
+        if (address.V6 != claim.V6)
+            return $"{address.ToAddress()} is no {Family(claim.V6)} address";
+        if (!pools.Any(pool => pool.Contains(address)))
+            return $"{address.ToAddress()} is not in {Describe(pools)}";
+        if (_assigned.GetValueOrDefault(address) is not { } taken)
+            return _users.FindObstacle(address, _group);
+        string owner = taken.Group == _group ? taken.Key : $"group '{taken.Group}'";
+        return $"{address.ToAddress()} is assigned to {owner}";
+    }
 
     /// <summary>Returns the addresses that nobody has had, then the freed ones, and at last those that other claims wish for.</summary>
     private IEnumerable<IpKey> Candidates(AddressPool pool, bool v6)
@@ -162,13 +186,12 @@ public sealed class ClaimPlanner
     private bool IsUnused(IpKey address) =>
         !_assigned.ContainsKey(address) && !_users.Services.Contains(address) && _users.FindMachine(address) is null;
 
-    /// <summary>Returns null, for no refusal.</summary>
-    private string? Assign(AddressClaim claim, IpKey address)
+    /// <summary>Gives the claim an address, and releases the one that it had.</summary>
+    private void Assign(AddressClaim claim, IpKey address)
     {
         if (_held.GetValueOrDefault(claim.Id) is { } present)
             Release(present);
         _held[claim.Id] = _assigned[address] = new PoolAssignment(address, _group, claim.Key, _before.FindContaining(address)!.Name);
-        return null;
     }
 
     private void Release(PoolAssignment assignment)
