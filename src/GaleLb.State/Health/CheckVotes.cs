@@ -94,9 +94,17 @@ internal sealed class CheckVotes
         // A missing result is no failure, and no reason to route a node either.
         if (failsAll && isAwaited && node.Phase == NodePhase.Probing)
             return null;
-        return failsAll && !(node.Phase == NodePhase.Routable && (isAwaited || (hasAnswered && IsSpare(node, services))))
-            ? combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail }
-            : combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
+        if (failsAll && !StaysRoutable(node, services, isAwaited, hasAnswered))
+            return combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail };
+        return combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
+    }
+
+    /// <summary>Whether a node stays routable although it passes the check of none of its services.</summary>
+    private static bool StaysRoutable(NodeRecord node, ServiceRecord[] services, bool isAwaited, bool hasAnswered)
+    {
+        if (node.Phase != NodePhase.Routable)
+            return false;
+        return isAwaited || (hasAnswered && IsSpare(node, services));
     }
 
     /// <summary>

@@ -117,8 +117,14 @@ public sealed partial class NodeHealthEvaluator
     }
 
     /// <summary>A node that asks for a drain works. It stays until the next decision about it, in case all nodes ask.</summary>
-    private static bool IsPassed(Heartbeat last, NodeRecord node, string service) => last.Status == ServingStatus.Serving
-        && (!last.NotServing.Contains(service) || (last.Draining.Contains(service) && node.Passes(service)));
+    private static bool IsPassed(Heartbeat last, NodeRecord node, string service)
+    {
+        if (last.Status != ServingStatus.Serving)
+            return false;
+        if (!last.NotServing.Contains(service))
+            return true;
+        return last.Draining.Contains(service) && node.Passes(service);
+    }
 
     /// <param name="since">When this leader first saw the change.</param>
     private sealed class AwaitedCheck(string service, LogIndex change, TimeSpan since)

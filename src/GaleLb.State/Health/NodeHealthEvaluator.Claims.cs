@@ -45,9 +45,9 @@ public sealed partial class NodeHealthEvaluator
                 continue;
             bool samePlace = record.Place is not null && description.Address.Equals(record.Place.Address);
             TimeSpan silence = now - holder.HeardAt;
-            bool gone = !record.IsDefined
-                && (holder.IsLeaving || silence >= Timeout || (samePlace && silence >= Interval + TimeSpan.FromTicks(Interval.Ticks / 2)));
-            if (!gone)
+            bool hasRestarted = samePlace && silence >= Interval + TimeSpan.FromTicks(Interval.Ticks / 2);
+            bool isHolderGone = holder.IsLeaving || silence >= Timeout || hasRestarted;
+            if (record.IsDefined || !isHolderGone)
                 RefuseName(tracker, rival, holder, now);
             else if (rival.HeardAt < holder.HeardAt)
                 continue; // An earlier process that has been silent for longer. It would only lose the name again.

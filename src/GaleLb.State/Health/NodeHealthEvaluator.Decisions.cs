@@ -34,8 +34,10 @@ public sealed partial class NodeHealthEvaluator
         Command? command = record is null ? DecideUnregistered(tracker, now) : DecideRegistered(tracker, record, logTimeNow, now);
         if (command is NodeDecision decision && decision.Node == tracker.Name)
             tracker.InFlight = InFlight.After(tracker.InFlight, seen, now);
-        tracker.IsSteady = command is null && record is { Phase: NodePhase.Routable, IsSuspect: false, DrainRequests.IsEmpty: true }
-            && tracker.Processes is [{ Refusal: null } only] && only.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
+        bool isHealthy = record is { Phase: NodePhase.Routable, IsSuspect: false, DrainRequests.IsEmpty: true };
+        bool hasOneStableProcess =
+            tracker.Processes is [{ Refusal: null } only] && only.PassesSinceNotServingChanged >= Settings.ChecksBeforeRouting;
+        tracker.IsSteady = command is null && isHealthy && hasOneStableProcess;
         _wheel.Schedule(tracker, NextDeadline(tracker, record, logTimeNow, now));
         return command;
     }
@@ -79,11 +81,7 @@ public sealed partial class NodeHealthEvaluator
             bool neverHeard = record.Phase == NodePhase.Probing && (holder.Last is null || holder.HeardAt <= tracker.ProbationAt);
             if (silent && neverHeard && record.IsDefined)
                 return null; // The replicas have not finished its first checks.
-            DownReason reason = !silent
-                ? ReasonOfFailedCheck(record, holder)
-                : neverHeard
-                ? DownReason.Silent
-                : holder.IsUnanswered && _state.StateVersion >= StateVersions.UnansweredNodes ? DownReason.Unanswered : DownReason.Timeout;
+            DownReason reason = silent ? ReasonOfSilence(holder, neverHeard) : ReasonOfFailedCheck(record, holder);
             bool isConfirmed = reason == DownReason.NotServing && holder.Last is { Silent.IsEmpty: true }
                 && _state.StateVersion >= StateVersions.ConfirmedFailures;
             if (record.IsSuspect && EjectionGuard.Hold(_state, record, logTimeNow, isConfirmed) is not null)
@@ -108,12 +106,23 @@ public sealed partial class NodeHealthEvaluator
             : null;
     }
 
+    private DownReason ReasonOfSilence(NodeInstance holder, bool neverHeard)
+    {
+        if (neverHeard)
+            return DownReason.Silent;
+        return holder.IsUnanswered && _state.StateVersion >= StateVersions.UnansweredNodes ? DownReason.Unanswered : DownReason.Timeout;
+    }
+
     /// <summary>A drained node may close its ports. If it does not even refuse connections, those that are open are lost too.</summary>
-    private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance holder) =>
-        (record.Draining || record.EffectiveWeight == 0 || !record.DrainRequests.IsEmpty) && holder.Last is { Silent.IsEmpty: true }
-        && _state.StateVersion >= StateVersions.ServicePolicy ? DownReason.Drained
-        : record.DrainRequests.IsEmpty ? DownReason.NotServing
-        : DownReason.Leaving;
+    private DownReason ReasonOfFailedCheck(NodeRecord record, NodeInstance holder)
+    {
+        bool asksForDrain = !record.DrainRequests.IsEmpty;
+        bool isDrained = record.Draining || record.EffectiveWeight == 0 || asksForDrain;
+        bool stillAnswers = holder.Last is { Silent.IsEmpty: true };
+        if (isDrained && stillAnswers && _state.StateVersion >= StateVersions.ServicePolicy)
+            return DownReason.Drained;
+        return asksForDrain ? DownReason.Leaving : DownReason.NotServing;
+    }
 
     private Command? DecideDown(
         NodeHealthTracker tracker, NodeRecord record, NodeInstance holder, bool silent, LogTime logTimeNow, TimeSpan now)
@@ -128,10 +137,10 @@ public sealed partial class NodeHealthEvaluator
         bool isFinishing = record.DownReason == DownReason.Drained && !silent && holder.Last is null or { Silent.IsEmpty: true };
         if (!isFinishing && DecideFlows(record, logTimeNow) is { } refused)
             return refused;
-        return silent && !record.IsDefined && logTimeNow.Since(record.PhaseSince) >= Settings.ForgetAfterMs
-            && IsSilentForLong(record, holder, now)
-            ? new NodeForget(record.Name, record.LastChange)
-            : null;
+        if (!silent || record.IsDefined)
+            return null;
+        bool isDownForLong = logTimeNow.Since(record.PhaseSince) >= Settings.ForgetAfterMs;
+        return isDownForLong && IsSilentForLong(record, holder, now) ? new NodeForget(record.Name, record.LastChange) : null;
     }
 
     /// <summary>
@@ -166,20 +175,29 @@ public sealed partial class NodeHealthEvaluator
         bool isSame = next.AsSpan().SequenceEqual(record.NotServing.AsSpan())
             && draining.AsSpan().SequenceEqual(record.DrainRequests.AsSpan())
             && record.IsDrainRequested == _state.AsksForDrain(record);
-        return isSame ? null
-            : draining.IsEmpty && record.DrainRequests.IsEmpty ? new NodeServiceHealth(record.Name, record.LastChange, next)
+        if (isSame)
+            return null;
+        return draining.IsEmpty && record.DrainRequests.IsEmpty
+            ? new NodeServiceHealth(record.Name, record.LastChange, next)
             : new NodeDrainRequests(record.Name, record.LastChange, next, draining);
     }
 
     /// <summary>
     /// Whether the record is as the last heartbeat says; null without one. Results of checks do not change a defined node.
     /// </summary>
-    private bool? Describes(NodeInstance holder, NodeRecord record) => holder.Description is not { } description
-        ? null
-        : record.IsDefined
-            || (record.Place is not null && description.Address.Equals(record.Place.Address) && description.Port == record.Port
-                && description.Weight == record.Weight && Supported(description).MaxConnections == record.MaxConnections
-                && description.Services.AsSpan().SequenceEqual(record.Services.AsSpan()));
+    private bool? Describes(NodeInstance holder, NodeRecord record)
+    {
+        if (holder.Description is not { } description)
+            return null;
+        if (record.IsDefined)
+            return true;
+        bool hasSameEndpoint =
+            record.Place is not null && description.Address.Equals(record.Place.Address) && description.Port == record.Port;
+        if (!hasSameEndpoint)
+            return false;
+        bool hasSameCapacity = description.Weight == record.Weight && Supported(description).MaxConnections == record.MaxConnections;
+        return hasSameCapacity && description.Services.AsSpan().SequenceEqual(record.Services.AsSpan());
+    }
 
     /// <summary>Returns what the log can contain of a description while some replicas run an earlier release.</summary>
     private NodeDescription Supported(NodeDescription description) =>

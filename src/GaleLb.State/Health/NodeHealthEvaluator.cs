@@ -136,12 +136,13 @@ public sealed partial class NodeHealthEvaluator
         ImmutableArray<string>.Builder leaving = ImmutableArray.CreateBuilder<string>();
         foreach (string name in nodes)
         {
-            if (_trackers.GetValueOrDefault(name) is not { Record: { InRing: true } record } tracker
-                || tracker.Find(record.Instance) is not { } process
-                || !_state.Services.Values.Any(service => service.HasInRing(record)) || IsIndispensable(record))
-            {
+            if (_trackers.GetValueOrDefault(name) is not { Record: { InRing: true } record } tracker)
                 continue;
-            }
+            if (tracker.Find(record.Instance) is not { } process)
+                continue;
+            bool getsConnections = _state.Services.Values.Any(service => service.HasInRing(record));
+            if (!getsConnections || IsIndispensable(record))
+                continue;
 
             process.NoteUnanswered();
             Enqueue(tracker);

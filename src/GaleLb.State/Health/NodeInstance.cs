@@ -106,10 +106,17 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     }
 
     private static bool Differs(Heartbeat a, Heartbeat b) =>
-        a.Status != b.Status || a.ChecksIndex != b.ChecksIndex
-        || a.Description.Port != b.Description.Port || a.Description.Weight != b.Description.Weight
-        || a.Description.MaxConnections != b.Description.MaxConnections
-        || !a.Description.Address.Equals(b.Description.Address)
-        || !a.Description.Services.AsSpan().SequenceEqual(b.Description.Services.AsSpan())
-        || !a.NotServing.AsSpan().SequenceEqual(b.NotServing.AsSpan()) || !a.Draining.AsSpan().SequenceEqual(b.Draining.AsSpan());
+        a.ChecksIndex != b.ChecksIndex || !DescribeSameNode(a.Description, b.Description) || !ReportSameHealth(a, b);
+
+    private static bool DescribeSameNode(NodeDescription a, NodeDescription b)
+    {
+        bool hasSameEndpoint = a.Port == b.Port && a.Address.Equals(b.Address);
+        bool hasSameCapacity = a.Weight == b.Weight && a.MaxConnections == b.MaxConnections;
+        return hasSameEndpoint && hasSameCapacity && a.Services.AsSpan().SequenceEqual(b.Services.AsSpan());
+    }
+
+    private static bool ReportSameHealth(Heartbeat a, Heartbeat b) =>
+        a.Status == b.Status
+        && a.NotServing.AsSpan().SequenceEqual(b.NotServing.AsSpan())
+        && a.Draining.AsSpan().SequenceEqual(b.Draining.AsSpan());
 }

@@ -67,8 +67,9 @@ public sealed record NodeDescription(
         if (address.IsIPv4MappedToIPv6)
             return $"{address} is an IPv4 address in IPv6 form; give it as IPv4";
         bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
-        bool unusable = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) || address.Equals(IPAddress.Broadcast)
-            || address.IsIPv6Multicast || (v4 && address.GetAddressBytes()[0] is >= 224 and < 240);
+        bool isUnspecified = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+        bool isMulticast = address.IsIPv6Multicast || (v4 && address.GetAddressBytes()[0] is >= 224 and < 240);
+        bool unusable = isUnspecified || isMulticast || address.Equals(IPAddress.Broadcast);
         return unusable ? $"{address} is not the address of one host" : null;
     }
 

@@ -95,7 +95,10 @@ public sealed record NodeRecord
     public bool IsSuspect => SuspectSince is not null;
 
     /// <summary>Whether the node can get new flows. It is then in the rings of the services that it serves.</summary>
-    public bool InRing => Phase == NodePhase.Routable && !Draining && EffectiveWeight > 0 && Place is not null;
+    public bool InRing => Phase == NodePhase.Routable && !IsDrained && Place is not null;
+
+    /// <summary>Whether a drain or a weight of 0 keeps new flows from the node.</summary>
+    private bool IsDrained => Draining || EffectiveWeight == 0;
 
     public NodeState State => Phase switch
     {
