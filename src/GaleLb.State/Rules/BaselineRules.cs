@@ -48,8 +48,13 @@ internal static class BaselineRules
                 .Where(name => !services.Contains(name) && (prunes || oldServices.Contains(name)))],
             [.. state.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>().Where(Leaves).Select(n => n.Name)]);
 
-        bool Leaves(NodeDefinition node) => node.Group.Length == 0 && !nodes.Contains(node.Name) && !next.Sources.AnyOwns(node)
-            && (prunes || oldNodes.Contains(node.Name) || old.Sources.AnyOwns(node));
+        bool Leaves(NodeDefinition node)
+        {
+            bool isStillOwned = node.Group.Length > 0 || nodes.Contains(node.Name) || next.Sources.AnyOwns(node);
+            if (isStillOwned)
+                return false;
+            return prunes || oldNodes.Contains(node.Name) || old.Sources.AnyOwns(node);
+        }
     }
 
     /// <summary>Returns the refusal; null if there is none.</summary>

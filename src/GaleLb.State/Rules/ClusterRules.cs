@@ -159,12 +159,14 @@ internal static class ClusterRules
         HashSet<string> gone = [.. old.Nodes.Select(n => n.Name).Except(settings.Nodes.Select(n => n.Name))];
         NodeSource[] sources = [.. old.Sources.ExceptBy(settings.Sources.Select(s => s.Name), s => s.Name)];
         bool sparesGroups = t.State.StateVersion >= StateVersions.SourceOwners;
-        return
-        [
-            .. t.State.Nodes.Values.Where(n => !sparesGroups || n.Group.Length == 0).Where(
-                n => n.IsDefined && (gone.Contains(n.Name) || (n.Definition is { } defined && sources.Any(s => s.Owns(defined)))))
-                .Select(n => n.Name),
-        ];
+        return [.. t.State.Nodes.Values.Where(Leaves).Select(n => n.Name)];
+
+        bool Leaves(NodeRecord node)
+        {
+            if (!node.IsDefined || (sparesGroups && node.Group.Length > 0))
+                return false;
+            return gone.Contains(node.Name) || (node.Definition is { } defined && sources.Any(s => s.Owns(defined)));
+        }
     }
 
     private static ServiceDefinition? Find(ClusterSettings settings, string name)

@@ -42,8 +42,11 @@ internal static class CommandGuard
 
         foreach (ServiceRecord service in state.Services.Values)
         {
-            if (before.FindService(service.Name) is { } former && service.Pending is not { IsNew: true }
-                && ((Count(former) > 0 && Count(service) == 0) || (former.Regular.Nodes > 0 && service.Regular.Nodes == 0)))
+            if (before.FindService(service.Name) is not { } former || service.Pending is { IsNew: true })
+                continue;
+            bool losesAllNodes = Count(former) > 0 && Count(service) == 0;
+            bool losesRegularNodes = former.Regular.Nodes > 0 && service.Regular.Nodes == 0;
+            if (losesAllNodes || losesRegularNodes)
             {
                 return t.Conflict(
                     $"service '{service.Name}' would lose its last routable node; add new nodes first, or set force to do it anyway",

@@ -16,7 +16,11 @@ internal sealed record DefinitionChange(
     ImmutableArray<ServiceDefinition> Services, ImmutableArray<NodeDefinition> Nodes, ImmutableArray<string> RemovedServices,
     ImmutableArray<string> RemovedNodes)
 {
-    public bool IsEmpty => Services.IsEmpty && Nodes.IsEmpty && RemovedServices.IsEmpty && RemovedNodes.IsEmpty;
+    public bool IsEmpty => !ChangesServices && !ChangesNodes;
+
+    private bool ChangesServices => !Services.IsEmpty || !RemovedServices.IsEmpty;
+
+    private bool ChangesNodes => !Nodes.IsEmpty || !RemovedNodes.IsEmpty;
 
     /// <summary>Returns a refusal for each service and node that does not fit, with its key in a file as the field.</summary>
     public IEnumerable<(object Definition, CommandAnswer Refusal)> FindMisfits(Transition t)
@@ -58,8 +62,9 @@ internal sealed record DefinitionChange(
 
         NodeCollision? collision = NodeCollision.Find(
             t.State.Services.Values.Select(s => s.Definition), t.State.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>());
-        return collision is not null ? t.Conflict(collision.Message, $"nodes.{collision.Node.Name}.port")
-            : force ? null : CommandGuard.RefuseLoss(t, before);
+        if (collision is not null)
+            return t.Conflict(collision.Message, $"nodes.{collision.Node.Name}.port");
+        return force ? null : CommandGuard.RefuseLoss(t, before);
     }
 
     private static CommandAnswer? Check(Transition t, ServiceDefinition service, List<ServiceDefinition> others)
@@ -78,8 +83,10 @@ internal sealed record DefinitionChange(
         }
 
         int rowsMax = ForwardingTable.AddressesMaxIn(t.State.StateVersion);
-        return rows > rowsMax ? t.Conflict($"services can have at most {rowsMax} addresses in total", prefix + "addresses")
-            : others.Count >= ForwardingTable.ServicesMax
-            ? t.Conflict($"at most {ForwardingTable.ServicesMax} services are possible", prefix + "name") : null;
+        if (rows > rowsMax)
+            return t.Conflict($"services can have at most {rowsMax} addresses in total", prefix + "addresses");
+        if (others.Count >= ForwardingTable.ServicesMax)
+            return t.Conflict($"at most {ForwardingTable.ServicesMax} services are possible", prefix + "name");
+        return null;
     }
 }

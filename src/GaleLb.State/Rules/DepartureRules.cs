@@ -79,20 +79,36 @@ internal static class DepartureRules
         bool isUdp = definition.Protocol == Protocol.Udp, isFirst = definition.Scheduler == Scheduler.First;
         ServiceDeparture begun = new(service.Name, definition.FlowGraceMs == 0 ? null : now);
         if (!service.Includes(after))
-            return isFirst && (wasMember || known is not null) ? begun with { Since = null } : known ?? (isUdp && wasMember ? begun : null);
+        {
+            if (isFirst && (wasMember || known is not null))
+                return begun with { Since = null };
+            return known ?? (isUdp && wasMember ? begun : null);
+        }
+
         // The forwarding table ends the flows of all members but the chosen one.
         if (isFirst)
             return null;
         bool fails = !Answers(after, service.Name);
         if (definition.FlowGraceMs is null)
-            return !fails ? null : known ?? (wasMember && Answers(before, service.Name) ? begun : null);
+        {
+            if (!fails)
+                return null;
+            return known ?? (wasMember && Answers(before, service.Name) ? begun : null);
+        }
+
         if (!fails && after.Phase is (NodePhase.Routable or NodePhase.Probing))
             return after.Phase == NodePhase.Probing ? known : null;
         if (known is not null || isUdp)
             return known ?? begun;
         // A drained node may close its port, but not vanish.
         bool isDrained = after.Draining || after.EffectiveWeight == 0 || service.WeightOf(after) == 0;
-        if (after.Phase == NodePhase.Down ? after.DownReason == DownReason.Drained : isDrained && after.Phase != NodePhase.Blacklisted)
+        bool keepsConnections = after.Phase switch
+        {
+            NodePhase.Down => after.DownReason == DownReason.Drained,
+            NodePhase.Blacklisted => false,
+            _ => isDrained,
+        };
+        if (keepsConnections)
             return null;
         return after.Phase == NodePhase.Routable && before.DrainRequests.Contains(service.Name)
             ? new ServiceDeparture(service.Name, now) { IsDrained = true }

@@ -21,7 +21,8 @@ internal static class LastNodeRules
         ClusterState state = t.State;
         bool isChanged = !ReferenceEquals(state.Nodes, before.Nodes) || !ReferenceEquals(state.Services, before.Services)
             || state.StateVersion != before.StateVersion;
-        if (state.StateVersion < StateVersions.LastNodeGuard || !isChanged || (t.AtFailLimit.Count == 0 && state.Blacklist.IsEmpty))
+        bool concernsBlacklist = t.AtFailLimit.Count > 0 || !state.Blacklist.IsEmpty;
+        if (state.StateVersion < StateVersions.LastNodeGuard || !isChanged || !concernsBlacklist)
             return;
         SortedSet<string> deserted = Deserted(state);
         foreach ((string name, StateText cause) in t.AtFailLimit)
@@ -49,9 +50,9 @@ internal static class LastNodeRules
         if (node.Place is null || node.Draining || node.EffectiveWeight == 0)
             return null;
         IEnumerable<string> candidates = node.Services.IsEmpty ? deserted : node.Services;
-        return candidates.FirstOrDefault(
-            service => deserted.Contains(service) && node.Passes(service) && state.Services[service].Includes(node)
-            && state.Services[service].WeightOf(node) > 0);
+        return candidates.FirstOrDefault(name => deserted.Contains(name) && WouldServe(state.Services[name]));
+
+        bool WouldServe(ServiceRecord service) => node.Passes(service.Name) && service.Includes(node) && service.WeightOf(node) > 0;
     }
 
     private static SortedSet<string> Deserted(ClusterState state)
@@ -68,10 +69,15 @@ internal static class LastNodeRules
         return deserted;
 
         // Backup nodes stand in for the others, and do not make them dispensable.
-        int Suspects(ServiceRecord service) => state.Tally.Suspect == 0 ? 0
-            : service.Definition is { BackupNodes.IsEmpty: true, Nodes.IsEmpty: true } && state.Groups.IsEmpty
-            ? everywhere + suspects.GetValueOrDefault(service.Name)
-            : state.Nodes.Values.Count(node => node.IsSuspect && service.HasAsRegular(node));
+        int Suspects(ServiceRecord service)
+        {
+            if (state.Tally.Suspect == 0)
+                return 0;
+            bool treatsAllNodesAlike = service.Definition is { BackupNodes.IsEmpty: true, Nodes.IsEmpty: true } && state.Groups.IsEmpty;
+            return treatsAllNodesAlike
+                ? everywhere + suspects.GetValueOrDefault(service.Name)
+                : state.Nodes.Values.Count(node => node.IsSuspect && service.HasAsRegular(node));
+        }
     }
 
     /// <summary>

@@ -86,7 +86,9 @@ internal static class RegistrationRules
     {
         NodeDescription description = command.Description;
         BlacklistEntry? banned = t.State.Blacklist.GetValueOrDefault(command.Node);
-        NodePhase phase = banned is not null ? NodePhase.Blacklisted : command.Serving ? NodePhase.Probing : NodePhase.Down;
+        NodePhase phase = command.Serving ? NodePhase.Probing : NodePhase.Down;
+        if (banned is not null)
+            phase = NodePhase.Blacklisted;
         t.PutNode(null, new NodeRecord
         {
             Name = command.Node,
@@ -124,8 +126,8 @@ internal static class RegistrationRules
         };
 
         // The old endpoint passed the checks. The new one must pass them, too.
-        bool probe = command.Serving && (node.Phase == NodePhase.Down || (elsewhere && node.Phase == NodePhase.Routable));
-        if (probe)
+        bool needsProbing = node.Phase == NodePhase.Down || (elsewhere && node.Phase == NodePhase.Routable);
+        if (command.Serving && needsProbing)
         {
             after = after with
             {

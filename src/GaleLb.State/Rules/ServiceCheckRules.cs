@@ -32,8 +32,8 @@ internal static class ServiceCheckRules
         ServiceDefinition former = before.Forwarded;
         PendingCheck kept = new(IsNew: false, former.TargetPort, former.TargetPortSet, former.ProxyProtocol);
         // If the former target does not fit the new definition, it is another service under the same name.
-        bool fits = former.Protocol == after.Definition.Protocol && kept.ApplyTo(after.Definition).Check() is null
-            && (former.Forwarding == after.Definition.Forwarding || former.TargetPort == after.Definition.TargetPort);
+        bool keepsModeOrPort = former.Forwarding == after.Definition.Forwarding || former.TargetPort == after.Definition.TargetPort;
+        bool fits = former.Protocol == after.Definition.Protocol && kept.ApplyTo(after.Definition).Check() is null && keepsModeOrPort;
         return after with { CheckChange = t.Index, Pending = fits && before.Pending is not { IsNew: true } ? kept : PendingCheck.New };
     }
 
@@ -105,8 +105,12 @@ internal static class ServiceCheckRules
     private static bool HasSameCheck(ServiceDefinition before, ServiceDefinition after, NodeRecord[] nodes)
     {
         ServiceCheck check = after.EffectiveCheck!;
-        return before.EffectiveCheck is { } former
-            && check == former with { IntervalMs = check.IntervalMs, TimeoutMs = check.TimeoutMs, Rise = check.Rise, Fall = check.Fall }
-            && (check.Port != 0 || nodes.All(node => before.PortOn(node.Port) == after.PortOn(node.Port)));
+        if (before.EffectiveCheck is not { } former)
+            return false;
+        ServiceCheck formerWithNewTiming =
+            former with { IntervalMs = check.IntervalMs, TimeoutMs = check.TimeoutMs, Rise = check.Rise, Fall = check.Fall };
+        if (check != formerWithNewTiming)
+            return false;
+        return check.Port != 0 || nodes.All(node => before.PortOn(node.Port) == after.PortOn(node.Port));
     }
 }

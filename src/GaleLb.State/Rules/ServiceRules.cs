@@ -52,11 +52,11 @@ internal static class ServiceRules
             Endpoints = Number(t.State, definition, service.Endpoints),
             LastChange = t.Index,
         });
-        bool hasSameStart = changed.Pending is { IsNew: true } == service.Pending is { IsNew: true }
-            && definition.Scheduler == service.Definition.Scheduler
+        bool wasNew = service.Pending is { IsNew: true }, isNew = changed.Pending is { IsNew: true };
+        bool hasSameScheduling = definition.Scheduler == service.Definition.Scheduler
             && definition.SlowStartMs == service.Definition.SlowStartMs
             && definition.BackupNodes.AsSpan().SequenceEqual(service.Definition.BackupNodes.AsSpan());
-        if (!hasSameStart)
+        if (isNew != wasNew || !hasSameScheduling)
             changed = (changed with { SlowStart = SlowStart.None }).Count(t.State.Nodes.Values);
         else if (!definition.Nodes.Equals(service.Definition.Nodes))
             changed = changed.Relist(service, t.State.Nodes, t.Now);

@@ -26,15 +26,23 @@ public sealed class StateText : IEquatable<StateText>
     public static implicit operator StateText(TextCode code) => new(code);
 
     /// <summary>Returns the text as a state of this version stores it.</summary>
-    internal StateText For(uint stateVersion) =>
-        Code == TextCode.Literal ? CanonicalWriter.Fit(_literal)
-        : stateVersion < StateVersions.TextCodes ? CanonicalWriter.Fit(Format(ReleasedTexts.Of))
-        : new StateText(Code, [.. Values.Select(v => v.For(stateVersion))]);
+    internal StateText For(uint stateVersion)
+    {
+        if (Code == TextCode.Literal)
+            return CanonicalWriter.Fit(_literal);
+        if (stateVersion < StateVersions.TextCodes)
+            return CanonicalWriter.Fit(Format(ReleasedTexts.Of));
+        return new StateText(Code, [.. Values.Select(v => v.For(stateVersion))]);
+    }
 
     public override string ToString() => Format(CurrentTexts.Of);
 
-    public bool Equals(StateText? other) =>
-        other is not null && Code == other.Code && _literal == other._literal && Values.AsSpan().SequenceEqual(other.Values.AsSpan());
+    public bool Equals(StateText? other)
+    {
+        if (other is null)
+            return false;
+        return Code == other.Code && _literal == other._literal && Values.AsSpan().SequenceEqual(other.Values.AsSpan());
+    }
 
     public override bool Equals(object? obj) => Equals(obj as StateText);
 
@@ -62,9 +70,9 @@ public sealed class StateText : IEquatable<StateText>
         System.Text.StringBuilder text = new();
         for (int at = 0; at < sentence.Length; at++)
         {
-            if (sentence[at] == '{' && at + 2 < sentence.Length && char.IsAsciiDigit(sentence[at + 1]) && sentence[at + 2] == '}')
+            if (sentence.AsSpan(at) is ['{', char digit, '}', ..] && char.IsAsciiDigit(digit))
             {
-                text.Append(values.ElementAtOrDefault(sentence[at + 1] - '0'));
+                text.Append(values.ElementAtOrDefault(digit - '0'));
                 at += 2;
             }
             else

@@ -8,9 +8,12 @@ internal static class TextFormat
     /// <summary>More than any sentence needs, so that a damaged state cannot exhaust the stack.</summary>
     private const int DepthMax = 8;
 
-    public static StateText StateText(this scoped ref FieldCodec codec, StateText? value) => codec.StateVersion < StateVersions.TextCodes
-        ? codec.Text(value is null ? null : CanonicalWriter.Fit(value.ToString()))
-        : Coded(ref codec, value, depth: 0);
+    public static StateText StateText(this scoped ref FieldCodec codec, StateText? value)
+    {
+        if (codec.StateVersion < StateVersions.TextCodes)
+            return codec.Text(value is null ? null : CanonicalWriter.Fit(value.ToString()));
+        return Coded(ref codec, value, depth: 0);
+    }
 
     private static StateText Coded(scoped ref FieldCodec codec, StateText? value, int depth)
     {
