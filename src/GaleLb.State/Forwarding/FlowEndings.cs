@@ -13,10 +13,7 @@ internal sealed class FlowEndings(ClusterState state)
     /// <summary>Returns what happens to all flows of a node, and the rows of services whose flows end in any case.</summary>
     public (NodeFlows Flows, ImmutableArray<ServiceId> Departed) Of(NodeRecord node)
     {
-        NodeFlows flows = node.FlowsRefused ? NodeFlows.Refuse
-            : node is { Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained }
-                && state.StateVersion >= StateVersions.LeavingNodes ? NodeFlows.KeepConnections
-            : NodeFlows.Keep;
+        NodeFlows flows = FlowsOf(node);
         if (node.Departures.IsEmpty && _withOneNode.Length == 0)
             return (flows, []);
         if (flows == NodeFlows.Refuse && LongerThanTheCluster(node) is { Count: > 0 } lasting)
@@ -24,6 +21,14 @@ internal sealed class FlowEndings(ClusterState state)
         return (flows, Rows(
             node.Departures.Where(d => d.Since is null).Select(d => state.FindService(d.Service)).OfType<ServiceRecord>()
                 .Concat(_withOneNode.Where(service => service.Chosen != node.Name && service.Includes(node)))));
+    }
+
+    private NodeFlows FlowsOf(NodeRecord node)
+    {
+        if (node.FlowsRefused)
+            return NodeFlows.Refuse;
+        bool hasLeftGracefully = node is { Phase: NodePhase.Down, DownReason: DownReason.Leaving or DownReason.Drained };
+        return hasLeftGracefully && state.StateVersion >= StateVersions.LeavingNodes ? NodeFlows.KeepConnections : NodeFlows.Keep;
     }
 
     private static ImmutableArray<ServiceId> Rows(IEnumerable<ServiceRecord> services) =>

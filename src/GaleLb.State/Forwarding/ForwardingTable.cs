@@ -131,10 +131,14 @@ public sealed record ServiceRow(
     /// Returns the port on which a node receives packets that clients send to <paramref name="port"/>. The ports of a range keep their
     /// order, and the port that a node reports does not apply to them.
     /// </summary>
-    public ushort PortAt(NodeRow node, ushort port) =>
-        Forwarding != ForwardingMode.L4 ? port
-        : IsRange ? (ushort)(TargetPort + (port - Port))
-        : TargetPortSet || node.Port == 0 ? TargetPort : node.Port;
+    public ushort PortAt(NodeRow node, ushort port)
+    {
+        if (Forwarding != ForwardingMode.L4)
+            return port;
+        if (IsRange)
+            return (ushort)(TargetPort + (port - Port));
+        return TargetPortSet || node.Port == 0 ? TargetPort : node.Port;
+    }
 }
 
 /// <summary>A Maglev ring with <see cref="ForwardingTable.RingSlots"/> slots (a prime number), each of which names a node.</summary>

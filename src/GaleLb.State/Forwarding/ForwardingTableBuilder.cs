@@ -60,9 +60,12 @@ public sealed class ForwardingTableBuilder
         };
     }
 
-    private static bool SameRows(ClusterState a, ClusterState b) =>
-        ReferenceEquals(a.Nodes, b.Nodes) && ReferenceEquals(a.Services, b.Services)
-        && ReferenceEquals(a.Retired, b.Retired) && a.HashSeed == b.HashSeed && a.StateVersion == b.StateVersion;
+    private static bool SameRows(ClusterState a, ClusterState b)
+    {
+        bool hasSameRecords =
+            ReferenceEquals(a.Nodes, b.Nodes) && ReferenceEquals(a.Services, b.Services) && ReferenceEquals(a.Retired, b.Retired);
+        return hasSameRecords && a.HashSeed == b.HashSeed && a.StateVersion == b.StateVersion;
+    }
 
     private static ImmutableArray<ServiceRow> ServiceRows(ClusterState state)
     {

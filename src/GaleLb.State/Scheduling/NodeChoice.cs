@@ -28,15 +28,22 @@ internal static class NodeChoice
         if (service.Chosen is null)
             return members.Any(node => IsAboutToServe(service, node) && Precedes(definition, node, best)) ? null : best;
         NodeRecord? present = Array.Find(members, node => node.Name == service.Chosen && service.CanServe(node));
+        if (present is null)
+            return best;
         // A failure of all nodes may be that of the leader, so it is no reason for a change either.
-        return present is not null && (!definition.Failback || present.IsSuspect) && Standing(service, present) == Standing(service, best)
-            ? present
-            : best;
+        bool mayStay = !definition.Failback || present.IsSuspect;
+        return mayStay && Standing(service, present) == Standing(service, best) ? present : best;
     }
 
     /// <summary>Healthy nodes come first, and among these the regular ones, then backup nodes, then those that ask for a drain.</summary>
-    private static (bool IsSuspect, int Group) Standing(ServiceRecord service, NodeRecord node) =>
-        (node.IsSuspect, service.HasAsRegular(node) ? 0 : service.HasAsBackup(node) ? 1 : 2);
+    private static (bool IsSuspect, int Group) Standing(ServiceRecord service, NodeRecord node)
+    {
+        if (service.HasAsRegular(node))
+            return (node.IsSuspect, Group: 0);
+        if (service.HasAsBackup(node))
+            return (node.IsSuspect, Group: 1);
+        return (node.IsSuspect, Group: 2);
+    }
 
     private static (int Backup, int Listed) Position(ServiceDefinition definition, NodeRecord node) =>
         (definition.BackupIndexOf(node.Name), definition.Nodes.IndexOf(node.Name));

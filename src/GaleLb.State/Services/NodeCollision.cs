@@ -8,22 +8,24 @@ namespace GaleLb.State.Services;
 public sealed record NodeCollision(ServiceDefinition Service, NodeDefinition Node, NodeDefinition Other)
 {
     /// <summary>The field of the service that has to change, if the nodes do not.</summary>
-    public string Field =>
-        Service.Forwarding != ForwardingMode.L4
-            ? "forwarding"
-            : Service is { TargetPortSet: true, IsRange: false }
-            ? "target_port"
-            : "port";
+    public string Field => Service switch
+    {
+        { Forwarding: not ForwardingMode.L4 } => "forwarding",
+        { TargetPortSet: true, IsRange: false } => "target_port",
+        _ => "port",
+    };
 
     public string Message =>
         $"nodes '{Other.Name}' and '{Node.Name}' would both serve '{Service.Name}' at "
         + $"{new IPEndPoint(Node.Address, Service.PortOn(Node.Port))}; {Remedy}";
 
-    private string Remedy =>
-        Service.Forwarding != ForwardingMode.L4 ? $"with forwarding {Service.Forwarding}, every node needs an address of its own"
-        : Service.IsRange ? "with a range of ports, every node needs an address of its own"
-        : Service.TargetPortSet ? "without target_port, each of them can have its own port"
-        : "expected another port or address";
+    private string Remedy => Service switch
+    {
+        { Forwarding: not ForwardingMode.L4 } => $"with forwarding {Service.Forwarding}, every node needs an address of its own",
+        { IsRange: true } => "with a range of ports, every node needs an address of its own",
+        { TargetPortSet: true } => "without target_port, each of them can have its own port",
+        _ => "expected another port or address",
+    };
 
     /// <summary>Returns the first collision; null if there is none.</summary>
     public static NodeCollision? Find(IEnumerable<ServiceDefinition> services, IEnumerable<NodeDefinition> nodes)

@@ -29,9 +29,11 @@ public readonly record struct RingInput(Scheduler Scheduler, UInt128 Sum, int No
 
     public int CompareTo(RingInput other)
     {
-        int sum = Sum.CompareTo(other.Sum);
-        int nodes = Nodes.CompareTo(other.Nodes);
-        return sum != 0 ? sum : nodes != 0 ? nodes : ((byte)Scheduler).CompareTo((byte)other.Scheduler);
+        if (Sum != other.Sum)
+            return Sum.CompareTo(other.Sum);
+        if (Nodes != other.Nodes)
+            return Nodes.CompareTo(other.Nodes);
+        return ((byte)Scheduler).CompareTo((byte)other.Scheduler);
     }
 
     /// <summary>Returns the tokens of a node without and with its load share. A token depends on its name, index and weight.</summary>

@@ -32,8 +32,7 @@ public sealed record ServiceRecord
     /// <summary>Whether backup nodes get connections.</summary>
     public bool IsOnBackup => Backups.Nodes > 0 && Regular.Nodes < Definition.MinNodes;
 
-    public RingInput Input => Definition.Scheduler == Scheduler.First ? ChosenInput
-        : (IsOnBackup ? Regular.Add(ChoosesNode ? ChosenInput : Backups) : Regular.Nodes > 0 ? Regular : Draining).Add(SlowStart);
+    public RingInput Input => Definition.Scheduler == Scheduler.First ? ChosenInput : NodesInUse().Add(SlowStart);
 
     /// <summary>Whether the service uses only one of its nodes, or only one of its backup nodes.</summary>
     public bool ChoosesNode => Definition.Scheduler == Scheduler.First || Definition.BackupUse == BackupUse.First;
@@ -74,14 +73,27 @@ public sealed record ServiceRecord
     /// <inheritdoc cref="ServiceDefinition.Includes(NodeRecord)"/>
     public bool Includes(NodeRecord node) => Definition.Includes(node);
 
-    public bool HasInRing(NodeRecord node) => CanServe(node)
-        && (Definition.Scheduler == Scheduler.First ? node.Name == Chosen
-            : AsksForDrain(node) ? Regular.Nodes + Backups.Nodes == 0
-            : !IsBackup(node) || (IsOnBackup && (!ChoosesNode || node.Name == Chosen)));
+    public bool HasInRing(NodeRecord node)
+    {
+        if (!CanServe(node))
+            return false;
+        if (Definition.Scheduler == Scheduler.First)
+            return node.Name == Chosen;
+        if (AsksForDrain(node))
+            return Regular.Nodes + Backups.Nodes == 0;
+        if (IsBackup(node))
+            return IsOnBackup && (!ChoosesNode || node.Name == Chosen);
+        return true;
+    }
 
     /// <summary>Whether the service would have no node without this one, or only backup nodes.</summary>
-    public bool HasAsLast(NodeRecord node) => HasAsRegular(node) ? Regular.Nodes == 1
-        : HasInRing(node) && Regular.Nodes + (Backups.Nodes > 0 ? Backups.Nodes : Draining.Nodes) == 1;
+    public bool HasAsLast(NodeRecord node)
+    {
+        if (HasAsRegular(node))
+            return Regular.Nodes == 1;
+        int fallbackNodes = Backups.Nodes > 0 ? Backups.Nodes : Draining.Nodes;
+        return HasInRing(node) && Regular.Nodes + fallbackNodes == 1;
+    }
 
     /// <summary>Returns the weight of a node in this service, without a slow start.</summary>
     public ushort WeightOf(NodeRecord node) => ListedWeight(node) ?? node.EffectiveWeight;
@@ -161,9 +173,15 @@ public sealed record ServiceRecord
     }
 
     /// <summary>Whether a node can get connections if it is needed.</summary>
-    public bool CanServe(NodeRecord node) => Pending is not { IsNew: true } && node.InRing && (node.Passes(Name) || AsksForDrain(node))
-        && Definition.OwnersMatch(node.Group, node.Services)
-        && (Definition.Nodes.IsEmpty || (Definition.Lists(node.Name) && ListedWeight(node) != 0));
+    public bool CanServe(NodeRecord node)
+    {
+        if (Pending is { IsNew: true } || !node.InRing)
+            return false;
+        bool isWorking = node.Passes(Name) || AsksForDrain(node);
+        if (!isWorking || !Definition.OwnersMatch(node.Group, node.Services))
+            return false;
+        return Definition.Nodes.IsEmpty || (Definition.Lists(node.Name) && ListedWeight(node) != 0);
+    }
 
     /// <summary>Returns the service with the result of <see cref="NodeChoice"/>.</summary>
     internal ServiceRecord Choose(NodeRecord? node) => this with
@@ -176,8 +194,22 @@ public sealed record ServiceRecord
     private ushort? ListedWeight(NodeRecord node) =>
         Definition.Nodes.WeightOf(node.Name) is { } weight && (weight == 0 || node.WeightOverride is null) ? weight : null;
 
-    private ref RingInput Of(NodeRecord node, ref RingInput regular, ref RingInput backups, ref RingInput draining) =>
-        ref AsksForDrain(node) ? ref draining : ref IsBackup(node) ? ref backups : ref regular;
+    /// <summary>Returns the nodes that get connections with any scheduler but <c>first</c>.</summary>
+    private RingInput NodesInUse()
+    {
+        if (IsOnBackup)
+            return Regular.Add(ChoosesNode ? ChosenInput : Backups);
+        return Regular.Nodes > 0 ? Regular : Draining;
+    }
+
+    private ref RingInput Of(NodeRecord node, ref RingInput regular, ref RingInput backups, ref RingInput draining)
+    {
+        if (AsksForDrain(node))
+            return ref draining;
+        if (IsBackup(node))
+            return ref backups;
+        return ref regular;
+    }
 
     private bool AsksForDrain(NodeRecord node) => !node.DrainRequests.IsEmpty && node.DrainRequests.Contains(Name);
 
