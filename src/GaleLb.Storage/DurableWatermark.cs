@@ -36,12 +36,13 @@ internal sealed class DurableWatermark(MemberId self)
         if (!disk.List().Contains(Name, StringComparer.Ordinal))
             return;
         Span<byte> bytes = stackalloc byte[FileBytes];
-        if (disk.Read(Name, 0, bytes) < FileBytes || !bytes.StartsWith(Magic)
-            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) != Crc32C.Compute(bytes[..60])
-            || BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]) != self.Value)
-        {
+        bool isIntact = disk.Read(Name, 0, bytes) >= FileBytes && bytes.StartsWith(Magic)
+            && BinaryPrimitives.ReadUInt32LittleEndian(bytes[60..]) == Crc32C.Compute(bytes[..60]);
+        if (!isIntact)
             return;
-        }
+        MemberId owner = new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]));
+        if (owner != self)
+            return;
 
         WalPosition durable = new(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]), BinaryPrimitives.ReadInt64LittleEndian(bytes[32..]));

@@ -70,7 +70,10 @@ public sealed class FileDisk : IDisk
     internal static long NextData(SafeFileHandle handle, long offset)
     {
         long found = Posix.lseek(handle, offset, Posix.SEEK_DATA);
-        return found >= 0 ? found : Marshal.GetLastPInvokeError() == Posix.ENXIO ? RandomAccess.GetLength(handle) : offset;
+        if (found >= 0)
+            return found;
+        bool hasNoMoreData = Marshal.GetLastPInvokeError() == Posix.ENXIO;
+        return hasNoMoreData ? RandomAccess.GetLength(handle) : offset;
     }
 
     /// <summary>Reads until <paramref name="into"/> is full or the file ends. Returns the number of bytes.</summary>
@@ -233,7 +236,8 @@ public sealed class FileDisk : IDisk
             }
             catch (IOException e)
             {
-                StorageFault fault = !create ? StorageFault.Unreadable : IsFull(e.HResult) ? StorageFault.Full : StorageFault.Failed;
+                StorageFault writeFault = IsFull(e.HResult) ? StorageFault.Full : StorageFault.Failed;
+                StorageFault fault = create ? writeFault : StorageFault.Unreadable;
                 throw new StorageException(fault, $"{Location}/{file} cannot be opened: {e.Message}", e) { File = file };
             }
 

@@ -50,7 +50,8 @@ internal sealed class HardStateFile(MemberId self)
     /// <exception cref="InvalidOperationException">The new state has an earlier term, or another vote in the same term.</exception>
     public void Write(HardState state, List<DiskOperation> operations)
     {
-        if (state.Term < State.Term || (state.Term == State.Term && !State.Vote.IsNone && state.Vote != State.Vote))
+        bool changesVote = state.Term == State.Term && !State.Vote.IsNone && state.Vote != State.Vote;
+        if (state.Term < State.Term || changesVote)
             throw new InvalidOperationException($"Hard state would go backward, from {State} to {state}.");
         State = state;
         _counter++;

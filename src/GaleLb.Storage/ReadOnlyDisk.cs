@@ -13,13 +13,11 @@ public sealed class ReadOnlyDisk : IDisk
     public static ReadOnlyDisk Open(string path)
     {
         string location = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
-        return Directory.Exists(location)
-            ? new ReadOnlyDisk(location)
-            : throw new StorageException(
-                StorageFault.Unreadable,
-                File.Exists(location)
-                    ? $"{location} is a file; expected a copy of a data directory"
-                    : $"the directory {location} does not exist");
+        if (Directory.Exists(location))
+            return new ReadOnlyDisk(location);
+        if (File.Exists(location))
+            throw new StorageException(StorageFault.Unreadable, $"{location} is a file; expected a copy of a data directory");
+        throw new StorageException(StorageFault.Unreadable, $"the directory {location} does not exist");
     }
 
     public IReadOnlyList<string> List() => FileDisk.NamesIn(Location);

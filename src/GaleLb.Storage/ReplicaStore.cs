@@ -285,11 +285,8 @@ public sealed class ReplicaStore
         // An interrupted creation leaves a partial identity file. Without one, the other files belong to a replica whose identity is
         // missing.
         bool interrupted = files.Contains(IdentityFile.PartialName, StringComparer.Ordinal);
-        foreach (string file in files)
-        {
-            if (!interrupted && (file == HardStateFile.Name || WalFormat.TryParseSegmentName(file, out _) || SnapshotFile.IsSnapshot(file)))
-                throw StorageException.Damaged(disk, IdentityFile.Name, 0, $"it is missing, but {file} exists");
-        }
+        if (!interrupted && files.FirstOrDefault(IsDataFile) is { } file)
+            throw StorageException.Damaged(disk, IdentityFile.Name, 0, $"it is missing, but {file} exists");
 
         string segment = WalFormat.SegmentName(1);
         List<DiskOperation> operations =
@@ -308,4 +305,7 @@ public sealed class ReplicaStore
         foreach (DiskOperation operation in operations)
             disk.Execute(operation);
     }
+
+    private static bool IsDataFile(string file) =>
+        file == HardStateFile.Name || WalFormat.TryParseSegmentName(file, out _) || SnapshotFile.IsSnapshot(file);
 }

@@ -89,8 +89,8 @@ internal static class SnapshotFile
         int membershipBytes = BinaryPrimitives.ReadInt32LittleEndian(header.AsSpan(12));
         long stateBytes = BinaryPrimitives.ReadInt64LittleEndian(header.AsSpan(40));
         long expected = HeaderBytes + (long)membershipBytes + stateBytes;
-        if (membershipBytes is < 0 or > MembershipBytesMax || stateBytes < 0 || stateBytes > Array.MaxLength
-            || disk.Length(name) != expected)
+        bool hasImpossibleSize = membershipBytes is < 0 or > MembershipBytesMax || stateBytes < 0 || stateBytes > Array.MaxLength;
+        if (hasImpossibleSize || disk.Length(name) != expected)
         {
             throw StorageException.Damaged(
                 disk, name, Math.Min(disk.Length(name), expected),

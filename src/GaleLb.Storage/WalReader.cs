@@ -213,10 +213,17 @@ internal sealed class WalReader(IDisk disk, MemberId self)
             _entries.RemoveRange(keep, _entries.Count - keep);
         }
 
-        LogIndex expected = _entries.Count > 0 ? _entries[^1].Index.Next() : Base.Index == LogIndex.Zero ? index : Base.Index.Next();
-        if (index > expected)
+        if (NextIndex() is { } expected && index > expected)
             throw StorageException.Damaged(disk, file.Name, offset, $"entry {index} follows where entry {expected} belongs");
         _entries.Add(new Entry(index, term, record.EntryKind, payload));
+    }
+
+    /// <summary>Returns the index that continues the log; null if the log may begin at any index.</summary>
+    private LogIndex? NextIndex()
+    {
+        if (_entries.Count > 0)
+            return _entries[^1].Index.Next();
+        return Base.Index == LogIndex.Zero ? null : Base.Index.Next();
     }
 
     private void EndAt((ulong Number, string Name) file, byte[] bytes, int used, int end)
