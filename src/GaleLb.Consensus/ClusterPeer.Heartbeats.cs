@@ -78,9 +78,11 @@ internal sealed partial class ClusterPeer
     {
         lock (_gate)
         {
-            while (_unanswered.TryPeek(out Heartbeat? oldest) && (oldest.IsAccepted || IsRemoved || !_replica.IsFresh(oldest.Sent.At)))
+            while (_unanswered.TryPeek(out Heartbeat? oldest) && HasEnded(oldest))
                 _replica.Calls.Forget(_unanswered.Dequeue().Call);
         }
+
+        bool HasEnded(Heartbeat heartbeat) => heartbeat.IsAccepted || IsRemoved || !_replica.IsFresh(heartbeat.Sent.At);
     }
 
     /// <summary>Returns what the member confirms if it accepts the request that leaves next.</summary>
@@ -91,7 +93,7 @@ internal sealed partial class ClusterPeer
     {
         lock (_gate)
         {
-            if (_confirmed is not { } known || known.Term < sent.Term || (known.Term == sent.Term && !sent.IsBefore(known)))
+            if (_confirmed is not { } known || sent.Supersedes(known))
                 Volatile.Write(ref _confirmed, sent);
         }
 
@@ -104,6 +106,8 @@ internal sealed partial class ClusterPeer
     public sealed record Confirmation(Term Term, long At, long ReadRound)
     {
         public bool IsBefore(Confirmation other) => ReadRound < other.ReadRound || (ReadRound == other.ReadRound && At < other.At);
+
+        public bool Supersedes(Confirmation other) => other.Term < Term || (other.Term == Term && !IsBefore(other));
     }
 
     private sealed class Heartbeat(Confirmation sent, LogIndex commit)

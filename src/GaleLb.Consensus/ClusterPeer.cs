@@ -329,7 +329,12 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
                     request, ballot.IsPreVote ? _replica.PreVoteTimeout : _replica.VoteTimeout, token).ConfigureAwait(false);
                 newest = answer.Term;
                 _replica.Heard(newest);
-                vote = !answer.Granted ? Ballot.Vote.Refused : answer.InDoubt ? Ballot.Vote.InDoubt : Ballot.Vote.Granted;
+                vote = answer switch
+                {
+                    { Granted: false } => Ballot.Vote.Refused,
+                    { InDoubt: true } => Ballot.Vote.InDoubt,
+                    _ => Ballot.Vote.Granted,
+                };
             }
         }
         catch (Exception e) when (e is MemberUnavailableException or OperationCanceledException)

@@ -30,17 +30,23 @@ public sealed partial class DotNextReplica
     }
 
     /// <summary>Answers a heartbeat of the present leader. Returns false if DotNext needs the request.</summary>
-    private bool TryAnswerAtOnce(CalledMessage call, AppendRequest request) =>
-        request.Entries.IsEmpty && Term == request.Term && _cluster.Followed?.Member.Id == request.From
-        && (TryAnswerAgain(call, request) || TryAnswerWhileStoring(call, request));
+    private bool TryAnswerAtOnce(CalledMessage call, AppendRequest request)
+    {
+        bool isLeaderHeartbeat = request.Entries.IsEmpty && Term == request.Term && _cluster.Followed?.Member.Id == request.From;
+        if (!isLeaderHeartbeat)
+            return false;
+        return TryAnswerAgain(call, request) || TryAnswerWhileStoring(call, request);
+    }
 
     /// <summary>Answers a heartbeat that equals the last one.</summary>
     private bool TryAnswerAgain(CalledMessage call, AppendRequest heartbeat)
     {
         if (Volatile.Read(ref _repeated) is not { } last || last.Request with { Entries = heartbeat.Entries } != heartbeat)
             return false;
+        if (!TryConfirm(heartbeat.Term) || Volatile.Read(ref _repeated) != last)
+            return false;
         // A member without a vote holds no pre-vote: it forgets its leader when the timer ends.
-        if (!TryConfirm(heartbeat.Term) || Volatile.Read(ref _repeated) != last || (_cluster.Standby && !IsRecent(last)))
+        if (_cluster.Standby && !IsRecent(last))
             return false;
         Calls.Answer(call, last.Answer);
         return true;

@@ -68,12 +68,20 @@ public sealed partial class DotNextReplica
     /// <summary>Doubles the interval of the timer while nothing happens. For a leader, that is the interval of heartbeats too.</summary>
     private void FollowPace()
     {
-        long? idleSince = !_cluster.IsLeading ? Volatile.Read(ref _repeated)?.At : _options.SkipsIdleHeartbeats ? _busy.At : null;
+        long? idleSince = IdleSince();
         bool isSlow = Now - idleSince >= IdleTime.TotalMilliseconds && 2 * _tickInterval <= _options.ElectionTimeoutMin / 3;
         if (isSlow == _isSlow)
             return;
         _isSlow = isSlow;
         _timer!.Change(TickInterval, TickInterval);
+    }
+
+    /// <summary>Returns when the idle period began; null if the timer has to keep its normal interval.</summary>
+    private long? IdleSince()
+    {
+        if (!_cluster.IsLeading)
+            return Volatile.Read(ref _repeated)?.At;
+        return _options.SkipsIdleHeartbeats ? _busy.At : null;
     }
 
     /// <summary>

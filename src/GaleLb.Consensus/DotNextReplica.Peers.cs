@@ -175,7 +175,8 @@ public sealed partial class DotNextReplica
         if (request.Term < Term || request.PreviousIndex >= committed || _log.TermOf(committed) is not { } term)
             return request;
         int known = (int)Math.Min((ulong)request.Entries.Length, committed.Value - request.PreviousIndex.Value);
-        if (known > 0 && request.Entries[known - 1] is var last && last.Index == committed && last.Term != term)
+        Entry? last = known > 0 ? request.Entries[known - 1] : null;
+        if (last is not null && last.Index == committed && last.Term != term)
             throw new InvalidDataException($"Entry {committed} of term {last.Term} contradicts the committed entry of term {term}.");
         return request with { PreviousIndex = committed, PreviousTerm = term, Entries = request.Entries[known..] };
     }
@@ -223,7 +224,9 @@ public sealed partial class DotNextReplica
 
         // This may take long. The leader asks again, so that it notices soon if this replica stops.
         await Task.WhenAny(installed, Task.Delay(_options.ElectionTimeoutMin / 2, _time, token));
-        return Answer(!installed.IsCompleted ? chunk.TotalBytes : IsCovered(chunk) ? chunk.TotalBytes + 1 : 0);
+        if (!installed.IsCompleted)
+            return Answer(chunk.TotalBytes);
+        return Answer(IsCovered(chunk) ? chunk.TotalBytes + 1 : 0);
     }
 
     private bool IsCovered(SnapshotChunk chunk) => chunk.Metadata.Index <= _applier.Committed;

@@ -99,11 +99,9 @@ public sealed partial class DotNextReplica
                 await _changingMembers;
             if (Loss != LogLoss.None && _recovering.IsCompleted)
                 Recover();
-            if (!leadership.IsCancellationRequested && IsMembershipInForce && _changingMembers.IsCompleted
-                && NextMembership(_log.Members.Membership) is not null)
-            {
+            bool mayChangeMembers = !leadership.IsCancellationRequested && IsMembershipInForce && _changingMembers.IsCompleted;
+            if (mayChangeMembers && NextMembership(_log.Members.Membership) is not null)
                 _changingMembers = UpdateMembershipAsync();
-            }
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {

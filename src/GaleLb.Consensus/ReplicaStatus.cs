@@ -43,7 +43,12 @@ public sealed record LeaderContacts(Term Term, Term LeaderTerm, TimeSpan LeaderA
     /// When this replica last confirmed a leader of an earlier term than <paramref name="term"/>. Null if that may still happen, or if a
     /// later leader was heard.
     /// </summary>
-    public TimeSpan? Before(Term term) => LeaderTerm == term ? EarlierAt : LeaderTerm < term && Term >= term ? LeaderAt : null;
+    public TimeSpan? Before(Term term)
+    {
+        if (LeaderTerm == term)
+            return EarlierAt;
+        return LeaderTerm < term && Term >= term ? LeaderAt : null;
+    }
 }
 
 /// <summary>Whether a replica without a cluster waits for others, and a message with the reason.</summary>

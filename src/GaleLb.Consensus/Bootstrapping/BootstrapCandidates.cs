@@ -74,7 +74,7 @@ internal sealed class BootstrapCandidates(MemberId self, string ownAddress, IEnu
         {
             if (address == ownAddress)
                 candidates.Add(new PeerIntroduction(self, ownAddress, Empty: true, Addresses));
-            else if (_heard.TryGetValue(address, out PeerIntroduction? peer) && peer.Empty && !peer.Id.IsNone && Agrees(peer))
+            else if (_heard.GetValueOrDefault(address) is { Empty: true, Id.IsNone: false } peer && Agrees(peer))
                 candidates.Add(peer);
             else
                 candidates.Add(null);

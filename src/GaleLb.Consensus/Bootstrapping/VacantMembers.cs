@@ -55,8 +55,11 @@ public sealed class VacantMembers
         return null;
     }
 
-    private PeerIntroduction? ReplicaAt(string address, Membership present) =>
-        _introduced.TryGetValue(address, out PeerIntroduction? peer) && peer.Empty && !peer.Id.IsNone && present.Find(peer.Id) is null
-            ? peer
-            : null;
+    private PeerIntroduction? ReplicaAt(string address, Membership present)
+    {
+        if (_introduced.GetValueOrDefault(address) is not { Empty: true, Id.IsNone: false } peer)
+            return null;
+        bool isMember = present.Find(peer.Id) is not null;
+        return isMember ? null : peer;
+    }
 }

@@ -84,7 +84,11 @@ internal sealed class ConsensusLog : WriteAheadLog, IPersistentState, IAuditTrai
     {
         entry.TryGetMemory(out ReadOnlyMemory<byte> payload);
         ProposedEntry? proposed = entry as ProposedEntry;
-        EntryKind kind = proposed is not null ? EntryKind.Command : entry.IsConfiguration ? EntryKind.Membership : EntryKind.Empty;
+        EntryKind kind = EntryKind.Empty;
+        if (proposed is not null)
+            kind = EntryKind.Command;
+        else if (entry.IsConfiguration)
+            kind = EntryKind.Membership;
         Entry? appended = _log.TryAppend(new Term((ulong)entry.Term), kind, payload, proposed is null ? null : next =>
         {
             proposed.IsAppended = true;

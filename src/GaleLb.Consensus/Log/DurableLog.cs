@@ -5,8 +5,8 @@ using GaleLb.Storage;
 namespace GaleLb.Consensus.Log;
 
 /// <summary>
-/// The log, term and vote of one member, in memory and in the files of the built-in engine. Appended entries can be read at once, and are
-/// durable when the returned task completes. <see cref="LogWriter"/> writes them on one thread. Thread-safe.
+/// The log, term and vote of one member, in memory and in its data directory. Appended entries can be read at once, and are durable when
+/// the returned task completes. <see cref="LogWriter"/> writes them on one thread. Thread-safe.
 /// </summary>
 internal sealed class DurableLog : IDisposable
 {
@@ -133,7 +133,8 @@ internal sealed class DurableLog : IDisposable
     {
         lock (_gate)
         {
-            if (state.Term < _hardState.Term || (state.Term == _hardState.Term && !_hardState.Vote.IsNone && state != _hardState))
+            bool changesVote = state.Term == _hardState.Term && !_hardState.Vote.IsNone && state.Vote != _hardState.Vote;
+            if (state.Term < _hardState.Term || changesVote)
                 throw new InvalidOperationException($"Term and vote would go backward, from {_hardState} to {state}.");
             _hardState = state;
             return HardStateDurableUnlocked();
@@ -273,8 +274,10 @@ internal sealed class DurableLog : IDisposable
     {
         lock (_gate)
         {
-            return _hardState.Term == present && _posted.State == _hardState && _posted.Written.IsCompletedSuccessfully
-                && (index == LogIndex.Zero || (index <= _log.Stable && _log.Matches(index, term)));
+            bool isTermOnDisk = _hardState.Term == present && _posted.State == _hardState && _posted.Written.IsCompletedSuccessfully;
+            if (!isTermOnDisk)
+                return false;
+            return index == LogIndex.Zero || (index <= _log.Stable && _log.Matches(index, term));
         }
     }
 
@@ -367,8 +370,12 @@ internal sealed class DurableLog : IDisposable
     }
 
     /// <summary>Entries that another leader has replaced since are not committable.</summary>
-    private LogIndex CommittableUnlocked() =>
-        !_log.Matches(_agreed.Index, _agreed.Term) ? LogIndex.Zero : _agreed.Index < _log.Stable ? _agreed.Index : _log.Stable;
+    private LogIndex CommittableUnlocked()
+    {
+        if (!_log.Matches(_agreed.Index, _agreed.Term))
+            return LogIndex.Zero;
+        return _agreed.Index < _log.Stable ? _agreed.Index : _log.Stable;
+    }
 
     private Task AppendUnlocked(ImmutableArray<Entry> entries)
     {

@@ -185,8 +185,12 @@ internal sealed class LogWriter : IDisposable
         using ITimer timer = _time.CreateTimer(Elapse, null, _retry, Timeout.InfiniteTimeSpan);
         lock (_gate)
         {
-            while (!isDue && !_isStopping && (!endsWithChanges || _pending.IsEmpty))
+            while (!isDue && !_isStopping)
+            {
+                if (endsWithChanges && !_pending.IsEmpty)
+                    break;
                 Monitor.Wait(_gate);
+            }
         }
 
         void Elapse(object? state)

@@ -26,7 +26,11 @@ internal sealed class PendingWrite
     /// <summary>The last entry that is durable after this batch; zero if there is none.</summary>
     public (LogIndex Index, Term Term) Last { get; private set; }
 
-    public bool IsEmpty => HardState is null && Received is null && Covered is null && !Recovered && _entries.Count == 0;
+    public bool IsEmpty => HardState is null && !ChangesLog && !RemovesFiles;
+
+    private bool ChangesLog => Received is not null || _entries.Count > 0;
+
+    private bool RemovesFiles => Covered is not null || Recovered;
 
     public void Append(ImmutableArray<Entry> entries)
     {

@@ -14,9 +14,11 @@ internal sealed class SnapshotAssembly(MemberId from, SnapshotMetadata metadata,
     public long Received { get; private set; }
     public bool IsComplete => Received == totalBytes;
 
-    public bool IsOf(SnapshotChunk chunk) =>
-        chunk.From == from && chunk.TotalBytes == totalBytes
-        && chunk.Metadata.Index == Metadata.Index && chunk.Metadata.Term == Metadata.Term;
+    public bool IsOf(SnapshotChunk chunk)
+    {
+        bool endsAtSameEntry = chunk.Metadata.Index == Metadata.Index && chunk.Metadata.Term == Metadata.Term;
+        return chunk.From == from && chunk.TotalBytes == totalBytes && endsAtSameEntry;
+    }
 
     /// <summary>Adds a chunk if it starts at the end of the received part. Others are repeated or arrived too early.</summary>
     public void Add(SnapshotChunk chunk)
