@@ -79,11 +79,19 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
         return
         [
             .. publicSide.Get(LoadBalancerSchema.PublicInterface.Protocols).Select((protocol, i) => new ServiceSection(
-                new ServiceDefinition(
-                    i == 0 ? "default" : protocol == Protocol.Udp ? "default-udp" : "default-tcp",
-                    addresses, port, protocol, forwarding, HashPolicy.FiveTuple, port),
+                new ServiceDefinition(NameOf(protocol, i), addresses, port, protocol, forwarding, HashPolicy.FiveTuple, port),
                 publicSide, ClientsPortKey, LoadBalancerSchema.PublicInterface.Addresses, LoadBalancerSchema.PublicInterface.Forwarding)),
         ];
+
+        static string NameOf(Protocol protocol, int position)
+        {
+            if (position == 0)
+            {
+                return "default";
+            }
+
+            return protocol == Protocol.Udp ? "default-udp" : "default-tcp";
+        }
     }
 
     /// <summary>Checks what failover needs: service addresses that belong to no replica, and packet programs.</summary>

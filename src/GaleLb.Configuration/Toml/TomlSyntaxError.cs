@@ -79,7 +79,8 @@ internal static class TomlSyntaxError
             message.StartsWith(e.Start, StringComparison.Ordinal) && message.EndsWith(e.End, StringComparison.Ordinal));
         bool isInWord = at < text.Length && !IsBetweenWords(text[at]);
         int start = found.Expected is null || (found.IsAfterValue && isInWord) ? WordStart(text, at) : at;
-        if (start < at || found.Expected is null || (found.Expected == "a value" && isInWord))
+        bool isWordInPlaceOfValue = found.Expected == "a value" && isInWord;
+        if (start < at || found.Expected is null || isWordInPlaceOfValue)
         {
             string word = TomlText.Cut(text.AsSpan(start, WordEnd(text, at) - start));
             string lower = word.ToLowerInvariant();

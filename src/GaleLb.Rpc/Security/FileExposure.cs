@@ -26,9 +26,11 @@ public static class FileExposure
         {
             return null;
         }
-        return exposed == UnixFileMode.None
-            ? null
-            : $"{path}: every user of this host can {(exposed.HasFlag(UnixFileMode.OtherWrite) ? "change" : "read")} it; to fix this: "
-            + $"chmod {(isSecret ? "o-rwx" : "o-w")} {path}";
+
+        if (exposed == UnixFileMode.None)
+            return null;
+        string access = exposed.HasFlag(UnixFileMode.OtherWrite) ? "change" : "read";
+        string mode = isSecret ? "o-rwx" : "o-w";
+        return $"{path}: every user of this host can {access} it; to fix this: chmod {mode} {path}";
     }
 }

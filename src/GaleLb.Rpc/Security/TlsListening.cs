@@ -65,10 +65,16 @@ public static class TlsListening
             CertificateChainPolicy = OfflineChainPolicy.TrustingNobody(),
             RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
             {
-                string? fault = certificate is not null ? tls.CheckClient(certificate, chain) : required ? "none" : null;
-                if (fault is null)
+                if (certificate is null)
+                {
+                    if (required)
+                        refused("it shows no certificate");
+                    return !required;
+                }
+
+                if (tls.CheckClient(certificate, chain) is not { } fault)
                     return true;
-                refused(certificate is null ? "it shows no certificate" : CertificateFault.Rejection(certificate, fault));
+                refused(CertificateFault.Rejection(certificate, fault));
                 return false;
             },
         };
