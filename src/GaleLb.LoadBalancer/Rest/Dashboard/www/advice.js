@@ -40,7 +40,10 @@ export async function readFindings() {
 export function findings() {
   const { status, cluster } = live;
   if (!status || !cluster) return [];
-  const weight = (/** @type {Finding} */ { bad, todo }) => (bad ? 0 : todo ? 1 : 2);
+  const weight = (/** @type {Finding} */ { bad, todo }) => {
+    if (bad) return 0;
+    return todo ? 1 : 2;
+  };
   return [...ofReplicas(status, cluster), ...ofForwarding(status), ...ofCapacity(), ...ofNodes(status)].sort((a, b) => weight(a) - weight(b));
 }
 

@@ -59,12 +59,14 @@ function replicas(cluster) {
         const isThis = member.id === live.status?.replica.id;
         const capacity = traffic?.replicas.find((one) => one.id === member.id)?.capacity;
         const ports = capacity?.source_ports[0];
+        const role = badge(member.role, member.role === "leader" ? "lead" : "good");
+        const progress = behind > lagMax ? badge(`${count(behind)} behind`, "warn") : count(member.applied_index ?? 0);
         return h(
           "tr",
           { key: member.id },
           h("td", null, isThis || !member.api_address ? member.address : h("a", { href: `//${member.api_address}/` }, member.address), isThis && h("small", null, " this one")),
-          h("td", null, badge(member.reachable ? member.role : "no answer", member.reachable ? (member.role === "leader" ? "lead" : "good") : "bad"), member.witness && h("small", null, " witness")),
-          h("td", null, !member.reachable ? "–" : behind > lagMax ? badge(`${count(behind)} behind`, "warn") : count(member.applied_index ?? 0)),
+          h("td", null, member.reachable ? role : badge("no answer", "bad"), member.witness && h("small", null, " witness")),
+          h("td", null, member.reachable ? progress : "–"),
           h("td", null, member.reachable && member.table_digest ? h("code", { title: member.table_digest }, member.table_digest.slice(0, 8)) : "–"),
           h("td", null, capacity ? gauge(capacity.flows, capacity.flows_max, "connections") : "–"),
           h("td", null, ports ? [gauge(ports.used, ports.ports, "ports"), h("small", null, ` ${ports.node}`)] : "–"),
@@ -96,26 +98,25 @@ function services() {
 /** @param {Schemas["Block"][]} page */
 function blocks(page) {
   const isLong = blockPages.total > blockPages.size || blockPages.search !== "";
+  const emptyText = isLong ? "No range matches." : "No client is blocked.";
   return h(
     "section",
     { "aria-labelledby": "blocks" },
     h("h2", { id: "blocks" }, "Blocked clients", h("button", { onclick: () => act.block() }, "Block clients…")),
     isLong && h("div.filters", { key: "filters" }, blockPages.searchField("Search blocked clients", "Range or reason"), blockPages.buttons()),
-    page.length === 0
-      ? h("p.empty", null, isLong ? "No range matches." : "No client is blocked.")
-      : table(
-          ["Clients", "Reason", "Ends in", "Dropped packets", ""],
-          page.map((block) =>
-            h(
-              "tr",
-              { key: block.cidr },
-              h("td", null, block.cidr),
-              h("td.text", null, block.reason),
-              h("td", null, block.ms_left === null ? "no end" : duration(block.ms_left)),
-              h("td", null, count(block.packets)),
-              h("td", null, h("button", { onclick: () => act.unblock(block.cidr) }, "Unblock…")),
-            ),
-          ),
-        ),
+    page.length === 0 ? h("p.empty", null, emptyText) : table(["Clients", "Reason", "Ends in", "Dropped packets", ""], page.map(blockRow)),
+  );
+}
+
+/** @param {Schemas["Block"]} block */
+function blockRow(block) {
+  return h(
+    "tr",
+    { key: block.cidr },
+    h("td", null, block.cidr),
+    h("td.text", null, block.reason),
+    h("td", null, block.ms_left === null ? "no end" : duration(block.ms_left)),
+    h("td", null, count(block.packets)),
+    h("td", null, h("button", { onclick: () => act.unblock(block.cidr) }, "Unblock…")),
   );
 }

@@ -137,6 +137,7 @@ export function packetsView() {
 /** @param {Schemas["Explanation"]} found */
 function route(found) {
   const stop = (/** @type {string} */ title, /** @type {string | null | undefined} */ text) => h("li", null, h("small", null, title), h("b", null, text ?? "–"));
+  const portSuffix = found.node_port ? `:${found.node_port}` : "";
   return h(
     "div",
     { role: "status" },
@@ -145,7 +146,7 @@ function route(found) {
       null,
       stop("client", asked.src),
       stop(found.service ? `service ${found.service}` : "no service", asked.dst),
-      found.node ? stop(`node ${found.node}`, `${found.node_address}${found.node_port ? `:${found.node_port}` : ""}`) : stop("verdict", found.verdict),
+      found.node ? stop(`node ${found.node}`, `${found.node_address}${portSuffix}`) : stop("verdict", found.verdict),
     ),
     h("ol", null, found.why.map((step) => h("li", null, step))),
   );

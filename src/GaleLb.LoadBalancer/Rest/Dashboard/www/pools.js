@@ -39,6 +39,7 @@ const amount = (value) => (value < 1e12 ? count(value) : value.toExponential(1).
 /** @param {Schemas["Pool"]} pool @param {Schemas["PoolFamily"]} use */
 function familyRow({ name, addresses }, { family, size, assigned, free }) {
   const isV6 = family === "ipv6";
+  const shortageTone = free === 0 ? "bad" : "warn";
   return h(
     "tr",
     { key: `${name} ${family}` },
@@ -47,7 +48,7 @@ function familyRow({ name, addresses }, { family, size, assigned, free }) {
     h("td", null, addresses.filter((item) => item.includes(":") === isV6).join(", ") || badge("removed", "warn")),
     h("td.number", null, amount(size)),
     h("td.number", null, count(assigned)),
-    h("td.number", null, free < size * freeMin ? badge(amount(free), free === 0 ? "bad" : "warn") : amount(free)),
+    h("td.number", null, free < size * freeMin ? badge(amount(free), shortageTone) : amount(free)),
   );
 }
 
@@ -55,11 +56,12 @@ function familyRow({ name, addresses }, { family, size, assigned, free }) {
 function assignments(list) {
   const row = (/** @type {Schemas["Assignment"]} */ { address, group, key, services }) =>
     h("tr", { key: address }, h("td", null, address), h("td", null, group), h("td", null, key), h("td", null, services.map((service) => [serviceLink(service), " "])));
+  const emptyText = pages.search ? "No assignment matches." : "No address is assigned.";
   return h(
     "section",
     { key: "assignments", "aria-labelledby": "assignments" },
     h("h2", { id: "assignments" }, "Assignments"),
     h("div.filters", null, pages.searchField("Search assignments", "Address, group or key"), pages.buttons()),
-    list.length > 0 ? table(["Address", "Group", "Key", "Services"], list.map(row)) : h("p.empty", null, pages.search ? "No assignment matches." : "No address is assigned."),
+    list.length > 0 ? table(["Address", "Group", "Key", "Services"], list.map(row)) : h("p.empty", null, emptyText),
   );
 }

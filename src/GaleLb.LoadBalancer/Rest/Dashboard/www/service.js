@@ -35,6 +35,7 @@ export function serviceView(name, state) {
   if (shown?.service.name !== name) return h("p.empty", null, live.problem ? h("a", { href: "#services" }, "All services") : "Waiting for the replica…");
   const { service, list } = shown;
   const total = list.states.reduce((sum, { nodes }) => sum + nodes, 0);
+  const emptyText = total === 0 ? "The service has no nodes." : "No node matches.";
   return [
     serviceRow(service),
     h("ul.chips", { "aria-label": "Settings" }, settings(service).map((text) => text && h("li", null, text))),
@@ -59,7 +60,7 @@ export function serviceView(name, state) {
         pages.buttons(),
       ),
       list.nodes.length === 0
-        ? h("p.empty", null, total === 0 ? "The service has no nodes." : "No node matches.")
+        ? h("p.empty", null, emptyText)
         : table(["Node", "State", "Address", "#Weight", "#Share", "#Open", "Last checks"], list.nodes.map(row)),
     ),
   ];
@@ -83,6 +84,7 @@ function settings({ scheduler, check, protocol, slow_start: slowStart, backup_no
 /** @param {Schemas["ServiceNode"]} node */
 function row(node) {
   const exists = node.state !== "absent";
+  const noChecksText = exists && !node.defined ? "by gale-node" : "–";
   return h(
     "tr",
     { key: node.id },
@@ -92,7 +94,7 @@ function row(node) {
     h("td.number", null, exists ? count(node.weight) : "–"),
     h("td.number", null, node.share > 0 ? percent(node.share) : "–"),
     h("td.number", null, exists && node.open_connections !== null ? count(node.open_connections) : "–"),
-    h("td.text", null, node.checks.length > 0 ? checks(node.checks) : h("small", null, exists && !node.defined ? "by gale-node" : "–")),
+    h("td.text", null, node.checks.length > 0 ? checks(node.checks) : h("small", null, noChecksText)),
   );
 }
 
