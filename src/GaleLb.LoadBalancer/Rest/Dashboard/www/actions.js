@@ -21,13 +21,28 @@ const of = (/** @type {string} */ node) => () => `node=${encodeURIComponent(node
 const nodePath = (/** @type {string} */ node) => `nodes/${encodeURIComponent(node)}`;
 const duration = { name: "duration", label: "Duration", hint: "such as 10m or 2h" };
 const reason = { name: "reason", label: "Reason", hint: "shown in lists and events" };
-const given = (/** @type {Record<string, string>} */ values) => Object.fromEntries(Object.entries(values).filter(([, text]) => text !== ""));
+const given = (/** @type {Record<string, string>} */ values) =>
+  Object.fromEntries(Object.entries(values).filter(([, text]) => text !== ""));
 
 export const act = {
   drain: (/** @type {string} */ node) =>
-    open({ title: `Drain ${node}`, effect: "It gets no new connections.", method: "POST", path: `${nodePath(node)}/drain`, connections: of(node), fate: "continue" }),
+    open({
+      title: `Drain ${node}`,
+      effect: "It gets no new connections.",
+      method: "POST",
+      path: `${nodePath(node)}/drain`,
+      connections: of(node),
+      fate: "continue",
+    }),
   undrain: (/** @type {string} */ node) =>
-    open({ title: `End the drain of ${node}`, effect: "It gets new connections again.", method: "POST", path: `${nodePath(node)}/undrain`, connections: of(node), fate: "continue" }),
+    open({
+      title: `End the drain of ${node}`,
+      effect: "It gets new connections again.",
+      method: "POST",
+      path: `${nodePath(node)}/undrain`,
+      connections: of(node),
+      fate: "continue",
+    }),
   weight: (/** @type {string} */ node, /** @type {number} */ weight) =>
     open({
       title: `Weight of ${node}`,
@@ -51,20 +66,34 @@ export const act = {
       fate: "end",
     }),
   unban: (/** @type {string} */ node) =>
-    open({ title: `Lift the ban of ${node}`, effect: "It takes traffic once it has passed its checks.", method: "DELETE", path: `blacklist/${encodeURIComponent(node)}` }),
+    open({
+      title: `Lift the ban of ${node}`,
+      effect: "It takes traffic once it has passed its checks.",
+      method: "DELETE",
+      path: `blacklist/${encodeURIComponent(node)}`,
+    }),
   block: (cidr = "") =>
     open({
       title: "Block clients",
       effect: "All replicas drop their packets to services.",
       method: "POST",
       path: "blocks",
-      fields: [{ name: "cidr", label: "Clients", hint: "an address or a range, such as 203.0.113.0/24", value: cidr, required: true }, duration, reason],
+      fields: [
+        { name: "cidr", label: "Clients", hint: "an address or a range, such as 203.0.113.0/24", value: cidr, required: true },
+        duration,
+        reason,
+      ],
       body: given,
       connections: ({ cidr }) => `client=${encodeURIComponent(cidr)}`,
       fate: "end",
     }),
   unblock: (/** @type {string} */ cidr) =>
-    open({ title: `Unblock ${cidr}`, effect: "These clients reach services again.", method: "DELETE", path: `blocks/${encodeURIComponent(cidr)}` }),
+    open({
+      title: `Unblock ${cidr}`,
+      effect: "These clients reach services again.",
+      method: "DELETE",
+      path: `blocks/${encodeURIComponent(cidr)}`,
+    }),
 };
 
 /** @param {Action} action */
@@ -148,7 +177,11 @@ function open(action) {
             h(
               "label.check",
               { key: "force" },
-              h("input", { type: "checkbox", checked: force, onchange: (/** @type {any} */ event) => ((force = event.target.checked), tryOut()) }),
+              h("input", {
+                type: "checkbox",
+                checked: force,
+                onchange: (/** @type {any} */ event) => ((force = event.target.checked), tryOut()),
+              }),
               "Apply anyway",
             ),
           h(
@@ -158,7 +191,18 @@ function open(action) {
             h("button.primary", { type: "submit", disabled: !preview || busy }, busy ? "Waiting for the replicas…" : "Apply"),
           ),
         ),
-      receipt && [receiptOf(receipt), h("footer", null, h("button.primary", { key: "close", onclick: () => dialog.close(), mounted: (/** @type {HTMLElement} */ button) => button.focus() }, "Close"))],
+      receipt && [
+        receiptOf(receipt),
+        h(
+          "footer",
+          null,
+          h(
+            "button.primary",
+            { key: "close", onclick: () => dialog.close(), mounted: (/** @type {HTMLElement} */ button) => button.focus() },
+            "Close",
+          ),
+        ),
+      ],
     );
   }
 
@@ -170,7 +214,12 @@ function open(action) {
         "ul",
         null,
         result.services.map((service) =>
-          h("li", { key: service.service }, h("b", null, service.service), `: ${count(service.moved)} of ${count(service.slots)} slots move. ${service.summary}`),
+          h(
+            "li",
+            { key: service.service },
+            h("b", null, service.service),
+            `: ${count(service.moved)} of ${count(service.slots)} slots move. ${service.summary}`,
+          ),
         ),
       ),
       connections && h("p", null, `Open connections: ${connections}. They ${action.fate}.`),
@@ -195,7 +244,9 @@ function receiptOf(answer) {
       "ul.receipt",
       null,
       answer.applied_on?.map((address) => h("li", null, h("span.badge.good", null, "in use"), ` ${address}`)),
-      answer.missing?.map((address) => h("li", null, h("span.badge.warn", null, unreachable.has(address) ? "no answer" : "not yet"), ` ${address}`)),
+      answer.missing?.map((address) =>
+        h("li", null, h("span.badge.warn", null, unreachable.has(address) ? "no answer" : "not yet"), ` ${address}`),
+      ),
     ),
   );
 }

@@ -23,16 +23,29 @@ export async function readFindings() {
   const services = async (/** @type {string} */ state, /** @type {(service: Schemas["Service"]) => boolean} */ hasState) => {
     /** @type {Schemas["Services"]} */
     const { services: found, total } = await readLocal("services", { state, limit: namesMax });
-    return entry(state, found.filter(hasState).map(({ name }) => name), total);
+    return entry(
+      state,
+      found.filter(hasState).map(({ name }) => name),
+      total,
+    );
   };
   const nodes = async (/** @type {"down" | "blacklisted"} */ state) => {
     if (!live.status?.nodes[state]) return entry(state, []);
     /** @type {Schemas["Nodes"]} */
     const { nodes: found, total } = await readLocal("nodes", { state, sort: "name", limit: namesMax });
-    return entry(state, found.map(({ id }) => id), total);
+    return entry(
+      state,
+      found.map(({ id }) => id),
+      total,
+    );
   };
   const entry = (/** @type {string} */ state, /** @type {string[]} */ names, total = names.length) => [state, { names, total }];
-  const all = [services("no_nodes", (one) => one.nodes === 0), services("on_backup", (one) => one.on_backup), nodes("down"), nodes("blacklisted")];
+  const all = [
+    services("no_nodes", (one) => one.nodes === 0),
+    services("on_backup", (one) => one.on_backup),
+    nodes("down"),
+    nodes("blacklisted"),
+  ];
   troubled = Object.fromEntries(await Promise.all(all));
 }
 
@@ -44,7 +57,9 @@ export function findings() {
     if (bad) return 0;
     return todo ? 1 : 2;
   };
-  return [...ofReplicas(status, cluster), ...ofForwarding(status), ...ofCapacity(), ...ofNodes(status)].sort((a, b) => weight(a) - weight(b));
+  return [...ofReplicas(status, cluster), ...ofForwarding(status), ...ofCapacity(), ...ofNodes(status)].sort(
+    (a, b) => weight(a) - weight(b),
+  );
 }
 
 /** @param {NonNullable<typeof live.status>} status @param {NonNullable<typeof live.cluster>} cluster @returns {Finding[]} */
@@ -89,10 +104,18 @@ function ofReplicas(status, cluster) {
     }
   }
   for (const waiting of cluster.waiting) {
-    found.push({ bad: false, what: `Replica ${waiting.address} waits to be admitted.`, todo: `To add it: galectl cluster add ${waiting.address}` });
+    found.push({
+      bad: false,
+      what: `Replica ${waiting.address} waits to be admitted.`,
+      todo: `To add it: galectl cluster add ${waiting.address}`,
+    });
   }
   for (const refused of cluster.refused) {
-    found.push({ bad: false, what: `Replica ${refused.address} is refused: ${refused.reason}`, todo: "Correct its configuration, or stop it." });
+    found.push({
+      bad: false,
+      what: `Replica ${refused.address} is refused: ${refused.reason}`,
+      todo: "Correct its configuration, or stop it.",
+    });
   }
   return found;
 }
@@ -102,9 +125,14 @@ function ofForwarding({ replica, data_plane: plane, waiting, warnings }) {
   /** @type {Finding[]} */
   const found = [];
   if (!plane.attached && plane.mode !== "off") {
-    found.push({ bad: true, what: "This replica forwards nothing: its packet programs are not attached.", todo: "The log says why: journalctl -u gale-lb" });
+    found.push({
+      bad: true,
+      what: "This replica forwards nothing: its packet programs are not attached.",
+      todo: "The log says why: journalctl -u gale-lb",
+    });
   }
-  if (plane.error) found.push({ bad: true, what: `The kernel does not use the current table: ${plane.error}`, todo: "Restart gale-lb if this lasts." });
+  if (plane.error)
+    found.push({ bad: true, what: `The kernel does not use the current table: ${plane.error}`, todo: "Restart gale-lb if this lasts." });
   if (plane.unresolved_nodes.length > 0) {
     found.push({
       bad: false,
@@ -120,7 +148,12 @@ function ofForwarding({ replica, data_plane: plane, waiting, warnings }) {
 /** @returns {Finding[]} */
 function ofCapacity() {
   return (traffic?.replicas ?? []).flatMap(({ address, capacity }) =>
-    (capacity?.warnings ?? []).map((todo) => ({ bad: capacity?.refuses === true, what: `Replica ${address}:`, todo: sentence(todo), link: "#connections" })),
+    (capacity?.warnings ?? []).map((todo) => ({
+      bad: capacity?.refuses === true,
+      what: `Replica ${address}:`,
+      todo: sentence(todo),
+      link: "#connections",
+    })),
   );
 }
 
@@ -160,7 +193,12 @@ function ofNodes({ nodes: counts }) {
   ]) {
     const { names, total } = troubled[state] ?? { names: [], total: 0 };
     if (total > 0) {
-      found.push({ bad: false, what: `${total === 1 ? "Node" : "Nodes"} ${words(state)}: ${some(names, total)}.`, todo, link: `#nodes/${state}` });
+      found.push({
+        bad: false,
+        what: `${total === 1 ? "Node" : "Nodes"} ${words(state)}: ${some(names, total)}.`,
+        todo,
+        link: `#nodes/${state}`,
+      });
     }
   }
   return found;

@@ -27,8 +27,8 @@ export class ApiError extends Error {
   }
 }
 
-/** The timeout for an answer, because a failed machine does not close its connections. Write requests wait for other replicas for up to half
- * of this time. */
+/** The timeout for an answer, because a failed machine does not close its connections. Write requests wait for other replicas for up to
+ * half of this time. */
 const silenceMax = 20_000;
 
 /**

@@ -71,7 +71,11 @@ function draw() {
   render(
     top,
     h("a.brand", { href: "#overview" }, "GaleLB"),
-    h("nav", { "aria-label": "Views" }, Object.entries(views).map(([key, { title }]) => h("a", { key, href: `#${key}`, "aria-current": key === name && "page" }, title))),
+    h(
+      "nav",
+      { "aria-label": "Views" },
+      Object.entries(views).map(([key, { title }]) => h("a", { key, href: `#${key}`, "aria-current": key === name && "page" }, title)),
+    ),
     connection(),
   );
   const problem = live.problem ? h("p.finding.bad", { key: "problem", role: "alert" }, live.problem) : null;
@@ -98,7 +102,10 @@ function lostReplica() {
     { key: "lost", role: "alert" },
     h("strong", null, `Replica ${live.status?.replica.address} does not answer.`),
     " What you see is its last state. The page tries again every second.",
-    others.length > 0 && [" Other replicas: ", others.map((member) => [h("a", { key: member.id, href: `//${member.api_address}/${location.hash}` }, member.address), " "])],
+    others.length > 0 && [
+      " Other replicas: ",
+      others.map((member) => [h("a", { key: member.id, href: `//${member.api_address}/${location.hash}` }, member.address), " "]),
+    ],
   );
 }
 

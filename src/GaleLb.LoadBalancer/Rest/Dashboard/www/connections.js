@@ -19,7 +19,12 @@ export function connectionsView() {
   if (!top) return h("p.empty", null, "Waiting for the replica…");
   const all = top.connections;
   const end = (/** @type {Record<string, string>} */ filter) => h("button", { onclick: () => endConnections(filter) }, "End…");
-  /** @param {string} title @param {Schemas["ConnectionCount"][]} counts @param {(name: string) => Content} buttons @param {(name: string) => Content} [show] */
+  /**
+   * @param {string} title
+   * @param {Schemas["ConnectionCount"][]} counts
+   * @param {(name: string) => Content} buttons
+   * @param {(name: string) => Content} [show]
+   */
   const largest = (title, counts, buttons, show = (name) => name) =>
     h(
       "section.largest",
@@ -27,7 +32,14 @@ export function connectionsView() {
       table(
         [title, "#Open", "#Share", ""],
         counts.map(({ name, connections }) =>
-          h("tr", { key: name }, h("td", null, show(name)), h("td.number", null, count(connections)), h("td.number", null, percent(connections / all)), h("td.number", null, buttons(name))),
+          h(
+            "tr",
+            { key: name },
+            h("td", null, show(name)),
+            h("td.number", null, count(connections)),
+            h("td.number", null, percent(connections / all)),
+            h("td.number", null, buttons(name)),
+          ),
         ),
       ),
     );
@@ -69,7 +81,13 @@ export function endConnections(filter) {
     const isDone = answer?.dry_run === false;
     render(
       dialog,
-      h("h2", null, `End the connections of ${Object.entries(filter).map((entry) => entry.join(" ")).join(", ")}`),
+      h(
+        "h2",
+        null,
+        `End the connections of ${Object.entries(filter)
+          .map((entry) => entry.join(" "))
+          .join(", ")}`,
+      ),
       h("p", null, "All replicas end them. Clients can connect again at once."),
       h(
         "div.preview",

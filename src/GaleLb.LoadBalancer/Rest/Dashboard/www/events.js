@@ -44,7 +44,10 @@ export async function followEvents(signal) {
 async function open(index, base) {
   const mine = (opened = { index, base });
   redraw();
-  const result = await Promise.all([read(`diff?from=${base}&to=${index}&consistency=local`), read(`state?index=${index}&consistency=local`)])
+  const result = await Promise.all([
+    read(`diff?from=${base}&to=${index}&consistency=local`),
+    read(`state?index=${index}&consistency=local`),
+  ])
     .then(([diff, state]) => ({ diff, state }))
     .catch((error) => ({ problem: error.message }));
   if (opened === mine) opened = { ...mine, ...result };
@@ -56,26 +59,43 @@ export function eventsView(chosen) {
   const index = Number(chosen.replaceAll(",", "")) || 0;
   if (chosen && opened?.index !== index) open(index, Math.max(1, index - 1));
   if (!chosen) opened = null;
-  const found = search ? events.filter((one) => `${words(one.kind)} ${one.subject} ${one.origin} ${one.cause}`.toLowerCase().includes(search)) : events;
+  const found = search
+    ? events.filter((one) => `${words(one.kind)} ${one.subject} ${one.origin} ${one.cause}`.toLowerCase().includes(search))
+    : events;
   return [
     h(
       "div.filters",
       null,
-      h("input", { type: "search", placeholder: "Node, service, kind or cause", "aria-label": "Search events", oninput: (/** @type {any} */ event) => ((search = event.target.value.toLowerCase()), redraw()) }),
+      h("input", {
+        type: "search",
+        placeholder: "Node, service, kind or cause",
+        "aria-label": "Search events",
+        oninput: (/** @type {any} */ event) => ((search = event.target.value.toLowerCase()), redraw()),
+      }),
       problem && h("span", { role: "status" }, problem),
     ),
     opened && inspector(opened),
     h(
       "div.grid.events",
       { role: "table", "aria-label": "Events", "aria-rowcount": found.length + 1 },
-      h("div.head", { role: "row" }, [["Time"], ["Index", "number wide"], ["What"], ["Why", "text wide"], ["By", "widest"]].map(([title, kind]) => h("span", { class: kind, role: "columnheader" }, title))),
+      h(
+        "div.head",
+        { role: "row" },
+        [["Time"], ["Index", "number wide"], ["What"], ["Why", "text wide"], ["By", "widest"]].map(([title, kind]) =>
+          h("span", { class: kind, role: "columnheader" }, title),
+        ),
+      ),
       list("event-rows", found, 40, (event) =>
         h(
           "div",
           { key: `${event.index} ${event.kind} ${event.subject}`, class: event.index === opened?.index && "chosen" },
           h("span", { role: "cell" }, clock(event.time)),
           h("span.number.wide", { role: "cell" }, h("a", { href: `#events/${event.index}` }, count(event.index))),
-          h("span", { role: "cell" }, h("a", { href: `#events/${event.index}`, title: event.subject }, words(event.kind), " ", h("b", null, event.subject))),
+          h(
+            "span",
+            { role: "cell" },
+            h("a", { href: `#events/${event.index}`, title: event.subject }, words(event.kind), " ", h("b", null, event.subject)),
+          ),
           h("span.text.wide", { role: "cell", title: event.cause }, event.cause),
           h("span.widest", { role: "cell", title: event.origin }, event.origin),
         ),
@@ -98,15 +118,28 @@ function inspector({ index, base, diff, state, problem: failure }) {
       h("h2", null, `Log index ${count(index)}`),
       h("a.button", { href: `#events/${index - 1}`, "aria-label": "Previous index" }, "‹"),
       h("a.button", { href: `#events/${index + 1}`, "aria-label": "Next index" }, "›"),
-      h("button", { onclick: () => open(index, compared ? newest : index - 1) }, compared ? "Compare with now" : "Compare with the index before"),
+      h(
+        "button",
+        { onclick: () => open(index, compared ? newest : index - 1) },
+        compared ? "Compare with now" : "Compare with the index before",
+      ),
       h("a.button", { href: "#events" }, "Close"),
     ),
     failure && h("p.finding.warn", null, failure),
     diff && [h("h3", null, compared ? "Changed by this entry" : `Changes from index ${count(base)} to ${count(index)}`), changes(diff)],
     state && [
       h("h3", null, "State at this index"),
-      h("p", null, `Services: ${count(state.services.length)}. Nodes: ${count(state.nodes.length)}. Bans: ${count(state.blacklist.length)}. Blocks: ${count(state.blocks.length)}.`),
-      h("ul.chips", null, state.nodes.slice(0, 50).map((node) => h("li", { key: node.id, title: node.reason ?? "" }, `${node.id} ${node.state}`))),
+      h(
+        "p",
+        null,
+        `Services: ${count(state.services.length)}. Nodes: ${count(state.nodes.length)}. ` +
+          `Bans: ${count(state.blacklist.length)}. Blocks: ${count(state.blocks.length)}.`,
+      ),
+      h(
+        "ul.chips",
+        null,
+        state.nodes.slice(0, 50).map((node) => h("li", { key: node.id, title: node.reason ?? "" }, `${node.id} ${node.state}`)),
+      ),
       state.nodes.length > 50 && h("p", null, `and ${count(state.nodes.length - 50)} more nodes`),
       h("details", null, h("summary", null, "Everything, as JSON"), h("pre", null, JSON.stringify(state, null, 2).slice(0, 200_000))),
     ],
@@ -118,7 +151,14 @@ function inspector({ index, base, diff, state, problem: failure }) {
 function changes(diff) {
   const items = [...diff.nodes, ...diff.services, ...diff.blacklist, ...diff.blocks];
   const row = (/** @type {string} */ id, /** @type {Schemas["FieldDifference"]} */ one) =>
-    h("tr", null, h("td", null, id), h("td", null, words(one.field)), h("td.text", null, one.from ?? "–"), h("td.text", null, one.to ?? "–"));
+    h(
+      "tr",
+      null,
+      h("td", null, id),
+      h("td", null, words(one.field)),
+      h("td.text", null, one.from ?? "–"),
+      h("td.text", null, one.to ?? "–"),
+    );
   if (items.length + diff.settings.length + diff.slots.length === 0) return h("p", null, "Nothing that concerns forwarding.");
   return [
     h(
@@ -127,10 +167,29 @@ function changes(diff) {
       h(
         "table",
         null,
-        h("thead", null, h("tr", null, ["", "Field", "Before", "After"].map((title) => h("th", null, title)))),
-        h("tbody", null, diff.settings.map((one) => row("settings", one)), items.slice(0, 100).flatMap((item) => item.fields.map((one) => row(item.id, one)))),
+        h(
+          "thead",
+          null,
+          h(
+            "tr",
+            null,
+            ["", "Field", "Before", "After"].map((title) => h("th", null, title)),
+          ),
+        ),
+        h(
+          "tbody",
+          null,
+          diff.settings.map((one) => row("settings", one)),
+          items.slice(0, 100).flatMap((item) => item.fields.map((one) => row(item.id, one))),
+        ),
       ),
     ),
-    h("ul", null, diff.slots.map((one) => h("li", { key: one.service }, `${one.service}: ${count(one.moved)} of ${count(one.slots)} slots moved. ${one.summary}`))),
+    h(
+      "ul",
+      null,
+      diff.slots.map((one) =>
+        h("li", { key: one.service }, `${one.service}: ${count(one.moved)} of ${count(one.slots)} slots moved. ${one.summary}`),
+      ),
+    ),
   ];
 }
