@@ -9,7 +9,13 @@ import { badge, serviceLink } from "./parts.js";
 
 /** @typedef {import("gale-api").components["schemas"]["Node"]} Node */
 
-const tones = new Map([["routable", "good"], ["probing", "lead"], ["draining", "warn"], ["blacklisted", "bad"], ["down", "bad"]]);
+const tones = new Map([
+  ["routable", "good"],
+  ["probing", "lead"],
+  ["draining", "warn"],
+  ["blacklisted", "bad"],
+  ["down", "bad"],
+]);
 
 /** Whether the node serves only some of its services. @param {Node} node */
 const isFailing = (node) => node.state === "routable" && node.not_serving.length > 0;
@@ -58,13 +64,21 @@ async function details(id) {
 
 /** @param {Node} node @param {HTMLDialogElement} dialog */
 function facts(node, dialog) {
-  const links = (/** @type {string[]} */ services) => h("span", { onclick: () => dialog.close() }, services.map((name, at) => [at > 0 && ", ", serviceLink(name)]));
+  const links = (/** @type {string[]} */ services) =>
+    h(
+      "span",
+      { onclick: () => dialog.close() },
+      services.map((name, at) => [at > 0 && ", ", serviceLink(name)]),
+    );
   /** @type {[string, import("./dom.js").Content][]} */
   const all = [
     ["State", stateBadges(node)],
     ["Reason", reason(node)],
     ["Banned until", node.blacklisted_until && clock(node.blacklisted_until)],
-    ["Address", node.address && `${node.address}${node.port ? `, port ${node.port}` : ""}${node.resolved ? "" : ", not reached by this replica"}`],
+    [
+      "Address",
+      node.address && `${node.address}${node.port ? `, port ${node.port}` : ""}${node.resolved ? "" : ", not reached by this replica"}`,
+    ],
     ["Health checks", [node.defined && "by the replicas", node.check_failure].filter(Boolean).join("; ")],
     ["Failing for", node.not_serving.length > 0 && links(node.not_serving)],
     ["Services", node.services.length > 0 ? links(node.services) : "all that do not list other nodes"],
@@ -72,10 +86,17 @@ function facts(node, dialog) {
     ["Connections", node.max_connections && `at most ${count(node.max_connections)} through each replica`],
     ["Last heartbeat", `${duration(node.last_heartbeat_ms_ago)}${node.replica ? ` ago, through ${node.replica}` : ""}`],
     ["Failures", count(node.fails)],
-    ["Traffic", `${rate(node.rates?.connections)} connections, ${rate(node.rates?.packets)} packets, ${rate(node.rates?.bytes, "B")} per second`],
+    [
+      "Traffic",
+      `${rate(node.rates?.connections)} connections, ${rate(node.rates?.packets)} packets, ${rate(node.rates?.bytes, "B")} per second`,
+    ],
     ["Note", node.warning],
   ];
-  return h("dl", null, all.filter(([, value]) => value).map(([name, value]) => h("div", { key: name }, h("dt", null, name), h("dd", null, value))));
+  return h(
+    "dl",
+    null,
+    all.filter(([, value]) => value).map(([name, value]) => h("div", { key: name }, h("dt", null, name), h("dd", null, value))),
+  );
 }
 
 /** @param {Node} node @param {HTMLDialogElement} dialog */

@@ -16,7 +16,12 @@ const columns = [
   { title: "Node", sort: "name", show: (node) => nodeLink(node.id) },
   { title: "State", sort: "state", show: stateBadges },
   { title: "Address", class: "wide", sort: "address", show: (node) => node.address },
-  { title: "Reason", class: "widest text", sort: "reason", show: (node) => h("span", { title: node.check_failure ?? reason(node) }, reason(node)) },
+  {
+    title: "Reason",
+    class: "widest text",
+    sort: "reason",
+    show: (node) => h("span", { title: node.check_failure ?? reason(node) }, reason(node)),
+  },
   { title: "Heartbeat", class: "number wide", sort: "heartbeat", show: (node) => duration(node.last_heartbeat_ms_ago) },
   { title: "Weight", class: "number wide", sort: "weight", show: (node) => count(node.weight) },
   { title: "Conn/s", class: "number", sort: "connection_rate", show: (node) => rate(node.rates?.connections) },
@@ -50,7 +55,12 @@ export function nodes(state) {
       "div.filters",
       null,
       pages.searchField("Search nodes", "Name, address, service or reason"),
-      stateLinks("#nodes", state, counts.total, states.filter((one) => counts[one] || one === state).map((one) => [one, counts[one] ?? 0])),
+      stateLinks(
+        "#nodes",
+        state,
+        counts.total,
+        states.filter((one) => counts[one] || one === state).map((one) => [one, counts[one] ?? 0]),
+      ),
       pages.buttons(),
     ),
     h(
@@ -67,8 +77,19 @@ export function nodes(state) {
           ),
         ),
       ),
-      list("node-rows", found ?? [], 40, (node) => h("div", { key: node.id }, columns.map((one) => h("span", { class: one.class, role: "cell" }, one.show(node))))),
+      list("node-rows", found ?? [], 40, (node) =>
+        h(
+          "div",
+          { key: node.id },
+          columns.map((one) => h("span", { class: one.class, role: "cell" }, one.show(node))),
+        ),
+      ),
     ),
-    found?.length === 0 && h("p.empty", null, counts.total === 0 ? "No node has registered yet. Start gale-node on a machine that serves clients." : "No node matches."),
+    found?.length === 0 &&
+      h(
+        "p.empty",
+        null,
+        counts.total === 0 ? "No node has registered yet. Start gale-node on a machine that serves clients." : "No node matches.",
+      ),
   ];
 }

@@ -40,7 +40,14 @@ function warnings() {
     "ul.findings",
     { "aria-label": "Warnings" },
     found.map(({ bad, what, todo, link }) =>
-      h(bad ? "li.finding.bad" : "li.finding.warn", { key: what + todo }, todo ? h("strong", null, what) : what, " ", todo, link && [" ", h("a", { href: link }, "Show")]),
+      h(
+        bad ? "li.finding.bad" : "li.finding.warn",
+        { key: what + todo },
+        todo ? h("strong", null, what) : what,
+        " ",
+        todo,
+        link && [" ", h("a", { href: link }, "Show")],
+      ),
     ),
   );
 }
@@ -54,25 +61,36 @@ function replicas(cluster) {
     h("h2", { id: "replicas" }, "Replicas", h("small", null, `term ${cluster.term}`)),
     table(
       ["Replica", "Role", "Log", "Table", "Flow table", "Source ports, fullest node", "Version"],
-      cluster.members.sort((a, b) => compare(a.address, b.address)).map((member) => {
-        const behind = newest - (member.applied_index ?? 0);
-        const isThis = member.id === live.status?.replica.id;
-        const capacity = traffic?.replicas.find((one) => one.id === member.id)?.capacity;
-        const ports = capacity?.source_ports[0];
-        const role = badge(member.role, member.role === "leader" ? "lead" : "good");
-        const progress = behind > lagMax ? badge(`${count(behind)} behind`, "warn") : count(member.applied_index ?? 0);
-        return h(
-          "tr",
-          { key: member.id },
-          h("td", null, isThis || !member.api_address ? member.address : h("a", { href: `//${member.api_address}/` }, member.address), isThis && h("small", null, " this one")),
-          h("td", null, member.reachable ? role : badge("no answer", "bad"), member.witness && h("small", null, " witness")),
-          h("td", null, member.reachable ? progress : "–"),
-          h("td", null, member.reachable && member.table_digest ? h("code", { title: member.table_digest }, member.table_digest.slice(0, 8)) : "–"),
-          h("td", null, capacity ? gauge(capacity.flows, capacity.flows_max, "connections") : "–"),
-          h("td", null, ports ? [gauge(ports.used, ports.ports, "ports"), h("small", null, ` ${ports.node}`)] : "–"),
-          h("td", null, member.version ?? "–"),
-        );
-      }),
+      cluster.members
+        .sort((a, b) => compare(a.address, b.address))
+        .map((member) => {
+          const behind = newest - (member.applied_index ?? 0);
+          const isThis = member.id === live.status?.replica.id;
+          const capacity = traffic?.replicas.find((one) => one.id === member.id)?.capacity;
+          const ports = capacity?.source_ports[0];
+          const role = badge(member.role, member.role === "leader" ? "lead" : "good");
+          const progress = behind > lagMax ? badge(`${count(behind)} behind`, "warn") : count(member.applied_index ?? 0);
+          return h(
+            "tr",
+            { key: member.id },
+            h(
+              "td",
+              null,
+              isThis || !member.api_address ? member.address : h("a", { href: `//${member.api_address}/` }, member.address),
+              isThis && h("small", null, " this one"),
+            ),
+            h("td", null, member.reachable ? role : badge("no answer", "bad"), member.witness && h("small", null, " witness")),
+            h("td", null, member.reachable ? progress : "–"),
+            h(
+              "td",
+              null,
+              member.reachable && member.table_digest ? h("code", { title: member.table_digest }, member.table_digest.slice(0, 8)) : "–",
+            ),
+            h("td", null, capacity ? gauge(capacity.flows, capacity.flows_max, "connections") : "–"),
+            h("td", null, ports ? [gauge(ports.used, ports.ports, "ports"), h("small", null, ` ${ports.node}`)] : "–"),
+            h("td", null, member.version ?? "–"),
+          );
+        }),
     ),
   );
 }
@@ -81,7 +99,12 @@ function replicas(cluster) {
 function gauge(used, most, unit) {
   const share = used / most;
   const title = `${count(used)} of ${count(most)} ${unit}`;
-  return h(share >= nearlyFull ? "span.gauge.bad" : "span.gauge.lead", { title }, h("i", { style: { "--share": Math.min(1, share) } }), percent(share));
+  return h(
+    share >= nearlyFull ? "span.gauge.bad" : "span.gauge.lead",
+    { title },
+    h("i", { style: { "--share": Math.min(1, share) } }),
+    percent(share),
+  );
 }
 
 function services() {
@@ -103,7 +126,8 @@ function blocks(page) {
     "section",
     { "aria-labelledby": "blocks" },
     h("h2", { id: "blocks" }, "Blocked clients", h("button", { onclick: () => act.block() }, "Block clients…")),
-    isLong && h("div.filters", { key: "filters" }, blockPages.searchField("Search blocked clients", "Range or reason"), blockPages.buttons()),
+    isLong &&
+      h("div.filters", { key: "filters" }, blockPages.searchField("Search blocked clients", "Range or reason"), blockPages.buttons()),
     page.length === 0 ? h("p.empty", null, emptyText) : table(["Clients", "Reason", "Ends in", "Dropped packets", ""], page.map(blockRow)),
   );
 }

@@ -50,9 +50,13 @@ async function trace(event) {
   outcome = "";
   redraw();
   try {
-    for await (const { event: kind, data } of follow(`trace?${new URLSearchParams({ time: "1m", limit: "100000", ...filter })}`, mine.signal)) {
+    for await (const { event: kind, data } of follow(
+      `trace?${new URLSearchParams({ time: "1m", limit: "100000", ...filter })}`,
+      mine.signal,
+    )) {
       if (kind === "packet") packets = [data, ...packets.slice(0, packetsMax - 1)];
-      else if (kind === "end") outcome = `${count(data.packets)} packets${data.lost > 0 ? `; ${count(data.lost)} more came too fast to be shown` : ""}.`;
+      else if (kind === "end")
+        outcome = `${count(data.packets)} packets${data.lost > 0 ? `; ${count(data.lost)} more came too fast to be shown` : ""}.`;
       redraw();
     }
   } catch (error) {
@@ -73,7 +77,9 @@ let targets = [];
 export async function readTargets() {
   /** @type {Schemas["Services"]} */
   const { services } = await readLocal("services", { limit: 50 });
-  targets = services.flatMap((service) => service.addresses.map((address) => `${address.includes(":") ? `[${address}]` : address}:${service.port}`));
+  targets = services.flatMap((service) =>
+    service.addresses.map((address) => `${address.includes(":") ? `[${address}]` : address}:${service.port}`),
+  );
 }
 
 export function packetsView() {
@@ -86,8 +92,17 @@ export function packetsView() {
         "form.line",
         { onsubmit: explain },
         h("label", null, "From the client", h("input", { name: "client", required: true, placeholder: "198.51.100.10" })),
-        h("label", null, "to the service", h("input", { name: "service", required: true, list: "targets", placeholder: "203.0.113.80:443" })),
-        h("datalist", { id: "targets" }, targets.map((target) => h("option", { key: target, value: target }))),
+        h(
+          "label",
+          null,
+          "to the service",
+          h("input", { name: "service", required: true, list: "targets", placeholder: "203.0.113.80:443" }),
+        ),
+        h(
+          "datalist",
+          { id: "targets" },
+          targets.map((target) => h("option", { key: target, value: target })),
+        ),
         h("label", null, "by", h("select", { name: "protocol" }, h("option", null, "tcp"), h("option", null, "udp"))),
         h("button.primary", null, "Explain"),
       ),
@@ -103,9 +118,16 @@ export function packetsView() {
         { onsubmit: trace },
         h("label", null, "Address", h("input", { name: "address", placeholder: "any" })),
         h("label", null, "Port", h("input", { name: "port", inputmode: "numeric", placeholder: "any" })),
-        h("label", null, "Packets", h("select", { name: "reason" }, h("option", { value: "" }, "of services"), h("option", { value: "all" }, "all"))),
+        h(
+          "label",
+          null,
+          "Packets",
+          h("select", { name: "reason" }, h("option", { value: "" }, "of services"), h("option", { value: "all" }, "all")),
+        ),
         h("label", null, "One in", h("input", { name: "one_in", inputmode: "numeric", placeholder: "1" })),
-        tracing ? h("button", { key: "stop", type: "button", onclick: () => (stopTrace(), redraw()) }, "Stop") : h("button.primary", { key: "start" }, "Start"),
+        tracing
+          ? h("button", { key: "stop", type: "button", onclick: () => (stopTrace(), redraw()) }, "Stop")
+          : h("button.primary", { key: "start" }, "Start"),
       ),
       outcome && h("p", { role: "status" }, outcome),
       packets.length > 0 &&
@@ -115,7 +137,15 @@ export function packetsView() {
           h(
             "table",
             null,
-            h("thead", null, h("tr", null, ["Time", "From", "To", "Sent on to", "Node", "Flags", "Bytes", "Reason"].map((title) => h("th", null, title)))),
+            h(
+              "thead",
+              null,
+              h(
+                "tr",
+                null,
+                ["Time", "From", "To", "Sent on to", "Node", "Flags", "Bytes", "Reason"].map((title) => h("th", null, title)),
+              ),
+            ),
             h(
               "tbody",
               null,
@@ -123,7 +153,15 @@ export function packetsView() {
                 h(
                   "tr",
                   null,
-                  [packet.time.slice(11, 23), packet.source, packet.destination, packet.sent_destination ?? "–", packet.node ?? "–", packet.tcp_flags ?? packet.protocol, packet.length].map((text) => h("td", null, text)),
+                  [
+                    packet.time.slice(11, 23),
+                    packet.source,
+                    packet.destination,
+                    packet.sent_destination ?? "–",
+                    packet.node ?? "–",
+                    packet.tcp_flags ?? packet.protocol,
+                    packet.length,
+                  ].map((text) => h("td", null, text)),
                   h("td", null, badge(words(packet.reason), packet.verdict === "drop" ? "bad" : "good")),
                 ),
               ),
@@ -136,7 +174,8 @@ export function packetsView() {
 
 /** @param {Schemas["Explanation"]} found */
 function route(found) {
-  const stop = (/** @type {string} */ title, /** @type {string | null | undefined} */ text) => h("li", null, h("small", null, title), h("b", null, text ?? "–"));
+  const stop = (/** @type {string} */ title, /** @type {string | null | undefined} */ text) =>
+    h("li", null, h("small", null, title), h("b", null, text ?? "–"));
   const portSuffix = found.node_port ? `:${found.node_port}` : "";
   return h(
     "div",
@@ -148,6 +187,10 @@ function route(found) {
       stop(found.service ? `service ${found.service}` : "no service", asked.dst),
       found.node ? stop(`node ${found.node}`, `${found.node_address}${portSuffix}`) : stop("verdict", found.verdict),
     ),
-    h("ol", null, found.why.map((step) => h("li", null, step))),
+    h(
+      "ol",
+      null,
+      found.why.map((step) => h("li", null, step)),
+    ),
   );
 }

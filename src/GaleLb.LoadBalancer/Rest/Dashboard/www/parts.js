@@ -25,12 +25,15 @@ export function stateLinks(path, chosen, total, counts) {
     "nav",
     { "aria-label": "State" },
     h("a", { href: path, "aria-current": !chosen && "true" }, `all ${count(total)}`),
-    counts.map(([state, number]) => h("a", { key: state, href: `${path}/${state}`, "aria-current": state === chosen && "true" }, `${state} ${count(number)}`)),
+    counts.map(([state, number]) =>
+      h("a", { key: state, href: `${path}/${state}`, "aria-current": state === chosen && "true" }, `${state} ${count(number)}`),
+    ),
   );
 }
 
 /** Names the replicas whose numbers are not included. @param {{ address: string, missing: string | null }[]} replicas */
-export const missingReplicas = (replicas) => replicas.map(({ address, missing }) => missing && badge(`without ${address}, which ${missing}`, "warn"));
+export const missingReplicas = (replicas) =>
+  replicas.map(({ address, missing }) => missing && badge(`without ${address}, which ${missing}`, "warn"));
 
 /** @param {string} name */
 export const serviceLink = (name) => h("a", { key: name, href: `#services/${name}` }, name);

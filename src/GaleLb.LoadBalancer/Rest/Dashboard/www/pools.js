@@ -23,12 +23,23 @@ export async function readPools(name) {
 
 /** @param {string} name empty for all */
 export function poolsView(name) {
-  if (shown?.name !== name) return h("p.empty", null, live.problem && name ? h("a", { href: "#pools" }, "All pools") : "Waiting for the replica…");
+  if (shown?.name !== name)
+    return h("p.empty", null, live.problem && name ? h("a", { href: "#pools" }, "All pools") : "Waiting for the replica…");
   const { pools } = shown;
-  if (pools.length === 0) return h("p.empty", null, "There is no pool. [[pools]] in lb.toml defines addresses that groups can claim, as for Kubernetes.");
+  if (pools.length === 0)
+    return h("p.empty", null, "There is no pool. [[pools]] in lb.toml defines addresses that groups can claim, as for Kubernetes.");
   return [
-    pools.map((pool) => pool.warning && h("p.finding.warn", { key: pool.name }, h("strong", null, `${pool.name}: `), sentence(pool.warning))),
-    h("section", { key: "pools" }, table(["Pool", "Family", "Addresses", "#Size", "#Assigned", "#Free"], pools.map((pool) => pool.families.map((family) => familyRow(pool, family))))),
+    pools.map(
+      (pool) => pool.warning && h("p.finding.warn", { key: pool.name }, h("strong", null, `${pool.name}: `), sentence(pool.warning)),
+    ),
+    h(
+      "section",
+      { key: "pools" },
+      table(
+        ["Pool", "Family", "Addresses", "#Size", "#Assigned", "#Free"],
+        pools.map((pool) => pool.families.map((family) => familyRow(pool, family))),
+      ),
+    ),
     name !== "" && assignments(pools[0].assignments ?? []),
   ];
 }
@@ -55,7 +66,18 @@ function familyRow({ name, addresses }, { family, size, assigned, free }) {
 /** @param {Schemas["Assignment"][]} list */
 function assignments(list) {
   const row = (/** @type {Schemas["Assignment"]} */ { address, group, key, services }) =>
-    h("tr", { key: address }, h("td", null, address), h("td", null, group), h("td", null, key), h("td", null, services.map((service) => [serviceLink(service), " "])));
+    h(
+      "tr",
+      { key: address },
+      h("td", null, address),
+      h("td", null, group),
+      h("td", null, key),
+      h(
+        "td",
+        null,
+        services.map((service) => [serviceLink(service), " "]),
+      ),
+    );
   const emptyText = pages.search ? "No assignment matches." : "No address is assigned.";
   return h(
     "section",

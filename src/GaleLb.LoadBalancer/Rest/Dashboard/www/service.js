@@ -11,7 +11,17 @@ import { readRows, serviceRow } from "./services.js";
 /** @typedef {import("./live.js").Schemas} Schemas */
 
 /** @type {Record<Schemas["ServiceNode"]["state"], string>} */
-const tones = { active: "good", starting: "good", standby: "lead", checking: "lead", draining: "warn", failing: "bad", down: "bad", blacklisted: "bad", absent: "bad" };
+const tones = {
+  active: "good",
+  starting: "good",
+  standby: "lead",
+  checking: "lead",
+  draining: "warn",
+  failing: "bad",
+  down: "bad",
+  blacklisted: "bad",
+  absent: "bad",
+};
 
 /** @type {Record<Schemas["LastCheck"]["outcome"], string>} */
 const checkTones = { passed: "good", failed: "bad", unreached: "bad", draining: "warn" };
@@ -32,13 +42,18 @@ export async function readService(name, state) {
 
 /** @param {string} name @param {string} state of the nodes to show; empty for all */
 export function serviceView(name, state) {
-  if (shown?.service.name !== name) return h("p.empty", null, live.problem ? h("a", { href: "#services" }, "All services") : "Waiting for the replica…");
+  if (shown?.service.name !== name)
+    return h("p.empty", null, live.problem ? h("a", { href: "#services" }, "All services") : "Waiting for the replica…");
   const { service, list } = shown;
   const total = list.states.reduce((sum, { nodes }) => sum + nodes, 0);
   const emptyText = total === 0 ? "The service has no nodes." : "No node matches.";
   return [
     serviceRow(service),
-    h("ul.chips", { "aria-label": "Settings" }, settings(service).map((text) => text && h("li", null, text))),
+    h(
+      "ul.chips",
+      { "aria-label": "Settings" },
+      settings(service).map((text) => text && h("li", null, text)),
+    ),
     service.warning && h("p.finding.warn", null, sentence(service.warning)),
     service.checking && h("p.finding.warn", null, "The service is new or changed, and waits for the checks of its nodes."),
     h(
@@ -48,7 +63,13 @@ export function serviceView(name, state) {
         "h2",
         { id: "service-nodes" },
         "Nodes",
-        h("small", null, list.open_connections === null ? "replicas do not track connections with L2 and L3" : `open connections: ${count(list.open_connections)}`),
+        h(
+          "small",
+          null,
+          list.open_connections === null
+            ? "replicas do not track connections with L2 and L3"
+            : `open connections: ${count(list.open_connections)}`,
+        ),
         missingReplicas(list.replicas),
         list.open_connections !== null && h("button", { key: "end", onclick: () => endConnections({ service: name }) }, "End connections…"),
       ),
@@ -56,7 +77,12 @@ export function serviceView(name, state) {
         "div.filters",
         null,
         pages.searchField("Search the nodes of the service", "Name or address"),
-        stateLinks(`#services/${name}`, state, total, list.states.map((one) => [one.state, one.nodes])),
+        stateLinks(
+          `#services/${name}`,
+          state,
+          total,
+          list.states.map((one) => [one.state, one.nodes]),
+        ),
         pages.buttons(),
       ),
       list.nodes.length === 0
@@ -71,7 +97,9 @@ function settings({ scheduler, check, protocol, slow_start: slowStart, backup_no
   const limits = policy?.client_limits;
   return [
     `scheduler ${words(scheduler)}${policy?.failback === false ? ", no failback" : ""}`,
-    check ? `check ${[check.type, check.path, check.port && `on port ${check.port}`].filter(Boolean).join(" ")}` : protocol === "tcp" && "check tcp",
+    check
+      ? `check ${[check.type, check.path, check.port && `on port ${check.port}`].filter(Boolean).join(" ")}`
+      : protocol === "tcp" && "check tcp",
     backups.length > 0 && `backup nodes below ${least}${policy?.backup_use === "first" ? ", one at a time" : ""}`,
     slowStart && `slow start ${slowStart}`,
     policy?.flow_grace && `flow grace ${policy.flow_grace}`,
@@ -89,7 +117,13 @@ function row(node) {
     "tr",
     { key: node.id },
     h("td", null, exists ? nodeLink(node.id) : node.id),
-    h("td.text", null, badge(node.state, tones[node.state]), node.backup && badge("backup", "lead"), node.reason && h("small.line", null, node.reason)),
+    h(
+      "td.text",
+      null,
+      badge(node.state, tones[node.state]),
+      node.backup && badge("backup", "lead"),
+      node.reason && h("small.line", null, node.reason),
+    ),
     h("td", null, node.address || "–"),
     h("td.number", null, exists ? count(node.weight) : "–"),
     h("td.number", null, node.share > 0 ? percent(node.share) : "–"),
@@ -103,6 +137,14 @@ function checks(all) {
   const key = (/** @type {Schemas["LastCheck"]} */ { outcome, detail }) => `${outcome} ${detail}`;
   return [...new Map(all.map((check) => [key(check), check])).values()].map((check) => {
     const replicas = all.filter((other) => key(other) === key(check)).map(({ replica }) => replica);
-    return h("p", null, badge(check.outcome, checkTones[check.outcome]), " ", check.detail, " ", h("small", null, `by ${replicas.join(", ")}`));
+    return h(
+      "p",
+      null,
+      badge(check.outcome, checkTones[check.outcome]),
+      " ",
+      check.detail,
+      " ",
+      h("small", null, `by ${replicas.join(", ")}`),
+    );
   });
 }

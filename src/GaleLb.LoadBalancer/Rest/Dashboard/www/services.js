@@ -96,12 +96,17 @@ const number = (value, unit) => h("p.number", null, h("b", null, value), h("smal
 function shares({ name, nodes }) {
   const ring = rings.get(name);
   if (nodes === 0) return h("div.shares.none", null, "no node takes connections");
-  if (!ring) return h("div.shares", null, h("span", { key: "all", style: { "--share": 1, "--color": "var(--series)" } }, `${count(nodes)} nodes`));
+  if (!ring)
+    return h("div.shares", null, h("span", { key: "all", style: { "--share": 1, "--color": "var(--series)" } }, `${count(nodes)} nodes`));
   return h(
     "div.shares",
     { role: "img", "aria-label": ring.map((one) => `${one.node} ${percent(one.share)}`).join(", ") },
     ring.map((one) =>
-      h("span", { key: one.node, title: `${one.node}: ${percent(one.share)}`, style: { "--share": one.share, "--color": colorOf(one.node) } }, one.share > 0.09 && `${one.node} ${percent(one.share)}`),
+      h(
+        "span",
+        { key: one.node, title: `${one.node}: ${percent(one.share)}`, style: { "--share": one.share, "--color": colorOf(one.node) } },
+        one.share > 0.09 && `${one.node} ${percent(one.share)}`,
+      ),
     ),
   );
 }

@@ -67,12 +67,18 @@ export function trafficSection() {
       "h2",
       { id: "traffic" },
       "Traffic",
-      h("small", null, missing.length === 0 && (all.replicas.length === 1 ? "through this replica" : `through all ${all.replicas.length} replicas`)),
+      h(
+        "small",
+        null,
+        missing.length === 0 && (all.replicas.length === 1 ? "through this replica" : `through all ${all.replicas.length} replicas`),
+      ),
       missingReplicas(missing),
       h(
         "span.periods",
         { role: "group", "aria-label": "Period of the charts" },
-        periods.map((one) => h("button", { key: one[0], "aria-pressed": `${one === period}`, onclick: () => ((period = one), redraw()) }, one[1])),
+        periods.map((one) =>
+          h("button", { key: one[0], "aria-pressed": `${one === period}`, onclick: () => ((period = one), redraw()) }, one[1]),
+        ),
       ),
     ),
     h(
@@ -92,7 +98,14 @@ export function trafficSection() {
             "ul.legend",
             null,
             nodes.map((node) =>
-              h("li", { key: node }, h("i", { style: { "--color": colorOf(node) } }), h("span", null, node), " ", h("b", null, rate(of(node)?.connections ?? 0))),
+              h(
+                "li",
+                { key: node },
+                h("i", { style: { "--color": colorOf(node) } }),
+                h("span", null, node),
+                " ",
+                h("b", null, rate(of(node)?.connections ?? 0)),
+              ),
             ),
           ),
       ),
@@ -104,10 +117,5 @@ export function trafficSection() {
 
 /** @param {History} history @param {string} symbol @param {string} text */
 function tile(history, symbol, text) {
-  return h(
-    "figure.tile",
-    null,
-    h("figcaption", null, h("b", null, rate(history.recent.at(-1), symbol)), ` ${text}`),
-    chart(history, text),
-  );
+  return h("figure.tile", null, h("figcaption", null, h("b", null, rate(history.recent.at(-1), symbol)), ` ${text}`), chart(history, text));
 }
