@@ -31,10 +31,10 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             return null;
         IPAddress? caller = CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress);
         bool reads = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
-        if (tokens is null && !request.IsHttps && !reads && OfAPage(request) is { } message)
+        bool isUnauthenticated = tokens is null && !request.IsHttps;
+        if (isUnauthenticated && !reads && OfAPage(request) is { } message)
             return Refuse(caller, RefusalReason.Page, StatusCodes.Status403Forbidden, message);
-        if (!reads && tokens is not null && Bearer(request.Headers.Authorization.ToString()) is { } token
-            && tokens.GroupOf(token) is { } group)
+        if (!reads && FindTokenGroup(request) is { } group)
         {
             request.HttpContext.Items[GroupKey] = group;
             string own = $"/api/v1/groups/{group.Name}";
@@ -49,11 +49,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         {
             null => Refuse(
                 caller, tokens is null ? RefusalReason.Certificate : RefusalReason.Token, StatusCodes.Status401Unauthorized, Expected(),
-                tokens is null
-                    ? CertificateChallenge
-                    : request.Headers.Authorization.Count == 0
-                    ? BearerChallenge
-                    : $"{BearerChallenge}, error=\"invalid_token\""),
+                Challenge(request)),
             ApiRole.Read when !reads => tokens is null
                 ? Refuse(
                     caller, RefusalReason.Address, StatusCodes.Status403Forbidden,
@@ -87,6 +83,16 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
             : null;
     }
 
+    private GroupScope? FindTokenGroup(HttpRequest request) =>
+        tokens is not null && Bearer(request.Headers.Authorization.ToString()) is { } token ? tokens.GroupOf(token) : null;
+
+    private string Challenge(HttpRequest request)
+    {
+        if (tokens is null)
+            return CertificateChallenge;
+        return request.Headers.Authorization.Count == 0 ? BearerChallenge : $"{BearerChallenge}, error=\"invalid_token\"";
+    }
+
     private ApiRole? RoleOf(HttpRequest request, IPAddress? caller)
     {
         bool certified = request.HttpContext.Connection.ClientCertificate is not null;
@@ -94,7 +100,9 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         {
             // A wrong token is an error, even if the caller also has a valid certificate.
             string header = request.Headers.Authorization.ToString();
-            return header.Length == 0 ? certified ? ApiRole.Read : null : Bearer(header) is { } token ? tokens.RoleOf(token) : null;
+            if (header.Length == 0)
+                return certified ? ApiRole.Read : null;
+            return Bearer(header) is { } token ? tokens.RoleOf(token) : null;
         }
         // On loopback the API has no TLS. So a caller with TLS is not local, whatever its address.
         if (!request.IsHttps && CallerAddress.IsLoopback(caller))

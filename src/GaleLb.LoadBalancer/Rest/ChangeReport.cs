@@ -33,9 +33,7 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
 
     public ChangesDocument Of(CommandAnswer answer, ClusterState? before, ClusterState? after) => new()
     {
-        Changes = before is null || after is null ? null
-            : ReferenceEquals(before, after) ? []
-            : [.. SettingsChange.Between(view(before), view(after)).Select(Describe)],
+        Changes = before is null || after is null ? null : DescribeChanges(before, after),
         Warnings = Warnings,
         Rejected = [.. Rejected, .. answer.Items.Select(item => new RejectionDocument { Field = item.Field, Detail = item.Message })],
     };
@@ -49,6 +47,9 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
         Summary = change.ToString(),
     };
 
+    private ChangeDocument[] DescribeChanges(ClusterState before, ClusterState after) =>
+        ReferenceEquals(before, after) ? [] : [.. SettingsChange.Between(view(before), view(after)).Select(Describe)];
+
     /// <summary>Counts the connections whose node is removed or moves, and those whose service gives up their address or port.</summary>
     private EndingDocument[] CountEnding(ClusterState before, ClusterState after)
     {
@@ -58,17 +59,22 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
         return
         [
             .. dataPlane.ListFlows(FlowFilter.Everything, FlowsMax)
-                .Where(flow => flow.State is not ("closed" or "time_wait") && nodes.ContainsKey(flow.NodeIndex)
-                    && services.ContainsKey(flow.ServiceId) && !Stays(flow))
+                .Where(flow => flow.State is not ("closed" or "time_wait") && IsKnown(flow) && !Stays(flow))
                 .CountBy(flow => (Service: services[flow.ServiceId].Service.Name, Node: nodes[flow.NodeIndex].Name))
                 .Select(count => new EndingDocument { Service = count.Key.Service, Node = count.Key.Node, Connections = count.Value })
                 .OrderBy(ending => ending.Service, StringComparer.Ordinal).ThenBy(ending => ending.Node, StringComparer.Ordinal),
         ];
 
-        bool Stays(FlowRow flow) =>
-            after.FindNode(nodes[flow.NodeIndex].Name)?.Place == nodes[flow.NodeIndex].Place
-            && after.FindService(services[flow.ServiceId].Service.Name) is { Definition: var next } service
-            && service.Endpoints.Contains(services[flow.ServiceId].Endpoint) && next.Protocol == flow.Protocol
-            && flow.Service.Port >= next.Port && flow.Service.Port <= next.LastPort;
+        bool IsKnown(FlowRow flow) => nodes.ContainsKey(flow.NodeIndex) && services.ContainsKey(flow.ServiceId);
+
+        bool Stays(FlowRow flow)
+        {
+            NodeRecord node = nodes[flow.NodeIndex];
+            (ServiceRecord service, ServiceEndpoint endpoint) = services[flow.ServiceId];
+            if (after.FindNode(node.Name)?.Place != node.Place || after.FindService(service.Name) is not { } next)
+                return false;
+            bool keepsPort = flow.Service.Port >= next.Definition.Port && flow.Service.Port <= next.Definition.LastPort;
+            return next.Endpoints.Contains(endpoint) && next.Definition.Protocol == flow.Protocol && keepsPort;
+        }
     }
 }

@@ -92,10 +92,16 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
                 Pool = given.Pool,
                 Address = Parse(given.Address),
                 Preferred = Parse(given.Preferred),
-                Fault = new[] { given.Address, given.Preferred }.FirstOrDefault(text => text is not null && Parse(text) is null) is { } bad
-                    ? $"\"{Cut(bad)}\" is not an IP address"
-                    : given.Pool is null ? null : AddressPool.CheckName(given.Pool),
+                Fault = FindFault(given),
             };
+        }
+
+        static string? FindFault(ClaimRequest given)
+        {
+            string?[] addresses = [given.Address, given.Preferred];
+            if (addresses.FirstOrDefault(text => text is not null && Parse(text) is null) is { } bad)
+                return $"\"{Cut(bad)}\" is not an IP address";
+            return given.Pool is null ? null : AddressPool.CheckName(given.Pool);
         }
 
         static IpKey? Parse(string? text) => text is not null && RequestValues.ReadAddress(text) is { } address ? IpKey.Of(address) : null;

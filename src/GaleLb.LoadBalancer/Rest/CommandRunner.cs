@@ -104,9 +104,12 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
         AppliedReport? report = options.Wait is { } limit
             ? await applied.WaitAsync(answer.Index, () => FindCompletion(answer.Index), limit, aborted)
             : null;
-        string detail = report is not null && FindWaiting(states.State, answer.Index) is { } waiting
-            ? $"{(changes is null ? "the service" : $"service {waiting.Name}")} still waits for the checks of its nodes"
-            : answer.Message;
+        string detail = answer.Message;
+        if (report is not null && FindWaiting(states.State, answer.Index) is { } waiting)
+        {
+            string service = changes is null ? "the service" : $"service {waiting.Name}";
+            detail = $"{service} still waits for the checks of its nodes";
+        }
         return Results.Json(
             new WriteDocument
             {
@@ -125,8 +128,9 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
     private LogIndex? FindCompletion(LogIndex index)
     {
         State.ClusterState state = states.State;
-        return state.AppliedIndex < index || FindWaiting(state, index) is not null ? null
-            : ServicesChangedAt(state, index).Any() || NodesDefinedAt(state, index).Any() ? state.AppliedIndex : index;
+        if (state.AppliedIndex < index || FindWaiting(state, index) is not null)
+            return null;
+        return ServicesChangedAt(state, index).Any() || NodesDefinedAt(state, index).Any() ? state.AppliedIndex : index;
     }
 
     /// <summary>Returns a service that does not answer as an entry wants it to, until checks have their first results.</summary>

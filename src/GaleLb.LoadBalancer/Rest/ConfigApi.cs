@@ -137,8 +137,12 @@ internal sealed class ConfigApi(
         ],
     };
 
-    private static string Kind(string digest, string baseline, string staged) =>
-        digest == baseline ? "baseline" : digest == staged ? "staged" : "other";
+    private static string Kind(string digest, string baseline, string staged)
+    {
+        if (digest == baseline)
+            return "baseline";
+        return digest == staged ? "staged" : "other";
+    }
 
     private static Problem Invalid(string detail, string key) =>
         new(StatusCodes.Status422UnprocessableEntity, "Invalid configuration", detail, key.Length > 0 ? key : null);

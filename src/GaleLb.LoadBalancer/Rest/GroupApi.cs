@@ -73,8 +73,8 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
                 await guard.AdmitAsync(wanted, name, ApiAccess.GroupOf(request), state, request.HttpContext.RequestAborted);
             ChangeReport report = Report(name, content);
             ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, hash, options.Force);
-            if (!options.DryRun && !(options.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key))
-                && command.AnswerIfUnchanged(state) is { } unchanged)
+            bool isRepeated = options.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key);
+            if (!options.DryRun && !isRepeated && command.AnswerIfUnchanged(state) is { } unchanged)
             {
                 // Controllers repeat their requests all the time. Nothing is written for that.
                 return options.Conditions.Check(command.Seen) ?? await runner.RespondAsync(

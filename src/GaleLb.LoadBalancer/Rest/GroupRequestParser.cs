@@ -27,15 +27,20 @@ internal sealed class GroupRequestParser(
         ClusterSettings read = content.Settings;
         content.Settings = read with
         {
-            Services = Take(
-                content, FileEntry.Services, read.Services, service => service.Name,
-                s => ((scope is null ? null : FindForeignFile(s, group) ?? FindForeignAddress(s, scope, pools)) ?? obstacles.Find(s))
-                    is { } no ? throw no : s),
+            Services = Take(content, FileEntry.Services, read.Services, service => service.Name, Admit),
             Nodes = Take(content, FileEntry.Nodes, read.Nodes, node => node.Name, node => obstacles.Find(node) is { } no ? throw no : node),
         };
         return scope is not null && read.Sources.FirstOrDefault(source => source.IsFile) is { } source
             ? throw Problem.Invalid($"nodes.{source.Name}.file", "a token that is limited to a group cannot read files; expected dns or ip")
             : content;
+
+        ServiceDefinition Admit(ServiceDefinition service)
+        {
+            Problem? outOfScope = scope is null ? null : FindForeignFile(service, group) ?? FindForeignAddress(service, scope, pools);
+            if ((outOfScope ?? obstacles.Find(service)) is { } problem)
+                throw problem;
+            return service;
+        }
     }
 
     public static bool IsToml(string? contentType) =>

@@ -40,8 +40,11 @@ internal sealed record GroupScope(string Name)
         return scope;
     }
 
-    private static bool IsOption(string word) => word is LocalOption || word.StartsWith(PoolsOption, StringComparison.Ordinal)
-        || (word.StartsWith(NodesOption, StringComparison.Ordinal) && word.Contains('/', StringComparison.Ordinal));
+    private static bool IsOption(string word)
+    {
+        bool isNodesOption = word.StartsWith(NodesOption, StringComparison.Ordinal) && word.Contains('/', StringComparison.Ordinal);
+        return word is LocalOption || word.StartsWith(PoolsOption, StringComparison.Ordinal) || isNodesOption;
+    }
 
     private static string[] ReadPools(string list, string where)
     {

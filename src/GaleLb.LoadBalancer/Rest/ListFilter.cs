@@ -33,10 +33,20 @@ internal static class ListFilter
         if (service.Length > 0 && state.FindService(service) is null)
             throw Problem.NotFound("service", service, state.Services.Keys);
         string[] names = Read(request, "name");
-        return node => (hasState(Word(node.State)) || (node.IsSuspect && hasState(Suspect)) || (node.IsFailing && hasState(Failing)))
-            && (service.Length == 0 || state.Services[service].Includes(node))
-            && (names.Length == 0 || Matches(names, node.Name))
-            && isFound(node);
+        return node => MatchesState(node) && MatchesService(node) && MatchesText(node);
+
+        bool MatchesState(NodeRecord node)
+        {
+            if (hasState(Word(node.State)))
+                return true;
+            if (node.IsSuspect && hasState(Suspect))
+                return true;
+            return node.IsFailing && hasState(Failing);
+        }
+
+        bool MatchesService(NodeRecord node) => service.Length == 0 || state.Services[service].Includes(node);
+
+        bool MatchesText(NodeRecord node) => (names.Length == 0 || Matches(names, node.Name)) && isFound(node);
     }
 
     /// <summary>Services by <c>state</c> and <c>search</c>.</summary>
@@ -47,9 +57,16 @@ internal static class ListFilter
             request,
             service => [service.Name, PortText.Of(service.Definition.Port, service.Definition.LastPort),
                 .. service.Definition.Addresses.Select(address => address.ToString())]);
-        return service => isFound(service)
-            && (hasState(service.Input.Nodes > 0 ? "serving" : "no_nodes") || (service.IsOnBackup && hasState("on_backup"))
-                || (service.Pending is not null && hasState("checking")));
+        return service => isFound(service) && MatchesState(service);
+
+        bool MatchesState(ServiceRecord service)
+        {
+            if (hasState(service.Input.Nodes > 0 ? "serving" : "no_nodes"))
+                return true;
+            if (service.IsOnBackup && hasState("on_backup"))
+                return true;
+            return service.Pending is not null && hasState("checking");
+        }
     }
 
     /// <summary>Blocked ranges by <c>search</c>.</summary>
@@ -83,10 +100,19 @@ internal static class ListFilter
         string[] patterns = Read(request, "kind", [.. Kinds.Select(Word)]);
         HashSet<EventKind> kinds = [.. Kinds.Where(kind => patterns.Length == 0 || Matches(patterns, Word(kind)))];
         string[] nodes = Read(request, "node"), services = Read(request, "service");
-        return e => kinds.Contains(e.Kind)
-            && (nodes.Length == 0 || e.Kind is >= EventKind.NodeRegistered and < EventKind.ServiceAdded && Matches(nodes, e.Subject))
-            && (services.Length == 0 || e.Kind is >= EventKind.ServiceAdded and < EventKind.ClientsBlocked && Matches(
-                services, e.Subject));
+        return e => kinds.Contains(e.Kind) && MatchesNode(e) && MatchesService(e);
+
+        bool MatchesNode(StateEvent e)
+        {
+            bool isAboutNode = e.Kind is >= EventKind.NodeRegistered and < EventKind.ServiceAdded;
+            return nodes.Length == 0 || (isAboutNode && Matches(nodes, e.Subject));
+        }
+
+        bool MatchesService(StateEvent e)
+        {
+            bool isAboutService = e.Kind is >= EventKind.ServiceAdded and < EventKind.ClientsBlocked;
+            return services.Length == 0 || (isAboutService && Matches(services, e.Subject));
+        }
     }
 
     private static string[] Read(HttpRequest request, string key, ImmutableArray<string> known)

@@ -42,7 +42,9 @@ internal readonly record struct NodeSorting(string Key, bool IsDescending)
     /// <summary>Healthy nodes come first.</summary>
     private static int Rank(NodeRecord node) => node.State switch
     {
-        NodeState.Routable => node.IsSuspect ? 2 : node.IsFailing ? 1 : 0,
+        NodeState.Routable when node.IsSuspect => 2,
+        NodeState.Routable when node.IsFailing => 1,
+        NodeState.Routable => 0,
         _ => 2 + (int)node.State,
     };
 

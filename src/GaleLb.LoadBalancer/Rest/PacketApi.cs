@@ -145,10 +145,11 @@ internal sealed class PacketApi(
     {
         string text = request.Query[key].ToString();
         // IPEndPoint.Parse accepts an address without a port, and a single number as an address.
-        return IPEndPoint.TryParse(text, out IPEndPoint? endpoint) && endpoint.Port != 0
-            && (endpoint.AddressFamily == AddressFamily.InterNetworkV6 || text.Count(c => c == '.') == 3)
+        return IPEndPoint.TryParse(text, out IPEndPoint? endpoint) && endpoint.Port != 0 && IsComplete(endpoint.Address)
             ? endpoint
             : throw Problem.Invalid(key, $"\"{text}\": an address with a port expected, such as 192.0.2.1:40000 or [2001:db8::1]:40000");
+
+        bool IsComplete(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 || text.Count(c => c == '.') == 3;
     }
 
     private static ConnectionDocument Describe(FlowRow flow, TableNames names) => new()

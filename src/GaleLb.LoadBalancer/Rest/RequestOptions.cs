@@ -49,8 +49,9 @@ internal sealed record RequestOptions(
             throw Problem.Invalid("wait", $"applied expected, not \"{what}\"");
         if (what is null)
             return time is null ? null : throw Problem.Invalid("timeout", "timeout requires wait=applied");
-        TimeSpan limit = WaitDefault;
-        if (time is not null && (!DurationText.TryParse(time, out limit) || limit <= TimeSpan.Zero || limit > WaitMax))
+        if (time is null)
+            return WaitDefault;
+        if (!DurationText.TryParse(time, out TimeSpan limit) || limit <= TimeSpan.Zero || limit > WaitMax)
             throw Problem.Invalid("timeout", $"a duration such as \"5s\", at most 1h, expected; not \"{time}\"");
         return limit;
     }

@@ -41,11 +41,15 @@ internal sealed record ServiceNode(string Name, NodeRecord? Node, string State, 
         return new ServiceNode(node.Name, node, word, reason) { Weight = service.WeightOf(node) };
     }
 
-    private static (string, string?) InRing(NodeRecord node, ServiceRecord service) =>
-        node.IsSuspect ? ("active", "suspect: it has failed, but too many others have too")
-        : node.DrainRequests.Contains(service.Name) ? ("active", "it asks for a drain, but no other node can serve")
-        : service.PercentOf(node) is < 100 and var percent ? ("starting", $"slow start, at {percent} % of its weight")
-        : ("active", null);
+    private static (string, string?) InRing(NodeRecord node, ServiceRecord service)
+    {
+        if (node.IsSuspect)
+            return ("active", "suspect: it has failed, but too many others have too");
+        if (node.DrainRequests.Contains(service.Name))
+            return ("active", "it asks for a drain, but no other node can serve");
+        int percent = service.PercentOf(node);
+        return percent < 100 ? ("starting", $"slow start, at {percent} % of its weight") : ("active", null);
+    }
 
     private static (string, string?) OutOfRing(NodeRecord node, ServiceRecord service, ClusterState state) => node switch
     {

@@ -65,8 +65,8 @@ internal static class TableQuery
     public static string? Word(HttpRequest request, string key, ImmutableArray<string> known)
     {
         string text = request.Query[key].ToString();
-        return text.Length == 0 ? null
-            : known.Contains(text) ? text
-            : throw Problem.Invalid(key, $"\"{text}\": one of {string.Join(", ", known)} expected");
+        if (text.Length == 0)
+            return null;
+        return known.Contains(text) ? text : throw Problem.Invalid(key, $"\"{text}\": one of {string.Join(", ", known)} expected");
     }
 }

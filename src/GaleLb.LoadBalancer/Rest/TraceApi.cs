@@ -30,7 +30,7 @@ internal sealed class TraceApi(TableReconciler tables, IDataPlane dataPlane, Eve
         int limit = TableQuery.Number(request, "limit", PacketsDefault, PacketsMax);
         TimeSpan length = TimeDefault;
         string wanted = request.Query["time"].ToString();
-        if (wanted.Length > 0 && (!DurationText.TryParse(wanted, out length) || length <= TimeSpan.Zero || length > TimeMax))
+        if (wanted.Length > 0 && !TryParseTime(wanted, out length))
             return Problem.Invalid("time", $"\"{wanted}\": a duration such as \"10s\", at most 10m, expected");
         if (HttpMethods.IsHead(request.Method))
             return WatchStream.Head;
@@ -45,6 +45,9 @@ internal sealed class TraceApi(TableReconciler tables, IDataPlane dataPlane, Eve
             return new Problem(StatusCodes.Status503ServiceUnavailable, "No packets", error.Message);
         }
     }
+
+    private static bool TryParseTime(string text, out TimeSpan length) =>
+        DurationText.TryParse(text, out length) && length > TimeSpan.Zero && length <= TimeMax;
 
     private static PacketFilter Filter(HttpRequest request, ForwardingTable table, out string? service)
     {

@@ -19,10 +19,14 @@ internal sealed class EventFeed(ClusterMachine machine, LogIndex after, Func<Sta
     public LogIndex? Reached => _sent;
 
     /// <summary>Why a stream cannot continue after an index; null if it can.</summary>
-    public static Problem? Check(ClusterState state, LogIndex after) =>
-        after > state.AppliedIndex ? Problem.NotYet(after, state.AppliedIndex, "from")
-        : after != LogIndex.Zero && !state.HasAllEventsAfter(after) ? Problem.Gone(after, state.Events[0].Index, "from")
-        : null;
+    public static Problem? Check(ClusterState state, LogIndex after)
+    {
+        if (after > state.AppliedIndex)
+            return Problem.NotYet(after, state.AppliedIndex, "from");
+        if (after != LogIndex.Zero && !state.HasAllEventsAfter(after))
+            return Problem.Gone(after, state.Events[0].Index, "from");
+        return null;
+    }
 
     public IEnumerable<WatchMessage> Next()
     {

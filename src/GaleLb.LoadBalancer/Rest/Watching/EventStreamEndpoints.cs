@@ -64,10 +64,9 @@ internal sealed class EventStreamEndpoints(
         // A browser that reconnects repeats its first query and adds this header, which is newer.
         string last = request.Headers["Last-Event-ID"].ToString();
         IWatchFeed feed = begin(last.Length > 0 ? IndexQuery.Parse("Last-Event-ID", last) : IndexQuery.Read(request, "from"));
-        return HttpMethods.IsHead(request.Method)
-            ? WatchStream.Head
-            : new WatchStream(
-                hub, feed, local ? static () => null : () => contact.Age < hub.Options.LeaderlessMax ? null : NoLeader, time, log);
+        if (HttpMethods.IsHead(request.Method))
+            return WatchStream.Head;
+        return new WatchStream(hub, feed, () => local || contact.Age < hub.Options.LeaderlessMax ? null : NoLeader, time, log);
     }
 
     private sealed class NoFeed : IWatchFeed
