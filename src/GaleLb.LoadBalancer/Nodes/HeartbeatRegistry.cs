@@ -156,11 +156,10 @@ internal sealed class HeartbeatRegistry(
     {
         foreach (ReceivedHeartbeat heard in unsent)
         {
-            if (_heard.TryGetValue(heard.Key, out ReceivedHeartbeat? now) && now.HeardAt == heard.HeardAt && !now.Unsent
-                && _heard.TryUpdate(heard.Key, now with { Unsent = true }, now))
-            {
+            if (!_heard.TryGetValue(heard.Key, out ReceivedHeartbeat? latest) || latest.HeardAt != heard.HeardAt)
+                continue;
+            if (!latest.Unsent && _heard.TryUpdate(heard.Key, latest with { Unsent = true }, latest))
                 _unsent.Enqueue(heard.Key);
-            }
         }
     }
 
@@ -239,8 +238,10 @@ internal sealed class HeartbeatRegistry(
     {
         if (replica.IsLeading && health.Liveness(node) is { AgeMs: not null } evaluated)
             return evaluated;
-        return _latest.TryGetValue(node, out ulong instance) && _heard.TryGetValue((node, instance), out ReceivedHeartbeat? heard)
-            && (long)time.GetElapsedTime(heard.HeardAt).TotalMilliseconds is var age && age <= machine.State.NodeHealth.ChecksTimeoutMs
+        if (!_latest.TryGetValue(node, out ulong instance) || !_heard.TryGetValue((node, instance), out ReceivedHeartbeat? heard))
+            return default;
+        long age = (long)time.GetElapsedTime(heard.HeardAt).TotalMilliseconds;
+        return age <= machine.State.NodeHealth.ChecksTimeoutMs
             ? new NodeLiveness((uint)heard.Verdict.Passes, age, identity.Address, heard.Heartbeat.Detail)
             : default;
     }

@@ -30,7 +30,9 @@ internal sealed class LeaderHeartbeats(IReplica replica, PeerNetwork network, He
     public async ValueTask RefreshAsync(CancellationToken cancellation)
     {
         MemberId leader = replica.Status.Leader;
-        if (replica.IsLeading || (_last is { } last && last.Leader == leader && time.GetElapsedTime(last.At) < Interval))
+        if (replica.IsLeading)
+            return;
+        if (_last is { } last && last.Leader == leader && time.GetElapsedTime(last.At) < Interval)
             return;
         if (network.LinkIfReachable(leader) is not { } link)
             return;
@@ -50,17 +52,15 @@ internal sealed class LeaderHeartbeats(IReplica replica, PeerNetwork network, He
 
     public NodeLiveness Of(string node)
     {
-        if (replica.IsLeading || _last is not { } last || last.Leader != replica.Status.Leader || time.GetElapsedTime(last.At) is var since
-            && since > AgeMax)
-        {
+        if (replica.IsLeading || _last is not { } last || last.Leader != replica.Status.Leader)
             return registry.Liveness(node);
-        }
+        TimeSpan since = time.GetElapsedTime(last.At);
         // A new leader has not received a heartbeat of each node yet.
-        return last.Nodes.TryGetValue(node, out NodeHeartbeats? heartbeats) && heartbeats.HasAgeMs
-            ? new NodeLiveness(
-                heartbeats.Passes, (long)(heartbeats.AgeMs + since.TotalMilliseconds),
-                heartbeats.Replica.Length > 0 ? heartbeats.Replica : null, heartbeats.CheckFailure)
-            : registry.Liveness(node);
+        if (since > AgeMax || !last.Nodes.TryGetValue(node, out NodeHeartbeats? heartbeats) || !heartbeats.HasAgeMs)
+            return registry.Liveness(node);
+        return new NodeLiveness(
+            heartbeats.Passes, (long)(heartbeats.AgeMs + since.TotalMilliseconds),
+            heartbeats.Replica.Length > 0 ? heartbeats.Replica : null, heartbeats.CheckFailure);
     }
 
     private sealed record Answer(MemberId Leader, long At, FrozenDictionary<string, NodeHeartbeats> Nodes);

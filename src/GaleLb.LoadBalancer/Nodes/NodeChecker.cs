@@ -174,13 +174,13 @@ internal sealed class NodeChecker(
     /// </summary>
     private void Report(CheckedNode node)
     {
+        if (!_nodes.TryGetValue(node.Record.Name, out CheckedNode? present) || present != node)
+            return;
         // A routable node must not fall silent while its changed check runs.
         bool isRoutable = node.Record.Phase == NodePhase.Routable;
-        if (!_nodes.TryGetValue(node.Record.Name, out CheckedNode? present) || present != node
-            || (!node.Services.IsEmpty && node.Services.All(s => s.State is null && !(s.IsAwaited && isRoutable))))
-        {
+        bool hasReport = node.Services.IsEmpty || node.Services.Any(s => s.State is not null || (s.IsAwaited && isRoutable));
+        if (!hasReport)
             return;
-        }
 
         node.ReportAt = Now + TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs);
         CheckedService[] failing = [.. node.Services.Where(s => s.State != CheckOutcome.Passed && !s.IsAwaited)];
@@ -291,7 +291,8 @@ internal sealed class NodeChecker(
             }
 
             ushort weight = defined.BackupIndexOf(record.Name) < 0 ? service.WeightOf(record) : (ushort)0;
-            if (known is not null && weight > one.Weight && check.DrainStatus != 0 && one.State != CheckOutcome.Passed)
+            bool gainsWeight = known is not null && weight > one.Weight;
+            if (gainsWeight && check.DrainStatus != 0 && one.State != CheckOutcome.Passed)
                 (one.StartsUntil, one.NextAt) = (now + StartingTime, one.Last is null ? one.NextAt : now);
             one.Weight = weight;
             one.IsTcp = defined.Protocol == Protocol.Tcp;
@@ -310,10 +311,14 @@ internal sealed class NodeChecker(
                 && ReferenceEquals(s.First.Pending, s.Second.Pending));
 
     /// <summary>The state that the cluster has agreed on; null if the service does not work.</summary>
-    private static CheckOutcome? StateOf(NodeRecord node, string service) =>
-        node.Phase != NodePhase.Routable ? null
-        : node.DrainRequests.Contains(service) ? CheckOutcome.Draining
-        : node.Passes(service) ? CheckOutcome.Passed : null;
+    private static CheckOutcome? StateOf(NodeRecord node, string service)
+    {
+        if (node.Phase != NodePhase.Routable)
+            return null;
+        if (node.DrainRequests.Contains(service))
+            return CheckOutcome.Draining;
+        return node.Passes(service) ? CheckOutcome.Passed : null;
+    }
 
     /// <summary>When in each interval a node is checked. Nodes with similar names are spread over all of it.</summary>
     internal static long TurnOf(string node, double turn, long interval) =>

@@ -113,9 +113,13 @@ internal sealed class NodeService(
     }
 
     /// <summary>Shortens the text for display. A text that is too long is no reason to reject a node.</summary>
-    private static string Cut(string detail) => detail.Length <= NameRules.TextMax
-        ? detail
-        : detail[..(char.IsHighSurrogate(detail[NameRules.TextMax - 1]) ? NameRules.TextMax - 1 : NameRules.TextMax)];
+    private static string Cut(string detail)
+    {
+        if (detail.Length <= NameRules.TextMax)
+            return detail;
+        bool splitsSurrogatePair = char.IsHighSurrogate(detail[NameRules.TextMax - 1]);
+        return detail[..(splitsSurrogatePair ? NameRules.TextMax - 1 : NameRules.TextMax)];
+    }
 
     private static RpcException Invalid(string field, string message) =>
         new(new Status(StatusCode.InvalidArgument, $"heartbeat: {field}: {message}"));

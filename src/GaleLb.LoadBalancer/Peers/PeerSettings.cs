@@ -37,9 +37,12 @@ internal sealed class PeerSettings(FileSettings file)
         return FindKnown(theirs) ?? (_known[theirs.Address] = (theirs.ConfigDigest, FileSettings.ListOf(theirs.Settings))).List;
     }
 
-    private ImmutableArray<Setting>? FindKnown(Introduction theirs) =>
-        theirs.ConfigDigest == file.Digest ? file.List
-        : _known.TryGetValue(theirs.Address, out (string Digest, ImmutableArray<Setting> List) known) && known.Digest == theirs.ConfigDigest
-            ? known.List
-            : null;
+    private ImmutableArray<Setting>? FindKnown(Introduction theirs)
+    {
+        if (theirs.ConfigDigest == file.Digest)
+            return file.List;
+        if (!_known.TryGetValue(theirs.Address, out (string Digest, ImmutableArray<Setting> List) known))
+            return null;
+        return known.Digest == theirs.ConfigDigest ? known.List : null;
+    }
 }

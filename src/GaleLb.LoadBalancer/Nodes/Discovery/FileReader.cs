@@ -33,11 +33,13 @@ internal sealed class FileReader(NodeSource source, TimeProvider time) : ISource
             string[] words = line.Split('#')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
             if (words.Length == 0)
                 continue;
-            int weight = source.Weight;
-            if (words.Length > 2 || !TryParse(words[0], out IPEndPoint? endpoint)
-                || (words.Length == 2
-                    && (!int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out weight)
-                        || weight > NodeDescription.WeightMax)))
+            int? givenWeight = words switch
+            {
+                [_] => source.Weight,
+                [_, var word] => ParseWeight(word),
+                _ => null,
+            };
+            if (givenWeight is not { } weight || !TryParse(words[0], out IPEndPoint? endpoint))
             {
                 throw new SourceException(
                     $"{source.Location}:{number}: expected an address such as 10.0.0.21, 10.0.0.21:5432 or [fd00::21]:5432, and a weight "
@@ -46,6 +48,11 @@ internal sealed class FileReader(NodeSource source, TimeProvider time) : ISource
             yield return source.Define(endpoint.Address, endpoint.Port == 0 ? source.Port : (ushort)endpoint.Port, (ushort)weight);
         }
     }
+
+    private static int? ParseWeight(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int weight) && weight <= NodeDescription.WeightMax
+            ? weight
+            : null;
 
     /// <summary>.NET would also read "1" and "010.0.0.1" as addresses.</summary>
     private static bool TryParse(string text, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out IPEndPoint? endpoint) =>

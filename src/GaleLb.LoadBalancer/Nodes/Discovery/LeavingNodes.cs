@@ -62,7 +62,8 @@ internal sealed class LeavingNodes
             (watched.Packets, watched.SilentSince) = (packets, now);
         watched.IncompleteSince = survey.IsIncomplete ? watched.IncompleteSince ?? now : null;
         bool isDown = node.Phase is NodePhase.Down or NodePhase.Blacklisted;
-        if (uses.Length < survey.Replicas.Count || now - watched.IncompleteSince < ReplicaWaitMax || (survey.HasEarlierRelease && !isDown))
+        bool awaitsReplicas = uses.Length < survey.Replicas.Count || now - watched.IncompleteSince < ReplicaWaitMax;
+        if (awaitsReplicas || (survey.HasEarlierRelease && !isDown))
             return false;
         if (uses.All(use => use.Unreachable))
             return true;
@@ -73,7 +74,9 @@ internal sealed class LeavingNodes
         bool hasDirect = direct.Any(service => service.Protocol == Protocol.Tcp)
             && now - watched.SilentSince < (isDown ? DirectSilenceIfDown : DirectSilence);
         TimeSpan drainedFor = now - watched.Since;
-        return !uses.Any(use => use.Connections) && !(hasDatagrams && drainedFor < DatagramsMax) && !(hasDirect && drainedFor < DirectMax);
+        bool awaitsDatagrams = hasDatagrams && drainedFor < DatagramsMax;
+        bool awaitsDirect = hasDirect && drainedFor < DirectMax;
+        return !uses.Any(use => use.Connections) && !awaitsDatagrams && !awaitsDirect;
     }
 
     private sealed class Watched(TimeSpan since)

@@ -21,9 +21,11 @@ internal sealed class MachineNameServers(string path, TimeProvider time)
     }
 
     /// <summary>For the C library, the unspecified address stands for this machine.</summary>
-    private static IPEndPoint? Parse(string line) =>
-        line.Split('#', ';')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is ["nameserver", var text, ..]
-        && IPAddress.TryParse(text, out IPAddress? address)
-            ? new IPEndPoint(address.Equals(IPAddress.Any) ? IPAddress.Loopback : address, Port)
-            : null;
+    private static IPEndPoint? Parse(string line)
+    {
+        string[] words = line.Split('#', ';')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        if (words is not ["nameserver", var text, ..] || !IPAddress.TryParse(text, out IPAddress? address))
+            return null;
+        return new IPEndPoint(address.Equals(IPAddress.Any) ? IPAddress.Loopback : address, Port);
+    }
 }

@@ -70,14 +70,16 @@ internal sealed class NameServer(IPEndPoint address, TimeSpan timeout)
         // Some servers deny a name that has only records of the other type.
         not (DnsHeaderResponseCode.NoError or DnsHeaderResponseCode.NotExistentDomain) =>
             $"answers with error {(int)answer.Header.ResponseCode}",
-        _ when answer.Questions is not [var repeated] || repeated.QuestionType != question.QuestionType
-            || repeated.QuestionClass != question.QuestionClass
-            || !repeated.QueryName.Value.Equals(question.QueryName.Value, StringComparison.OrdinalIgnoreCase) => "answers another question",
+        _ when answer.Questions is not [var repeated] || !IsSameQuestion(repeated, question) => "answers another question",
         DnsHeaderResponseCode.NoError when answer is
         { Answers.Count: 0, Header: { HasAuthorityAnswer: false, RecursionAvailable: false } } && !answer.Authorities.SoaRecords().Any() =>
             "neither has the name nor looks it up",
         _ => null,
     };
+
+    private static bool IsSameQuestion(DnsQuestion one, DnsQuestion other) =>
+        one.QuestionType == other.QuestionType && one.QuestionClass == other.QuestionClass
+        && one.QueryName.Value.Equals(other.QueryName.Value, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Some releases of Consul cut an answer before they compress its names.</summary>
     private static int UncompressedBytes(IDnsQueryResponse answer) => answer.AllRecords.Sum(
