@@ -76,9 +76,9 @@ internal sealed class AddressLeader(
             return null;
 
         TimeSpan before = receivedAt - (now - since);
-        return before <= (confirmedBeforeMax ?? ConfirmedBeforeMax) && Answer(term, request, receivedAt) is { } answer
-            ? answer with { ConfirmedBefore = before > TimeSpan.Zero ? before : TimeSpan.Zero }
-            : null;
+        if (before > (confirmedBeforeMax ?? ConfirmedBeforeMax) || Answer(term, request, receivedAt) is not { } answer)
+            return null;
+        return answer with { ConfirmedBefore = before > TimeSpan.Zero ? before : TimeSpan.Zero };
     }
 
     private LeaseAnswer? Answer(Term term, LeaseRequest request, TimeSpan? receivedAt)

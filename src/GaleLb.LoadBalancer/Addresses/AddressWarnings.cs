@@ -15,15 +15,20 @@ internal sealed class AddressWarnings(
 
     public ImmutableArray<string> Read() =>
     [
-        .. fitness().Unreached is { IsEmpty: false } services
-            ? [$"this replica reaches no node of {(services.Length == 1 ? "service" : "services")} {List(services)}; check routes and "
-                + "firewalls between it and the nodes"]
-            : Array.Empty<string>(),
+        .. UnreachedWarnings(),
         .. conflicts().GroupBy(c => (c.Mac, c.Interface)).Select(
             machine => $"another machine, {machine.Key.Mac} on {machine.Key.Interface}, also answers for "
                 + $"{List([.. machine.Select(c => c.Address.ToString()).Order(StringComparer.Ordinal)])}; remove the address there, or "
                 + "stop the program that adds it, such as keepalived"),
     ];
+
+    private string[] UnreachedWarnings()
+    {
+        if (fitness().Unreached is not { IsEmpty: false } services)
+            return [];
+        string noun = services.Length == 1 ? "service" : "services";
+        return [$"this replica reaches no node of {noun} {List(services)}; check routes and firewalls between it and the nodes"];
+    }
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {

@@ -57,8 +57,11 @@ internal sealed class FitnessMonitor(
     {
         ReplicaFitness own = view.Own;
         bool reachesNothing = wasUnfit ? !own.Services.Keys.Any(own.Reaches) : own.ReachesNothing;
-        return !(own.IsOutdated || reachesNothing) || !view.IsReplaced(own.Services.Keys, wasUnfit) ? null
-            : own.IsOutdated ? "this replica falls behind because its disk takes no writes, and another one is up to date"
+        bool isImpaired = own.IsOutdated || reachesNothing;
+        if (!isImpaired || !view.IsReplaced(own.Services.Keys, wasUnfit))
+            return null;
+        return own.IsOutdated
+            ? "this replica falls behind because its disk takes no writes, and another one is up to date"
             : "this replica reaches no node, and another one does";
     }
 

@@ -42,13 +42,8 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
     /// <summary>Adds what is due to a message that is about to leave.</summary>
     public void Leaving(MemberId to, RaftFrame frame)
     {
-        if (_standing is { } standing && standing.Leader == to && clock().Ticks is var now
-            && now - Volatile.Read(ref _askedAt) >= IntervalMin.Ticks)
-        {
-            Volatile.Write(ref _askedAt, now);
-            frame.LeaseRequest = LeaseCodec.Write(standing.Request);
-            frame.LeaseRequest.AskedAt = (ulong)now;
-        }
+        if (_standing is { } standing && standing.Leader == to)
+            AddRequestIfDue(standing.Request, frame);
 
         if (_waiting.TryRemove(to, out (LeaseRequest Request, ulong AskedAt, TimeSpan ReceivedAt) waiting)
             && leader.AnswerAtOnce(waiting.Request, waiting.ReceivedAt) is { } answer)
@@ -56,6 +51,16 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
             frame.LeaseAnswer = LeaseCodec.Write(answer);
             frame.LeaseAnswer.AskedAt = waiting.AskedAt;
         }
+    }
+
+    private void AddRequestIfDue(LeaseRequest request, RaftFrame frame)
+    {
+        long now = clock().Ticks;
+        if (now - Volatile.Read(ref _askedAt) < IntervalMin.Ticks)
+            return;
+        Volatile.Write(ref _askedAt, now);
+        frame.LeaseRequest = LeaseCodec.Write(request);
+        frame.LeaseRequest.AskedAt = (ulong)now;
     }
 
     /// <exception cref="FormatException">An address is none.</exception>

@@ -90,8 +90,13 @@ internal sealed class MachineAddresses(
             yield return text;
     }
 
-    private static string? Summary(IEnumerable<string> findings) => findings.Take(ShownMax + 1).ToArray() is { Length: > 0 } first
-        ? string.Join("; ", first.Take(ShownMax)) + (first.Length > ShownMax ? "; and more" : "") : null;
+    private static string? Summary(IEnumerable<string> findings)
+    {
+        string[] first = [.. findings.Take(ShownMax + 1)];
+        if (first.Length == 0)
+            return null;
+        return string.Join("; ", first.Take(ShownMax)) + (first.Length > ShownMax ? "; and more" : "");
+    }
 
     private Dictionary<IpKey, string> Describe(bool withReplicas)
     {

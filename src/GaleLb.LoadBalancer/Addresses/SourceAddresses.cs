@@ -62,9 +62,12 @@ internal sealed class SourceAddresses(
     }
 
     /// <summary>The replica that this one replaces, if it had one of the addresses and has left the cluster.</summary>
-    private MemberId? FormerOwner(ClusterState state) =>
-        state.Addresses.Values.FirstOrDefault(a => a.IsSource && a.Home != self && _own.Contains(IpKey.Of(a.Address)) && !isMember(a.Home))
-            ?.Home;
+    private MemberId? FormerOwner(ClusterState state)
+    {
+        return state.Addresses.Values.FirstOrDefault(a => IsOwnSource(a) && a.Home != self && !isMember(a.Home))?.Home;
+
+        bool IsOwnSource(AddressAssignment assignment) => assignment.IsSource && _own.Contains(IpKey.Of(assignment.Address));
+    }
 
     private async Task WriteAsync(Command command)
     {

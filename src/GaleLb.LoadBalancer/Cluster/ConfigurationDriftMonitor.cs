@@ -55,13 +55,7 @@ internal sealed class ConfigurationDriftMonitor(
             return;
         LogGroups(enforced);
         ClusterSettingsStatus? agreed = heard.Select(ClusterSettingsStatus.Of).Aggregate(introductions.Agreed, ClusterSettingsStatus.Later);
-        bool isAlone = identity.Peers.Length <= 1;
-        string? refusal = !enforced || isAlone || agreed is null || introductions.IsOwnFileIn(agreed) || (!file.Enforce && hearsLeader())
-            ? null
-            : $"this replica's configuration file differs from the cluster's in {Differences(agreed, heard)}; it accepts no new "
-            + "connections. "
-                + "Use the cluster's file (galectl config export), or give this one to another replica: galectl apply FILE, or "
-                + "galectl config stage FILE";
+        string? refusal = enforced && agreed is not null ? FindRefusal(agreed, heard) : null;
         if (refusal == Refusal)
             return;
         Refusal = refusal;
@@ -72,16 +66,29 @@ internal sealed class ConfigurationDriftMonitor(
             Log.LogError("{Refusal}", refusal);
     }
 
+    /// <summary>Returns why this replica accepts no new connections while a single configuration is enforced; null if it does.</summary>
+    private string? FindRefusal(ClusterSettingsStatus agreed, Introduction[] heard)
+    {
+        bool isAlone = identity.Peers.Length <= 1;
+        if (isAlone || introductions.IsOwnFileIn(agreed))
+            return null;
+        if (!file.Enforce && hearsLeader())
+            return null;
+        return $"this replica's configuration file differs from the cluster's in {Differences(agreed, heard)}; it accepts no new "
+            + "connections. Use the cluster's file (galectl config export), or give this one to another replica: galectl apply FILE, or "
+            + "galectl config stage FILE";
+    }
+
     /// <summary>
     /// Compares with the settings in the log. If this replica does not have that log yet, it uses the file of an accepted replica.
     /// </summary>
     private string Differences(ClusterSettingsStatus agreed, Introduction[] heard)
     {
-        IEnumerable<SettingDifference> differences = agreed.Since == introductions.Agreed?.Since
-            ? introductions.OwnDifferences
-            : Array.Find(heard, agreed.Takes) is { } taken && introductions.Settings.Read(taken) is { } list
-                ? SettingsDigest.Compare(list, file.List)
-                : [];
+        IEnumerable<SettingDifference> differences = [];
+        if (agreed.Since == introductions.Agreed?.Since)
+            differences = introductions.OwnDifferences;
+        else if (Array.Find(heard, agreed.Takes) is { } taken && introductions.Settings.Read(taken) is { } list)
+            differences = SettingsDigest.Compare(list, file.List);
         string text = string.Join("; ", differences.Select(d => $"{d.Key}: {d.Ours ?? "(not set)"} there, {d.Theirs ?? "(not set)"} here"));
         return text.Length > 0 ? text : $"the settings in log entry {agreed.Since}";
     }

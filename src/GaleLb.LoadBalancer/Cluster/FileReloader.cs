@@ -102,12 +102,17 @@ internal sealed class FileReloader(
     }
 
     /// <summary>Every change of a definition has an event, and few other entries have one of these kinds.</summary>
-    private static bool HasSameDefinitions(ClusterState? before, ClusterState now) =>
-        before is not null && before.MemberFilesLastChange == now.MemberFilesLastChange && before.StateVersion == now.StateVersion
-        && now.HasAllEventsAfter(before.AppliedIndex) && !now.EventsAfter(before.AppliedIndex).Any(e => e.Kind
-            is EventKind.ClusterFounded or EventKind.SettingsChanged or EventKind.ServiceAdded
-            or EventKind.ServiceChanged or EventKind.ServiceRemoved or EventKind.NodeRegistered
-            or EventKind.NodeChanged or EventKind.NodeRemoved);
+    private static bool HasSameDefinitions(ClusterState? before, ClusterState now)
+    {
+        if (before is null || before.MemberFilesLastChange != now.MemberFilesLastChange || before.StateVersion != now.StateVersion)
+            return false;
+        return now.HasAllEventsAfter(before.AppliedIndex) && !now.EventsAfter(before.AppliedIndex).Any(MayChangeDefinition);
+
+        static bool MayChangeDefinition(StateEvent e) => e.Kind
+            is EventKind.ClusterFounded or EventKind.SettingsChanged
+            or EventKind.ServiceAdded or EventKind.ServiceChanged or EventKind.ServiceRemoved
+            or EventKind.NodeRegistered or EventKind.NodeChanged or EventKind.NodeRemoved;
+    }
 
     /// <summary>Returns why the changes were not applied; null if they were.</summary>
     private async Task<string?> ApplyAsync(List<string> lines, CancellationToken stop)

@@ -3,6 +3,7 @@ using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Cluster;
 
@@ -11,11 +12,13 @@ internal sealed class MemberDigests(IReplica replica, FileSettings file, PeerDir
 {
     /// <summary>A file that the cluster does not accept now does not become acceptable.</summary>
     public ImmutableArray<MemberDigest> List() =>
-    [
-        .. replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member =>
-            (member.Id == replica.Self ? file.Digest : directory.Find(member.Id)?.Introduction?.ConfigDigest) is { } digest
-            && introductions.Agreed?.Takes(member.Id, digest) == true
-                ? new MemberDigest(member.Id, digest)
-                : new MemberDigest(member.Id, "")),
-    ];
+        [.. replica.Status.Membership.Members.Where(member => !member.Vacant).Select(AcceptedDigest)];
+
+    private MemberDigest AcceptedDigest(Member member)
+    {
+        string? digest = member.Id == replica.Self ? file.Digest : directory.Find(member.Id)?.Introduction?.ConfigDigest;
+        return digest is not null && introductions.Agreed?.Takes(member.Id, digest) == true
+            ? new MemberDigest(member.Id, digest)
+            : new MemberDigest(member.Id, "");
+    }
 }

@@ -63,7 +63,9 @@ internal sealed class StateVersionKeeper(
                 .. peers.All.Where(p => p is { Refusal: null, Introduction: { } theirs } && theirs.StateVersionMax < machine.VersionMax)
                     .Select(p => p.Address),
             ];
-            return older.Length == 0 || waiting.Length == 0 ? [] :
+            if (older.Length == 0 || waiting.Length == 0)
+                return [];
+            return
             [
                 $"the cluster leaves state version {state.StateVersion} as soon as {string.Join(" and ", older)} "
                 + $"{(older.Length == 1 ? "is" : "are")} upgraded; to keep the way back: galectl cluster hold{waiting}",
@@ -89,8 +91,12 @@ internal sealed class StateVersionKeeper(
     }
 
     /// <summary>A replica has no cluster id until it has applied its log. Then it counts unless it is refused.</summary>
-    private bool IsOfThisCluster(PeerRecord peer, ulong theirs, ClusterState state) =>
-        state.IsBootstrapped && !handshake.IsOfAnotherCluster(peer.Introduction!) && (theirs != 0 || peer.Refusal is null);
+    private bool IsOfThisCluster(PeerRecord peer, ulong theirs, ClusterState state)
+    {
+        if (!state.IsBootstrapped || handshake.IsOfAnotherCluster(peer.Introduction!))
+            return false;
+        return theirs != 0 || peer.Refusal is null;
+    }
 
     private void Save(string directory, StateVersionHold hold)
     {

@@ -35,16 +35,15 @@ internal sealed class WitnessLeadership(
         }
         _since ??= Time.GetTimestamp();
         // The state of a new cluster comes from the file of a balancer.
-        if ((machine.State.IsBootstrapped && Time.GetElapsedTime(_since.Value) < _delay)
-            || MembershipService.Successor(status, directory) is not { IsNone: false } successor
-            || directory.IsWitness(successor))
-        {
+        if (machine.State.IsBootstrapped && Time.GetElapsedTime(_since.Value) < _delay)
             return;
-        }
+        if (MembershipService.Successor(status, directory) is not { IsNone: false } successor || directory.IsWitness(successor))
+            return;
 
         _since = null;
         bool isTransferred = await replica.TransferLeadershipAsync(successor, stop);
-        _delay = isTransferred ? DelayMin : 2 * _delay < DelayMax ? 2 * _delay : DelayMax;
+        TimeSpan backoff = 2 * _delay < DelayMax ? 2 * _delay : DelayMax;
+        _delay = isTransferred ? DelayMin : backoff;
         Log.LogInformation(
             "This witness {Result} leadership to the balancer {Member}", isTransferred ? "transferred" : "could not transfer", successor);
     }

@@ -19,14 +19,20 @@ internal sealed record ClusterSettingsStatus(LogIndex Since, string Baseline, st
     /// <summary>The log index of the last change of <see cref="MemberFiles"/>.</summary>
     public LogIndex MemberFilesSince { get; init; }
 
-    public bool Takes(MemberId member, string digest) =>
-        digest == Baseline || (Staged.Length > 0 && digest == Staged) || MemberFiles.Contains(new MemberDigest(member, digest));
+    public bool Takes(MemberId member, string digest)
+    {
+        bool isStaged = Staged.Length > 0 && digest == Staged;
+        return digest == Baseline || isStaged || MemberFiles.Contains(new MemberDigest(member, digest));
+    }
 
     public bool Takes(Introduction theirs) => Takes(new MemberId(theirs.MemberId), theirs.ConfigDigest);
 
     /// <summary>Null before the cluster is bootstrapped, and while it has only a part of the first file's settings.</summary>
-    public static ClusterSettingsStatus? Of(ClusterState state) => state.IsBootstrapped && !state.IsBootstrapIncomplete
-        ? new ClusterSettingsStatus(
+    public static ClusterSettingsStatus? Of(ClusterState state)
+    {
+        if (!state.IsBootstrapped || state.IsBootstrapIncomplete)
+            return null;
+        return new ClusterSettingsStatus(
             state.SettingsLastChange, ListedSettings.Of(state.Baseline).Digest,
             state.Staged is { } staged ? ListedSettings.Of(staged.Settings).Digest : "")
         {
@@ -36,8 +42,8 @@ internal sealed record ClusterSettingsStatus(LogIndex Since, string Baseline, st
                     .Where(digest => digest.Length > 0).Distinct().Select(digest => new MemberDigest(file.Member, digest))),
             ],
             MemberFilesSince = state.MemberFilesLastChange,
-        }
-        : null;
+        };
+    }
 
     /// <summary>The digests that another replica reports; null if it has no cluster yet.</summary>
     public static ClusterSettingsStatus? Of(Introduction theirs) => theirs.BaselineDigest.Length > 0
@@ -48,9 +54,13 @@ internal sealed record ClusterSettingsStatus(LogIndex Since, string Baseline, st
         }
         : null;
 
-    public static ClusterSettingsStatus? Later(ClusterSettingsStatus? one, ClusterSettingsStatus? other) =>
-        one is null || other?.Since > one.Since || (other?.Since == one.Since && other.MemberFilesSince > one.MemberFilesSince)
-            ? other : one;
+    public static ClusterSettingsStatus? Later(ClusterSettingsStatus? one, ClusterSettingsStatus? other)
+    {
+        if (one is null || other is null)
+            return one ?? other;
+        bool isOtherLater = other.Since == one.Since ? other.MemberFilesSince > one.MemberFilesSince : other.Since > one.Since;
+        return isOtherLater ? other : one;
+    }
 
     public void WriteTo(Introduction own)
     {
