@@ -32,7 +32,9 @@ internal sealed record PacketExplanation(
         };
         NodeRow? node = decision.Node is { } index ? table.Nodes.FirstOrDefault(row => row.Index == index) : null;
         ServiceRow? service = decision.Service is { } id ? table.Services.FirstOrDefault(row => row.Id == id) : null;
-        int? port = node is null ? null : node == Node ? NodePort : service?.PortAt(node, (ushort)destination.Port);
+        int? port = null;
+        if (node is not null)
+            port = node == Node ? NodePort : service?.PortAt(node, (ushort)destination.Port);
         string asked =
             $"Result of a test run of the packet programs: {decision.Reason}{(decision.Answer is { } answer ? $", {answer}" : "")}"
             + (verdict == "forward" && node is not null ? $", to {node.Name}." : ".");
@@ -109,17 +111,14 @@ internal sealed record PacketExplanation(
             why.Add($"{source.Address} is in none of the networks that the service allows.");
             return Result("block", found);
         }
-        if (protocol == Protocol.Udp && flow is not null
-            && table.Nodes.FirstOrDefault(row => row.Index == flow.NodeIndex) is { } leaving
-            && (leaving.Flows == NodeFlows.KeepConnections || leaving.DepartedServices.Contains(found.Id)))
+        NodeRow? holder = flow is null ? null : table.Nodes.FirstOrDefault(row => row.Index == flow.NodeIndex);
+        if (protocol == Protocol.Udp && holder is not null && DescribeDeparture(holder, found) is { } reason)
         {
-            string reason = leaving.Flows == NodeFlows.KeepConnections ? "is leaving" : "has left the service";
-            why.Add($"{leaving.Name}, the node of this flow, {reason}: datagrams go to the node that the ring selects.");
+            why.Add($"{holder.Name}, the node of this flow, {reason}: datagrams go to the node that the ring selects.");
             flow = null;
         }
         if (flow is not null)
         {
-            NodeRow? holder = table.Nodes.FirstOrDefault(row => row.Index == flow.NodeIndex);
             if (flow.WasEnded && protocol == Protocol.Tcp)
             {
                 why.Add("This replica has ended the connection: its packets are answered as on_node_failure defines.");
@@ -190,4 +189,12 @@ internal sealed record PacketExplanation(
     private static string Name(Protocol protocol) => protocol.ToString().ToLowerInvariant();
 
     private static string Name(ForwardingMode mode) => mode.ToString().ToLowerInvariant();
+
+    /// <summary>Returns null if the node stays in the service.</summary>
+    private static string? DescribeDeparture(NodeRow node, ServiceRow service)
+    {
+        if (node.Flows == NodeFlows.KeepConnections)
+            return "is leaving";
+        return node.DepartedServices.Contains(service.Id) ? "has left the service" : null;
+    }
 }

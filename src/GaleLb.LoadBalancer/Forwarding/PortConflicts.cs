@@ -77,9 +77,9 @@ internal sealed class PortConflicts
         if (node.Port == 0 || _nodes.Count == 0)
             return null;
         string[] services = [.. _set.Where(s => IsConflict(node, s)).Select(s => $"{s.Name} (target_port {s.TargetPort})")];
-        return services.Length == 0
-            ? null
-            : $"service_port {node.Port} {(IsInForce ? "does not" : "will not")} count for {Join(services)}{Condition}";
+        if (services.Length == 0)
+            return null;
+        return $"service_port {node.Port} {(IsInForce ? "does not" : "will not")} count for {Join(services)}{Condition}";
     }
 
     /// <summary>Whether set target ports take precedence. For that, all replicas must run a release that supports them.</summary>

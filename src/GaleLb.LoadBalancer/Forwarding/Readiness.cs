@@ -17,8 +17,11 @@ internal sealed class Readiness(bool forwards)
     public void CaughtUp(LogIndex index) => _target ??= index;
 
     /// <summary>Checks whether the kernel's table has reached that index. Called after every change of the table.</summary>
-    public void Follow(TableView table) =>
-        _reached = _reached || (_target is { } target && table.InKernel && table.Index >= target);
+    public void Follow(TableView table)
+    {
+        if (_target is { } target && table.InKernel && table.Index >= target)
+            _reached = true;
+    }
 
     /// <summary>Returns null if this replica is ready, otherwise the reason why not.</summary>
     /// <param name="obstacle">Why no packet reaches a node although the programs are attached; null if there is no such reason.</param>

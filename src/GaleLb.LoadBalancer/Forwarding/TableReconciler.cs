@@ -81,8 +81,12 @@ internal sealed class TableReconciler : IAsyncDisposable
     /// Pauses for as long as the last table took, and for a time in which several writes of one client share a table. With
     /// thousands of nodes a table takes tens of milliseconds, and the other threads of the replica need the processor too.
     /// </summary>
-    internal static TimeSpan RestAfter(bool taken, TimeSpan took) =>
-        !taken || took > RetryDelay ? RetryDelay : took < ShortestRest ? ShortestRest : took;
+    internal static TimeSpan RestAfter(bool taken, TimeSpan took)
+    {
+        if (!taken || took > RetryDelay)
+            return RetryDelay;
+        return took < ShortestRest ? ShortestRest : took;
+    }
 
     /// <summary>Derives the newest table and, after <see cref="Release"/>, writes it to the kernel. Returns false if that failed.</summary>
     internal bool Reconcile()

@@ -60,11 +60,9 @@ internal sealed class AddressModule : IAsyncDisposable
                 Fitness = () => Fitness,
             };
         }
-        if (options.Failover == AddressFailover.None
-            || (options.Failover == AddressFailover.Bgp && copier is null && !plane.Options.IsWitness))
-        {
+        bool onlyAnnounces = _announcer is not null && copier is null;
+        if (options.Failover == AddressFailover.None || onlyAnnounces)
             return;
-        }
         if (copier is not null)
         {
             Copies = new FlowReceiver(copier, cluster.Network, time, logging.CreateLogger<FlowReceiver>());

@@ -34,11 +34,11 @@ internal sealed class SecurityModule : IAsyncDisposable
             Tls = TlsIdentity.Load(ca, certificate, key, time);
         Api = new ApiAccess(options.ApiTokenFile is { } tokens ? ApiTokens.Load(tokens) : null, Tls is not null, Refusals);
         _interfaceOfNodes = options.AllowedNodes.IsEmpty && Tls is null ? privateSide.Name : null;
-        IReadOnlyCollection<IPNetwork>? nodes = !options.AllowedNodes.IsEmpty
-            ? options.AllowedNodes
-            : Tls is null
-            ? [.. privateSide.Subnets]
-            : null;
+        IReadOnlyCollection<IPNetwork>? nodes = null;
+        if (!options.AllowedNodes.IsEmpty)
+            nodes = options.AllowedNodes;
+        else if (Tls is null)
+            nodes = [.. privateSide.Subnets];
         Nodes = new NodeAccess(
             nodes, options.NodeTokenFile is { } shown ? TokenFile.Read(shown).Select(line => line.Text) : null, Refusals);
         _certificates = Tls is null ? null : Watch(Tls, identity.Endpoint.Address, time, _log);

@@ -18,13 +18,18 @@ internal sealed class SystemdStatusReporter(
     private string? _lastSent;
     private bool _unheard;
 
-    public static string Describe(ReplicaStatus status, NodeTally nodes) =>
-        status.Bootstrap.Waiting ? $"Waiting: {status.Bootstrap.Reason}"
-        : status.Role == RaftRole.Leader ? $"Leads in term {status.Term}; {nodes.Routable} of {nodes.Total} nodes routable"
-        : status.LeaderContact
-            ? $"Follows {status.Membership.Find(status.Leader)?.Address ?? status.Leader.ToString()} in term {status.Term}; "
-            + $"{nodes.Routable} of {nodes.Total} nodes routable"
-        : "No leader; forwards with the last table";
+    public static string Describe(ReplicaStatus status, NodeTally nodes)
+    {
+        if (status.Bootstrap.Waiting)
+            return $"Waiting: {status.Bootstrap.Reason}";
+        string routable = $"{nodes.Routable} of {nodes.Total} nodes routable";
+        if (status.Role == RaftRole.Leader)
+            return $"Leads in term {status.Term}; {routable}";
+        if (!status.LeaderContact)
+            return "No leader; forwards with the last table";
+        string leader = status.Membership.Find(status.Leader)?.Address ?? status.Leader.ToString();
+        return $"Follows {leader} in term {status.Term}; {routable}";
+    }
 
     /// <summary>Runs one round. Tests call it too.</summary>
     public void Round()

@@ -35,8 +35,12 @@ internal sealed class RoundThread(string name)
     public static long Now => (long)Stopwatch.GetElapsedTime(0).TotalMilliseconds;
 
     /// <summary>The thread for rounds on the system's clock. Returns null for another clock, which has its own timers.</summary>
-    public static RoundThread? For(TimeSpan interval, TimeProvider time) =>
-        time != TimeProvider.System ? null : interval <= Interval ? Frequent : Others;
+    public static RoundThread? For(TimeSpan interval, TimeProvider time)
+    {
+        if (time != TimeProvider.System)
+            return null;
+        return interval <= Interval ? Frequent : Others;
+    }
 #pragma warning restore RS0030
 
     public void Add(PeriodicWork work)

@@ -95,8 +95,8 @@ internal sealed record Capacity(long Flows, long FlowsMax, ImmutableArray<PortUs
     private static string Names(IEnumerable<PortUse> uses)
     {
         string[] names = [.. uses.Select(use => use.Node.Name).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
-        return names.Length == 0
-            ? "a node"
-            : string.Join(", ", names.Take(NamesMax)) + (names.Length > NamesMax ? $" and {names.Length - NamesMax} more nodes" : "");
+        if (names.Length == 0)
+            return "a node";
+        return string.Join(", ", names.Take(NamesMax)) + (names.Length > NamesMax ? $" and {names.Length - NamesMax} more nodes" : "");
     }
 }
