@@ -31,9 +31,12 @@ internal sealed class AnswerText
     public string Quote(ReadOnlySpan<byte> answer) =>
         answer.IsEmpty ? "nothing" : $"\"{Shorten(Encoding.UTF8.GetString(Masked(answer.Trim("\r\n"u8), 4 * CharactersMax)))}\"";
 
-    public string Hex(ReadOnlySpan<byte> answer) => answer.IsEmpty
-        ? "nothing"
-        : $"the bytes {Convert.ToHexStringLower(Masked(answer, HexBytesMax))}{(answer.Length > HexBytesMax ? "…" : "")}";
+    public string Hex(ReadOnlySpan<byte> answer)
+    {
+        if (answer.IsEmpty)
+            return "nothing";
+        return $"the bytes {Convert.ToHexStringLower(Masked(answer, HexBytesMax))}{(answer.Length > HexBytesMax ? "…" : "")}";
+    }
 
     private static string Shorten(string text)
     {

@@ -89,12 +89,16 @@ public sealed class CheckSecrets(string directory)
     private CheckSecretException Fault(string field, string name, string what) => new($"{field} {Path.Combine(directory, name)} {what}");
 
     /// <summary>Accepts only one line. So a private key is never sent as a password, and a password cannot add a command.</summary>
-    private static string ParsePassword(string text, string _) =>
-        text.TrimEnd('\r', '\n') is { Length: > 0 } line && !line.Any(char.IsControl)
-        && Encoding.UTF8.GetByteCount(line) <= PasswordBytesMax && !line.Contains("PRIVATE KEY-----", StringComparison.Ordinal)
-        && !line.Contains('\uFFFD', StringComparison.Ordinal)
-            ? line
-            : throw new InvalidDataException("a password of at most 8 KiB on one line, in UTF-8, expected");
+    private static string ParsePassword(string text, string _)
+    {
+        string line = text.TrimEnd('\r', '\n');
+        bool hasValidLength = line.Length > 0 && Encoding.UTF8.GetByteCount(line) <= PasswordBytesMax;
+        bool isPrintable = !line.Any(char.IsControl) && !line.Contains('\uFFFD', StringComparison.Ordinal);
+        bool isPrivateKey = line.Contains("PRIVATE KEY-----", StringComparison.Ordinal);
+        if (!hasValidLength || !isPrintable || isPrivateKey)
+            throw new InvalidDataException("a password of at most 8 KiB on one line, in UTF-8, expected");
+        return line;
+    }
 
     private static X509Certificate2Collection ParseAuthorities(string text, string _)
     {

@@ -135,11 +135,7 @@ internal sealed class NodeAgent(
             GetConfigResponse config = await AskConfigAsync(giveUp);
             TimeSpan interval = HeartbeatSession.IntervalOf(config.HeartbeatIntervalMs);
             _selector.Fit(TimeSpan.FromMilliseconds(config.ChecksTimeoutMs));
-            _connectTimeout = interval < ConnectTimeoutMin
-                ? ConnectTimeoutMin
-                : interval < ConnectTimeoutMax
-                ? interval
-                : ConnectTimeoutMax;
+            _connectTimeout = TimeSpan.FromTicks(Math.Clamp(interval.Ticks, ConnectTimeoutMin.Ticks, ConnectTimeoutMax.Ticks));
 
             IPAddress own = options.Node.Ip ?? channel.LocalEndPoint!.Address;
             Progress.Expect(options.HealthCheck.Timeout);

@@ -19,9 +19,7 @@ internal static class DialogueProbe
         for (int i = 0; i < steps.Length; i++)
         {
             CheckStep step = steps[i];
-            byte[] bytes = step.IsHex
-                ? Convert.FromHexString(step.Text.Replace(" ", "", StringComparison.Ordinal))
-                : Encoding.UTF8.GetBytes(step.Sends ? credentials.Fill(step.Text) : step.Text);
+            byte[] bytes = BytesOf(step, credentials);
             if (step.Sends)
             {
                 // What has arrived so far is no answer to this.
@@ -77,5 +75,12 @@ internal static class DialogueProbe
 
         string answer = step.IsHex ? connection.Text.Hex(connection.Received) : connection.Text.Quote(connection.Received);
         return CheckResult.Failed($"{target.EndPoint} answered {answer}; {expected}");
+    }
+
+    private static byte[] BytesOf(CheckStep step, Credentials credentials)
+    {
+        if (step.IsHex)
+            return Convert.FromHexString(step.Text.Replace(" ", "", StringComparison.Ordinal));
+        return Encoding.UTF8.GetBytes(step.Sends ? credentials.Fill(step.Text) : step.Text);
     }
 }

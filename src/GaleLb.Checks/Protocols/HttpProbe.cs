@@ -87,11 +87,13 @@ internal static class HttpProbe
     {
         (ServiceCheck check, IPEndPoint server) = target;
         // An address of IPv6 has brackets, and the default port is omitted (RFC 9110).
-        string host = check.Host.Length > 0 ? check.Host
-            : server.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{server.Address}]" : server.Address.ToString();
+        string host = check.Host;
+        if (host.Length == 0)
+            host = server.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{server.Address}]" : server.Address.ToString();
+        int defaultPort = check.UsesTls ? 443 : 80;
         OrderedDictionary<string, string> headers = new(StringComparer.OrdinalIgnoreCase)
         {
-            ["Host"] = server.Port == (check.UsesTls ? 443 : 80) ? host : $"{host}:{server.Port}",
+            ["Host"] = server.Port == defaultPort ? host : $"{host}:{server.Port}",
             ["User-Agent"] = "GaleLB",
             ["Accept"] = "*/*",
             ["Connection"] = "close",

@@ -19,13 +19,19 @@ internal static class TlsOptions
             ClientCertificateContext = credentials.Identity,
             // A resumed session shows no certificate, in either direction.
             AllowTlsResume = !check.Verify && credentials.Identity is null,
-            CertificateChainPolicy = !check.Verify ? OfflineChainPolicy.TrustingNobody()
-                : credentials.Authorities is { } own ? OfflineChainPolicy.Trusting(own) : OfflineChainPolicy.TrustingTheSystem(),
+            CertificateChainPolicy = ChainPolicy(check, credentials),
             // Verification is off if the operator says so, or if a node checks itself.
             RemoteCertificateValidationCallback = (_, _, chain, errors) => !check.Verify || errors == SslPolicyErrors.None
                 ? true
                 : throw new AuthenticationException(Describe(check, host, chain, errors)),
         };
+    }
+
+    private static X509ChainPolicy ChainPolicy(ServiceCheck check, Credentials credentials)
+    {
+        if (!check.Verify)
+            return OfflineChainPolicy.TrustingNobody();
+        return credentials.Authorities is { } own ? OfflineChainPolicy.Trusting(own) : OfflineChainPolicy.TrustingTheSystem();
     }
 
     private static string Describe(ServiceCheck check, string host, X509Chain? chain, SslPolicyErrors errors)
@@ -35,9 +41,10 @@ internal static class TlsOptions
         if (!errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
             return $"the server's certificate is not valid for {host}";
         X509ChainStatusFlags faults = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, one) => all | one.Status);
-        return (faults & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot)) != X509ChainStatusFlags.NoError
-            ? $"the issuer {AnswerText.Quote(chain.ChainElements[^1].Certificate.Issuer)} is unknown; expected a server that sends its "
-            + $"intermediate certificates, and a root authority {(check.CaFile.Length > 0 ? "in ca_file" : "that this machine trusts")}"
-            : $"the server's certificate is not accepted: {faults}";
+        bool isIssuerKnown = !faults.HasFlag(X509ChainStatusFlags.PartialChain) && !faults.HasFlag(X509ChainStatusFlags.UntrustedRoot);
+        if (isIssuerKnown)
+            return $"the server's certificate is not accepted: {faults}";
+        return $"the issuer {AnswerText.Quote(chain.ChainElements[^1].Certificate.Issuer)} is unknown; expected a server that sends its "
+            + $"intermediate certificates, and a root authority {(check.CaFile.Length > 0 ? "in ca_file" : "that this machine trusts")}";
     }
 }

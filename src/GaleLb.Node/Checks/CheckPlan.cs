@@ -89,9 +89,11 @@ internal static class CheckPlan
     private static bool IsRange(ServiceConfig service) => service.LastPort > service.Port;
 
     /// <summary>Whether clients of a service are sent to another port than the <c>service_port</c> of this node.</summary>
-    public static bool IsElsewhere(NodeIdentityOptions node, ServiceConfig service) =>
-        node.ServicePort != 0 && service is { TargetPortSet: true, Forwarding: "l4" } && !IsRange(service)
-        && service.TargetPort != node.ServicePort;
+    public static bool IsElsewhere(NodeIdentityOptions node, ServiceConfig service)
+    {
+        bool hasFixedTargetPort = service is { TargetPortSet: true, Forwarding: "l4" } && !IsRange(service);
+        return node.ServicePort != 0 && hasFixedTargetPort && service.TargetPort != node.ServicePort;
+    }
 
     public static int PortOf(NodeIdentityOptions node, ServiceConfig service) =>
         node.ServicePort != 0 && service is { TargetPortSet: false, Forwarding: "l4" } ? node.ServicePort : (int)service.TargetPort;

@@ -29,7 +29,10 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
             int before = _failures.GetValueOrDefault(service, fall - 1);
             // A service that has failed may ask for a drain while it starts.
             bool asks = result.Draining.Contains(service) && before < fall;
-            _failures[service] = asks || !failing.Contains(service) ? 0 : result.Draining.Contains(service) ? before : before + 1;
+            if (asks || !failing.Contains(service))
+                _failures[service] = 0;
+            else
+                _failures[service] = result.Draining.Contains(service) ? before : before + 1;
             if (asks)
                 _draining.Add(service);
             else if (!failing.Contains(service) || _failures[service] >= fall)
@@ -41,8 +44,11 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
         LogPending(result, failing, counted);
         if (counted.Length == failing.Length && draining.SequenceEqual(result.Draining))
             return result;
-        return counted.IsEmpty ? ServiceReport.Serving
-            : counted.Length - draining.Length == services.Length ? new ServiceReport(ServingStatus.NotServing, [], result.Detail)
+        if (counted.IsEmpty)
+            return ServiceReport.Serving;
+        bool allHaveFailed = counted.Length - draining.Length == services.Length;
+        return allHaveFailed
+            ? new ServiceReport(ServingStatus.NotServing, [], result.Detail)
             : new ServiceReport(ServingStatus.Serving, counted, result.Detail) { Draining = draining };
     }
 

@@ -51,6 +51,10 @@ internal sealed class HttpServiceCheck(Uri target, ServiceProbe probe, Immutable
         return new ServiceReport(ServingStatus.NotServing, [], string.Join("; ", failures));
     }
 
-    private static IPAddress Specified(IPAddress address) =>
-        address.Equals(IPAddress.Any) ? IPAddress.Loopback : address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : address;
+    private static IPAddress Specified(IPAddress address)
+    {
+        if (address.Equals(IPAddress.Any))
+            return IPAddress.Loopback;
+        return address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : address;
+    }
 }

@@ -41,7 +41,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         ImmutableArray<PortTarget> ports = isFixed ? [] : CheckPlan.Ports(options, services, own);
         ImmutableArray<IPAddress> addresses = [own, .. NodeServiceAddresses.Wanted(options, services)];
         ImmutableArray<PortRange> proxyPorts = CheckPlan.ProxyPorts(options, services);
-        if (_running is null || !ports.SequenceEqual(_ports) || !addresses.SequenceEqual(_own) || !proxyPorts.SequenceEqual(_proxyPorts))
+        if (_running is null || !HasSameTargets())
         {
             await DisposeAsync();
             if (!_ports.IsDefault && !ports.SequenceEqual(_ports))
@@ -51,6 +51,8 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         }
         await _running.First.WaitAsync(cancellationToken);
         return _running.Latest;
+
+        bool HasSameTargets() => ports.SequenceEqual(_ports) && addresses.SequenceEqual(_own) && proxyPorts.SequenceEqual(_proxyPorts);
     }
 
     public async ValueTask DisposeAsync()

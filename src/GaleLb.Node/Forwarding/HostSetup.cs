@@ -22,15 +22,17 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
         addresses.Hold(wanted);
         ImmutableArray<IPAddress> held = [.. wanted.Except(addresses.Refused)];
         bool isUnwrapped = TryUnwrap(own, held);
-        return
-        [
-            .. services
-                // With NAT, a node does not need the service address, even if another service uses the same one.
-                .Where(
-                    service => service.Forwarding != "l4"
-                    && (Has(service, addresses.Refused) || (!isUnwrapped && service.Forwarding == "l3" && Has(service, held))))
-                .Select(service => service.Name),
-        ];
+        return [.. services.Where(CannotReceive).Select(service => service.Name)];
+
+        bool CannotReceive(ServiceConfig service)
+        {
+            // With NAT, a node does not need the service address, even if another service uses the same one.
+            if (service.Forwarding == "l4")
+                return false;
+            if (Has(service, addresses.Refused))
+                return true;
+            return !isUnwrapped && service.Forwarding == "l3" && Has(service, held);
+        }
     }
 
     private bool TryUnwrap(IPAddress own, ImmutableArray<IPAddress> held)

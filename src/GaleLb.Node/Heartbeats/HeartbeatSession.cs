@@ -102,5 +102,5 @@ internal sealed class HeartbeatSession(TimeSpan interval, ServiceReport report, 
     }
 
     private static TimeSpan Clamp(TimeSpan interval) =>
-        interval < IntervalMin ? IntervalMin : interval > IntervalMax ? IntervalMax : interval;
+        TimeSpan.FromTicks(Math.Clamp(interval.Ticks, IntervalMin.Ticks, IntervalMax.Ticks));
 }

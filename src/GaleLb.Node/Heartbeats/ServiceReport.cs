@@ -20,10 +20,19 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     public string Warning { get; init; } = "";
 
     /// <summary>The reason and the warning, as heartbeats and the log show them.</summary>
-    public string Text => Warning.Length == 0 ? Detail : $"warning: {Warning}{(Detail.Length > 0 ? "; " : "")}{Detail}";
+    public string Text
+    {
+        get
+        {
+            if (Warning.Length == 0)
+                return Detail;
+            return Detail.Length == 0 ? $"warning: {Warning}" : $"warning: {Warning}; {Detail}";
+        }
+    }
 
     /// <summary>Whether two reports have the same state. The text of the reason is ignored.</summary>
-    public bool IsAlike(ServiceReport other) =>
-        Status == other.Status && NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining)
-        && ChecksIndex == other.ChecksIndex && Warning == other.Warning;
+    public bool IsAlike(ServiceReport other) => HasSameHealth(other) && ChecksIndex == other.ChecksIndex && Warning == other.Warning;
+
+    private bool HasSameHealth(ServiceReport other) =>
+        Status == other.Status && NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining);
 }
