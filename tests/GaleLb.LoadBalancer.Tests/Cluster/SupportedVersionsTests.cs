@@ -23,8 +23,8 @@ public sealed class SupportedVersionsTests
     [Fact]
     public void Due_WhenEveryMemberCanApplyIt_IsTheHighestVersion()
     {
-        Says(Two, ClusterState.StateVersionMax);
-        Says(Three, ClusterState.StateVersionMax + 1);
+        ReportVersion(Two, ClusterState.StateVersionMax);
+        ReportVersion(Three, ClusterState.StateVersionMax + 1);
 
         Due(Old, All).Should().Be(ClusterState.StateVersionMax);
         Due(Old with { StateVersion = ClusterState.StateVersionMax }, All).Should().BeNull();
@@ -33,8 +33,8 @@ public sealed class SupportedVersionsTests
     [Fact]
     public void Due_WhileAMemberIsOfAnOlderRelease_IsNone()
     {
-        Says(Two, ClusterState.StateVersionMax);
-        Says(Three, 1);
+        ReportVersion(Two, ClusterState.StateVersionMax);
+        ReportVersion(Three, 1);
 
         Due(Old, All).Should().BeNull();
     }
@@ -42,7 +42,7 @@ public sealed class SupportedVersionsTests
     [Fact]
     public void Due_WhileAMemberHasSaidNothing_IsNone()
     {
-        Says(Two, ClusterState.StateVersionMax);
+        ReportVersion(Two, ClusterState.StateVersionMax);
 
         Due(Old, All).Should().BeNull();
     }
@@ -52,7 +52,7 @@ public sealed class SupportedVersionsTests
     [InlineData(6)]
     public void Due_WhileAMemberIsVacant_IsWhatTheOthersSupport(uint version)
     {
-        Says(Two, version);
+        ReportVersion(Two, version);
 
         Due(Old, WithPlaceholder).Should().Be(version);
     }
@@ -63,8 +63,8 @@ public sealed class SupportedVersionsTests
     [InlineData(false)]
     public void Due_OlderReplicaIsAboutToJoin_IsWhatItSupports(bool hasPlaceholder)
     {
-        Says(Two, ClusterState.StateVersionMax);
-        Says(Three, 6);
+        ReportVersion(Two, ClusterState.StateVersionMax);
+        ReportVersion(Three, 6);
 
         Due(Old, hasPlaceholder ? WithPlaceholder : All.Without(Three.Id), [.. _directory.All]).Should().Be(6);
     }
@@ -72,8 +72,8 @@ public sealed class SupportedVersionsTests
     [Fact]
     public void Due_OlderReplicaIsRefused_DoesNotWaitForIt()
     {
-        Says(Two, ClusterState.StateVersionMax);
-        Says(Three, 1);
+        ReportVersion(Two, ClusterState.StateVersionMax);
+        ReportVersion(Three, 1);
         _directory.Update(Three.Address, record => record with { Refusal = "the configurations differ" });
 
         Due(Old, WithPlaceholder, [.. _directory.All]).Should().Be(ClusterState.StateVersionMax);
@@ -85,7 +85,7 @@ public sealed class SupportedVersionsTests
     [InlineData(7, true, false)]
     public void IsLeftToFollowers_OnlyIfAnEarlierLeaderWaitsForAPlaceholder(uint leaderMax, bool hasPlaceholder, bool expected)
     {
-        Says(Two, leaderMax);
+        ReportVersion(Two, leaderMax);
 
         SupportedVersions.IsLeftToFollowers(hasPlaceholder ? WithPlaceholder : All, Two.Id, _directory).Should().Be(expected);
     }
@@ -115,8 +115,8 @@ public sealed class SupportedVersionsTests
     [Fact]
     public void Due_OnALeaderOfAnOlderRelease_IsNone()
     {
-        Says(Two, ClusterState.StateVersionMax);
-        Says(Three, ClusterState.StateVersionMax);
+        ReportVersion(Two, ClusterState.StateVersionMax);
+        ReportVersion(Three, ClusterState.StateVersionMax);
 
         SupportedVersions.Due(Old, ownMax: 1, All, One, _directory, []).Should().BeNull();
     }
@@ -124,7 +124,7 @@ public sealed class SupportedVersionsTests
     private uint? Due(ClusterState state, Membership members, params PeerRecord[] running) =>
         SupportedVersions.Due(state, ClusterState.StateVersionMax, members, One, _directory, running);
 
-    private void Says(Member member, uint version) => _directory.Update(
+    private void ReportVersion(Member member, uint version) => _directory.Update(
         member.Address,
         record => record with { Introduction = new Introduction { MemberId = member.Id.Value, StateVersionMax = version } });
 }
