@@ -141,18 +141,17 @@ public sealed class AddressModuleTests : IAsyncLifetime
     public async Task Rounds_WithArp_HoldsTheAddressesUntilTheHandOver(bool copies, int addresses)
     {
         Create(AddressFailover.Arp, copies);
-        using CancellationTokenSource late = new(TimeSpan.FromMinutes(2));
         AddressHolder holder = _module.Parts.OfType<AddressHolder>().Single();
+        // Each assignment wakes the holder on another thread. A stopped holder ignores that, so only this test runs its rounds.
+        await holder.DisposeAsync();
 
-        // Each assignment wakes the holder on another thread, so the number of rounds varies.
-        while (_memory.HeldAddresses.Length < addresses)
+        for (int round = 0; round < 100; round++)
         {
-            late.Token.ThrowIfCancellationRequested();
             _side.Time.Advance(AddressLeases.Interval);
-            holder.Begin();
-            await Task.Yield();
+            await holder.RunOnceAsync(CancellationToken.None);
         }
 
+        _memory.HeldAddresses.Should().HaveCount(addresses);
         await _module.HandOverAsync(TimeSpan.Zero);
         _memory.HeldAddresses.Should().BeEmpty();
     }
