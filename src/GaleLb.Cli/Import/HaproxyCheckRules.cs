@@ -21,7 +21,8 @@ internal sealed class HaproxyCheckRules(ImportedSetup setup)
         // The rules of a section replace those of its defaults, and so does an option of its own.
         bool isOwn = back.Lines.Contains(option);
         HaproxyLine[] rules = Rules(back.Lines, "http-check");
-        if (rules.Length > 0 && !isOwn && option.Words.Length > 2 && !rules.Any(rule => rule.Words[1] == "send"))
+        bool inheritsRequest = !isOwn && option.Words.Length > 2;
+        if (inheritsRequest && rules.Length > 0 && !rules.Any(rule => rule.Words[1] == "send"))
             setup.Note(rules[0].At, "with these rules, HAProxy 2.2 and later ignore the request of the defaults; GaleLB sends it");
         rules = rules.Length > 0 || isOwn ? rules : Rules(back.Inherited, "http-check");
         foreach (HaproxyLine rule in rules.TakeWhile(IsOfFirstRequest).Where(rule => !ReadHttp(rule)))

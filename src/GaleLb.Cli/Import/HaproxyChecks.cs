@@ -58,15 +58,24 @@ internal sealed class HaproxyChecks
             check = check with { Port = port };
         if (server.Value("addr") is { } address && ImportText.Host(address) != server.Imported.Host)
             _setup.Block(at, $"addr {address}: GaleLB checks a server only at its own address, so it asks another program");
-        if (server.Has("check-send-proxy") && (server.ProxyOption is null || (check.Port != 0 && check.Port != server.Imported.Port)))
+        bool checksOtherPort = check.Port != 0 && check.Port != server.Imported.Port;
+        if (server.Has("check-send-proxy") && (server.ProxyOption is null || checksOtherPort))
             _setup.Block(at, "check-send-proxy: a check sends the header only to a port that gets it from a service, so this one may fail");
-        bool followsServer = server.Has("ssl") && !server.Has("port") && !server.Has("addr") && !server.Has("no-check-ssl");
-        if ((check.UsesTls && check.Verify) || (!check.UsesTls && (server.Has("check-ssl") || followsServer)))
+        bool needsTlsOptions = check.UsesTls ? check.Verify : IsCheckedWithTls(server);
+        if (needsTlsOptions)
             check = WithTls(check, server, verifies);
         TimeSpan interval = server.Parse("inter", text => ImportText.Time(text, "ms"), _setup) ?? TimeSpan.FromSeconds(2);
         return check.Timed(
             interval, _timeout ?? interval, server.Parse("rise", ImportText.Number, _setup) ?? 2,
             server.Parse("fall", ImportText.Number, _setup) ?? 3, _timeoutLine?.At ?? at, _setup);
+    }
+
+    /// <summary>A check inherits <c>ssl</c> from its server unless it has a port or an address of its own.</summary>
+    private static bool IsCheckedWithTls(HaproxyServer server)
+    {
+        bool hasOwnTarget = server.Has("port") || server.Has("addr");
+        bool inheritsTls = server.Has("ssl") && !hasOwnTarget && !server.Has("no-check-ssl");
+        return server.Has("check-ssl") || inheritsTls;
     }
 
     private ServiceCheck WithTls(ServiceCheck check, HaproxyServer server, bool verifies)

@@ -95,7 +95,8 @@ internal sealed class HaproxyRules(HaproxySection proxy, ImportedSetup setup)
         limit += (isCounted ? 0 : 1) - (test[1] == "ge" ? 1 : 0);
         ClientLimits limits = (service.ClientLimits ?? new(0, 0)) with { Except = [.. admitted] };
         counter = counter.Split('(')[0];
-        if (!isTracked || limit < 1 || (service.ClientLimits is { } former && !former.Except.SequenceEqual(admitted)))
+        bool exceptionsDiffer = service.ClientLimits is { } former && !former.Except.SequenceEqual(admitted);
+        if (!isTracked || limit < 1 || exceptionsDiffer)
             return null;
         if (counter.EndsWith("_conn_cur", StringComparison.Ordinal))
             return service with { ClientLimits = limits with { Connections = Stricter(limits.Connections, (uint)limit) } };

@@ -66,8 +66,12 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
             }
             else if (Keywords.Contains(first, StringComparer.Ordinal))
             {
-                HaproxySection? parent = words is [.., "from", string from] ? named.GetValueOrDefault(from)
-                    : first == "defaults" ? null : defaults;
+                HaproxySection? parent = words switch
+                {
+                    [.., "from", string from] => named.GetValueOrDefault(from),
+                    ["defaults", ..] => null,
+                    _ => defaults,
+                };
                 sections.Add(new HaproxySection(at, words, parent));
                 if (first == "defaults")
                     named[sections[^1].Name] = defaults = sections[^1];
@@ -99,7 +103,8 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
             }
             else if (quote != '\0' && c != '\n')
             {
-                hasVariable |= quote == '"' && c == '$' && i + 1 < line.Length && line[i + 1] is '{' or '_' or (>= 'A' and <= 'z');
+                bool startsVariable = c == '$' && i + 1 < line.Length && line[i + 1] is '{' or '_' or (>= 'A' and <= 'z');
+                hasVariable |= quote == '"' && startsVariable;
                 if (c == quote)
                 {
                     quote = '\0';

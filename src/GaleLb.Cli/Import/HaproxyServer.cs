@@ -48,10 +48,16 @@ internal sealed record HaproxyServer(ImportedServer Imported, ImmutableDictionar
     {
         foreach ((string name, string value) in Options(words))
         {
-            given = given.SetItem(name, (value, at))
-                .Remove(name == "enabled" ? "disabled" : name.StartsWith("no-", StringComparison.Ordinal) ? name[3..] : $"no-{name}");
+            given = given.SetItem(name, (value, at)).Remove(OppositeOf(name));
         }
 
         return given;
+    }
+
+    private static string OppositeOf(string option)
+    {
+        if (option == "enabled")
+            return "disabled";
+        return option.StartsWith("no-", StringComparison.Ordinal) ? option[3..] : $"no-{option}";
     }
 }

@@ -29,12 +29,16 @@ internal static class ImportCommand
             display.Output.WriteLine(line);
         foreach (ImportNote note in notes)
             display.Error.WriteLine(note.ToString());
-        string verdict = text is null ? "has no service that GaleLB can balance"
-            : blocking > 0 ? $"the result is not usable as it is: {Notes(blocking)} above must be resolved"
-            : notes.Length > 0 ? $"the result is equivalent but for the {Notes(notes.Length)} above"
-            : "the result is equivalent";
+        string verdict = text is null ? "has no service that GaleLB can balance" : Summarize(notes.Length, blocking);
         display.Error.WriteLine($"galectl: {string.Join(", ", files)}: {verdict}");
         return text is null || (isStrict && blocking > 0) ? ExitCode.Failed : ExitCode.Fine;
+    }
+
+    private static string Summarize(int notes, int blocking)
+    {
+        if (blocking > 0)
+            return $"the result is not usable as it is: {Notes(blocking)} above must be resolved";
+        return notes > 0 ? $"the result is equivalent but for the {Notes(notes)} above" : "the result is equivalent";
 
         static string Notes(int count) => count == 1 ? "1 note" : $"{count} notes";
     }

@@ -58,8 +58,8 @@ internal static class ImportText
             "d" => 86_400_000,
             _ => null,
         };
-        return Number(end < 0 ? text : text![..end]) * milliseconds is double total
-            ? TimeSpan.FromMilliseconds(Math.Min(total, 1e12)) : null;
+        string? digits = end < 0 ? text : text![..end];
+        return Number(digits) * milliseconds is double total ? TimeSpan.FromMilliseconds(Math.Min(total, 1e12)) : null;
     }
 
     /// <summary>Returns an idle timeout within GaleLB's limits. Null and zero stand for none.</summary>

@@ -63,9 +63,13 @@ internal static class ImportedChecks
         expression.Any(@"\^$.|?*+()[]{}".Contains) ? null : expression;
 
     /// <summary>Returns a step with a text in which each character stands for a byte.</summary>
-    public static CheckStep Step(bool sends, string text) => text.Any(c => c is '\0' or (>= '\u0080' and <= '\u00FF'))
-        ? new(sends ? CheckStepKind.SendHex : CheckStepKind.ExpectHex, Convert.ToHexStringLower(Encoding.Latin1.GetBytes(text)))
-        : new(sends ? CheckStepKind.Send : CheckStepKind.Expect, text);
+    public static CheckStep Step(bool sends, string text)
+    {
+        bool isBinary = text.Any(c => c is '\0' or (>= '\u0080' and <= '\u00FF'));
+        if (isBinary)
+            return new(sends ? CheckStepKind.SendHex : CheckStepKind.ExpectHex, Convert.ToHexStringLower(Encoding.Latin1.GetBytes(text)));
+        return new(sends ? CheckStepKind.Send : CheckStepKind.Expect, text);
+    }
 
     /// <summary>Returns the check with a dialogue, in its short form if there is one.</summary>
     public static ServiceCheck Talking(this ServiceCheck check, params IReadOnlyList<CheckStep> steps) => steps switch

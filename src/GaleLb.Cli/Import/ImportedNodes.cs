@@ -64,9 +64,10 @@ internal sealed class ImportedNodes
 
     private static IEnumerable<Role> Roles(ImportedService service)
     {
-        bool isOwn = service.Definition is { IsRange: false, Forwarding: ForwardingMode.L4 } && TargetPort(service) is null;
-        return service.Servers.Select(
-            server => new Role(service, server, !isOwn ? null : server.Port == service.Definition.Port ? (ushort)0 : server.Port));
+        bool needsOwnPorts = service.Definition is { IsRange: false, Forwarding: ForwardingMode.L4 } && TargetPort(service) is null;
+        return service.Servers.Select(server => new Role(service, server, needsOwnPorts ? OwnPort(server) : null));
+
+        ushort OwnPort(ImportedServer server) => server.Port == service.Definition.Port ? (ushort)0 : server.Port;
     }
 
     private void Add(Role[] roles, ushort port, ImportedSetup setup)

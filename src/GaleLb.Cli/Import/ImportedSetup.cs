@@ -25,11 +25,13 @@ internal sealed record ImportNote(SourceLine At, string Text, bool IsBlocking)
     /// <summary>Returns the note with the lines of others that have the same consequence, and with their other subjects.</summary>
     public ImportNote Joined(ImportNote[] others)
     {
+        if (others.Length == 0)
+            return this;
         IEnumerable<string> lines = others.Take(RepeatsMax)
             .Select(other => other.Subject == Subject ? $"{other.At.Number}" : $"{other.At.Number} ({other.Subject})");
         string more = others.Length > RepeatsMax ? $" and {others.Length - RepeatsMax} more" : "";
-        return others.Length == 0 ? this
-            : this with { Text = $"{Text}. Also in {(others.Length == 1 ? "line" : "lines")} {string.Join(", ", lines)}{more}" };
+        string noun = others.Length == 1 ? "line" : "lines";
+        return this with { Text = $"{Text}. Also in {noun} {string.Join(", ", lines)}{more}" };
     }
 
     public override string ToString() => $"{At}: {(IsBlocking ? "must be resolved: " : "")}{Text}";

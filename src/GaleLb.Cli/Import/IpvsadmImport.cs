@@ -80,8 +80,11 @@ internal static class IpvsadmImport
         {
             string[] parts = words[i].StartsWith("--", StringComparison.Ordinal) ? words[i].Split('=', 2) : [words[i]];
             string name = Names.GetValueOrDefault(parts[0], parts[0]);
-            bool hasValue = !WithoutValue.Contains(name) && i + 1 < words.Length && words[i + 1][0] != '-';
-            values[name] = parts.Length > 1 ? parts[1] : hasValue ? words[++i] : "";
+            bool valueFollows = !WithoutValue.Contains(name) && i + 1 < words.Length && words[i + 1][0] != '-';
+            if (parts.Length > 1)
+                values[name] = parts[1];
+            else
+                values[name] = valueFollows ? words[++i] : "";
         }
 
         return values;
@@ -142,7 +145,14 @@ internal static class IpvsadmImport
         /// <summary>Identifies the service.</summary>
         public string Key => $"{this["--tcp-service"]} {this["--udp-service"]} {this["--fwmark-service"]} {this["--sctp-service"]}";
 
-        public ForwardingMode Forwarding =>
-            this["--masquerading"] is not null ? ForwardingMode.L4 : this["--ipip"] is not null ? ForwardingMode.L3 : ForwardingMode.L2;
+        public ForwardingMode Forwarding
+        {
+            get
+            {
+                if (this["--masquerading"] is not null)
+                    return ForwardingMode.L4;
+                return this["--ipip"] is not null ? ForwardingMode.L3 : ForwardingMode.L2;
+            }
+        }
     }
 }

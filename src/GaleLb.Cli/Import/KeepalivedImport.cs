@@ -46,11 +46,16 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
                 continue;
             }
 
-            setup.MovingAddresses.Add(new(
-                address, moving.At,
-                moving.Words.SkipWhile(word => word != "dev").ElementAtOrDefault(1) is { } device ? (device, moving.At)
-                : instance.Find("interface") is { Words: [_, string name, ..] } line ? (name, line.At) : null));
+            setup.MovingAddresses.Add(new(address, moving.At, InterfaceOf(moving, instance)));
         }
+    }
+
+    /// <summary>Returns the interface that an address names with <c>dev</c>, or else the interface of its VRRP instance.</summary>
+    private static (string Name, SourceLine At)? InterfaceOf(Statement address, Statement instance)
+    {
+        if (address.Words.SkipWhile(word => word != "dev").ElementAtOrDefault(1) is { } device)
+            return (device, address.At);
+        return instance.Find("interface") is { Words: [_, string name, ..] } line ? (name, line.At) : null;
     }
 
     private void AddServices(Statement server)
@@ -106,8 +111,14 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
         bool isV6 = first.AddressFamily == AddressFamily.InterNetworkV6;
         byte[] bytes = first.GetAddressBytes();
         int start = isV6 ? (bytes[^2] << 8) | bytes[^1] : bytes[^1];
-        if (!int.TryParse(ends[1], isV6 ? NumberStyles.AllowHexSpecifier : NumberStyles.None, CultureInfo.InvariantCulture, out int end)
-            || end < start || end - start >= RangeMax || end > (isV6 ? ushort.MaxValue : byte.MaxValue))
+        NumberStyles style = isV6 ? NumberStyles.AllowHexSpecifier : NumberStyles.None;
+        if (!int.TryParse(ends[1], style, CultureInfo.InvariantCulture, out int end))
+        {
+            return [];
+        }
+
+        int endMax = isV6 ? ushort.MaxValue : byte.MaxValue;
+        if (end < start || end - start >= RangeMax || end > endMax)
         {
             return [];
         }

@@ -95,11 +95,15 @@ internal sealed class KeepalivedReader(ImportSource source, ImportedSetup setup)
             throw new UsageException($"{at}: expected definitions at most {DepthMax} deep, and at most 4 MiB of text from them");
         if (word is ['$', .. string whole] && _definitions.TryGetValue(whole, out string? text))
             return Expand(text, at, depth + 1);
-        return !word.Contains("${", StringComparison.Ordinal) ? word : string.Concat(word.Split("${").Select((part, i) =>
-            i == 0 ? part
-            : part.Split('}', 2) is [string name, string rest] && _definitions.TryGetValue(name, out string? value)
+        if (!word.Contains("${", StringComparison.Ordinal))
+            return word;
+        string[] parts = word.Split("${");
+        return parts[0] + string.Concat(parts.Skip(1).Select(ExpandLeadingName));
+
+        string ExpandLeadingName(string part) =>
+            part.Split('}', 2) is [string name, string rest] && _definitions.TryGetValue(name, out string? value)
                 ? Expand(value, at, depth + 1) + rest
-                : "${" + part));
+                : "${" + part;
     }
 
     /// <summary>Splits a line at blanks and braces outside of quotation marks, and removes the comment.</summary>
@@ -123,7 +127,7 @@ internal sealed class KeepalivedReader(ImportSource source, ImportedSetup setup)
                     word.Append(c == '\\' && i + 1 < line.Length ? line[++i] : c);
                 }
             }
-            else if (c == '$' && i + 1 < line.Length && line[i + 1] == '{' && line.IndexOf('}', i) is > 0 and int end)
+            else if (line.AsSpan(i).StartsWith("${", StringComparison.Ordinal) && line.IndexOf('}', i) is > 0 and int end)
             {
                 word.Append(line, i, end + 1 - i);
                 i = end;

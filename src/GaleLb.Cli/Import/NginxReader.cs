@@ -66,12 +66,12 @@ internal sealed class NginxReader(string directory, ImportSource source, Importe
     private void Include(string pattern, SourceLine at)
     {
         bool isOutermost = _open.Count == 1;
-        if (_open.Any(block => block.Keyword is "http" or "mail" or "events")
-            || (isOutermost && pattern.Contains("modules", StringComparison.Ordinal))
-            || source.Include(pattern, directory, at, ReadFile))
-        {
+        bool isInIgnoredBlock = _open.Any(block => block.Keyword is "http" or "mail" or "events");
+        bool loadsModules = isOutermost && pattern.Contains("modules", StringComparison.Ordinal);
+        if (isInIgnoredBlock || loadsModules)
             return;
-        }
+        if (source.Include(pattern, directory, at, ReadFile))
+            return;
 
         // nginx accepts a pattern without files.
         Action<SourceLine, string> report = pattern.Contains('*', StringComparison.Ordinal) ? setup.Note : setup.Block;
@@ -85,8 +85,7 @@ internal sealed class NginxReader(string directory, ImportSource source, Importe
         char quote = text[at] is '"' or '\'' ? text[at++] : '\0';
         for (; at < text.Length && text[at] != quote; at++)
         {
-            // Braces after $ belong to the name of a variable.
-            if (quote == '\0' && (char.IsWhiteSpace(text[at]) || text[at] == ';' || (text[at] == '{' && text[at - 1] != '$')))
+            if (quote == '\0' && EndsUnquotedWord(text, at))
             {
                 at--;
                 break;
@@ -97,4 +96,12 @@ internal sealed class NginxReader(string directory, ImportSource source, Importe
 
         return word.ToString();
     }
+
+    private static bool EndsUnquotedWord(string text, int at) => text[at] switch
+    {
+        ';' => true,
+        // Braces after $ belong to the name of a variable.
+        '{' => text[at - 1] != '$',
+        _ => char.IsWhiteSpace(text[at]),
+    };
 }

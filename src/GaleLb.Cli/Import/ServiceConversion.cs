@@ -72,11 +72,14 @@ internal static class ServiceConversion
             setup.Block(at, $"interface {name}: GaleLB has one public interface, here {setup.PublicInterface}; use a second cluster");
     }
 
-    private static HashSet<AddressFamily> Families(ImportedService service) =>
-    [
-        .. service.Servers.Select(server => ImportText.TryAddress(server.Host, out IPAddress? address) ? address.AddressFamily
-            : server.Family == SourceFamily.IPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork),
-    ];
+    private static HashSet<AddressFamily> Families(ImportedService service) => [.. service.Servers.Select(FamilyOf)];
+
+    private static AddressFamily FamilyOf(ImportedServer server)
+    {
+        if (ImportText.TryAddress(server.Host, out IPAddress? address))
+            return address.AddressFamily;
+        return server.Family == SourceFamily.IPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
+    }
 
     private static void NoteServers(ImportedService service, ImportedSetup setup)
     {
@@ -109,8 +112,14 @@ internal static class ServiceConversion
         bool areEqual = isFirst || weights.All(node => node.Weight == heaviest || node.Weight == 0);
         if (areEqual && !isFirst && weights.All(node => node.Weight > 0))
             return NodeList.None;
-        return new NodeList(
-            [.. weights.Select(node => new ListedNode(node.Name, node.Weight == 0 ? 0 : areEqual ? null : Scale(node.Weight)))]);
+        return new NodeList([.. weights.Select(node => new ListedNode(node.Name, ListedWeight(node.Weight)))]);
+
+        ushort? ListedWeight(long weight)
+        {
+            if (weight == 0)
+                return 0;
+            return areEqual ? null : Scale(weight);
+        }
 
         ushort Scale(long weight) =>
             (ushort)(heaviest <= NodeDescription.WeightMax ? weight : Math.Max(1, weight * NodeDescription.WeightMax / heaviest));
@@ -164,8 +173,9 @@ internal static class ServiceConversion
         int Receiving(ImportedServer server) =>
             definition.Forwarding == ForwardingMode.L4 && server.Port > 0 ? server.Port : definition.Port;
 
-        ServiceCheck Of(ImportedServer server) =>
-            server.Check! with { Port = isOwnPort ? (ushort)0 : server.Check.Port > 0 ? server.Check.Port : (ushort)Receiving(server) };
+        ushort CheckedPort(ImportedServer server) => server.Check!.Port > 0 ? server.Check.Port : (ushort)Receiving(server);
+
+        ServiceCheck Of(ImportedServer server) => server.Check! with { Port = isOwnPort ? (ushort)0 : CheckedPort(server) };
     }
 
     private static ServiceCheck WithoutTimes(ServiceCheck check)
