@@ -18,10 +18,7 @@ internal static class ApiAddresses
         foreach (string text in texts.SelectMany(t => t.Split(Separators, StringSplitOptions.RemoveEmptyEntries)))
         {
             string url = text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text;
-            if (!Uri.TryCreate(url, UriKind.Absolute, out Uri? address)
-                || address.Scheme is not ("http" or "https")
-                || address.PathAndQuery != "/"
-                || address.Host.Length == 0)
+            if (!Uri.TryCreate(url, UriKind.Absolute, out Uri? address) || !IsHttpOrigin(address))
             {
                 error = $"\"{text}\" is not the address of a replica's API; expected a value like \"{Default}\"";
                 return false;
@@ -37,4 +34,7 @@ internal static class ApiAddresses
         addresses = found.Count == 0 ? null : found;
         return found.Count > 0;
     }
+
+    private static bool IsHttpOrigin(Uri address) =>
+        address.Scheme is "http" or "https" && address.PathAndQuery == "/" && address.Host.Length > 0;
 }

@@ -104,14 +104,20 @@ internal static class CertsCommand
     }
 
     // The name is also used as a file name. It must not contain a path, or overwrite the files of the authority or another key.
-    private static string NameOf(string name) =>
-        name.Length <= NameLengthMax && name != SmallAuthority.Name && !name.EndsWith("-key", StringComparison.Ordinal)
-        && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
-        && char.IsAsciiLetterOrDigit(name.FirstOrDefault())
-            ? name
-            : throw new UsageException(
+    private static string NameOf(string name)
+    {
+        bool isReserved = name == SmallAuthority.Name || name.EndsWith("-key", StringComparison.Ordinal);
+        bool isPlainFileName = char.IsAsciiLetterOrDigit(name.FirstOrDefault())
+            && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
+        if (name.Length > NameLengthMax || isReserved || !isPlainFileName)
+        {
+            throw new UsageException(
                 $"NAME: \"{name}\"; expected 1 to {NameLengthMax} of [a-zA-Z0-9._-], a letter or digit first, and neither "
                 + $"\"{SmallAuthority.Name}\" nor ending in \"-key\"");
+        }
+
+        return name;
+    }
 
     private static X509Extension Names(string name, string[] ips, string[] hosts)
     {

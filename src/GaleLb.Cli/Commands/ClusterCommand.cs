@@ -22,7 +22,12 @@ internal static class ClusterCommand
         foreach (MemberDocument m in cluster.Members)
         {
             Cell reachable = m.Reachable ? new Cell("yes", Tone.Good) : new Cell("no", Tone.Bad);
-            Cell role = m.Vacant ? new Cell(m.Role + ", vacant", Tone.Attention) : new Cell(m.Witness ? m.Role + ", witness" : m.Role);
+            Cell role = m switch
+            {
+                { Vacant: true } => new Cell(m.Role + ", vacant", Tone.Attention),
+                { Witness: true } => new Cell(m.Role + ", witness"),
+                _ => new Cell(m.Role),
+            };
             Cell[] cells =
             [
                 m.Id, m.Address, role, reachable, Quantity.Number(m.MatchIndex), Quantity.Number(m.AppliedIndex),

@@ -39,7 +39,12 @@ internal static class ConfigCommand
                 }
 
                 string query = LocalRead.Query(parsed.GetValue(local));
-                query += parsed.GetValue(group) is { } name ? $"{(query.Length > 0 ? '&' : '?')}group={Uri.EscapeDataString(name)}" : "";
+                if (parsed.GetValue(group) is { } name)
+                {
+                    char separator = query.Length > 0 ? '&' : '?';
+                    query += $"{separator}group={Uri.EscapeDataString(name)}";
+                }
+
                 ApiRequest request = new(HttpMethod.Get, $"config/export{query}") { ExtraTime = ExportTime };
                 byte[] file = await call.Api.SendAsync(request, cancellation);
                 foreach (string line in Encoding.UTF8.GetString(file).TrimEnd('\n').Split('\n'))

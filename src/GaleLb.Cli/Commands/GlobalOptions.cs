@@ -141,10 +141,12 @@ internal sealed class GlobalOptions
     {
         string[] given = parsed.GetValue(_api) ?? [];
         string? variable = _environment.Variable(ApiAddresses.Variable);
-        IEnumerable<string> texts = given.Length > 0 ? given : [string.IsNullOrWhiteSpace(variable) ? ApiAddresses.Default : variable];
+        string fallback = string.IsNullOrWhiteSpace(variable) ? ApiAddresses.Default : variable;
+        string[] texts = given.Length > 0 ? given : [fallback];
+        string source = given.Length > 0 ? "--api" : ApiAddresses.Variable;
         return ApiAddresses.TryParse(texts, out IReadOnlyList<Uri>? addresses, out string error)
             ? addresses
-            : throw new UsageException($"{(given.Length > 0 ? "--api" : ApiAddresses.Variable)}: {error}");
+            : throw new UsageException($"{source}: {error}");
     }
 
     private TimeSpan TimeoutOf(ParseResult parsed)

@@ -101,10 +101,15 @@ internal static class NodesCommand
         }
     }
 
-    private static string Address(NodeDocument n) =>
-        n.Address.Length == 0 ? "-"
-        : n.Port == 0 ? n.Address
-        : n.Address.Contains(':', StringComparison.Ordinal) ? $"[{n.Address}]:{n.Port}" : $"{n.Address}:{n.Port}";
+    private static string Address(NodeDocument n)
+    {
+        if (n.Address.Length == 0)
+            return "-";
+        if (n.Port == 0)
+            return n.Address;
+        bool isIPv6 = n.Address.Contains(':', StringComparison.Ordinal);
+        return isIPv6 ? $"[{n.Address}]:{n.Port}" : $"{n.Address}:{n.Port}";
+    }
 
     internal static Cell State(NodeDocument n)
     {

@@ -61,9 +61,9 @@ internal static class ServiceShowCommand
 
     private static Cell Checks(ServiceNodeDocument n)
     {
+        if (n.Checks.Count == 0)
+            return new Cell(n.Defined || n.State == "absent" ? "-" : "by gale-node", Tone.Faint);
         int passed = n.Checks.Count(c => c.Outcome == "passed");
-        return n.Checks.Count == 0
-            ? new Cell(n.Defined || n.State == "absent" ? "-" : "by gale-node", Tone.Faint)
-            : new Cell($"{passed} of {n.Checks.Count} pass", passed == n.Checks.Count ? Tone.Plain : Tone.Attention);
+        return new Cell($"{passed} of {n.Checks.Count} pass", passed == n.Checks.Count ? Tone.Plain : Tone.Attention);
     }
 }

@@ -31,11 +31,7 @@ internal static class ServicesCommand
             string addresses = s.Addresses.Count == 0 ? "self" : string.Join(",", s.Addresses);
             Cell[] cells =
                 [s.Name, addresses, PortText.Of((ushort)s.Port, (ushort)Math.Max(s.Port, s.LastPort)), s.Protocol, s.Forwarding, nodes];
-            table.Add(
-                call.IsWide
-                    ? [.. cells, $"{s.TargetPort}", s.Scheduler, s.Hash, s.ProxyProtocol ? "on"
-                        : "off", s.Allow switch { [] => "all", [var one] => one, var more => $"{more.Count} networks" }, $"{s.Index}"]
-                    : cells);
+            table.Add(call.IsWide ? [.. cells, .. WideCells(s)] : cells);
         }
 
         table.Write(call.Output);
@@ -58,5 +54,16 @@ internal static class ServicesCommand
         {
             call.Output.WriteLine($"{s.Name}: {s.Warning}", Tone.Attention);
         }
+    }
+
+    private static Cell[] WideCells(ServiceDocument s)
+    {
+        string allowed = s.Allow switch
+        {
+            [] => "all",
+            [var network] => network,
+            _ => $"{s.Allow.Count} networks",
+        };
+        return [$"{s.TargetPort}", s.Scheduler, s.Hash, s.ProxyProtocol ? "on" : "off", allowed, $"{s.Index}"];
     }
 }

@@ -61,9 +61,13 @@ internal static class StatusCommand
         }
     }
 
-    private static string Leader(RaftDocument raft) =>
-        raft.Leader is null ? "none known"
-        : (raft.LeaderAddress ?? raft.Leader) + (raft.LeaderContact ? "" : ", not heard from");
+    private static string Leader(RaftDocument raft)
+    {
+        if (raft.Leader is null)
+            return "none known";
+        string leader = raft.LeaderAddress ?? raft.Leader;
+        return raft.LeaderContact ? leader : $"{leader}, not heard from";
+    }
 
     private static string Log(string state) => state switch
     {

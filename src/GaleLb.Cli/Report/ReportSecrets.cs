@@ -38,8 +38,10 @@ internal static partial class ReportSecrets
             bool isDifference = TextOf(part["key"])?.EndsWith(Setting, StringComparison.Ordinal) == true;
             foreach (string name in part.Where(field => TextOf(field.Value) is not null).Select(field => field.Key).ToList())
             {
-                if (name.EndsWith(Setting, StringComparison.Ordinal) || (isDifference && name is not ("key" or "compared_with"))
-                    || (name == "cause" && Describing.Contains(TextOf(part["kind"]))))
+                bool isCheckSetting = name.EndsWith(Setting, StringComparison.Ordinal);
+                bool isDifferingCheck = isDifference && name is not ("key" or "compared_with");
+                bool mayDescribeCheck = name == "cause" && Describing.Contains(TextOf(part["kind"]));
+                if (isCheckSetting || isDifferingCheck || mayDescribeCheck)
                 {
                     part[name] = Removed;
                 }
