@@ -48,11 +48,17 @@ internal static class Announcement
         return BinaryPrimitives.ReadUInt16BigEndian(frame[12..]) switch
         {
             ArpType when packet.StartsWith(ArpHead) => (new IPAddress(packet[14..18]), MacAddress.From(packet[8..14])),
-            IPv6Type when packet.Length >= IPv6Size + TargetEnd && packet[6] == Icmpv6 && packet[7] == byte.MaxValue
-                && packet[IPv6Size] == AdvertisementType =>
-                (new IPAddress(packet.Slice(IPv6Size + 8, 16)), MacAddress.From(frame[6..12])),
+            IPv6Type when IsAdvertisement(packet) => (new IPAddress(packet.Slice(IPv6Size + 8, 16)), MacAddress.From(frame[6..12])),
             _ => null,
         };
+    }
+
+    private static bool IsAdvertisement(ReadOnlySpan<byte> packet)
+    {
+        if (packet.Length < IPv6Size + TargetEnd)
+            return false;
+        byte nextHeader = packet[6], hopLimit = packet[7], icmpType = packet[IPv6Size];
+        return nextHeader == Icmpv6 && hopLimit == byte.MaxValue && icmpType == AdvertisementType;
     }
 
     private static byte[] Arp(ReadOnlySpan<byte> target, ReadOnlySpan<byte> from, ReadOnlySpan<byte> mac)

@@ -27,7 +27,8 @@ internal sealed class ArpSettings(Link publicLink, Link privateLink, bool movesA
     {
         bool answersForAll = _hasTwoSides && (Read("arp_ignore", publicLink) == 0 || Read("arp_ignore", privateLink) == 0);
         bool namesAny = Read("arp_announce", publicLink) != 2 || (_hasTwoSides && Read("arp_announce", privateLink) != 2);
-        if (_hasTwoSides && (answersForAll || namesAny) && IsShared(now))
+        bool mixesInterfaces = _hasTwoSides && (answersForAll || namesAny);
+        if (mixesInterfaces && IsShared(now))
         {
             return $"{publicLink.Name} and {privateLink.Name} are on one network segment, and neighbours may send packets to the wrong "
                 + "one; to fix it: "

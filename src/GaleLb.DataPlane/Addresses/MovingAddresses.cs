@@ -270,8 +270,8 @@ internal sealed class MovingAddresses : IDisposable
         };
 
         // Only if connections are copied: others would end when the new holder gets their packets.
-        if (!isHeld && !lease.IsSource && _expectsCopies && _written.TryGetValue(address, out GaleLease last)
-            && last.UntilNs > (ulong)now.Ticks * 100)
+        bool mayHandOver = !isHeld && !lease.IsSource && _expectsCopies;
+        if (mayHandOver && _written.TryGetValue(address, out GaleLease last) && last.UntilNs > (ulong)now.Ticks * 100)
         {
             next = last.Flags == GaleLeaseFlag.Leaving ? last : new GaleLease
             {
@@ -287,7 +287,8 @@ internal sealed class MovingAddresses : IDisposable
             _written[address] = next;
         }
 
-        if (!isHeld || (now > lease.Until && (isClaimed || !_flags.HasFlag(GaleLeaseFlag.Keep))))
+        bool keepsAfterExpiry = _flags.HasFlag(GaleLeaseFlag.Keep) && !isClaimed;
+        if (!isHeld || (now > lease.Until && !keepsAfterExpiry))
             return Release(address);
         if (!_held.TryGetValue(address, out Held? mine))
         {

@@ -59,7 +59,9 @@ public sealed record TunnelDevice(string Name, string Kind, bool IsUp, byte Prot
             "sit" => !isV6Outside && (isV6Inside || Protocol is 0 or IPv4Inside),
             _ => isV6Outside,
         };
-        return IsUp && kindFits && Remote is null && (Protocol == 0 || Protocol == inside) && (Local is null || Local.Equals(own));
+        bool protocolsFit = kindFits && (Protocol == 0 || Protocol == inside);
+        bool endpointsFit = Remote is null && (Local is null || Local.Equals(own));
+        return IsUp && protocolsFit && endpointsFit;
     }
 
     /// <summary>The attributes of linux/if_tunnel.h, which the three kinds share.</summary>

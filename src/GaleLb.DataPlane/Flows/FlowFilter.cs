@@ -19,10 +19,16 @@ public sealed record FlowFilter(IPNetwork? Client, ImmutableArray<ServiceId> Ser
     public static ImmutableArray<string> AllStates { get; } =
         [.. Enum.GetValues<GaleFlowState>().Where(s => s != GaleFlowState.None).Select(SnakeCase.Of)];
 
-    internal bool Matches(in GaleFlowKey key, in GaleFlow flow) =>
-        (Protocol is not { } protocol || key.Protocol == (byte)protocol)
-        && (Node is not { } node || flow.NodeIndex == node.Value)
-        && (Services.IsEmpty || Services.Contains(new ServiceId(flow.ServiceId)))
-        && (State is null || SnakeCase.Of(flow.ShownState) == State)
-        && (Client is not { } range || range.Contains(key.Source.ToIPAddress()));
+    internal bool Matches(in GaleFlowKey key, in GaleFlow flow)
+    {
+        if (Protocol is { } protocol && key.Protocol != (byte)protocol)
+            return false;
+        if (Node is { } node && flow.NodeIndex != node.Value)
+            return false;
+        if (!Services.IsEmpty && !Services.Contains(new ServiceId(flow.ServiceId)))
+            return false;
+        if (State is not null && SnakeCase.Of(flow.ShownState) != State)
+            return false;
+        return Client is not { } range || range.Contains(key.Source.ToIPAddress());
+    }
 }

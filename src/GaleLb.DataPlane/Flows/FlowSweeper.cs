@@ -18,6 +18,7 @@ internal sealed class FlowSweeper : IDisposable
     private const int StepSize = 4096;
     private const int SlotBits = 5;
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How often it looks for other work between two passes.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
@@ -55,7 +56,7 @@ internal sealed class FlowSweeper : IDisposable
         _time = time;
         _afterStep = afterStep;
         TimeSpan even = WalkTime / Math.Max(1, _end / StepSize);
-        _pause = even < PauseMin ? PauseMin : even > TimeSpan.FromMilliseconds(500) ? TimeSpan.FromMilliseconds(500) : even;
+        _pause = TimeSpan.FromTicks(Math.Clamp(even.Ticks, PauseMin.Ticks, PauseMax.Ticks));
         _thread = new Thread(Run) { IsBackground = true, Name = "flow sweeper" };
     }
 
@@ -142,6 +143,14 @@ internal sealed class FlowSweeper : IDisposable
         return ended;
     }
 
+    /// <summary>A table that was empty, and has had no packets since, waits for <see cref="IdleInterval"/>.</summary>
+    private bool IsPassDue(TimeSpan sinceLastPass, bool wasEmpty, ulong seenPackets)
+    {
+        if (_isDue || sinceLastPass >= IdleInterval)
+            return true;
+        return sinceLastPass >= Interval && (!wasEmpty || _packets() != seenPackets);
+    }
+
     private void Run()
     {
         try
@@ -157,8 +166,7 @@ internal sealed class FlowSweeper : IDisposable
             {
                 if (!walks)
                 {
-                    TimeSpan since = _time.GetElapsedTime(began);
-                    walks = _isDue || since >= IdleInterval || (since >= Interval && (!isEmpty || _packets() != seenPackets));
+                    walks = IsPassDue(_time.GetElapsedTime(began), isEmpty, seenPackets);
                     if (walks)
                     {
                         (began, seenPackets, _isDue) = (_time.GetTimestamp(), _packets(), false);

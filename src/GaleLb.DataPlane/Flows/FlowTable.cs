@@ -121,11 +121,10 @@ internal sealed class FlowTable(Func<string, BpfMappedArray> memory, uint seed) 
         (int set, ushort tag) = Position(key, Sets, seed);
         for (int slot = 0; slot < GaleLimit.FlowSlots; slot++)
         {
-            if (At(set).Tag[slot] == tag && TryCopy(set, slot, out GaleFlowKey has, out flow) && has == key
-                && flow.Direction == GaleFlowDirection.Forward)
-            {
+            if (At(set).Tag[slot] != tag || !TryCopy(set, slot, out GaleFlowKey stored, out flow))
+                continue;
+            if (stored == key && flow.Direction == GaleFlowDirection.Forward)
                 return true;
-            }
         }
 
         flow = default;

@@ -26,8 +26,7 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
         WriteBlock or RemoveServiceEntry or RemoveRange or RemoveAllowed or WriteDepartures { Services.IsEmpty: false } => true,
         WriteService write => write.Value.Flags.HasFlag(GaleServiceFlag.Allow)
             && image.Services.TryGetValue(write.Key, out GaleService before) && !before.Flags.HasFlag(GaleServiceFlag.Allow),
-        WriteNode write => image.Nodes[write.Index.Value] is var before && before != default && !before.Flags.HasFlag(GaleNodeFlag.Refuse)
-            && (write.Value.Flags.HasFlag(GaleNodeFlag.Refuse) || write.Value.IsOtherThan(before)),
+        WriteNode write => EndsFlows(image.Nodes[write.Index.Value], write.Value),
         _ => false,
     });
 
@@ -35,9 +34,20 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
     {
         if (ServiceOf(key) is not { } service || _blocks.Contains(key.Source) || !IsAllowed(service, key.Source))
             return true;
-        return key.Protocol == (byte)Protocol.Tcp
-            && (!_nodes.TryGetValue(flow.NodeIndex, out NodeRow? node) || node.Generation.Value != flow.NodeGeneration
-                || node.Flows == NodeFlows.Refuse || node.DepartedServices.Contains(service.Id));
+        return key.Protocol == (byte)Protocol.Tcp && HasLostNode(flow, service);
+    }
+
+    private static bool EndsFlows(GaleNode before, GaleNode after)
+    {
+        bool servedFlows = before != default && !before.Flags.HasFlag(GaleNodeFlag.Refuse);
+        return servedFlows && (after.Flags.HasFlag(GaleNodeFlag.Refuse) || after.IsOtherThan(before));
+    }
+
+    private bool HasLostNode(in GaleFlow flow, ServiceRow service)
+    {
+        if (!_nodes.TryGetValue(flow.NodeIndex, out NodeRow? node) || node.Generation.Value != flow.NodeGeneration)
+            return true;
+        return node.Flows == NodeFlows.Refuse || node.DepartedServices.Contains(service.Id);
     }
 
     private bool IsAllowed(ServiceRow service, GaleAddress client) => service.Allow.IsEmpty

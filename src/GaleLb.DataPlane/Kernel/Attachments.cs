@@ -73,9 +73,11 @@ internal sealed class Attachments(
             return errors?.Obstacle;
         }
 
-        return !receiving.HasFlag(XdpFeatures.Redirect) ? $"the driver of {publicLink.Name} does not redirect packets in XDP"
-            : !transmitting.HasFlag(XdpFeatures.Transmit) ? $"{target.Name} does not transmit what XDP redirects to it"
-            : null;
+        if (!receiving.HasFlag(XdpFeatures.Redirect))
+            return $"the driver of {publicLink.Name} does not redirect packets in XDP";
+        if (!transmitting.HasFlag(XdpFeatures.Transmit))
+            return $"{target.Name} does not transmit what XDP redirects to it";
+        return null;
     }
 
     /// <summary>

@@ -85,9 +85,11 @@ public sealed partial class KernelDataPlane
         NodeLimits limits = _programs.Maps.Limits;
         int changed = limits.Write(next.Nodes);
         limits.AreCounted = next.Nodes.Any(node => node.MaxConnections > 0);
-        GaleConfigFlag wanted = limits.AreCounted ? GaleConfigFlag.Limits
-            : next.Services.Any(row => ServicePolicies.FlagsOf(row) != GaleServiceFlag.None) ? Counting
-            : GaleConfigFlag.None;
+        GaleConfigFlag wanted = GaleConfigFlag.None;
+        if (limits.AreCounted)
+            wanted = GaleConfigFlag.Limits;
+        else if (next.Services.Any(row => ServicePolicies.FlagsOf(row) != GaleServiceFlag.None))
+            wanted = Counting;
         bool isNew = next.Services.Any(row => !_image.Policies.GetValueOrDefault(row.Id).Flags.HasFlag(ServicePolicies.FlagsOf(row)));
         if (wanted != _counting)
             _programs.Maps.ChangeConfig(config => config with { Flags = (config.Flags & ~Counting) | wanted });

@@ -35,12 +35,14 @@ internal sealed class ModeSelection(NetworkSnapshot network, Func<Link, XdpAbili
         if (wanted != XdpMode.Auto)
             return new ModeChoice(wanted, "set by xdp_mode") { NeedsTcBehind = wanted == XdpMode.Generic || receiving is not null };
         Link target = network.DeviceOf(privateLink);
-        return receiving is not null ? ModeChoice.Automatic(XdpMode.Tc, receiving)
-            : ObstacleOnTransmitting(target) is { } transmitting ? ModeChoice.Automatic(XdpMode.Tc, transmitting)
-            : others.FirstOrDefault() is { } other
-                ? ModeChoice.Automatic(XdpMode.Tc, $"some nodes are reached by {other.Name}, which does not transmit what XDP redirects")
-            : ModeChoice.Automatic(
-                XdpMode.Native, $"the driver of {publicLink.Name} runs XDP, and that of {target.Name} transmits what XDP redirects");
+        if (receiving is not null)
+            return ModeChoice.Automatic(XdpMode.Tc, receiving);
+        if (ObstacleOnTransmitting(target) is { } transmitting)
+            return ModeChoice.Automatic(XdpMode.Tc, transmitting);
+        if (others.FirstOrDefault() is { } other)
+            return ModeChoice.Automatic(XdpMode.Tc, $"some nodes are reached by {other.Name}, which does not transmit what XDP redirects");
+        return ModeChoice.Automatic(
+            XdpMode.Native, $"the driver of {publicLink.Name} runs XDP, and that of {target.Name} transmits what XDP redirects");
     }
 
     /// <summary>Why XDP does not work for packets that an interface receives; null if it does.</summary>

@@ -147,8 +147,7 @@ internal sealed class ProgramSet(
 
     /// <summary>Returns the maps of an object that outlive the process.</summary>
     public static IEnumerable<BpfMapDefinition> Pinned(BpfObject obj) =>
-        obj.Maps.Where(
-            m => !m.IsSection && m.Name != RingShape && !GaleObject.TraceMaps.Contains(m.Name) && !GaleObject.OwnMaps.Contains(m.Name));
+        obj.Maps.Where(map => !map.IsSection && map.Name != RingShape && !BelongsToProcess(map));
 
     /// <exception cref="DataPlaneException">The kernel rejected the programs. The message contains the verifier's log.</exception>
     public static void Load(BpfObject obj)
@@ -183,8 +182,14 @@ internal sealed class ProgramSet(
             PinDirectory.Remove(path);
     }
 
-    private static bool IsAlike(BpfMapInfo have, BpfMapDefinition wanted) =>
-        have.Type == wanted.Type && have.KeySize == wanted.KeySize && have.ValueSize == wanted.ValueSize && have.Flags == wanted.Flags;
+    private static bool BelongsToProcess(BpfMapDefinition map) =>
+        GaleObject.TraceMaps.Contains(map.Name) || GaleObject.OwnMaps.Contains(map.Name);
+
+    private static bool IsAlike(BpfMapInfo have, BpfMapDefinition wanted)
+    {
+        bool entrySizesMatch = have.KeySize == wanted.KeySize && have.ValueSize == wanted.ValueSize;
+        return have.Type == wanted.Type && entrySizesMatch && have.Flags == wanted.Flags;
+    }
 
     private static void CheckPinned(BpfMapDefinition wanted, string path, bool anySize)
     {

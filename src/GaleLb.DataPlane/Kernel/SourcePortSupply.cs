@@ -90,8 +90,12 @@ public sealed class SourcePortSupply
     }
 
     /// <summary>Counts the ports of all source addresses towards a node.</summary>
-    public int CountTowards(GaleConfig config, GaleNode node, GaleNextHop hop) =>
-        node == default || config.Flags.HasFlag(GaleConfigFlag.NoSourceNat) ? 0
-        : !hop.SourceAddress.IsZero ? _sharedCount
-        : Of(config).Where(source => GaleAddress.From(source.Address).IsIPv4 == node.Address.IsIPv4).Sum(source => source.Count);
+    public int CountTowards(GaleConfig config, GaleNode node, GaleNextHop hop)
+    {
+        if (node == default || config.Flags.HasFlag(GaleConfigFlag.NoSourceNat))
+            return 0;
+        if (!hop.SourceAddress.IsZero)
+            return _sharedCount;
+        return Of(config).Where(source => GaleAddress.From(source.Address).IsIPv4 == node.Address.IsIPv4).Sum(source => source.Count);
+    }
 }

@@ -27,8 +27,9 @@ public sealed record InterfaceAddress(int Ifindex, IPAddress Address, int Prefix
     {
         ReadOnlySpan<byte> one = Address.GetAddressBytes(), two = other.GetAddressBytes();
         (int whole, int bits) = Math.DivRem(PrefixLength, 8);
-        return one.Length == two.Length && one[..whole].SequenceEqual(two[..whole])
-            && (bits == 0 || (one[whole] ^ two[whole]) >> (8 - bits) == 0);
+        if (one.Length != two.Length || !one[..whole].SequenceEqual(two[..whole]))
+            return false;
+        return bits == 0 || (one[whole] ^ two[whole]) >> (8 - bits) == 0;
     }
 
     /// <summary>Parses RTM_NEWADDR and RTM_DELADDR. Returns null if the message is truncated or has no address.</summary>

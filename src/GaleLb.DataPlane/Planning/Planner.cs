@@ -232,18 +232,36 @@ public static class Planner
     private static ServiceKeys WantedServices(ForwardingTable table, LocalBinding binding, Dictionary<RingId, RingSlot> slots) =>
         ServiceKeys.Of(table, binding, row => new GaleService
         {
-            Ring = row.Ring is null ? GaleLimit.RingNone
-                : slots.TryGetValue(row.Ring.Value, out RingSlot slot) ? (uint)slot.Value
-                : throw new PlanException($"service {row.Name} names ring {row.Ring.Value.Value}, which the table does not have"),
+            Ring = RingSlotOf(row, slots),
             ServiceId = row.Id.Value,
             TargetPort = new Be16(row.IsRange ? (ushort)(row.TargetPort - row.Port) : row.TargetPort),
             Forwarding = row.Forwarding,
             Hash = row.Hash,
-            Flags = (row.IsRange ? GaleServiceFlag.Range : row.TargetPortSet ? GaleServiceFlag.TargetPort : GaleServiceFlag.None)
-                | (row.ProxyProtocol ? GaleServiceFlag.Proxy : GaleServiceFlag.None)
-                | (row.Allow.IsEmpty ? GaleServiceFlag.None : GaleServiceFlag.Allow)
-                | ServicePolicies.FlagsOf(row),
+            Flags = FlagsOf(row),
         });
+
+    private static uint RingSlotOf(ServiceRow row, Dictionary<RingId, RingSlot> slots)
+    {
+        if (row.Ring is not { } ring)
+            return GaleLimit.RingNone;
+        return slots.TryGetValue(ring, out RingSlot slot)
+            ? (uint)slot.Value
+            : throw new PlanException($"service {row.Name} names ring {ring.Value}, which the table does not have");
+    }
+
+    private static GaleServiceFlag FlagsOf(ServiceRow row)
+    {
+        GaleServiceFlag flags = ServicePolicies.FlagsOf(row);
+        if (row.IsRange)
+            flags |= GaleServiceFlag.Range;
+        else if (row.TargetPortSet)
+            flags |= GaleServiceFlag.TargetPort;
+        if (row.ProxyProtocol)
+            flags |= GaleServiceFlag.Proxy;
+        if (!row.Allow.IsEmpty)
+            flags |= GaleServiceFlag.Allow;
+        return flags;
+    }
 
     private static void PlanRanges(MapImage image, ServiceKeys wanted, List<MapOperation> before, List<MapOperation> gone)
     {

@@ -41,10 +41,15 @@ internal sealed class ServicePolicies
     /// <summary>Messages for services whose nodes do not fit into the maps, one sentence each.</summary>
     public List<string> Warnings { get; } = [];
 
-    public static GaleServiceFlag FlagsOf(ServiceRow row) => row.Forwarding != ForwardingMode.L4
-        ? GaleServiceFlag.None
-        : (row.LeastConnections ? GaleServiceFlag.Least : GaleServiceFlag.None)
-        | (row is { ClientLimits: not null, Protocol: Protocol.Tcp } ? GaleServiceFlag.ClientLimits : GaleServiceFlag.None);
+    public static GaleServiceFlag FlagsOf(ServiceRow row)
+    {
+        if (row.Forwarding != ForwardingMode.L4)
+            return GaleServiceFlag.None;
+        GaleServiceFlag flags = row.LeastConnections ? GaleServiceFlag.Least : GaleServiceFlag.None;
+        if (row is { ClientLimits: not null, Protocol: Protocol.Tcp })
+            flags |= GaleServiceFlag.ClientLimits;
+        return flags;
+    }
 
     /// <summary>
     /// The steps to this content. Packets may see a mixture of two lists of nodes, which does no harm: they take only nodes of their ring.
