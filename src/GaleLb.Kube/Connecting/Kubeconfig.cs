@@ -48,10 +48,13 @@ internal static class Kubeconfig
     private static string Required(KubeconfigSection context, string key) =>
         context.Text(key) ?? throw context.Error(key, $"is missing; expected the name of a {key}");
 
-    private static Uri Address(KubeconfigSection cluster, string key, string example, params string[] schemes) =>
-        Uri.TryCreate(cluster.Text(key)?.TrimEnd('/') + "/", UriKind.Absolute, out Uri? address) && schemes.Contains(address.Scheme)
-            ? address
-            : throw cluster.Error(key, $"{(cluster.Has(key) ? "is no URL" : "is missing")}; expected an address such as {example}");
+    private static Uri Address(KubeconfigSection cluster, string key, string example, params string[] schemes)
+    {
+        if (Uri.TryCreate(cluster.Text(key)?.TrimEnd('/') + "/", UriKind.Absolute, out Uri? address) && schemes.Contains(address.Scheme))
+            return address;
+        string problem = cluster.Has(key) ? "is no URL" : "is missing";
+        throw cluster.Error(key, $"{problem}; expected an address such as {example}");
+    }
 
     private static SslClientAuthenticationOptions Trust(KubeconfigSection cluster, string path)
     {

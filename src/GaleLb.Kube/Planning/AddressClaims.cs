@@ -41,10 +41,12 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
                 continue;
             IPAddress? address = AddressText.Parse(answer.Address), wanted = wish.Annotations.AddressOf(family);
             bool isAsWanted = (wanted is null || wanted.Equals(address)) && (wish.Annotations.Pool ?? answer.Pool) == answer.Pool;
-            string? refusal = answer.Refusal ?? (isAsWanted || wish.Annotations.ShareKey is null ? null
-                : $"the Services with the key {wish.Annotations.ShareKey} have {address} of the pool {answer.Pool}");
+            string? refusal = answer.Refusal;
+            if (!isAsWanted && wish.Annotations.ShareKey is { } shareKey)
+                refusal ??= $"the Services with the key {shareKey} have {address} of the pool {answer.Pool}";
+            bool isGranted = refusal is null || isAsWanted;
             // A Service keeps the address that it has until it can get the one that it wants.
-            if (address is not null && (refusal is null || isAsWanted || wish.Published.Contains(address)))
+            if (address is not null && (isGranted || wish.Published.Contains(address)))
                 addresses.Add(address);
             if (refusal is not null && !(isAsWanted && address is not null))
             {

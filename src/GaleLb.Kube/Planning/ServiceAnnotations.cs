@@ -89,10 +89,13 @@ internal sealed class ServiceAnnotations
         return null;
     }
 
-    private string? TakeLoadBalancerIp(string text, ImmutableArray<AddressFamily> families) =>
-        Addresses.IsEmpty ? TakeAddresses(text, families)
-        : AddressText.Parse(text) is { } address && Addresses.Contains(address) ? null
-        : $"an address of the annotation {KnownKeys.Prefix}addresses, or nothing";
+    private string? TakeLoadBalancerIp(string text, ImmutableArray<AddressFamily> families)
+    {
+        if (Addresses.IsEmpty)
+            return TakeAddresses(text, families);
+        bool isInAnnotation = AddressText.Parse(text) is { } address && Addresses.Contains(address);
+        return isInAnnotation ? null : $"an address of the annotation {KnownKeys.Prefix}addresses, or nothing";
+    }
 
     private void Refuse(string where, string text, string expected) =>
         Fault ??= new Verdict(Reason.InvalidAnnotation, $"{where} is {ShortText.Quote(text)}; expected {expected}.");

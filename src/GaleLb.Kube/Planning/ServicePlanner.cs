@@ -67,7 +67,8 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
             lack ??= choice.Lack;
             if (hasNodes)
                 withNodes.Add(service);
-            if (hasNodes && !isL2 && port.Protocol == "TCP" && nodePorts.IsEmpty)
+            bool canProbeNodePort = hasNodes && !isL2 && port.Protocol == "TCP";
+            if (canProbeNodePort && nodePorts.IsEmpty)
                 nodePorts = [.. choice.Usable.Take(NodePortsMax).Select(worker => new IPEndPoint(worker.Address, port.NodePort))];
         }
 
@@ -111,9 +112,9 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     private CheckFields CheckOf(ServiceWish wish)
     {
         CheckFields check = new("http", options.NodeCheckPort, options.NodeCheckPath, DrainStatus: 503, Interval: "1s", Rise: 1);
-        return wish.IsLocal && wish.Service.Spec.HealthCheckNodePort is > 0 and int port ? check with { Port = port, Path = "/healthz" }
-            : options.NodeCheckPath.Length > 0 ? check
-            : check with { Type = "tcp", Path = null, DrainStatus = null };
+        if (wish.IsLocal && wish.Service.Spec.HealthCheckNodePort is > 0 and int port)
+            return check with { Port = port, Path = "/healthz" };
+        return options.NodeCheckPath.Length > 0 ? check : check with { Type = "tcp", Path = null, DrainStatus = null };
     }
 
     private static Choice WithoutPods(ServicePort port) =>
@@ -138,11 +139,10 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
             [.. families.Select(family => new ListedNodeFields(_names.AllNodes(family)))], [], [.. families.SelectMany(workers.Usable)]);
         // L4 keeps the family of a packet. L2 needs an address only to find the node's MAC address.
         AddressFamily[] missing = [.. families.Except(choice.Usable.Select(worker => worker.Address.AddressFamily))];
-        return missing.Length == 0 || (isL2 && choice.Usable.Length > 0) ? choice : choice with
-        {
-            Lack = workers.Explain(
-                $"No node{(wish.IsLocal ? " with a pod" : "")} can get connections over {GroupNames.WordOf(missing[0])}."),
-        };
+        if (missing.Length == 0 || (isL2 && choice.Usable.Length > 0))
+            return choice;
+        string subject = wish.IsLocal ? "No node with a pod" : "No node";
+        return choice with { Lack = workers.Explain($"{subject} can get connections over {GroupNames.WordOf(missing[0])}.") };
     }
 
     /// <summary>

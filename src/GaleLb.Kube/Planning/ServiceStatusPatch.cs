@@ -48,11 +48,16 @@ internal static class ServiceStatusPatch
     /// instance, with another class and another GaleLB, writes the same condition.
     /// </summary>
     /// <param name="wasInGroup">Whether this process has seen the Service in its group.</param>
-    public static bool NeedsRelease(Service service, KubeOptions options, bool wasInGroup) =>
-        !ServiceWish.IsWanted(service, options) && !KeptState.Keeps(service) && (FindCondition(service) is null
-            ? service.Spec.Type == "LoadBalancer" && ServiceWish.HasClass(service, options)
-                && service.Metadata.Finalizers.Contains(Finalizer)
-            : wasInGroup || service.Spec.Type != "LoadBalancer" || ServiceWish.HasClass(service, options));
+    public static bool NeedsRelease(Service service, KubeOptions options, bool wasInGroup)
+    {
+        if (ServiceWish.IsWanted(service, options) || KeptState.Keeps(service))
+            return false;
+        bool isLoadBalancer = service.Spec.Type == "LoadBalancer";
+        bool hasOwnClass = ServiceWish.HasClass(service, options);
+        if (FindCondition(service) is null)
+            return isLoadBalancer && hasOwnClass && service.Metadata.Finalizers.Contains(Finalizer);
+        return wasInGroup || !isLoadBalancer || hasOwnClass;
+    }
 
     private static JsonObject ConditionOf(Service service, Verdict verdict, DateTimeOffset now)
     {

@@ -34,8 +34,10 @@ internal sealed record ServiceWish
     public bool HasAffinity => Service.Spec.SessionAffinity == "ClientIP";
     public bool HasNodePorts => Ports.All(port => port.NodePort != 0);
 
+    public bool WantsL2 => Annotations.WantsL2 ?? (!Annotations.ProxyProtocol && SpecNeedsL2);
+
     /// <summary>L2 keeps the client's address, which the policy Local promises and affinity needs, and it uses no node port.</summary>
-    public bool WantsL2 => Annotations.WantsL2 ?? (!Annotations.ProxyProtocol && (IsLocal || HasAffinity || !HasNodePorts));
+    private bool SpecNeedsL2 => IsLocal || HasAffinity || !HasNodePorts;
 
     /// <summary>Identifies the Service's addresses in the log of GaleLB.</summary>
     public string ClaimKey => Annotations.ShareKey is { } share ? $"{Key.Namespace}{ShareMark}{share}" : Key.ToString();

@@ -70,8 +70,10 @@ internal sealed class Workers
             .DistinctBy(address => address.AddressFamily);
 
     private static bool IsExcluded(KubeNode node, KubeOptions options) =>
-        node.Metadata.DeletionTimestamp is not null || node.Spec.Taints.Any(taint => taint.Key == AutoscalerTaint)
-        || (!options.IgnoreExcludeLabel && HasLabel(node));
+        IsBeingDeleted(node) || (!options.IgnoreExcludeLabel && HasLabel(node));
+
+    private static bool IsBeingDeleted(KubeNode node) =>
+        node.Metadata.DeletionTimestamp is not null || node.Spec.Taints.Any(taint => taint.Key == AutoscalerTaint);
 
     private static bool HasLabel(KubeNode node) =>
         node.Metadata.Labels.GetValueOrDefault(KnownKeys.ExcludeNode) is { } value

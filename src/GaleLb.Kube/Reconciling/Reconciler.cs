@@ -207,12 +207,17 @@ internal sealed class Reconciler
         }
     }
 
-    private async Task<bool> HasWorkAsync(BalancerView view, IPNetwork[] segment, CancellationToken cancellation) =>
-        _mirror.Current is { } cluster
-        && (FindReleased(cluster).Count > 0
-            || cluster.Services.Values.Any(service => ServiceWish.IsWanted(service, _options)
-                && ServiceStatusPatch.FindCondition(service)?.Reason is null or nameof(Reason.Pending))
-            || await _group.WouldChangeAsync(cluster, view, segment, cancellation));
+    private async Task<bool> HasWorkAsync(BalancerView view, IPNetwork[] segment, CancellationToken cancellation)
+    {
+        if (_mirror.Current is not { } cluster)
+            return false;
+        return FindReleased(cluster).Count > 0
+            || cluster.Services.Values.Any(IsNewOrPending)
+            || await _group.WouldChangeAsync(cluster, view, segment, cancellation);
+    }
+
+    private bool IsNewOrPending(Service service) =>
+        ServiceWish.IsWanted(service, _options) && ServiceStatusPatch.FindCondition(service)?.Reason is null or nameof(Reason.Pending);
 
     private List<Service> FindReleased(ClusterSnapshot cluster)
     {
