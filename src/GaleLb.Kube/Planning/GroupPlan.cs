@@ -17,20 +17,20 @@ internal sealed record PlanFacts(
 /// <summary>What GaleLB is to have for a cluster. It is a pure function of the cluster and of the answers of GaleLB.</summary>
 internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan> Services)
 {
-    /// <param name="wishes">The result of <see cref="Admission"/>.</param>
+    /// <param name="admitted">The result of <see cref="Admission"/>.</param>
     public static GroupPlan Of(
-        KubeOptions options, ClusterSnapshot cluster, IEnumerable<ServiceWish> wishes, AddressClaims claims, PlanFacts facts)
+        KubeOptions options, ClusterSnapshot cluster, IEnumerable<DesiredService> admitted, AddressClaims claims, PlanFacts facts)
     {
         Workers workers = new(cluster.Nodes.Values, options, facts);
         ServicePlanner planner = new(options, workers, cluster.Slices.Values.ToLookup(slice => slice.Owner), facts);
-        (ServiceWish Wish, ImmutableArray<IPAddress> Addresses)[] claimed = [.. wishes.Select(claims.Of)];
-        ServicePlan[] plans = [.. claimed.Select(one => planner.Plan(one.Wish, one.Addresses, long.MaxValue))];
+        (DesiredService Desired, ImmutableArray<IPAddress> Addresses)[] claimed = [.. admitted.Select(claims.Of)];
+        ServicePlan[] plans = [.. claimed.Select(one => planner.Plan(one.Desired, one.Addresses, long.MaxValue))];
         long[] costs = [.. plans.Select(plan => plan.Services.Sum(ListBudget.CostOf))];
         long share = ListBudget.FindShare(costs);
         for (int i = 0; i < plans.Length; i++)
         {
             if (costs[i] > share)
-                plans[i] = planner.Plan(claimed[i].Wish, claimed[i].Addresses, share / plans[i].Services.Length);
+                plans[i] = planner.Plan(claimed[i].Desired, claimed[i].Addresses, share / plans[i].Services.Length);
         }
 
         IEnumerable<ServiceRequest> kept = facts.Kept.Services.SelectMany(services => services);

@@ -47,7 +47,7 @@ internal sealed record KeptState(
 
         bool IsKept(AssignmentDocument address)
         {
-            if (address.Key.Split(ServiceWish.ShareMark) is not [var space, _])
+            if (address.Key.Split(DesiredService.ShareMark) is not [var space, _])
                 return keys.Contains(address.Key);
             // Only its services show to whom a shared address belongs.
             return address.Services.Count == 0

@@ -20,51 +20,52 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     private readonly GroupNames _names = new(options.Group);
 
     /// <param name="listCostMax">What the list of nodes of each port may cost in the <see cref="ListBudget"/>.</param>
-    public ServicePlan Plan(ServiceWish wish, ImmutableArray<IPAddress> addresses, long listCostMax)
+    public ServicePlan Plan(DesiredService desired, ImmutableArray<IPAddress> addresses, long listCostMax)
     {
         AddressFamily[] families = [.. addresses.Select(address => address.AddressFamily)];
-        Worker? distant = wish.WantsL2
+        Worker? distant = desired.WantsL2
             ? families.SelectMany(workers.Usable).FirstOrDefault(worker => !facts.Segment.Any(network => network.Contains(worker.Address)))
             : null;
-        bool wantsVip = wish.WantsL2 && distant is null;
-        if (!wantsVip && !wish.HasNodePorts)
+        bool wantsVip = desired.WantsL2 && distant is null;
+        if (!wantsVip && !desired.HasNodePorts)
         {
-            wish = wish.Refuse(new(
+            desired = desired.Refuse(new(
                 Reason.NoNodePorts,
                 $"{(distant is null ? "Its annotations need L4" : WhyNoL2(distant))}. L4 needs allocateLoadBalancerNodePorts: true."));
         }
 
-        if (wish.Ports.IsEmpty)
-            return new ServicePlan(wish.Service, [.. addresses.Intersect(wish.Published)], wish.Fault!) { WantsVip = wantsVip };
+        if (desired.Ports.IsEmpty)
+            return new ServicePlan(desired.Service, [.. addresses.Intersect(desired.Published)], desired.Fault!) { WantsVip = wantsVip };
 
         // Until kube-proxy knows the address, a node would route the packets back to the replica.
-        IReadOnlyList<Ingress> ingress = wish.Service.Status.LoadBalancer.Ingress;
+        IReadOnlyList<Ingress> ingress = desired.Service.Status.LoadBalancer.Ingress;
         bool awaitsStatus = wantsVip
-            && (facts.Unsettled.Contains(wish.Key) || !addresses.All(address => ingress.Contains(new Ingress(address.ToString(), "VIP"))));
-        bool bridgesWithL4 = awaitsStatus && wish.HasNodePorts && ServiceStatusPatch.FindCondition(wish.Service)?.Status == "True";
+            && (facts.Unsettled.Contains(desired.Key)
+                || !addresses.All(address => ingress.Contains(new Ingress(address.ToString(), "VIP"))));
+        bool bridgesWithL4 = awaitsStatus && desired.HasNodePorts && ServiceStatusPatch.FindCondition(desired.Service)?.Status == "True";
         bool isL2 = wantsVip && !bridgesWithL4;
         List<ServiceRequest> services = [], withNodes = [];
         ImmutableArray<IPEndPoint> nodePorts = [];
-        Verdict? lack = null;
-        Pods pods = new(slices[wish.Key], families);
+        Verdict? nodesFault = null;
+        Pods pods = new(slices[desired.Key], families);
         Dictionary<Pod[], Choice> choices = [];
-        foreach (ServicePort port in wish.Ports)
+        foreach (ServicePort port in desired.Ports)
         {
             Pod[] found = pods.Of(port);
             if (!choices.TryGetValue(found, out Choice? choice))
-                choices[found] = choice = found.Length == 0 ? WithoutPods(port) : Choose(wish, found, families, isL2, listCostMax);
-            choice = KeepList(wish, port) ?? choice;
+                choices[found] = choice = found.Length == 0 ? WithoutPods(port) : Choose(desired, found, families, isL2, listCostMax);
+            choice = KeepList(desired, port) ?? choice;
             bool hasNodes = choice.Usable.Length > 0 && !(awaitsStatus && isL2);
-            ServiceRequest service = Define(wish, port, addresses, isL2);
+            ServiceRequest service = Define(desired, port, addresses, isL2);
             service = awaitsStatus && isL2 ? service : service with { Nodes = choice.Nodes, BackupNodes = choice.Backups };
             if (facts.Rejections.Of(service) is { } why)
             {
-                wish = wish.Without([port], new(Reason.Rejected, $"GaleLB refuses port {ServiceWish.Describe([port])}: {why}."));
+                desired = desired.Without([port], new(Reason.Rejected, $"GaleLB refuses port {DesiredService.Describe([port])}: {why}."));
                 continue;
             }
 
             services.Add(service);
-            lack ??= choice.Lack;
+            nodesFault ??= choice.Fault;
             if (hasNodes)
                 withNodes.Add(service);
             bool canProbeNodePort = hasNodes && !isL2 && port.Protocol == "TCP";
@@ -73,8 +74,8 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         }
 
         return new ServicePlan(
-            wish.Service, services.Count > 0 ? addresses : [.. addresses.Intersect(wish.Published)],
-            wish.Fault ?? lack ?? Served(wish, isL2, distant))
+            desired.Service, services.Count > 0 ? addresses : [.. addresses.Intersect(desired.Published)],
+            desired.Fault ?? nodesFault ?? Served(desired, isL2, distant))
         {
             Services = [.. services],
             WithNodes = [.. withNodes],
@@ -87,43 +88,43 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     private static string WhyNoL2(Worker distant) =>
         $"L2 is not possible, because the node {distant.Node} ({distant.Address}) is not on the private segment of the replicas";
 
-    private Verdict Served(ServiceWish wish, bool isL2, Worker? distant)
+    private Verdict Served(DesiredService desired, bool isL2, Worker? distant)
     {
         if (distant is not null)
         {
-            string affinity = wish.HasAffinity ? ", and all clients of a node reach the same pod" : "";
+            string affinity = desired.HasAffinity ? ", and all clients of a node reach the same pod" : "";
             return new(Reason.ServedWithL4, $"{WhyNoL2(distant)}. With L4, pods do not see the addresses of clients{affinity}.");
         }
 
-        string header = wish.Annotations.ProxyProtocol ? " TCP connections begin with a PROXY protocol header." : "";
+        string header = desired.Annotations.ProxyProtocol ? " TCP connections begin with a PROXY protocol header." : "";
         return new(Reason.Served, $"GaleLB serves the Service in the group {options.Group}, with {(isL2 ? "L2" : "L4")}.{header}");
     }
 
     /// <summary>Returns the service without nodes.</summary>
-    private ServiceRequest Define(ServiceWish wish, ServicePort port, ImmutableArray<IPAddress> addresses, bool isL2) => new(
-        _names.Of(wish.Key, port), [.. addresses.Select(address => address.ToString())], new PortRequest(port.Port, null), LastPort: null,
-        port.Protocol.ToLowerInvariant(), isL2 ? "l2" : "l4", wish.HasAffinity ? "source" : "five_tuple",
+    private ServiceRequest Define(DesiredService desired, ServicePort port, ImmutableArray<IPAddress> addresses, bool isL2) => new(
+        _names.Of(desired.Key, port), [.. addresses.Select(address => address.ToString())], new PortRequest(port.Port, null),
+        LastPort: null, port.Protocol.ToLowerInvariant(), isL2 ? "l2" : "l4", desired.HasAffinity ? "source" : "five_tuple",
         TargetPort: isL2 ? null : port.NodePort, TargetPortSet: null, Scheduler: null,
-        ProxyProtocol: wish.Annotations.ProxyProtocol && port.Protocol == "TCP", CheckOf(wish), wish.Allow, Nodes: NoNodes,
+        ProxyProtocol: desired.Annotations.ProxyProtocol && port.Protocol == "TCP", CheckOf(desired), desired.Allow, Nodes: NoNodes,
         // Datagrams have no end of their own. They must leave a node that has no pod anymore.
         FlowGrace: port.Protocol == "UDP" ? "0s" : null);
 
     /// <summary>kube-proxy answers 503 without a ready pod on the node, or when the node is to be deleted. Neither is a failure.</summary>
-    private CheckFields CheckOf(ServiceWish wish)
+    private CheckFields CheckOf(DesiredService desired)
     {
         CheckFields check = new("http", options.NodeCheckPort, options.NodeCheckPath, DrainStatus: 503, Interval: "1s", Rise: 1);
-        if (wish.IsLocal && wish.Service.Spec.HealthCheckNodePort is > 0 and int port)
+        if (desired.IsLocal && desired.Service.Spec.HealthCheckNodePort is > 0 and int port)
             return check with { Port = port, Path = "/healthz" };
         return options.NodeCheckPath.Length > 0 ? check : check with { Type = "tcp", Path = null, DrainStatus = null };
     }
 
     private static Choice WithoutPods(ServicePort port) =>
-        new(NoNodes, [], [], new(Reason.NoPods, $"No pod is ready for port {ServiceWish.Describe([port])}, so clients are refused."));
+        new(NoNodes, [], [], new(Reason.NoPods, $"No pod is ready for port {DesiredService.Describe([port])}, so clients are refused."));
 
     /// <summary>Returns the nodes that a port has in GaleLB if some of its pods are unknown; otherwise null.</summary>
-    private Choice? KeepList(ServiceWish wish, ServicePort port)
+    private Choice? KeepList(DesiredService desired, ServicePort port)
     {
-        if (facts.Kept.NodeLists.GetValueOrDefault(_names.Of(wish.Key, port)) is not { } present)
+        if (facts.Kept.NodeLists.GetValueOrDefault(_names.Of(desired.Key, port)) is not { } present)
             return null;
         ListedNodeFields[] nodes = [.. present.Nodes!];
         string[] backups = [.. present.BackupNodes ?? []];
@@ -133,16 +134,16 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
             Reason.Unreadable, "gale-kube cannot read an EndpointSlice of the Service, which keeps its nodes. Its log names the slice."));
     }
 
-    private Choice Choose(ServiceWish wish, Pod[] found, AddressFamily[] families, bool isL2, long listCostMax)
+    private Choice Choose(DesiredService desired, Pod[] found, AddressFamily[] families, bool isL2, long listCostMax)
     {
-        Choice choice = wish.IsLocal ? ChooseLocal(found, listCostMax) : new Choice(
+        Choice choice = desired.IsLocal ? ChooseLocal(found, listCostMax) : new Choice(
             [.. families.Select(family => new ListedNodeFields(_names.AllNodes(family)))], [], [.. families.SelectMany(workers.Usable)]);
         // L4 keeps the family of a packet. L2 needs an address only to find the node's MAC address.
         AddressFamily[] missing = [.. families.Except(choice.Usable.Select(worker => worker.Address.AddressFamily))];
         if (missing.Length == 0 || (isL2 && choice.Usable.Length > 0))
             return choice;
-        string subject = wish.IsLocal ? "No node with a pod" : "No node";
-        return choice with { Lack = workers.Explain($"{subject} can get connections over {GroupNames.WordOf(missing[0])}.") };
+        string subject = desired.IsLocal ? "No node with a pod" : "No node";
+        return choice with { Fault = workers.Explain($"{subject} can get connections over {GroupNames.WordOf(missing[0])}.") };
     }
 
     /// <summary>
@@ -184,6 +185,6 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     }
 
     /// <param name="Usable">The nodes that can get new connections if their checks pass.</param>
-    /// <param name="Lack">Why not all clients are served.</param>
-    private sealed record Choice(ListedNodeFields[] Nodes, string[] Backups, Worker[] Usable, Verdict? Lack = null);
+    /// <param name="Fault">Why not all clients are served.</param>
+    private sealed record Choice(ListedNodeFields[] Nodes, string[] Backups, Worker[] Usable, Verdict? Fault = null);
 }

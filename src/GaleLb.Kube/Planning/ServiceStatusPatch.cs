@@ -15,14 +15,14 @@ internal static class ServiceStatusPatch
 
     public static Condition? FindCondition(Service service) => service.Status.Conditions.FirstOrDefault(c => c.Type == ConditionType);
 
-    /// <summary>Whether the condition of a Service says this already.</summary>
-    public static bool Says(Service service, Verdict verdict) =>
+    /// <summary>Whether the condition of a Service already has the reason and the message of the verdict.</summary>
+    public static bool ConditionMatches(Service service, Verdict verdict) =>
         FindCondition(service) is { } present && present.Reason == verdict.Reason.ToString() && present.Message == verdict.Message;
 
     /// <returns>Null if the Service has this status, and the finalizer.</returns>
     public static JsonObject? Publish(Service service, IReadOnlyList<Ingress> ingress, Verdict verdict, DateTimeOffset now)
     {
-        if (Says(service, verdict) && service.Metadata.Finalizers.Contains(Finalizer)
+        if (ConditionMatches(service, verdict) && service.Metadata.Finalizers.Contains(Finalizer)
             && service.Status.LoadBalancer.Ingress.SequenceEqual(ingress))
         {
             return null;
@@ -33,11 +33,12 @@ internal static class ServiceStatusPatch
 
     /// <summary>Changes only the condition, for a Service whose addresses are unknown.</summary>
     /// <returns>Null if the Service has this condition.</returns>
-    public static JsonObject? Annotate(Service service, Verdict verdict, DateTimeOffset now) => Says(service, verdict) ? null : new()
-    {
-        ["metadata"] = new JsonObject { ["resourceVersion"] = service.Metadata.ResourceVersion },
-        ["status"] = new JsonObject { ["conditions"] = new JsonArray(ConditionOf(service, verdict, now)) },
-    };
+    public static JsonObject? Annotate(Service service, Verdict verdict, DateTimeOffset now) =>
+        ConditionMatches(service, verdict) ? null : new()
+        {
+            ["metadata"] = new JsonObject { ["resourceVersion"] = service.Metadata.ResourceVersion },
+            ["status"] = new JsonObject { ["conditions"] = new JsonArray(ConditionOf(service, verdict, now)) },
+        };
 
     /// <summary>Removes all that gale-kube has written.</summary>
     public static JsonObject Release(Service service) =>
@@ -50,10 +51,10 @@ internal static class ServiceStatusPatch
     /// <param name="wasInGroup">Whether this process has seen the Service in its group.</param>
     public static bool NeedsRelease(Service service, KubeOptions options, bool wasInGroup)
     {
-        if (ServiceWish.IsWanted(service, options) || KeptState.Keeps(service))
+        if (DesiredService.IsWanted(service, options) || KeptState.Keeps(service))
             return false;
         bool isLoadBalancer = service.Spec.Type == "LoadBalancer";
-        bool hasOwnClass = ServiceWish.HasClass(service, options);
+        bool hasOwnClass = DesiredService.HasClass(service, options);
         if (FindCondition(service) is null)
             return isLoadBalancer && hasOwnClass && service.Metadata.Finalizers.Contains(Finalizer);
         return wasInGroup || !isLoadBalancer || hasOwnClass;

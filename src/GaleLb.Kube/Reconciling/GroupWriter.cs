@@ -48,8 +48,8 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
             return settled;
         _settled = null;
         KeptState kept = await ReadKeptAsync(cluster, view, cancellation);
-        ImmutableArray<ServiceWish> wishes = Admit(cluster, view, kept);
-        byte[] claims = Serialize(wishes, kept);
+        ImmutableArray<DesiredService> admitted = Admit(cluster, view, kept);
+        byte[] claims = Serialize(admitted, kept);
         if (_claimed is not { } claimed || claimed.Index != view.Index || !claims.AsSpan().SequenceEqual(claimed.Body))
             _claimed = claimed = (claims, view.Index, new AddressClaims(await client.ClaimAsync(claims, isDryRun: false, cancellation)));
 
@@ -57,7 +57,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         for (int attempt = 1; ; attempt++)
         {
             PlanFacts facts = new(segment, nodes, unsettled, _rejections, kept);
-            GroupPlan plan = GroupPlan.Of(options, cluster, wishes, claimed.Answers, facts);
+            GroupPlan plan = GroupPlan.Of(options, cluster, admitted, claimed.Answers, facts);
             byte[] body = JsonSerializer.SerializeToUtf8Bytes(plan.Group, BalancerJson.Default.GroupRequest);
             if (_written is { } last && last.GroupIndex == seen && body.AsSpan().SequenceEqual(last.Body))
                 _settled = (cluster, view, facts, plan);
@@ -85,12 +85,12 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, CancellationToken cancellation)
     {
         KeptState kept = await ReadKeptAsync(cluster, view, cancellation);
-        ImmutableArray<ServiceWish> wishes = Admit(cluster, view, kept);
-        AddressClaims claims = new(await client.ClaimAsync(Serialize(wishes, kept), isDryRun: true, cancellation));
+        ImmutableArray<DesiredService> admitted = Admit(cluster, view, kept);
+        AddressClaims claims = new(await client.ClaimAsync(Serialize(admitted, kept), isDryRun: true, cancellation));
         PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept);
         for (int attempt = 1; ; attempt++)
         {
-            GroupRequest group = GroupPlan.Of(options, cluster, wishes, claims, facts).Group;
+            GroupRequest group = GroupPlan.Of(options, cluster, admitted, claims, facts).Group;
             WriteDocument answer = await client.ReplaceAsync(
                 JsonSerializer.SerializeToUtf8Bytes(group, BalancerJson.Default.GroupRequest), view.GroupIndex, wait: null, isDryRun: true,
                 cancellation);
@@ -126,11 +126,11 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         return KeptState.Of(cluster, names, view.Services.Values, await client.ReadAddressesAsync(cancellation), nodes);
     }
 
-    private ImmutableArray<ServiceWish> Admit(ClusterSnapshot cluster, BalancerView view, KeptState kept) =>
+    private ImmutableArray<DesiredService> Admit(ClusterSnapshot cluster, BalancerView view, KeptState kept) =>
         _admission.Of(cluster.Services.Values, view.Services.Keys.ToHashSet(), view.Room - kept.Services.Sum(services => services.Count()));
 
-    private byte[] Serialize(IEnumerable<ServiceWish> wishes, KeptState kept) =>
-        JsonSerializer.SerializeToUtf8Bytes(AddressClaims.Request(wishes, kept, options), BalancerJson.Default.ClaimsRequest);
+    private byte[] Serialize(IEnumerable<DesiredService> admitted, KeptState kept) =>
+        JsonSerializer.SerializeToUtf8Bytes(AddressClaims.Request(admitted, kept, options), BalancerJson.Default.ClaimsRequest);
 
     private void Log(WriteDocument answer)
     {

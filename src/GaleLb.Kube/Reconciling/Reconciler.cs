@@ -217,7 +217,7 @@ internal sealed class Reconciler
     }
 
     private bool IsNewOrPending(Service service) =>
-        ServiceWish.IsWanted(service, _options) && ServiceStatusPatch.FindCondition(service)?.Reason is null or nameof(Reason.Pending);
+        DesiredService.IsWanted(service, _options) && ServiceStatusPatch.FindCondition(service)?.Reason is null or nameof(Reason.Pending);
 
     private List<Service> FindReleased(ClusterSnapshot cluster)
     {
@@ -226,18 +226,18 @@ internal sealed class Reconciler
     }
 
     private bool IsReleased(Service service) =>
-        !ServiceWish.IsWanted(service, _options) && !KeptState.Keeps(service) && ServiceStatusPatch.FindCondition(service) is null;
+        !DesiredService.IsWanted(service, _options) && !KeptState.Keeps(service) && ServiceStatusPatch.FindCondition(service) is null;
 
     /// <summary>Tells the Services that cannot be read, as far as they are known to be those of this instance.</summary>
     private IEnumerable<Publication> FindUnreadable(ClusterSnapshot cluster) => cluster.Services.Values.Where(KeptState.Keeps)
-        .Where(s => _members.Contains(s.Metadata.Key) || (s.Spec.Type == "LoadBalancer" && ServiceWish.HasClass(s, _options)))
+        .Where(s => _members.Contains(s.Metadata.Key) || (s.Spec.Type == "LoadBalancer" && DesiredService.HasClass(s, _options)))
         .Select(service => new Publication(service, [], new Verdict(
             Reason.Unreadable, $"gale-kube cannot read the Service, so GaleLB keeps what it has for it: {service.Fault}.")));
 
     /// <summary>Tells the Services without an address why they get none. The others are served as before.</summary>
     private Task<bool> ExplainAsync(ClusterSnapshot cluster, string failure, CancellationToken cancellation) => _statuses.WriteAsync(
         [
-            .. cluster.Services.Values.Where(s => ServiceWish.IsWanted(s, _options) && s.Status.LoadBalancer.Ingress.Count == 0)
+            .. cluster.Services.Values.Where(s => DesiredService.IsWanted(s, _options) && s.Status.LoadBalancer.Ingress.Count == 0)
                 .Select(service => new Publication(service, [], new Verdict(Reason.Rejected, failure))),
         ],
         [], cancellation);

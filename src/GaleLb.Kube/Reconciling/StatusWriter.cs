@@ -82,7 +82,7 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
             {
                 Service? patched = await writer.PatchStatusAsync(service.Metadata.Key, patch, cancellation);
                 (written.Version, written.Said) = (service.Metadata.ResourceVersion, patched is null ? null : verdict);
-                if (patched is null || (verdict is not null && ServiceStatusPatch.Says(service, verdict)))
+                if (patched is null || (verdict is not null && ServiceStatusPatch.ConditionMatches(service, verdict)))
                     return;
                 Log(patched, verdict);
             }

@@ -9,7 +9,7 @@ public sealed class AddressPlanTests
     private readonly TestCluster _cluster = new();
 
     [Fact]
-    public void Claims_AddressesInStatusesAndWishes_ComeBeforeNewOnes()
+    public void Claims_AddressesInStatusesOrRequested_ComeBeforeNewOnes()
     {
         _cluster.Add("any", null, "pool=internal");
         _cluster.Add("field", spec => spec.LoadBalancerIp = "203.0.113.7");
@@ -74,7 +74,7 @@ public sealed class AddressPlanTests
     [Theory]
     [InlineData("pool=other", "2001:db8::9")]
     [InlineData("addresses=2001:db8::7", null)]
-    public void Plan_PreferDualStackAndAWishIsRefused_SaysSo(string annotation, string? kept)
+    public void Plan_PreferDualStackAndARequestIsRefused_SaysSo(string annotation, string? kept)
     {
         _cluster.Options = _cluster.Options with { Pools = ["public", "other"] };
         _cluster.Add("web", spec => (spec.IpFamilies, spec.IpFamilyPolicy) = (["IPv4", "IPv6"], "PreferDualStack"), annotation);
@@ -153,10 +153,10 @@ public sealed class AddressPlanTests
     [InlineData("addresses=203.0.113.1", "Served", 1)]
     [InlineData("pool=public", "Served", 1)]
     [InlineData("pool=other", "AddressUnavailable", 0)]
-    public void Plan_SharerHasAWish_IsServedIfTheAddressMeetsIt(string wish, string reason, int services)
+    public void Plan_SharerHasARequest_IsServedIfTheAddressMeetsIt(string annotation, string reason, int services)
     {
         _cluster.Add("first", null, "share-address=k");
-        _cluster.Add("second", spec => spec.Ports = [Port(81)], "share-address=k", wish);
+        _cluster.Add("second", spec => spec.Ports = [Port(81)], "share-address=k", annotation);
 
         ServicePlan plan = _cluster.Plan("second");
 
@@ -164,7 +164,7 @@ public sealed class AddressPlanTests
     }
 
     [Fact]
-    public void Plan_WishOfTheFirstSharerIsRefused_ServesTheOtherAtThePresentAddress()
+    public void Plan_RequestOfTheFirstSharerIsRefused_ServesTheOtherAtThePresentAddress()
     {
         _cluster.Add("first", null, "share-address=k", "addresses=203.0.113.7");
         _cluster.Add("second", spec => spec.Ports = [Port(81)], "share-address=k");

@@ -32,8 +32,8 @@ internal sealed class TestCluster
     /// <summary>Claims without an entry get one with the address that they ask for, or with a new one.</summary>
     public Dictionary<(string Key, string Family), ClaimDocument> Answers { get; } = [];
 
-    public ImmutableArray<ServiceWish> Wishes => new Admission(Options).Of(Snapshot.Services.Values, Present, Room);
-    public IReadOnlyList<ClaimRequest> Claims => AddressClaims.Request(Wishes, KeptState.None, Options).Claims!;
+    public ImmutableArray<DesiredService> Admitted => new Admission(Options).Of(Snapshot.Services.Values, Present, Room);
+    public IReadOnlyList<ClaimRequest> Claims => AddressClaims.Request(Admitted, KeptState.None, Options).Claims!;
 
     public Service this[string name] => Snapshot.Services[KeyOf(name)];
 
@@ -161,8 +161,8 @@ internal sealed class TestCluster
     {
         AddressClaims claims = new([.. Claims.Select(Answer)]);
         PlanFacts facts = new(Segment, new HashSet<string>(), Unsettled, Rejections, KeptState.None);
-        HashSet<string> nodes = [.. GroupPlan.Of(Options, Snapshot, Wishes, claims, facts).Group.Nodes!.Select(node => node.Name!)];
-        return GroupPlan.Of(Options, Snapshot, Wishes, claims, facts with { Nodes = nodes });
+        HashSet<string> nodes = [.. GroupPlan.Of(Options, Snapshot, Admitted, claims, facts).Group.Nodes!.Select(node => node.Name!)];
+        return GroupPlan.Of(Options, Snapshot, Admitted, claims, facts with { Nodes = nodes });
     }
 
     public ServicePlan Plan(string name) => Plan().Services.Single(plan => plan.Service.Metadata.Name == name);

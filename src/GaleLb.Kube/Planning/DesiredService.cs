@@ -7,7 +7,7 @@ using GaleLb.Kube.Model;
 namespace GaleLb.Kube.Planning;
 
 /// <summary>What a Service of type LoadBalancer asks for, and what of it is possible. Each step of the plan can narrow it.</summary>
-internal sealed record ServiceWish
+internal sealed record DesiredService
 {
     /// <summary>Separates the namespace from the key of a shared address. The name of a Service has no colon.</summary>
     public const string ShareMark = "/share:";
@@ -48,12 +48,12 @@ internal sealed record ServiceWish
     public static bool IsWanted(Service service, KubeOptions options) =>
         service is { Fault: null, Spec.Type: "LoadBalancer", Metadata.DeletionTimestamp: null } && HasClass(service, options);
 
-    public static ServiceWish Read(Service service)
+    public static DesiredService Read(Service service)
     {
         ImmutableArray<AddressFamily> families = service.Spec.IpFamilies.Count == 0 ? [AddressFamily.InterNetwork]
             : [.. service.Spec.IpFamilies.Select(f => f == "IPv6" ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork)];
         (ImmutableArray<string> allow, Verdict? rangesFault) = SourceRanges.Read(service);
-        ServiceWish wish = new()
+        DesiredService desired = new()
         {
             Service = service,
             Families = families,
@@ -63,13 +63,13 @@ internal sealed record ServiceWish
             Ports = [.. service.Spec.Ports],
         };
         if (rangesFault is not null)
-            return wish.Refuse(rangesFault);
+            return desired.Refuse(rangesFault);
 
         // A mistake must not end a Service that works, nor give a new one an address that it did not mean.
-        if (wish.Annotations.Fault is { } fault)
-            wish = wish.Published.IsEmpty ? wish.Refuse(fault) : wish.Note(fault);
-        ServicePort[] others = [.. wish.Ports.Where(port => port.Protocol is not ("TCP" or "UDP"))];
-        return others.Length == 0 ? wish : wish.Without(
+        if (desired.Annotations.Fault is { } fault)
+            desired = desired.Published.IsEmpty ? desired.Refuse(fault) : desired.Note(fault);
+        ServicePort[] others = [.. desired.Ports.Where(port => port.Protocol is not ("TCP" or "UDP"))];
+        return others.Length == 0 ? desired : desired.Without(
             others, new(Reason.UnsupportedProtocol, $"GaleLB forwards only TCP and UDP, so it does not serve {Describe(others)}."));
     }
 
@@ -77,14 +77,14 @@ internal sealed record ServiceWish
         string.Join(", ", ports.Take(DescribedPortsMax).Select(port => $"{port.Port}/{port.Protocol}"))
         + (ports.Count > DescribedPortsMax ? $" and {ports.Count - DescribedPortsMax} more" : "");
 
-    /// <summary>Returns the wish with a fault. The first one counts.</summary>
-    public ServiceWish Note(Verdict fault) => this with { Fault = Fault ?? fault };
+    /// <summary>Returns a copy with a fault. The first one counts.</summary>
+    public DesiredService Note(Verdict fault) => this with { Fault = Fault ?? fault };
 
-    /// <summary>Returns the wish without some ports. If no port is left, this fault counts more than earlier ones.</summary>
+    /// <summary>Returns a copy without some ports. If no port is left, this fault counts more than earlier ones.</summary>
     /// <param name="ports">Some of <see cref="Ports"/>.</param>
-    public ServiceWish Without(IReadOnlyCollection<ServicePort> ports, Verdict fault) => ports.Count == Ports.Length
+    public DesiredService Without(IReadOnlyCollection<ServicePort> ports, Verdict fault) => ports.Count == Ports.Length
         ? Refuse(fault)
         : Note(fault) with { Ports = Ports.RemoveAll(new HashSet<ServicePort>(ports, ReferenceEqualityComparer.Instance).Contains) };
 
-    public ServiceWish Refuse(Verdict fault) => Ports.IsEmpty ? Note(fault) : this with { Ports = [], Fault = fault };
+    public DesiredService Refuse(Verdict fault) => Ports.IsEmpty ? Note(fault) : this with { Ports = [], Fault = fault };
 }
