@@ -61,18 +61,15 @@ internal static class StateFields
         List<Setting> fields =
         [
             new("state", Word(node.State)),
-            new("port", Text(node.Port)),
-            new("weight", Text(node.EffectiveWeight)),
+            .. NodeKeys.Parameters.DigestOf(node with { Weight = node.EffectiveWeight }).Where(setting => setting.Value.Length > 0),
             new("fails", Text((ulong)node.Fails)),
             new("instance", Text(node.Instance)),
         ];
         Add(fields, "address", node.Place?.Address.ToString());
         Add(fields, "generation", node.Place is { } place ? Text(place.Generation.Value) : null);
         Add(fields, "ordered_weight", node.WeightOverride is { } weight ? Text(weight) : null);
-        Add(fields, "max_connections", node.MaxConnections > 0 ? Text(node.MaxConnections) : null);
         Add(fields, "load_share", node.LoadShare < 100 ? Text(node.LoadShare) : null);
         Add(fields, "group", node.Group);
-        Add(fields, "services", string.Join(',', node.Services));
         Add(fields, "not_serving", string.Join(',', node.Failing));
         Add(fields, "drain_requests", string.Join(',', node.DrainRequests));
         Add(fields, "reason", node.Phase == NodePhase.Down ? Word(node.DownReason) : null);

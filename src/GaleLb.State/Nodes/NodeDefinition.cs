@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Keys;
 using GaleLb.State.Services;
 
 namespace GaleLb.State.Nodes;
@@ -10,10 +11,8 @@ namespace GaleLb.State.Nodes;
 /// <see cref="NodeDescription"/>.
 /// </summary>
 public sealed record NodeDefinition(string Name, IPAddress Address, ushort Port, ushort Weight, ImmutableArray<string> Services)
+    : NodeParameters(Port, Weight, Services)
 {
-    /// <summary>As in <see cref="NodeDescription"/>.</summary>
-    public uint MaxConnections { get; init; }
-
     /// <summary>The group that owns the node; empty for none. Rules set it. Commands and equality leave it out.</summary>
     public string Group { get; init; } = "";
 
@@ -21,26 +20,25 @@ public sealed record NodeDefinition(string Name, IPAddress Address, ushort Port,
     public (string Field, string Message)? Check() =>
         NameRules.CheckNode(Name) is { } name ? ("name", name) : Describe(instance: 0).Check();
 
-    /// <summary>Whether the node names a service, or names none.</summary>
-    public bool Offers(string service) => Services.IsEmpty || Services.BinarySearch(service, StringComparer.Ordinal) >= 0;
-
     /// <param name="instance">Changes whenever the checks have to start again.</param>
-    public NodeDescription Describe(ulong instance) => new(instance, Address, Port, Weight, Services) { MaxConnections = MaxConnections };
+    public NodeDescription Describe(ulong instance) => CopyTo(new NodeDescription(instance, Address, Port, Weight, Services));
 
     /// <summary>Returns why a limit of connections has no effect; null if it has one, or if there is none.</summary>
-    public string? FindLimitObstacle(IEnumerable<ServiceDefinition> services) =>
-        MaxConnections > 0 && !Services.IsEmpty
-        && services.Where(service => service.Includes(this)).Select(service => service.Forwarding).Distinct()
-            .ToArray() is { Length: > 0 } modes
-            && !modes.Contains(ForwardingMode.L4)
-            ? "has no effect, because no service of the node has forwarding \"l4\", and replicas see the end of no other "
-            + "connections" : null;
+    public string? FindLimitObstacle(IEnumerable<ServiceDefinition> services)
+    {
+        if (MaxConnections == 0 || Services.IsEmpty)
+            return null;
+        HashSet<ForwardingMode> modes = [.. services.Where(service => service.Includes(this)).Select(service => service.Forwarding)];
+        return modes.Count > 0 && !modes.Contains(ForwardingMode.L4)
+            ? "has no effect, because no service of the node has forwarding \"l4\", and replicas see the end of no other connections"
+            : null;
+    }
+
+    /// <summary>The first state version that can store this definition.</summary>
+    public uint StateVersionMin => Math.Max(StateVersions.DefinedNodes, NodeKeys.Parameters.StateVersionMinOf(this));
 
     /// <summary>Compares by value.</summary>
-    public bool Equals(NodeDefinition? other) =>
-        other is not null && Name == other.Name && Address.Equals(other.Address) && Port == other.Port && Weight == other.Weight
-        && MaxConnections == other.MaxConnections
-        && Services.AsSpan().SequenceEqual(other.Services.AsSpan());
+    public bool Equals(NodeDefinition? other) => NodeKeys.Defined.AreSame(this, other) && NodeKeys.Parameters.AreSame(this, other);
 
     public override int GetHashCode() => HashCode.Combine(Name, Address, Port);
 }

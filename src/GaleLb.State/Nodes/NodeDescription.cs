@@ -1,24 +1,20 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using GaleLb.State.Keys;
 
 namespace GaleLb.State.Nodes;
 
 /// <summary>
-/// What a node reports about itself. <paramref name="Instance"/> is random for each start of its process. A <paramref name="Port"/> of 0
-/// means the target port of each service. <paramref name="Weight"/> goes from 0 to <see cref="WeightMax"/>. <paramref name="Services"/> are
-/// names in ordinal order; empty for all services.
+/// What a node reports about itself. <paramref name="Instance"/> is random for each start of its process.
 /// </summary>
 public sealed record NodeDescription(
-    ulong Instance, IPAddress Address, ushort Port, ushort Weight, ImmutableArray<string> Services)
+    ulong Instance, IPAddress Address, ushort Port, ushort Weight, ImmutableArray<string> Services) : NodeParameters(Port, Weight, Services)
 {
     public const ushort WeightMax = 1000;
     public const ushort WeightDefault = 100;
     public const int ServicesMax = 512;
     public const uint ConnectionsMax = 1_000_000;
-
-    /// <summary>How many connections each replica opens to the node at most, up to <see cref="ConnectionsMax"/>; 0 for no limit.</summary>
-    public uint MaxConnections { get; init; }
 
     /// <summary>
     /// The address without an IPv6 zone. The log does not store zones, so that a description with a zone would never equal the stored one.
@@ -43,7 +39,7 @@ public sealed record NodeDescription(
             return ("weight", $"a weight is from 0 to {WeightMax}, not {Weight}");
         if (MaxConnections > ConnectionsMax)
             return ("max_connections", $"at most {ConnectionsMax} expected, not {MaxConnections}");
-        return CheckServices("services", Services);
+        return NodeKeys.Parameters.FindFault(this) ?? CheckServices("services", Services);
     }
 
     /// <summary>Checks a list of services. Returns the field and an error message; null if the list is valid.</summary>

@@ -6,7 +6,7 @@ namespace GaleLb.State.Nodes;
 /// <summary>
 /// The replicated data of a node. Immutable. Successes and the times of heartbeats are not part of it; only the leader knows them.
 /// </summary>
-public sealed record NodeRecord
+public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.WeightDefault, [])
 {
     public required string Name { get; init; }
     public required ulong Instance { get; init; }
@@ -20,23 +20,11 @@ public sealed record NodeRecord
     /// <summary>Null after another node has taken over the address.</summary>
     public required NodePlace? Place { get; init; }
 
-    /// <summary>The port of the node's service; 0 for the target port of each service.</summary>
-    public required ushort Port { get; init; }
-
-    /// <summary>The weight that the node reports, 0 to 1000.</summary>
-    public required ushort Weight { get; init; }
-
-    /// <summary>The weight that an operator set instead; null if there is none.</summary>
+    /// <summary>The weight that an operator has set in place of the node's own; null if there is none.</summary>
     public ushort? WeightOverride { get; init; }
-
-    /// <summary>How many connections each replica opens to the node at most; 0 for no limit.</summary>
-    public uint MaxConnections { get; init; }
 
     /// <summary>The percentage of its weight that the node gets in services with the scheduler least_load, 1 to 100.</summary>
     public byte LoadShare { get; init; } = 100;
-
-    /// <summary>The names of the node's services in ordinal order; empty for all services.</summary>
-    public required ImmutableArray<string> Services { get; init; }
 
     /// <summary>The services whose check on the node fails or asks for a drain.</summary>
     public ImmutableArray<string> NotServing { get; init; } = [];
@@ -85,11 +73,8 @@ public sealed record NodeRecord
     internal ImmutableArray<UInt128> RingTokens { get; init; } = [];
 
     /// <summary>Null if the node sends heartbeats.</summary>
-    public NodeDefinition? Definition => IsDefined && Place is not null ? new(Name, Place.Address, Port, Weight, Services)
-    {
-        MaxConnections = MaxConnections,
-        Group = Group,
-    } : null;
+    public NodeDefinition? Definition =>
+        IsDefined && Place is not null ? CopyTo(new NodeDefinition(Name, Place.Address, Port, Weight, Services) { Group = Group }) : null;
 
     public ushort EffectiveWeight => WeightOverride ?? Weight;
     public bool IsSuspect => SuspectSince is not null;
@@ -108,9 +93,6 @@ public sealed record NodeRecord
         NodePhase.Routable => IsDrainRequested ? NodeState.Draining : NodeState.Routable,
         _ => NodeState.Probing,
     };
-
-    /// <summary>Whether the node names a service, or names none.</summary>
-    public bool Offers(string service) => Services.IsEmpty || Services.BinarySearch(service, StringComparer.Ordinal) >= 0;
 
     /// <summary>Whether the node offers a service, and neither fails its check nor asks for a drain.</summary>
     public bool Passes(string service) =>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using GaleLb.State.Keys;
 
 namespace GaleLb.State.Nodes;
 
@@ -22,6 +23,7 @@ public enum SourceFamily : byte
 /// <param name="Port">As in <see cref="NodeDefinition"/>, for addresses without a port of their own.</param>
 public sealed record NodeSource(
     string Name, string Location, ImmutableArray<IPEndPoint> NameServers, ushort Port, ushort Weight, ImmutableArray<string> Services)
+    : NodeParameters(Port, Weight, Services)
 {
     public const int SourcesMax = 64;
     public const int NodesMax = 256;
@@ -33,9 +35,6 @@ public sealed record NodeSource(
     private static readonly IPNetwork GlobalUnicast = IPNetwork.Parse("2000::/3");
 
     public const long HoldMsMax = 24 * 3_600_000;
-
-    /// <summary>Of each node, as in <see cref="NodeDescription"/>.</summary>
-    public uint MaxConnections { get; init; }
 
     /// <summary>The leader asks the name servers of its own machine for the name.</summary>
     public bool UsesMachineServers { get; init; }
@@ -50,27 +49,33 @@ public sealed record NodeSource(
 
     public bool IsFile => NameServers.IsEmpty && !UsesMachineServers;
 
-    /// <summary>The first state version that can store this source in a file's settings, where it has no limits.</summary>
-    public uint StateVersionMin => HasDnsOptions ? StateVersions.DnsOptions : StateVersions.DefinedNodes;
+    /// <summary>The first state version that can store this source.</summary>
+    public uint StateVersionMin =>
+        Math.Max(NodeKeys.Source.StateVersionMinOf(this), Define(IPAddress.Loopback, Port, Weight).StateVersionMin);
 
     internal bool HasDnsOptions => UsesMachineServers || Family != SourceFamily.Both || HoldMs != 0;
 
     /// <summary>Returns the invalid field and the reason; null if the source can be stored.</summary>
-    public (string Field, string Message)? Check() =>
-        NameRules.CheckNode(Name) is { } name ? ("name", name)
-        : Name.Length > NameMax ? ("name", $"the nodes of a source begin with its name, so it has at most {NameMax} characters, not "
-        + $"{Name.Length}")
-        : Location.Length is 0 or > NameRules.TextMax ? (IsFile ? "file"
-            : "dns", $"1 to {NameRules.TextMax} characters expected, not {Location.Length}")
-        : UsesMachineServers && !NameServers.IsEmpty ? ("name_servers", "either a list or the name servers of the machine expected")
-        : IsFile && HasDnsOptions ? (HoldMs != 0 ? "hold" : "family", "is only for dns")
-        : HoldMs is < 0 or > HoldMsMax ? ("hold", $"0 to {HoldMsMax} ms expected, not {HoldMs}")
-        : Limits.Check() is { } limits ? ("dns", limits)
-        : Define(IPAddress.Loopback, Port, Weight).Check();
+    public (string Field, string Message)? Check()
+    {
+        if (NameRules.CheckNode(Name) is { } name)
+            return ("name", name);
+        if (Name.Length > NameMax)
+            return ("name", $"the nodes of a source begin with its name, so it has at most {NameMax} characters, not {Name.Length}");
+        if (Location.Length is 0 or > NameRules.TextMax)
+            return (IsFile ? "file" : "dns", $"1 to {NameRules.TextMax} characters expected, not {Location.Length}");
+        if (UsesMachineServers && !NameServers.IsEmpty)
+            return ("name_servers", "either a list or the name servers of the machine expected");
+        if (IsFile && HasDnsOptions)
+            return (HoldMs != 0 ? "hold" : "family", "is only for dns");
+        if (NodeKeys.Source.FindFault(this) is { } beyondLimits)
+            return beyondLimits;
+        return Limits.Check() is { } limits ? ("dns", limits) : Define(IPAddress.Loopback, Port, Weight).Check();
+    }
 
     /// <summary>Returns the node at an address of this source.</summary>
     public NodeDefinition Define(IPAddress address, ushort port, ushort weight) =>
-        new(NameOf(address, port), address, port, weight, Services) { MaxConnections = MaxConnections };
+        CopyTo(new NodeDefinition(NameOf(address, port), address, Port, Weight, Services)) with { Port = port, Weight = weight };
 
     /// <summary>Whether a node comes from this source. Its name says so, because it contains the node's own address and port.</summary>
     public bool Owns(NodeDefinition node) => node.Name == NameOf(node.Address, node.Port);
@@ -91,11 +96,7 @@ public sealed record NodeSource(
     }
 
     /// <summary>Compares by value.</summary>
-    public bool Equals(NodeSource? other) =>
-        other is not null
-        && (Name, Location, Port, Weight, MaxConnections) == (other.Name, other.Location, other.Port, other.Weight, other.MaxConnections)
-        && (UsesMachineServers, Family, HoldMs, Limits) == (other.UsesMachineServers, other.Family, other.HoldMs, other.Limits)
-        && NameServers.SequenceEqual(other.NameServers) && Services.SequenceEqual(other.Services);
+    public bool Equals(NodeSource? other) => NodeKeys.Source.AreSame(this, other) && NodeKeys.Parameters.AreSame(this, other);
 
     public override int GetHashCode() => HashCode.Combine(Name, Location);
 

@@ -89,23 +89,19 @@ internal static class RegistrationRules
         NodePhase phase = command.Serving ? NodePhase.Probing : NodePhase.Down;
         if (banned is not null)
             phase = NodePhase.Blacklisted;
-        t.PutNode(null, new NodeRecord
+        t.PutNode(null, description.CopyTo(new NodeRecord
         {
             Name = command.Node,
             Instance = description.Instance,
             IsDefined = isDefined,
             Group = group,
             Place = GivePlace(t, description),
-            Port = description.Port,
-            Weight = description.Weight,
-            MaxConnections = description.MaxConnections,
-            Services = description.Services,
             Phase = phase,
             PhaseSince = t.Now,
             DownReason = phase == NodePhase.Down ? DownReason.NotServing : DownReason.None,
             FlowsRefused = banned is not null,
             RegisteredIndex = t.Index,
-        });
+        }));
         t.Record(EventKind.NodeRegistered, command.Node, new(TextCode.RegisteredAt, $"{description.Address}", Describe(phase)));
         return t.Ok();
     }
@@ -115,14 +111,10 @@ internal static class RegistrationRules
         NodeDescription description = command.Description;
         NodePlace? left = moves ? node.Place : null;
         bool elsewhere = moves || description.Port != node.Port;
-        NodeRecord after = node with
+        NodeRecord after = description.CopyTo(node) with
         {
             Instance = description.Instance,
             Place = moves ? GivePlace(t, description) : node.Place,
-            Port = description.Port,
-            Weight = description.Weight,
-            MaxConnections = description.MaxConnections,
-            Services = description.Services,
         };
 
         // The old endpoint passed the checks. The new one must pass them, too.

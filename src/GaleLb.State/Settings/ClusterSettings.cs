@@ -25,7 +25,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
     public uint StateVersionMin =>
         Math.Max(Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1), Pools.IsEmpty ? 1 : StateVersions.Pools);
 
-    private uint NodesVersionMin => Sources.IsEmpty ? StateVersions.DefinedNodes : Sources.Max(s => s.StateVersionMin);
+    private uint NodesVersionMin => Nodes.Select(n => n.StateVersionMin).Concat(Sources.Select(s => s.StateVersionMin)).Max();
 
     private uint ServicesVersionMin =>
         Math.Max(
@@ -42,7 +42,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
         {
             Services = [.. Services.Select(s => s.For(stateVersion)).OfType<ServiceDefinition>()
                 .TakeWhile(s => (rows += s.Rows) <= ForwardingTable.AddressesMaxIn(stateVersion))],
-            Nodes = stateVersion >= StateVersions.DefinedNodes ? Nodes : [],
+            Nodes = [.. Nodes.Where(n => stateVersion >= n.StateVersionMin)],
             Sources = [.. Sources.Where(s => stateVersion >= s.StateVersionMin)],
             Pools = stateVersion >= StateVersions.Pools ? Pools : [],
         };

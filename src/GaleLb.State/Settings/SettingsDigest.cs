@@ -39,33 +39,9 @@ public static class SettingsDigest
         foreach (ServiceDefinition service in settings.Services)
             AddAll($"services.{service.Name}.", ServiceKeys.All.DigestOf(service));
         foreach (NodeDefinition node in settings.Nodes)
-        {
-            string prefix = $"nodes.{node.Name}.";
-            Add(prefix + "ip", node.Address.ToString());
-            AddNumber(prefix + "port", node.Port);
-            AddNumber(prefix + "weight", node.Weight);
-            if (node.MaxConnections > 0)
-                AddNumber(prefix + "max_connections", node.MaxConnections);
-            Add(prefix + "services", string.Join(',', node.Services));
-        }
-
+            AddAll($"nodes.{node.Name}.", NodeKeys.Defined.DigestOf(node).Concat(NodeKeys.Parameters.DigestOf(node)));
         foreach (NodeSource source in settings.Sources)
-        {
-            string prefix = $"nodes.{source.Name}.";
-            Add(prefix + (source.IsFile ? "file" : "dns"), source.Location);
-            if (!source.NameServers.IsEmpty)
-                Add(prefix + "name_servers", string.Join(',', source.NameServers));
-            if (source.Family != SourceFamily.Both)
-                Add(prefix + "family", source.Family == SourceFamily.IPv4 ? "ipv4" : "ipv6");
-            if (source.HoldMs != 0)
-                AddNumber(prefix + "hold", source.HoldMs);
-            AddNumber(prefix + "port", source.Port);
-            AddNumber(prefix + "weight", source.Weight);
-            if (source.MaxConnections > 0)
-                AddNumber(prefix + "max_connections", source.MaxConnections);
-            Add(prefix + "services", string.Join(',', source.Services));
-        }
-
+            AddAll($"nodes.{source.Name}.", NodeKeys.Source.DigestOf(source).Concat(NodeKeys.Parameters.DigestOf(source)));
         foreach (AddressPool pool in settings.Pools)
             Add($"pools.{pool.Name}.addresses", string.Join(',', pool.Ranges));
 
