@@ -19,7 +19,7 @@ public sealed record StateSize
     public static readonly StateSize Empty = new();
 
     /// <summary>More than the encoding of a node's definition takes without its names.</summary>
-    private const int NodeBytes = 32;
+    private const int NodeBytes = 40;
 
     /// <summary>The same for a source, with its name servers.</summary>
     private const int SourceBytes = 256;

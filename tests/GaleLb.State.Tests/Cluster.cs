@@ -46,7 +46,8 @@ internal sealed class Cluster
 
     public CommandAnswer Apply(CommandEnvelope envelope)
     {
-        byte[] bytes = CommandCodec.Encode(envelope with { LogTime = Time, WallTimeMs = 1_700_000_000_000 + Time.Milliseconds });
+        byte[] bytes = CommandCodec.Encode(
+            envelope with { LogTime = Time, WallTimeMs = 1_700_000_000_000 + Time.Milliseconds }, State.StateVersion);
         ReadOnlyMemory<byte> answer = _machine.Apply(_machine.AppliedIndex.Next(), new Term(1), EntryKind.Command, bytes);
         return CommandAnswerCodec.Decode(answer.Span);
     }

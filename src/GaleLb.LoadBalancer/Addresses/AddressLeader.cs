@@ -136,7 +136,7 @@ internal sealed class AddressLeader(
             using CancellationTokenSource timeout = new(ProposalTimeout, time);
             foreach (Command entry in Batch.Pack(decided))
             {
-                ProposalResult result = await proposer.ProposeHereAsync(CommandCodec.Encode(new CommandEnvelope(entry)), timeout.Token);
+                ProposalResult result = await proposer.ProposeHereAsync(proposer.Encode(new CommandEnvelope(entry)), timeout.Token);
                 if (result.Outcome != ProposalOutcome.Committed)
                 {
                     log.LogWarning("Assignments of service addresses were not committed ({Outcome}); retrying", result.Outcome);

@@ -20,14 +20,17 @@ namespace GaleLb.LoadBalancer.Cluster;
 internal readonly record struct CommandResult(CommandAnswer? Answer, string? Failure, bool Unknown);
 
 /// <summary>Brings write requests to the leader, which may be this replica or a peer.</summary>
-internal sealed class CommandProposer(IReplica replica, PeerNetwork network, LogClock clock, TimeProvider time)
+internal sealed class CommandProposer(IReplica replica, PeerNetwork network, ClusterMachine machine, TimeProvider time)
 {
     private static readonly TimeSpan NoLeaderRetry = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Encodes a command so that all members can read it.</summary>
+    public byte[] Encode(CommandEnvelope envelope) => CommandCodec.Encode(envelope, machine.State.StateVersion);
 
     /// <summary>Submits a command and waits until it is committed.</summary>
     public Task<CommandResult> SubmitAsync(CommandEnvelope envelope, CancellationToken cancellation)
     {
-        byte[] command = CommandCodec.Encode(envelope);
+        byte[] command = Encode(envelope);
         return SubmitAsync(
             () => ProposeHereAsync(command, cancellation),
             (leader, options) => leader.ProposeAsync(new ProposeRequest { Command = UnsafeByteOperations.UnsafeWrap(command) }, options),
@@ -47,9 +50,11 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Log
         while (!cancellation.IsCancellationRequested)
         {
             ReplicaStatus status = replica.Status;
-            ProposalResult? result = status.Role == RaftRole.Leader ? await here()
-                : network.Link(status.Leader) is { } leader ? await SendAsync(leader, there, cancellation)
-                : null;
+            ProposalResult? result = null;
+            if (status.Role == RaftRole.Leader)
+                result = await here();
+            else if (network.Link(status.Leader) is { } leader)
+                result = await SendAsync(leader, there, cancellation);
             switch (result?.Outcome)
             {
                 case ProposalOutcome.Committed:
@@ -73,7 +78,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Log
     /// <exception cref="InvalidDataException">The bytes do not contain a command.</exception>
     public async Task<ProposalResult> ProposeHereAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation)
     {
-        byte[] stamped = CommandCodec.Stamp(command.Span, new LogTime(clock.NowMs), time.GetUtcNow().ToUnixTimeMilliseconds());
+        byte[] stamped = CommandCodec.Stamp(command.Span, new LogTime(machine.Clock.NowMs), time.GetUtcNow().ToUnixTimeMilliseconds());
         try
         {
             return await replica.ProposeAsync(stamped, cancellation);

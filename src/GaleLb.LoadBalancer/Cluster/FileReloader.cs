@@ -166,6 +166,8 @@ internal sealed class FileReloader(
 
     private async Task<CommandResult> SubmitAsync(ReloadSettings command, ClusterState state, CancellationToken stop)
     {
+        if (CommandCodec.FindLaterKey(command, state.StateVersion) is { } key)
+            return new CommandResult(null, $"{key} needs a later state version; upgrade all replicas first", Unknown: false);
         if (EntrySize.FindExcess(command, state.StateVersion) is { } excess)
             return new CommandResult(null, excess, Unknown: false);
         using TimeLimit timeout = new(ProposalTimeout, Time, stop);

@@ -63,6 +63,8 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
         };
         if (CommandTexts.Check(envelope) is { } wrong)
             return Problem.Invalid(wrong.Field, wrong.Message);
+        if (CommandCodec.FindLaterKey(command, states.State.StateVersion) is { } key)
+            return Problem.TooNew(key);
         if (EntrySize.FindExcess(command, states.State.StateVersion) is { } excess)
             return new Problem(StatusCodes.Status413PayloadTooLarge, "Change too large", excess);
         if (options.DryRun)

@@ -6,21 +6,28 @@ using GaleLb.State.Texts;
 namespace GaleLb.State.Commands;
 
 /// <summary>
-/// Encodes commands for the log. Each command has exactly one encoding; other bytes are rejected (docs/internals/state-format.md).
+/// Encodes commands for the log. Each has one encoding in a format version; other bytes are rejected (docs/internals/state-format.md).
 /// </summary>
 public static partial class CommandCodec
 {
     private const byte FormatVersion = 1;
+
+    /// <summary>With tagged fields. The former version stays valid, since a command can be under way when the version is raised.</summary>
+    private const byte TaggedFormatVersion = 2;
+    private const uint LastUntagged = StateVersions.TaggedFields - 1;
     private const int LogTimeOffset = 1;
     private const int WallTimeOffset = 9;
     private const int StampEnd = 17;
 
-    /// <exception cref="ArgumentException">A text is too long or not valid Unicode, or a batch has too many commands or contains a
-    /// batch.</exception>
-    public static byte[] Encode(CommandEnvelope envelope)
+    /// <param name="stateVersion">A version that the cluster has reached.</param>
+    /// <exception cref="ArgumentException">A text is too long or not valid Unicode, a batch has too many commands or contains a
+    /// batch, or <see cref="FindLaterKey"/> finds a key.</exception>
+    public static byte[] Encode(CommandEnvelope envelope, uint stateVersion = LastUntagged)
     {
+        if (FindLaterKey(envelope.Command, stateVersion) is { } key)
+            throw new ArgumentException($"State version {stateVersion} cannot store the key {key}.", nameof(envelope));
         CanonicalWriter writer = new();
-        FieldCodec codec = new(writer, ClusterState.StateVersionMax);
+        FieldCodec codec = Writing(writer, stateVersion);
         Envelope(ref codec, envelope);
         return writer.ToArray();
     }
@@ -52,28 +59,50 @@ public static partial class CommandCodec
     /// <exception cref="InvalidDataException">The bytes are too short for a command, or have another version.</exception>
     public static byte[] Stamp(ReadOnlySpan<byte> command, LogTime logTime, long wallTimeMs)
     {
-        if (command.Length <= StampEnd || command[0] != FormatVersion)
-            throw new InvalidDataException($"command: a command of format version {FormatVersion} expected.");
+        if (command.Length <= StampEnd || command[0] is not (FormatVersion or TaggedFormatVersion))
+            throw new InvalidDataException($"command: a command of format version {FormatVersion} or {TaggedFormatVersion} expected.");
         byte[] stamped = command.ToArray();
         BinaryPrimitives.WriteInt64LittleEndian(stamped.AsSpan(LogTimeOffset), logTime.Milliseconds);
         BinaryPrimitives.WriteInt64LittleEndian(stamped.AsSpan(WallTimeOffset), wallTimeMs);
         return stamped;
     }
 
-    /// <summary>Encodes a command without its envelope. Requests with equal bytes are the same request.</summary>
-    internal static byte[] EncodeBody(Command command)
+    /// <summary>
+    /// Returns a key of a command that only tagged fields of a later state version can store; null if there is none.
+    /// </summary>
+    public static string? FindLaterKey(Command command, uint stateVersion)
+    {
+        if (stateVersion >= ClusterState.StateVersionMax)
+            return null;
+        CanonicalWriter unused = new();
+        FieldCodec codec = new(unused, ClusterState.StateVersionMax) { KeyVersionMax = Math.Max(stateVersion, LastUntagged) };
+        Body(ref codec, command);
+        return codec.LaterKey;
+    }
+
+    /// <summary>Requests with equal bytes are the same request, also if the state version was raised between them.</summary>
+    internal static byte[] Identify(Command command) =>
+        EncodeBody(command, FindLaterKey(command, LastUntagged) is null ? LastUntagged : StateVersions.TaggedFields);
+
+    /// <summary>Encodes a command without its envelope.</summary>
+    internal static byte[] EncodeBody(Command command, uint stateVersion = ClusterState.StateVersionMax)
     {
         CanonicalWriter writer = new();
-        FieldCodec codec = new(writer, ClusterState.StateVersionMax);
+        FieldCodec codec = Writing(writer, stateVersion);
         Body(ref codec, command);
         return writer.ToArray();
     }
 
+    private static FieldCodec Writing(CanonicalWriter writer, uint stateVersion) =>
+        new(writer, ClusterState.StateVersionMax) { IsFormerCommand = stateVersion <= LastUntagged };
+
     private static CommandEnvelope Envelope(scoped ref FieldCodec codec, CommandEnvelope? value)
     {
-        byte version = codec.U8(value is null ? null : FormatVersion);
-        if (version != FormatVersion)
-            throw codec.Bad(new(TextCode.FormatVersion, FormatVersion, version));
+        byte newest = codec.IsTagged ? TaggedFormatVersion : FormatVersion;
+        byte version = codec.U8(newest);
+        if (version < FormatVersion || version > newest)
+            throw codec.Bad(new(TextCode.FormatVersion, newest, version));
+        codec.IsFormerCommand = version == FormatVersion;
         LogTime logTime = codec.Time(value?.LogTime);
         if (!codec.IsWriting && logTime.Milliseconds < 0)
             throw codec.Bad(new(TextCode.BadTime, logTime.Milliseconds));

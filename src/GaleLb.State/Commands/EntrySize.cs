@@ -15,7 +15,7 @@ public static class EntrySize
     /// <summary>Returns why a command does not fit into an entry; null if it does.</summary>
     public static string? FindExcess(Command command, uint stateVersion)
     {
-        int bytes = CommandCodec.EncodeBody(command).Length;
+        int bytes = CommandCodec.EncodeBody(command, stateVersion).Length;
         if (bytes > BytesMax)
         {
             return $"the change takes {bytes} bytes in the log; expected at most {BytesMax}. The operator and each group can have "
@@ -24,8 +24,7 @@ public static class EntrySize
 
         return bytes > FormerBytesMax && stateVersion < StateVersions.SizeLimits
             ? $"the change takes {bytes} bytes in the log; expected at most {FormerBytesMax} before state version "
-                + $"{StateVersions.SizeLimits}. "
-                + "Make it in several steps, or upgrade all replicas first"
+                + $"{StateVersions.SizeLimits}. Make it in several steps, or upgrade all replicas first"
             : null;
     }
 }

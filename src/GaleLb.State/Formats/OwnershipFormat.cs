@@ -56,7 +56,7 @@ internal static class OwnershipFormat
         : state.Groups.GetValueOrDefault(name)?.Name ?? throw codec.Bad($"no group is named '{name}'");
 
     private static GroupRecord Group(scoped ref FieldCodec codec, GroupRecord? value) => new(
-        codec.Text(value?.Name), codec.List(value?.Sources, NodeSource.SourcesMax, 16, static (scoped ref c, source) => c.Source(source)),
+        codec.Text(value?.Name), codec.List(value?.Sources, NodeSource.SourcesMax, 4, static (scoped ref c, source) => c.Source(source)),
         codec.Index(value?.LastChange));
 
     private static MemberFile Member(scoped ref FieldCodec codec, MemberFile? value) =>

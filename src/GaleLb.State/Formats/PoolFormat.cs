@@ -15,9 +15,11 @@ internal static class PoolFormat
         state.Pools is not { Defined.IsEmpty: true, Assigned.IsEmpty: true, Freed.IsEmpty: true }
         || state.Groups.Values.Any(group => group.AddressesChange != LogIndex.Zero);
 
-    public static ImmutableArray<AddressPool> Pools(this scoped ref FieldCodec codec, ImmutableArray<AddressPool>? value) => codec.List(
-        value, AddressPool.PoolsMax, 6,
-        static (scoped ref c, pool) => new AddressPool(c.Text(pool?.Name), c.List(pool?.Ranges, AddressPool.RangesMax, 11, Range)));
+    public static ImmutableArray<AddressPool> Pools(this scoped ref FieldCodec codec, ImmutableArray<AddressPool>? value) =>
+        codec.List(value, AddressPool.PoolsMax, 6, Pool);
+
+    public static AddressPool Pool(scoped ref FieldCodec codec, AddressPool? value) =>
+        new(codec.Text(value?.Name), codec.List(value?.Ranges, AddressPool.RangesMax, 11, Range));
 
     public static ChangeClaims Claims(this scoped ref FieldCodec codec, ChangeClaims? value) => new(
         codec.Text(value?.Group), codec.Index(value?.Seen), codec.U64(value?.Request),

@@ -35,44 +35,48 @@ public static partial class StateSnapshotCodec
         return node.DrainRequests.IsEmpty ? throw codec.Bad(TextCode.RedundantFlags) : node;
     }
 
-    private static NodeRecord Node(scoped ref FieldCodec codec, NodeRecord? value, out bool asksForDrain) => new()
+    private static NodeRecord Node(scoped ref FieldCodec codec, NodeRecord? value, out bool asksForDrain)
     {
-        Name = codec.Text(value?.Name),
-        Instance = codec.U64(value?.Instance),
-        Place = codec.Bool(value?.Place is not null) ? Place(ref codec, value?.Place) : null,
-        Port = codec.U16(value?.Port),
-        Weight = codec.Weight(value?.Weight, value?.MaxConnections, out uint maxConnections),
-        MaxConnections = maxConnections,
-        WeightOverride = codec.OptionalU16(value?.WeightOverride),
-        Services = codec.Texts(value?.Services, NodeDescription.ServicesMax),
-        NotServing = codec.Texts(value?.NotServing, NodeDescription.ServicesMax),
-        Phase = Phase(ref codec, value, out bool isDefined, out asksForDrain),
-        IsDefined = isDefined,
-        PhaseSince = codec.Time(value?.PhaseSince),
-        DownReason = codec.Reason(value?.DownReason),
-        Draining = codec.Bool(value?.Draining),
-        SuspectSince = codec.OptionalTime(value?.SuspectSince),
-        Fails = codec.I32(value?.Fails),
-        FlowsRefused = codec.Bool(value?.FlowsRefused),
-        RegisteredIndex = codec.Index(value?.RegisteredIndex),
-        LastChange = codec.Index(value?.LastChange),
-        LoadShare = codec.StateVersion >= StateVersions.LeastLoad ? LoadShare(ref codec, value?.LoadShare) : (byte)100,
-        Departures = codec.StateVersion < StateVersions.Departures
-            ? [] : codec.List(value?.Departures, ForwardingTable.ServicesMax, elementBytesMin: 3, Departure),
-    };
+        string name = codec.Text(value?.Name);
+        ulong instance = codec.U64(value?.Instance);
+        NodePlace? place = codec.Bool(value?.Place is not null) ? Place(ref codec, value?.Place) : null;
+        (NodeParameters parameters, ushort? weightOverride) = codec.Parameters(value);
+        return parameters.CopyTo(new NodeRecord
+        {
+            Name = name,
+            Instance = instance,
+            Place = place,
+            WeightOverride = weightOverride,
+            NotServing = codec.Texts(value?.NotServing, NodeDescription.ServicesMax),
+            Phase = Phase(ref codec, value, out bool isDefined, out asksForDrain),
+            IsDefined = isDefined,
+            PhaseSince = codec.Time(value?.PhaseSince),
+            DownReason = codec.Reason(value?.DownReason),
+            Draining = codec.Bool(value?.Draining),
+            SuspectSince = codec.OptionalTime(value?.SuspectSince),
+            Fails = codec.I32(value?.Fails),
+            FlowsRefused = codec.Bool(value?.FlowsRefused),
+            RegisteredIndex = codec.Index(value?.RegisteredIndex),
+            LastChange = codec.Index(value?.LastChange),
+            LoadShare = codec.StateVersion >= StateVersions.LeastLoad ? LoadShare(ref codec, value?.LoadShare) : (byte)100,
+            Departures = codec.StateVersion < StateVersions.Departures
+                ? [] : codec.List(value?.Departures, ForwardingTable.ServicesMax, elementBytesMin: 3, Departure),
+        });
+    }
 
     private static ServiceDeparture Departure(scoped ref FieldCodec codec, ServiceDeparture? value)
     {
         const byte expired = 0, waiting = 1, drained = 2;
         string service = codec.Text(value?.Service);
-        byte kind = codec.Choice(value?.Since is null ? expired : value.IsDrained ? drained : waiting, drained, "a kind of departure");
+        byte unexpired = value is { IsDrained: true } ? drained : waiting;
+        byte kind = codec.Choice(value?.Since is null ? expired : unexpired, drained, "a kind of departure");
         return new ServiceDeparture(service, kind == expired ? null : codec.Time(value?.Since)) { IsDrained = kind == drained };
     }
 
     private static NodePhase Phase(scoped ref FieldCodec codec, NodeRecord? value, out bool isDefined, out bool asksForDrain)
     {
-        byte phase = codec.U8(value is null ? null
-            : (byte)((byte)value.Phase | (value.IsDefined ? DefinedFlag : 0) | (value.DrainRequests.IsEmpty ? 0 : DrainingFlag)));
+        int marks = (value is { IsDefined: true } ? DefinedFlag : 0) | (value is { DrainRequests.IsEmpty: false } ? DrainingFlag : 0);
+        byte phase = codec.U8((byte?)((byte?)value?.Phase | marks));
         isDefined = (phase & DefinedFlag) != 0 && codec.StateVersion >= StateVersions.DefinedNodes;
         asksForDrain = (phase & DrainingFlag) != 0 && codec.StateVersion >= StateVersions.DrainRequests;
         NodePhase read = (NodePhase)(phase & ~(isDefined ? DefinedFlag : 0) & ~(asksForDrain ? DrainingFlag : 0));

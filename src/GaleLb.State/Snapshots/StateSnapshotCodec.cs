@@ -16,7 +16,7 @@ public static partial class StateSnapshotCodec
 {
     private const byte FormatVersion = 1;
 
-    /// <summary>The same, followed by <see cref="OwnershipFormat"/>. From state version 7 on.</summary>
+    /// <summary>The fields of format version 1, followed by <see cref="OwnershipFormat"/>. From state version 7 on.</summary>
     private const byte OwnershipFormatVersion = 2;
 
     /// <summary>The first one, followed by that part if it is needed, and by <see cref="PoolFormat"/>. From state version 7 on.</summary>
@@ -52,8 +52,12 @@ public static partial class StateSnapshotCodec
         return Derive(ref codec, state);
     }
 
-    private static byte FormatOf(ClusterState state) =>
-        PoolFormat.IsNeeded(state) ? PoolFormatVersion : OwnershipFormat.IsNeeded(state) ? OwnershipFormatVersion : FormatVersion;
+    private static byte FormatOf(ClusterState state)
+    {
+        if (PoolFormat.IsNeeded(state))
+            return PoolFormatVersion;
+        return OwnershipFormat.IsNeeded(state) ? OwnershipFormatVersion : FormatVersion;
+    }
 
     /// <summary>The parts that later format versions have added.</summary>
     private static ClusterState Ending(scoped ref FieldCodec codec, byte version, ClusterState state)
@@ -83,12 +87,12 @@ public static partial class StateSnapshotCodec
                 value?.NodeIndexesFree, ForwardingTable.NodesMax, 2, static (scoped ref c, index) => c.U16(index)),
 
             // There is no fixed limit: nodes that lost their addresses can exceed the number of indexes.
-            Nodes = codec.Map(value?.Nodes, int.MaxValue, 60, Node, n => n.Name, StringComparer.Ordinal),
+            Nodes = codec.Map(value?.Nodes, int.MaxValue, 50, Node, n => n.Name, StringComparer.Ordinal),
             Retired = codec.Map(value?.Retired, ForwardingTable.NodesMax, 21, Retired, p => IpKey.Of(p.Place.Address)),
             Blacklist = codec.Map(value?.Blacklist, int.MaxValue, 29, Blacklisting, e => e.Node, StringComparer.Ordinal),
             Ejections = [.. codec.Map(
                 value?.Ejections.ToImmutableSortedDictionary(e => e, e => e), int.MaxValue, 10, Ejection, e => e).Keys],
-            Services = codec.Map(value?.Services, ForwardingTable.ServicesMax, 30, Service, s => s.Name, StringComparer.Ordinal),
+            Services = codec.Map(value?.Services, ForwardingTable.ServicesMax, 20, Service, s => s.Name, StringComparer.Ordinal),
             Blocks = codec.Map(value?.Blocks, BlockRules.BlocksMax, 17, Block, b => b.Prefix),
         };
         if (codec.StateVersion >= StateVersions.AddressFailover)

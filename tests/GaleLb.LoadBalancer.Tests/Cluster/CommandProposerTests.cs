@@ -46,7 +46,7 @@ public sealed class CommandProposerTests : IAsyncDisposable
                 identity, file, () => _replica.Status, machine,
                 () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
             _ => { });
-        _proposer = new CommandProposer(_replica, _network, clock, _time);
+        _proposer = new CommandProposer(_replica, _network, new ClusterMachine(clock, State.ClusterState.StateVersionMax), _time);
         _replica.Role = RaftRole.Follower;
     }
 

@@ -414,7 +414,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         _handshake = new PeerHandshake(identity, _running, () => _replica.Status, _machine, () => view);
         _members = new MemberDigests(_replica, _running, network.Directory, _handshake);
         _reloader = new FileReloader(
-            _path, _running, _machine, _replica, new CommandProposer(_replica, network, _machine.Clock, _time), _members, _ => _obstacle,
+            _path, _running, _machine, _replica, new CommandProposer(_replica, network, _machine, _time), _members, _ => _obstacle,
             () => [IPAddress.Parse("10.98.1.1")], _time, NullLogger<FileReloader>.Instance);
         _parts.Push(network);
         _parts.Push(_reloader);

@@ -34,7 +34,7 @@ internal sealed class HolderSide : IAsyncDisposable
         DataPlane = new MemoryDataPlane(new DataPlaneOptions { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, Time);
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
-        CommandProposer proposer = new(Replica, _network, Machine.Clock, Time);
+        CommandProposer proposer = new(Replica, _network, Machine, Time);
         Leader = new(Replica, Machine, proposer, Time, NullLogger<AddressLeader>.Instance);
         Holder = new AddressHolder(Replica, Machine, Leader, _network, DataPlane, () => IsReady, Time, NullLogger<AddressHolder>.Instance)
         {

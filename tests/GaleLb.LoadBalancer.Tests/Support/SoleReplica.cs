@@ -106,7 +106,8 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
     public CommandAnswer Apply(CommandEnvelope envelope)
     {
         ReadOnlyMemory<byte> answer = Commit(
-            EntryKind.Command, CommandCodec.Encode(envelope with { LogTime = new LogTime(machine.LogTimeMs) }));
+            EntryKind.Command,
+            CommandCodec.Encode(envelope with { LogTime = new LogTime(machine.LogTimeMs) }, machine.State.StateVersion));
         return CommandAnswerCodec.Decode(answer.Span);
     }
 

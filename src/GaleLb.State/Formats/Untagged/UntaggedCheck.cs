@@ -1,20 +1,21 @@
 using GaleLb.State.Services;
 using GaleLb.State.Texts;
 
-namespace GaleLb.State.Formats;
+namespace GaleLb.State.Formats.Untagged;
 
-/// <summary>The encoding of a health check in commands and snapshots.</summary>
-internal static class CheckFormat
+/// <summary>The encoding of a health check in state versions 1 to 7. It never changes.</summary>
+internal static class UntaggedCheck
 {
     /// <summary>Set in the type of an extended check, whose further fields follow the others. From state version 7 on.</summary>
     private const byte IsExtended = 0x80;
 
-    public static ServiceCheck Check(this scoped ref FieldCodec codec, ServiceCheck? value)
+    public static ServiceCheck Check(scoped ref FieldCodec codec, ServiceCheck? value)
     {
-        byte first = codec.U8(value is null ? null : (byte)((byte)value.Type | (value.IsExtended ? IsExtended : 0)));
+        int mark = value is { IsExtended: true } ? IsExtended : 0;
+        byte first = codec.U8((byte?)((byte?)value?.Type | mark));
         bool isExtended = (first & IsExtended) != 0 && codec.StateVersion >= StateVersions.ExtendedChecks;
         int type = isExtended ? first & ~IsExtended : first;
-        byte lastType = (byte)(isExtended ? ServiceCheck.Types[^1].Value : CheckType.Https);
+        byte lastType = (byte)(isExtended ? CheckType.MySql : CheckType.Https);
         if (type > lastType)
             throw codec.Bad(new(TextCode.OutOfRange, "a type of check", lastType, type));
         ServiceCheck check = new()
