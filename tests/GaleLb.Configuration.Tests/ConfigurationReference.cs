@@ -14,7 +14,7 @@ internal static class ConfigurationReference
             """
             # Configuration
 
-            <!-- Generated from the declarations in src/GaleLb.Configuration/Schema; a test compares. To write it again:
+            <!-- Generated from src/GaleLb.Configuration/Schema and src/GaleLb.State/Keys; a test compares. To write it again:
                  GALELB_WRITE_DOCS=1 ./build.sh test Configuration -->
 
             `gale-lb`, `gale-node` and `gale-kube` each read one file in TOML 1.0 or 1.1, given by `--config FILE`. A file has at

@@ -1,4 +1,5 @@
 using GaleLb.Configuration.Schema;
+using GaleLb.State.Keys;
 using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Loading;
@@ -9,13 +10,13 @@ internal static class CheckSection
     /// <returns>Null if the service has none, or if all keys have their defaults, which means the same.</returns>
     public static ServiceCheck? Read(SectionValues service)
     {
-        if (service.ReadNested(LoadBalancerSchema.Check.Section, LoadBalancerSchema.Sections) is not { } section)
+        if (service.ReadNested(LoadBalancerSchema.Check, LoadBalancerSchema.Sections) is not { } section)
         {
             return null;
         }
 
-        ServiceCheck check = LoadBalancerSchema.Check.Section.Fill(new(), section);
-        if (!LoadBalancerSchema.Check.Section.Keys.Any(section.IsWrong) && check.Check() is { } wrong)
+        ServiceCheck check = section.Get(CheckKeys.All);
+        if (!LoadBalancerSchema.Check.Keys.Any(section.IsWrong) && check.Check() is { } wrong)
         {
             section.Error(wrong.Field, wrong.Message);
         }

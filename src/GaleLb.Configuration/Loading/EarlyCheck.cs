@@ -11,8 +11,8 @@ internal sealed class EarlyCheck
 {
     private static readonly (ConfigurationSection Section, int CountMax)[] Repeated =
     [
-        (LoadBalancerSchema.Services.Section, ForwardingTable.ServicesMax),
-        (LoadBalancerSchema.Nodes.Section, ForwardingTable.NodesMax - 1 + NodeSource.SourcesMax),
+        (LoadBalancerSchema.Services, ForwardingTable.ServicesMax),
+        (LoadBalancerSchema.Nodes, ForwardingTable.NodesMax - 1 + NodeSource.SourcesMax),
         (LoadBalancerSchema.Pools.Section, AddressPool.PoolsMax),
     ];
 

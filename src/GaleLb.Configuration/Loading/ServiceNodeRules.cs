@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.Configuration.Schema;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
@@ -25,12 +26,12 @@ internal static class ServiceNodeRules
                 string name = definition.Nodes.Items[i].Name;
                 if (named[name].Any(node => !node.Offers(definition.Name)))
                 {
-                    service.Section.Warn(LoadBalancerSchema.Services.Nodes, i,
+                    service.Section.Warn(ServiceKeys.Nodes, i,
                         $"node \"{name}\" has a list of services without \"{definition.Name}\"; expected the service there, or no list");
                 }
                 else if (!named.Contains(name) && sources.Any(source => source.Name == name))
                 {
-                    service.Section.Warn(LoadBalancerSchema.Services.Nodes, i,
+                    service.Section.Warn(ServiceKeys.Nodes, i,
                         $"the names of the nodes of \"{name}\" continue with their addresses; expected \"{name}-*\"");
                 }
             }
@@ -45,7 +46,7 @@ internal static class ServiceNodeRules
 
             if (hasNodes && definition.Scheduler == Scheduler.LeastLoad)
             {
-                service.Section.Warn(LoadBalancerSchema.Services.Scheduler,
+                service.Section.Warn(ServiceKeys.Scheduler,
                     "\"least_load\" has no effect on the nodes in [[nodes]], because only gale-node reports load; expected "
                     + "\"least_connections\" or \"maglev\"");
             }

@@ -3,6 +3,7 @@ using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Keys;
 using GaleLb.State.Services;
 
 namespace GaleLb.Configuration.Loading;
@@ -15,7 +16,7 @@ internal static class ServiceValidation
     {
         if (services.Length > ForwardingTable.ServicesMax)
         {
-            services[ForwardingTable.ServicesMax].Section.Error(LoadBalancerSchema.Services.Name,
+            services[ForwardingTable.ServicesMax].Section.Error(ServiceKeys.Name,
                 $"there are {services.Length} services; expected at most {ForwardingTable.ServicesMax}");
             return;
         }
@@ -31,7 +32,7 @@ internal static class ServiceValidation
         foreach (ServiceSection service in services.Where(s => s.Options.Allow.Length > ServiceDefinition.AllowMax))
         {
             service.Section.Error(
-                LoadBalancerSchema.Services.Allow,
+                ServiceKeys.Allow,
                 $"has {service.Options.Allow.Length} networks; expected at most {ServiceDefinition.AllowMax}");
         }
 
@@ -51,7 +52,7 @@ internal static class ServiceValidation
     private static void WarnOfQuic(ImmutableArray<ServiceSection> services)
     {
         const ushort quic = 443;
-        ConfigurationKey hash = LoadBalancerSchema.Services.Hash;
+        INamedKey hash = ServiceKeys.Hash;
         foreach (ServiceSection service in services.Where(s =>
             s.Options is { Protocol: Protocol.Udp, Port: <= quic, LastPort: >= quic } && !s.Section.IsGiven(hash)
             && !s.Section.IsWrong(hash)))
@@ -67,7 +68,7 @@ internal static class ServiceValidation
         Dictionary<string, ServiceSection> byName = new(StringComparer.Ordinal);
         foreach (ServiceSection service in services.Where(s => !byName.TryAdd(s.Options.Name, s)))
         {
-            ConfigurationKey name = LoadBalancerSchema.Services.Name;
+            INamedKey name = ServiceKeys.Name;
             int first = byName[service.Options.Name].Section.PositionOf(name).Line;
             service.Section.Error(name,
                 $"\"{service.Options.Name}\" is already the name of the service on line {first}; expected every name once");
@@ -148,7 +149,7 @@ internal static class ServiceValidation
             }
         }
 
-        ConfigurationKey target = LoadBalancerSchema.Services.TargetPort;
+        INamedKey target = ServiceKeys.TargetPort;
         foreach (ServiceSection service in services.Where(
             s => s.Options.TargetPort + (s.Options.LastPort - s.Options.Port) > ushort.MaxValue))
         {
@@ -164,7 +165,7 @@ internal static class ServiceValidation
         foreach (ServiceSection service in services.Where(
             s => s.Options is { ProxyProtocol: true } and not { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4 }))
         {
-            service.Section.Error(LoadBalancerSchema.Services.ProxyProtocol,
+            service.Section.Error(ServiceKeys.ProxyProtocol,
                 service.Options.Protocol != Protocol.Tcp
                     ? "only TCP has a PROXY protocol header; expected protocol = \"tcp\", or nothing"
                     : "only \"l4\" hides the client's address from nodes; expected forwarding = \"l4\", or nothing");
@@ -173,7 +174,7 @@ internal static class ServiceValidation
 
     private static void CheckBackupNodes(ImmutableArray<ServiceSection> services)
     {
-        ConfigurationKey names = LoadBalancerSchema.Services.BackupNodes, others = LoadBalancerSchema.Services.MinNodes;
+        INamedKey names = ServiceKeys.BackupNodes, others = ServiceKeys.MinNodes;
         foreach (ServiceSection service in services.Where(s => !s.Section.IsWrong(names)).DistinctBy(s => s.Section))
         {
             ImmutableArray<string> backups = service.Options.BackupNodes;
@@ -202,7 +203,7 @@ internal static class ServiceValidation
 
             if (service.Options.TargetPort != service.Options.Port)
             {
-                ConfigurationKey target = LoadBalancerSchema.Services.TargetPort;
+                INamedKey target = ServiceKeys.TargetPort;
                 service.Section.Error(target,
                     $"{service.Options.TargetPort} cannot be: \"{mode}\" leaves packets as they are; expected {service.Options.Port}, the "
                     + "service's port, or nothing");
@@ -220,7 +221,7 @@ internal static class ServiceValidation
     /// <summary>Reports the addresses of a key that belong to replicas.</summary>
     /// <param name="expected">The end of the message.</param>
     public static void CheckNoReplicas(
-        SectionValues section, ConfigurationKey key, ImmutableArray<IPAddress> addresses, SectionValues quorum, string expected)
+        SectionValues section, INamedKey key, ImmutableArray<IPAddress> addresses, SectionValues quorum, string expected)
     {
         ImmutableArray<ReplicaAddress> replicas = quorum.Get(LoadBalancerSchema.Quorum.Addresses);
         for (int i = 0; i < addresses.Length; i++)

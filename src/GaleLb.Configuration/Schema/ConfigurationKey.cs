@@ -1,5 +1,6 @@
 using System.Text;
 using GaleLb.Configuration.Toml;
+using GaleLb.State.Keys;
 
 namespace GaleLb.Configuration.Schema;
 
@@ -17,7 +18,7 @@ internal enum KeyChange
 /// <param name="typeName">Describes the expected value, with an article: "a port from 1 to 65535".</param>
 /// <param name="defaultText">The default as written in a file, or a description of it; null if the key is required.</param>
 /// <param name="description">The description in docs/configuration.md: a phrase for the value, then one fact per sentence.</param>
-internal abstract class ConfigurationKey(string name, string typeName, string? defaultText, string description)
+internal abstract class ConfigurationKey(string name, string typeName, string? defaultText, string description) : INamedKey
 {
     public string Name { get; } = name;
     public string TypeName { get; } = typeName;
@@ -31,8 +32,7 @@ internal abstract class ConfigurationKey(string name, string typeName, string? d
     public bool Required => DefaultText is null;
 
     /// <summary>Whether <see cref="DefaultText"/> is written as in a file.</summary>
-    public bool HasLiteralDefault =>
-        DefaultText is { } text && (text[0] is '"' or '[' || char.IsAsciiDigit(text[0]) || text is "true" or "false");
+    public bool HasLiteralDefault => DefaultText is ['"' or '[' or (>= '0' and <= '9'), ..] or "true" or "false";
 
     /// <summary>Reads a value and boxes it. If it is invalid, reports an error and returns false.</summary>
     public abstract bool TryRead(TomlValue value, string path, ConfigurationReport report, out object? result);

@@ -13,10 +13,10 @@ internal static partial class LoadBalancerSchema
         DataPlane.Section,
         FlowTimeouts.Section,
         Security.Section,
-        Services.Section,
-        Check.Section,
-        Limits.Section,
-        Nodes.Section,
+        Services,
+        Check,
+        Limits,
+        Nodes,
         Pools.Section,
     ];
 

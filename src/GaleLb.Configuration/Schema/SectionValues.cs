@@ -1,11 +1,12 @@
 using GaleLb.Configuration.Toml;
+using GaleLb.State.Keys;
 
 namespace GaleLb.Configuration.Schema;
 
 /// <summary>The valid values of a section, and the positions of all values.</summary>
 internal sealed class SectionValues(TomlTable? table, string path, ConfigurationReport report)
 {
-    private readonly Dictionary<ConfigurationKey, object?> _values = [];
+    private readonly Dictionary<string, object?> _values = [];
 
     /// <summary>The section's name, with an index if the section is repeated.</summary>
     public string Path { get; } = path;
@@ -44,7 +45,7 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
             }
             else if (key.TryRead(entry.Value, values.PathOf(key), report, out object? value))
             {
-                values._values.Add(key, value);
+                values._values.Add(key.Name, value);
             }
         }
 
@@ -85,43 +86,47 @@ internal sealed class SectionValues(TomlTable? table, string path, Configuration
             table is not null && table.TryGet(key, out TomlEntry? entry) ? entry.Value.Position : Position, $"{Path}.{key}", detail);
 
     /// <summary>Returns the value. If it is missing or invalid, returns the default; errors were already reported.</summary>
-    public T Get<T>(ConfigurationKey<T> key) => _values.TryGetValue(key, out object? value) ? (T)value! : key.Default;
+    public T Get<T>(ConfigurationKey<T> key) => _values.TryGetValue(key.Name, out object? value) ? (T)value! : key.Default;
+
+    /// <summary>Returns a definition with the valid values of this section, and with the defaults of its other keys.</summary>
+    public TOwner Get<TOwner>(KeyTable<TOwner> keys)
+        where TOwner : class => keys.Keys.Where(IsGiven).Aggregate(keys.Blank, (owner, key) => key.With(owner, _values[key.Name]));
 
     /// <summary>Whether the file has a valid value for the key.</summary>
-    public bool IsGiven(ConfigurationKey key) => _values.ContainsKey(key);
+    public bool IsGiven(INamedKey key) => _values.ContainsKey(key.Name);
 
     /// <summary>Returns the position of the key's value; that of the section's header if the key is missing.</summary>
-    public TomlPosition PositionOf(ConfigurationKey key) =>
+    public TomlPosition PositionOf(INamedKey key) =>
         table is not null && table.TryGet(key.Name, out TomlEntry? entry) ? entry.Value.Position : Position;
 
     /// <summary>Returns the position of an item in the key's array.</summary>
-    public TomlPosition PositionOf(ConfigurationKey key, int item) =>
+    public TomlPosition PositionOf(INamedKey key, int item) =>
         table is not null && table.TryGet(key.Name, out TomlEntry? entry) && entry.Value is TomlArray array
             ? array.Items[item].Position
             : PositionOf(key);
 
     /// <summary>Reports an error about the key's value.</summary>
-    public void Error(ConfigurationKey key, string detail) => report.Error(PositionOf(key), PathOf(key), detail);
+    public void Error(INamedKey key, string detail) => report.Error(PositionOf(key), PathOf(key), detail);
 
-    public void Warn(ConfigurationKey key, string detail) => report.Warn(PositionOf(key), PathOf(key), detail);
+    public void Warn(INamedKey key, string detail) => report.Warn(PositionOf(key), PathOf(key), detail);
 
     /// <summary>Reports an error about an item in the key's array.</summary>
     /// <param name="part">The part of the item, such as <c>.port</c>.</param>
-    public void Error(ConfigurationKey key, int item, string detail, string part = "") =>
+    public void Error(INamedKey key, int item, string detail, string part = "") =>
         report.Error(PositionOf(key, item), $"{PathOf(key)}[{item}]{part}", detail);
 
-    public void Warn(ConfigurationKey key, int item, string detail, string part = "") =>
+    public void Warn(INamedKey key, int item, string detail, string part = "") =>
         report.Warn(PositionOf(key, item), $"{PathOf(key)}[{item}]{part}", detail);
 
-    public string PathOf(ConfigurationKey key) => UnknownKey.Join(Path, key.Name);
+    public string PathOf(INamedKey key) => UnknownKey.Join(Path, key.Name);
 
     /// <summary>
     /// Whether the file has an invalid value for the key. Its error was reported, so that rules about the key are not checked.
     /// </summary>
-    public bool IsWrong(ConfigurationKey key) => IsWritten(key) && !IsGiven(key);
+    public bool IsWrong(INamedKey key) => IsWritten(key) && !IsGiven(key);
 
     /// <summary>Whether the file has the key, also with an invalid value.</summary>
-    public bool IsWritten(ConfigurationKey key) => table is not null && table.TryGet(key.Name, out _);
+    public bool IsWritten(INamedKey key) => table is not null && table.TryGet(key.Name, out _);
 
     private static string Hint(string written, ConfigurationSection section, IReadOnlyList<ConfigurationSection> all)
     {

@@ -6,9 +6,8 @@ using GaleLb.State.Settings;
 namespace GaleLb.Configuration.Writing;
 
 /// <summary>Collects the keys of a section. It leaves out those with the schema's default, and empty texts and lists.</summary>
-/// <param name="prefix">Precedes the name of each key.</param>
 /// <param name="withDefaults">Whether to keep keys that have their default.</param>
-internal sealed class KeyList(string prefix = "", bool withDefaults = false)
+internal sealed class KeyList(bool withDefaults = false)
 {
     private readonly List<Setting> _keys = [];
 
@@ -19,7 +18,7 @@ internal sealed class KeyList(string prefix = "", bool withDefaults = false)
     {
         if (value is not (null or "\"\"" or "[]") && (withDefaults || value != key.DefaultText))
         {
-            _keys.Add(new Setting(prefix + key.Name, value));
+            _keys.Add(new Setting(key.Name, value));
         }
 
         return this;
@@ -27,24 +26,10 @@ internal sealed class KeyList(string prefix = "", bool withDefaults = false)
 
     public KeyList Text(ConfigurationKey key, string? value) => Value(key, value is null ? null : TomlLine.Text(value));
 
-    /// <summary>Writes a value of an enum by its name in lower case.</summary>
-    public KeyList Word(ConfigurationKey key, Enum value) => Text(key, value.ToString().ToLowerInvariant());
-
     public KeyList Number(ConfigurationKey key, long? value) => Value(key, value?.ToString(CultureInfo.InvariantCulture));
-
-    /// <summary>Writes a number for which 0 means none.</summary>
-    public KeyList Positive(ConfigurationKey key, long value) => Number(key, value > 0 ? value : null);
-
-    public KeyList Flag(ConfigurationKey key, bool value) => Value(key, value ? "true" : "false");
 
     public KeyList Duration(ConfigurationKey key, long? milliseconds) =>
         Text(key, milliseconds is { } value ? DurationText.Format(TimeSpan.FromMilliseconds(value)) : null);
 
     public KeyList Texts<T>(ConfigurationKey key, IEnumerable<T> values) => Value(key, TomlLine.List(values.Select(value => $"{value}")));
-
-    public KeyList Add(KeyList nested)
-    {
-        _keys.AddRange(nested._keys);
-        return this;
-    }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
+using GaleLb.State.Keys;
 using GaleLb.State.Settings;
 
 namespace GaleLb.Configuration.Writing;
@@ -41,12 +42,12 @@ public static class SettingsWriter
         ILookup<string, Setting> tables = entry.Keys.ToLookup(setting => setting.Key.Split('.') is [var table, _] ? table : "");
         foreach (Setting setting in tables[""])
         {
-            if (entry.Section == FileEntry.Nodes && setting.Key == LoadBalancerSchema.Nodes.Services.Name)
+            if (entry.Section == FileEntry.Nodes && setting.Key == NodeKeys.Services.Name)
             {
                 // Names of services contain no comma.
                 foreach (IGrouping<bool, string> names in setting.Value[1..^1].Split(", ").GroupBy(services.Contains).OrderBy(g => !g.Key))
                 {
-                    string key = names.Key ? setting.Key : LoadBalancerSchema.Nodes.OtherServices.Name;
+                    string key = names.Key ? setting.Key : LoadBalancerSchema.OtherServices.Name;
                     yield return new(key, $"[{string.Join(", ", names)}]");
                 }
             }

@@ -57,7 +57,7 @@ public static class ServiceKeys
         new ChoiceKind(new("l4", (long)ForwardingMode.L4), new("l3", (long)ForwardingMode.L3), new("l2", (long)ForwardingMode.L2)),
         s => (long)s.Forwarding, (s, v) => s with { Forwarding = (ForwardingMode)v })
     {
-        Help = "How packets reach the nodes. \"l4\": by NAT. \"l3\": in a tunnel. \"l2\": by their MAC addresses. With \"l3\" and "
+        Help = "Path of packets to nodes. \"l4\": by NAT. \"l3\": in a tunnel. \"l2\": by their MAC addresses. With \"l3\" and "
             + "\"l2\", nodes answer clients directly.",
         InDigest = InDigest.Always,
     });
