@@ -8,7 +8,7 @@ public sealed record NodesDocument : AnswerDocument
 }
 
 [MayLack(nameof(AppliedIndex), nameof(TableDigest), nameof(AgeMs))]
-public sealed record NodeDocument : AnswerDocument
+public sealed partial record NodeDocument : AnswerDocument
 {
     public string Id { get; set; } = "";
     public string Address { get; set; } = "";
@@ -26,7 +26,7 @@ public sealed record NodeDocument : AnswerDocument
     public int LoadShare { get; set; } = 100;
 
     /// <summary>How many connections each replica opens to the node at most; null for no limit.</summary>
-    public long? MaxConnections { get; set; }
+    [KeyField("max_connections")] public long? MaxConnections { get; set; }
 
     /// <summary>The open connections to a node with such a limit, as the replica that answers counts them; null for other nodes.</summary>
     public long? OpenConnections { get; set; }

@@ -8,18 +8,18 @@ public sealed record ServicesDocument : AnswerDocument
 }
 
 [MayLack(nameof(AppliedIndex), nameof(TableDigest), nameof(AgeMs))]
-public sealed record ServiceDocument : AnswerDocument
+public sealed partial record ServiceDocument : AnswerDocument
 {
-    public string Name { get; set; } = "";
-    public IReadOnlyList<string> Addresses { get; set; } = [];
+    [KeyField("name")] public string Name { get; set; } = "";
+    [KeyField("addresses")] public IReadOnlyList<string> Addresses { get; set; } = [];
     public int Port { get; set; }
 
     /// <summary>The last port of a range that begins with port; equal to port if the service has only one.</summary>
     public int LastPort { get; set; }
-    public string Protocol { get; set; } = "";
-    public string Forwarding { get; set; } = "";
-    public string Scheduler { get; set; } = "";
-    public string Hash { get; set; } = "";
+    [KeyField("protocol")] public string Protocol { get; set; } = "";
+    [KeyField("forwarding")] public string Forwarding { get; set; } = "";
+    [KeyField("scheduler")] public string Scheduler { get; set; } = "";
+    [KeyField("hash")] public string Hash { get; set; } = "";
 
     /// <summary>The port on the nodes; for a range, that of its first port.</summary>
     public int TargetPort { get; set; }
@@ -28,19 +28,19 @@ public sealed record ServiceDocument : AnswerDocument
     public bool TargetPortSet { get; set; }
 
     /// <summary>Whether nodes get a PROXY protocol header with the client's address.</summary>
-    public bool ProxyProtocol { get; set; }
+    [KeyField("proxy_protocol")] public bool ProxyProtocol { get; set; }
 
     /// <summary>The networks whose clients may use the service; empty for everyone.</summary>
-    public IReadOnlyList<string> Allow { get; set; } = [];
+    [KeyField("allow")] public IReadOnlyList<string> Allow { get; set; } = [];
 
     /// <summary>How the service is checked on nodes; null for a connection to its port.</summary>
-    public CheckFields? Check { get; set; }
+    [KeyField("check")] public CheckFields? Check { get; set; }
 
     /// <summary>
     /// Names of nodes that get connections only while fewer than min_nodes others can. A * at the end stands for any text.
     /// </summary>
-    public IReadOnlyList<string> BackupNodes { get; set; } = [];
-    public int MinNodes { get; set; }
+    [KeyField("backup_nodes")] public IReadOnlyList<string> BackupNodes { get; set; } = [];
+    [KeyField("min_nodes")] public int MinNodes { get; set; }
 
     /// <summary>
     /// Whether the service waits for the first results of its check. Meanwhile, a new one has no nodes, and a changed one keeps its nodes
@@ -52,7 +52,7 @@ public sealed record ServiceDocument : AnswerDocument
     public bool OnBackup { get; set; }
 
     /// <summary>The time over which a node that begins to get connections reaches its weight; null for none.</summary>
-    public string? SlowStart { get; set; }
+    [KeyField("slow_start")] public string? SlowStart { get; set; }
 
     /// <summary>Null if all of its fields have their defaults.</summary>
     public ServicePolicyDocument? Policy { get; set; }

@@ -40,34 +40,34 @@ public sealed record StateDocument
     public int Events { get; set; }
 }
 
-public sealed record ServiceStateDocument
+public sealed partial record ServiceStateDocument
 {
-    public string Name { get; set; } = "";
-    public IReadOnlyList<string> Addresses { get; set; } = [];
+    [KeyField("name")] public string Name { get; set; } = "";
+    [KeyField("addresses")] public IReadOnlyList<string> Addresses { get; set; } = [];
     public int Port { get; set; }
 
     /// <summary>The last port of a range that begins with port; equal to port if the service has only one.</summary>
     public int LastPort { get; set; }
-    public string Protocol { get; set; } = "";
-    public string Forwarding { get; set; } = "";
-    public string Scheduler { get; set; } = "";
-    public string Hash { get; set; } = "";
+    [KeyField("protocol")] public string Protocol { get; set; } = "";
+    [KeyField("forwarding")] public string Forwarding { get; set; } = "";
+    [KeyField("scheduler")] public string Scheduler { get; set; } = "";
+    [KeyField("hash")] public string Hash { get; set; } = "";
     public int TargetPort { get; set; }
 
     /// <summary>Whether target_port was set explicitly. If so, it takes precedence over a node's service_port.</summary>
     public bool TargetPortSet { get; set; }
 
     /// <summary>Whether nodes get a PROXY protocol header with the client's address.</summary>
-    public bool ProxyProtocol { get; set; }
-    public IReadOnlyList<string> BackupNodes { get; set; } = [];
-    public int MinNodes { get; set; }
+    [KeyField("proxy_protocol")] public bool ProxyProtocol { get; set; }
+    [KeyField("backup_nodes")] public IReadOnlyList<string> BackupNodes { get; set; } = [];
+    [KeyField("min_nodes")] public int MinNodes { get; set; }
     public long SlowStartMs { get; set; }
 
     /// <summary>How the service is checked on nodes; null for a connection to its port.</summary>
-    public CheckFields? Check { get; set; }
+    [KeyField("check")] public CheckFields? Check { get; set; }
 
     /// <summary>The networks whose clients may use the service; empty for everyone.</summary>
-    public IReadOnlyList<string> Allow { get; set; } = [];
+    [KeyField("allow")] public IReadOnlyList<string> Allow { get; set; } = [];
 
     /// <summary>Null if all of its fields have their defaults.</summary>
     public ServicePolicyDocument? Policy { get; set; }
@@ -84,7 +84,7 @@ public sealed record ServiceStateDocument
     public ulong Index { get; set; }
 }
 
-public sealed record NodeStateDocument
+public sealed partial record NodeStateDocument
 {
     public string Id { get; set; } = "";
     public string Instance { get; set; } = "";
@@ -110,7 +110,7 @@ public sealed record NodeStateDocument
     public int? OrderedWeight { get; set; }
 
     /// <summary>How many connections each replica opens to the node at most; null for no limit.</summary>
-    public long? MaxConnections { get; set; }
+    [KeyField("max_connections")] public long? MaxConnections { get; set; }
 
     /// <summary>The percentage of its weight that the node gets in services with the scheduler least_load.</summary>
     public int LoadShare { get; set; } = 100;

@@ -2,6 +2,9 @@ using System.Globalization;
 using System.Text;
 using GaleLb.Api;
 using GaleLb.Configuration.Toml;
+using GaleLb.State;
+using GaleLb.State.Keys;
+using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Commands;
 
@@ -30,47 +33,29 @@ internal static class CheckOption
         string value = parts.Length == 2
             ? parts[1]
             : throw new UsageException($"--check: \"{field}\" is not a field; expected KEY=VALUE, or none");
-        return parts[0] switch
+        Key<ServiceCheck> key = CheckKeys.All.Keys.FirstOrDefault(known => known.Name == parts[0]) ?? throw new UsageException(
+            $"--check: there is no field {parts[0]}; expected one of {string.Join(", ", CheckKeys.All.Stored.Select(k => k.Name))}");
+        CheckFields changed = check with { };
+        if (key == CheckKeys.Type && value != check.Type)
         {
-            // Other fields belong to the former type.
-            "type" when value != check.Type => new CheckFields(
-                value, check.Port, Interval: check.Interval, Timeout: check.Timeout, Rise: check.Rise, Fall: check.Fall),
-            "type" => check,
-            "port" => check with { Port = Number(field, value) },
-            "path" => check with { Path = value },
-            "host" => check with { Host = value },
-            "verify" => check with
-            {
-                Verify = bool.TryParse(value, out bool verify)
-                    ? verify
-                    : throw new UsageException($"--check: {field}; expected true or false"),
-            },
-            "status" => check with { Status = value },
-            "drain_status" => check with { DrainStatus = Number(field, value) },
-            "send" => check with { Send = value },
-            "expect" => check with { Expect = value },
-            "steps" => check with { Steps = value.Length == 0 ? null : Steps(value) },
-            "method" => check with { Method = Given(value) },
-            "headers" => check with { Headers = value.Length == 0 ? null : Headers(value) },
-            "query" => check with { Query = Given(value) },
-            "query_type" => check with { QueryType = Given(value) },
-            "user" => check with { User = Given(value) },
-            "password_file" => check with { PasswordFile = Given(value) },
-            "ca_file" => check with { CaFile = Given(value) },
-            "cert_file" => check with { CertFile = Given(value) },
-            "key_file" => check with { KeyFile = Given(value) },
-            "interval" => check with { Interval = value },
-            "timeout" => check with { Timeout = value },
-            "rise" => check with { Rise = Number(field, value) },
-            "fall" => check with { Fall = Number(field, value) },
-            _ => throw new UsageException(
-                $"--check: there is no field {parts[0]}; expected one of type, port, path, host, verify, status, drain_status, send, "
-                + "expect, steps, method, headers, query, query_type, user, password_file, ca_file, cert_file, key_file, interval, "
-                + "timeout, rise, fall"),
-        };
+            foreach (Key<ServiceCheck> ofFormerType in CheckKeys.All.Keys.Where(other => other.AppliesTo is not null))
+                KeyField<CheckFields>.Set(changed, ofFormerType.Name, null);
+        }
+
+        KeyField<CheckFields>.Set(changed, key.Name, Convert(key, field, value));
+        return changed;
     }
 
-    private static string? Given(string value) => value.Length > 0 ? value : null;
+    private static object? Convert(Key<ServiceCheck> key, string field, string value) => key.Kind switch
+    {
+        // Replicas of earlier releases refuse these fields, even if they are empty.
+        _ when value.Length == 0 && key.Since >= StateVersions.ExtendedChecks => null,
+        NumberKind => Number(field, value),
+        FlagKind => bool.TryParse(value, out bool flag) ? flag : throw new UsageException($"--check: {field}; expected true or false"),
+        ListKind<CheckStep> => Steps(value).ToList(),
+        ListKind<CheckHeader> => Headers(value),
+        _ => value,
+    };
 
     private static CheckStepFields[] Steps(string value)
     {

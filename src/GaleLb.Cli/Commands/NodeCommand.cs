@@ -2,13 +2,15 @@ using System.CommandLine;
 using System.Globalization;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
+using GaleLb.State.Keys;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.Cli.Commands;
 
 /// <summary><c>galectl node add|drain|undrain|weight|remove ID</c>: changes one node.</summary>
 internal static class NodeCommand
 {
-    private const int WeightMax = 1000;
+    private const int WeightMax = NodeDescription.WeightMax;
 
     public static Command Create(GlobalOptions globals, Completions completions)
     {
@@ -30,33 +32,13 @@ internal static class NodeCommand
     {
         Argument<string> name = new("NAME") { Description = "The node's name" };
         Argument<string> address = new("ADDRESS") { Description = "The node's IP address" };
-        Option<string[]> services = new("--service")
-        {
-            Description = "Service that the node serves; repeat for more (default: all)",
-            HelpName = "NAME",
-            DefaultValueFactory = _ => [],
-        };
-        Option<ushort?> port = new("--port")
-        {
-            Description = "Port on the node, for services without a target port (default: the port of each service)",
-            HelpName = "PORT",
-        };
-        Option<int?> weight = new("--weight") { Description = $"0 to {WeightMax} (default: 100)", HelpName = "WEIGHT" };
-        Option<int?> connections = new("--max-connections")
-        {
-            Description = "Connections that each replica opens to the node at most (default: no limit)",
-            HelpName = "NUMBER",
-        };
+        KeyOptions<NodeParameters> keys = new(NodeKeys.Parameters.Keys);
+        const string description = "Add a node that does not run gale-node, or change it; the replicas check its services";
         return globals.HandleWrite(
-            new Command("add", "Add a node that does not run gale-node, or change it; the replicas check its services")
-            {
-                name, address, services, port, weight, connections,
-            },
+            keys.AddTo(new Command("add", description) { name, address }),
             parsed => ApiRequest.Of(
                 HttpMethod.Put, $"nodes/{Uri.EscapeDataString(parsed.GetRequiredValue(name))}",
-                new NodeRequest(
-                    null, parsed.GetRequiredValue(address), parsed.GetValue(port), parsed.GetValue(weight), parsed.GetValue(services),
-                    parsed.GetValue(connections)),
+                keys.Fill(new NodeRequest(null, parsed.GetRequiredValue(address)) { Services = [] }, parsed),
                 CliJson.Default.NodeRequest));
     }
 
@@ -85,8 +67,12 @@ internal static class NodeCommand
                 new WeightRequest(ParseWeight(parsed.GetRequiredValue(weight))), CliJsonWithNulls.Default.WeightRequest));
     }
 
-    private static int? ParseWeight(string text) =>
-        text == "default" ? null
-        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int weight) && weight <= WeightMax ? weight
-        : throw new UsageException($"WEIGHT: \"{text}\" is not a weight; expected 0 to {WeightMax}, or default");
+    private static int? ParseWeight(string text)
+    {
+        if (text == "default")
+            return null;
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int weight) && weight <= WeightMax
+            ? weight
+            : throw new UsageException($"WEIGHT: \"{text}\" is not a weight; expected 0 to {WeightMax}, or default");
+    }
 }

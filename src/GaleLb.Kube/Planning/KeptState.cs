@@ -57,8 +57,20 @@ internal sealed record KeptState(
     }
 
     /// <summary>Returns the fields that the plan sets.</summary>
-    private static ServiceRequest RequestOf(ServiceDocument service) => new(
-        service.Name, service.Addresses, new PortRequest(service.Port, null), LastPort: null, service.Protocol, service.Forwarding,
-        service.Hash, service.TargetPortSet ? service.TargetPort : null, TargetPortSet: null, Scheduler: null, service.ProxyProtocol,
-        service.Check, service.Allow, service.BackupNodes, Nodes: service.Policy?.Nodes ?? [], FlowGrace: service.Policy?.FlowGrace);
+    private static ServiceRequest RequestOf(ServiceDocument service) => new()
+    {
+        Name = service.Name,
+        Addresses = service.Addresses,
+        Port = new PortRequest(service.Port, null),
+        Protocol = service.Protocol,
+        Forwarding = service.Forwarding,
+        Hash = service.Hash,
+        TargetPort = service.TargetPortSet ? service.TargetPort : null,
+        ProxyProtocol = service.ProxyProtocol,
+        Check = service.Check,
+        Allow = service.Allow,
+        BackupNodes = service.BackupNodes,
+        Nodes = service.Policy?.Nodes ?? [],
+        FlowGrace = service.Policy?.FlowGrace,
+    };
 }

@@ -101,18 +101,35 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     }
 
     /// <summary>Returns the service without nodes.</summary>
-    private ServiceRequest Define(DesiredService desired, ServicePort port, ImmutableArray<IPAddress> addresses, bool isL2) => new(
-        _names.Of(desired.Key, port), [.. addresses.Select(address => address.ToString())], new PortRequest(port.Port, null),
-        LastPort: null, port.Protocol.ToLowerInvariant(), isL2 ? "l2" : "l4", desired.HasAffinity ? "source" : "five_tuple",
-        TargetPort: isL2 ? null : port.NodePort, TargetPortSet: null, Scheduler: null,
-        ProxyProtocol: desired.Annotations.ProxyProtocol && port.Protocol == "TCP", CheckOf(desired), desired.Allow, Nodes: NoNodes,
+    private ServiceRequest Define(DesiredService desired, ServicePort port, ImmutableArray<IPAddress> addresses, bool isL2) => new()
+    {
+        Name = _names.Of(desired.Key, port),
+        Addresses = [.. addresses.Select(address => address.ToString())],
+        Port = new PortRequest(port.Port, null),
+        Protocol = port.Protocol.ToLowerInvariant(),
+        Forwarding = isL2 ? "l2" : "l4",
+        Hash = desired.HasAffinity ? "source" : "five_tuple",
+        TargetPort = isL2 ? null : port.NodePort,
+        ProxyProtocol = desired.Annotations.ProxyProtocol && port.Protocol == "TCP",
+        Check = CheckOf(desired),
+        Allow = desired.Allow,
+        Nodes = NoNodes,
         // Datagrams have no end of their own. They must leave a node that has no pod anymore.
-        FlowGrace: port.Protocol == "UDP" ? "0s" : null);
+        FlowGrace = port.Protocol == "UDP" ? "0s" : null,
+    };
 
     /// <summary>kube-proxy answers 503 without a ready pod on the node, or when the node is to be deleted. Neither is a failure.</summary>
     private CheckFields CheckOf(DesiredService desired)
     {
-        CheckFields check = new("http", options.NodeCheckPort, options.NodeCheckPath, DrainStatus: 503, Interval: "1s", Rise: 1);
+        CheckFields check = new()
+        {
+            Type = "http",
+            Port = options.NodeCheckPort,
+            Path = options.NodeCheckPath,
+            DrainStatus = 503,
+            Interval = "1s",
+            Rise = 1,
+        };
         if (desired.IsLocal && desired.Service.Spec.HealthCheckNodePort is > 0 and int port)
             return check with { Port = port, Path = "/healthz" };
         return options.NodeCheckPath.Length > 0 ? check : check with { Type = "tcp", Path = null, DrainStatus = null };

@@ -12,7 +12,7 @@ namespace GaleLb.Kube.Planning;
 /// <param name="IsExcluded">Whether it gets no new connections.</param>
 internal sealed record Worker(string Name, string Node, IPAddress Address, bool IsExcluded)
 {
-    public NodeRequest Request => new(Name, Address.ToString(), Port: null, Weight: IsExcluded ? 0 : null, Services: null);
+    public NodeRequest Request => new(Name, Address.ToString()) { Weight = IsExcluded ? 0 : null };
 }
 
 /// <summary>The Nodes of a cluster as nodes of GaleLB.</summary>

@@ -84,7 +84,7 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
         {
             if (string.IsNullOrEmpty(given.Key))
                 throw Problem.Invalid($"claims[{i}].key", "a key such as \"default/web\" expected");
-            bool v6 = ServiceRequestParser.Choice(given.Family ?? "", $"claims[{i}].family", [("ipv4", false), ("ipv6", true)]);
+            bool v6 = KeyRequests.Choice(given.Family ?? "", $"claims[{i}].family", [("ipv4", false), ("ipv6", true)]);
             if (!seen.Add((given.Key, v6)))
                 throw Problem.Invalid($"claims[{i}].key", $"\"{Cut(given.Key)}\" is given twice; expected every key once in each family");
             return new AddressClaim(given.Key, v6)

@@ -6,6 +6,7 @@ using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.State;
 using GaleLb.State.Commands;
+using GaleLb.State.Keys;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using static GaleLb.LoadBalancer.Rest.StateDocuments;
@@ -124,7 +125,6 @@ internal sealed class NodeApi(
             Suspect = node.IsSuspect,
             Weight = node.EffectiveWeight,
             LoadShare = node.LoadShare,
-            MaxConnections = node.MaxConnections > 0 ? node.MaxConnections : null,
             OpenConnections = counter?.Open,
             Passes = live.Passes,
             Fails = (uint)node.Fails,
@@ -143,7 +143,7 @@ internal sealed class NodeApi(
             Bytes = (counter?.Traffic.BytesToNode + counter?.Traffic.BytesFromNode) ?? 0,
             Index = node.LastChange.Value,
             Warning = states.ConflictsIn(state).Warning(node),
-        };
+        }.With(NodeKeys.Parameters.Keys, node);
     }
 
     private IResult Blacklist()

@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.Api;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.State;
+using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Rest;
@@ -18,21 +19,12 @@ internal sealed class NodeRequestParser(NodeAccess access, HeartbeatRegistry hea
             throw Problem.Invalid("name", $"\"{id}\" or nothing expected, as in the path; not \"{given}\"");
         if (body.Address is null || RequestValues.ReadAddress(body.Address) is not { } address)
             throw Problem.Invalid("address", $"an IP address such as \"10.0.0.21\" expected, not \"{body.Address}\"");
-        if (body.Port is < 1 or > ushort.MaxValue)
-            throw Problem.Invalid("port", $"1 to 65535, or nothing for the port of each service, expected; not {body.Port}");
-        if (body.Weight is < 0 or > NodeDescription.WeightMax)
-            throw Problem.Invalid("weight", $"0 to {NodeDescription.WeightMax} expected, not {body.Weight}");
-        if (body.MaxConnections is < 1 or > (int)NodeDescription.ConnectionsMax)
+        NodeParameters parameters = KeyRequests.Read(body, NodeKeys.Parameters, NodeKeys.Parameters.Blank);
+        NodeDefinition node = parameters.CopyTo(NodeKeys.Defined.Blank) with
         {
-            throw Problem.Invalid(
-                "max_connections", $"1 to {NodeDescription.ConnectionsMax}, or nothing for no limit, expected; not {body.MaxConnections}");
-        }
-
-        NodeDefinition node = new(
-            id, address, (ushort)(body.Port ?? 0), (ushort)(body.Weight ?? NodeDescription.WeightDefault),
-            NodeDescription.Canonical([.. body.Services ?? []]))
-        {
-            MaxConnections = (uint)(body.MaxConnections ?? 0),
+            Name = id,
+            Address = address,
+            Services = NodeDescription.Canonical(parameters.Services),
         };
         if (node.Check() is { } wrong)
             throw Problem.Invalid(wrong.Field, wrong.Message);

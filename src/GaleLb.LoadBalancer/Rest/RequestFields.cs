@@ -28,7 +28,9 @@ internal static class RequestFields
     /// <summary>The properties of each type, by their folded names.</summary>
     private static readonly ConcurrentDictionary<JsonTypeInfo, Dictionary<string, JsonPropertyInfo>> Properties = [];
 
-    public static T Read<T>(ReadOnlyMemory<byte> body, string? contentType, JsonTypeInfo<T> type)
+    /// <param name="select">Returns the fields of the body that count; null for all.</param>
+    public static T Read<T>(
+        ReadOnlyMemory<byte> body, string? contentType, JsonTypeInfo<T> type, Func<JsonElement, IEnumerable<JsonProperty>>? select = null)
         where T : class
     {
         body = WithoutByteOrderMark(body);
@@ -44,7 +46,7 @@ internal static class RequestFields
             RequestCounts.Check(body.Span, type.Type);
             using JsonDocument document = JsonDocument.Parse(body, Syntax);
             return document.RootElement.ValueKind == JsonValueKind.Object
-                ? Read(document.RootElement, type)
+                ? Read(select?.Invoke(document.RootElement) ?? document.RootElement.EnumerateObject(), type)
                 : throw Problem.BadRequest($"Expected a JSON object with {Names(type)}; not {Shown(document.RootElement)}.");
         }
         catch (JsonException error)
@@ -82,7 +84,7 @@ internal static class RequestFields
     private static ReadOnlyMemory<byte> WithoutByteOrderMark(ReadOnlyMemory<byte> body) =>
         body.Span.StartsWith("\uFEFF"u8) ? body[3..] : body;
 
-    private static T Read<T>(JsonElement body, JsonTypeInfo<T> type)
+    private static T Read<T>(IEnumerable<JsonProperty> body, JsonTypeInfo<T> type)
         where T : class
     {
         ArrayBufferWriter<byte> buffer = new();
@@ -92,13 +94,13 @@ internal static class RequestFields
     }
 
     /// <param name="path">Precedes the names of fields in messages.</param>
-    private static void Write(Utf8JsonWriter writer, JsonElement body, JsonTypeInfo type, string path)
+    private static void Write(Utf8JsonWriter writer, IEnumerable<JsonProperty> body, JsonTypeInfo type, string path)
     {
         Dictionary<string, JsonPropertyInfo> known = Properties.GetOrAdd(
             type, static type => type.Properties.ToDictionary(p => Fold(p.Name), StringComparer.Ordinal));
         Dictionary<JsonPropertyInfo, JsonElement> given = [];
         writer.WriteStartObject();
-        foreach (JsonProperty field in body.EnumerateObject())
+        foreach (JsonProperty field in body)
         {
             if (!known.TryGetValue(Fold(field.Name), out JsonPropertyInfo? property))
                 throw Unknown(field.Name, type);
@@ -114,7 +116,7 @@ internal static class RequestFields
             if (field.Value.ValueKind == JsonValueKind.Object
                 && type.Options.GetTypeInfo(property.PropertyType) is { Kind: JsonTypeInfoKind.Object } nested)
             {
-                Write(writer, field.Value, nested, name + ".");
+                Write(writer, field.Value.EnumerateObject(), nested, name + ".");
             }
             else if (field.Value.ValueKind != JsonValueKind.Null && ItemType(type, property) is { } item)
             {
@@ -141,7 +143,7 @@ internal static class RequestFields
         {
             if (item.ValueKind == JsonValueKind.Object)
             {
-                Write(writer, item, type, name + ".");
+                Write(writer, item.EnumerateObject(), type, name + ".");
                 continue;
             }
 
@@ -271,7 +273,7 @@ internal static class RequestFields
         return buffer.WrittenMemory;
     }
 
-    private static Problem Unknown(string name, JsonTypeInfo type) =>
+    public static Problem Unknown(string name, JsonTypeInfo type) =>
         Problem.BadRequest($"There is no field {Cut(name)} here; expected {Names(type)}.{QueryHint(name)}", Cut(name));
 
     private static bool IsOfTheQuery(string name) => FindQueryOption(name) is not null;

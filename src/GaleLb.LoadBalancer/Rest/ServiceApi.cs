@@ -1,14 +1,12 @@
 using GaleLb.Api;
-using GaleLb.Configuration;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
-using GaleLb.State.Scheduling;
+using GaleLb.State.Keys;
 using GaleLb.State.Log;
 using GaleLb.State.Services;
-using static GaleLb.LoadBalancer.Rest.StateDocuments;
 
 namespace GaleLb.LoadBalancer.Rest;
 
@@ -21,11 +19,9 @@ internal sealed class ServiceApi(
         routes.Map(ApiEndpoints.Services, request => states.ReadAsync(request, () => Services(request)));
         routes.Map(ApiEndpoints.Service, (request, name) => states.ReadAsync(request, () => Service(request.HttpContext, name)));
         routes.Map(ApiEndpoints.Ring, (request, name) => states.ReadAsync(request, () => Ring(name)));
-        routes.Map(ApiEndpoints.AddService, request => runner.RunAsync(
-            request, RestJson.Default.ServiceRequest, (body, _) => AddService(body)));
-        routes.Map(ApiEndpoints.ReplaceService, (request, name) => runner.RunAsync(
-            request, RestJson.Default.ServiceRequest,
-            (body, options) => new ReplaceService(Define(name, body, options.Conditions.Index))));
+        routes.Map(ApiEndpoints.AddService, request => WriteAsync(request, (body, _) => AddService(body)));
+        routes.Map(ApiEndpoints.ReplaceService, (request, name) => WriteAsync(
+            request, (body, options) => new ReplaceService(Define(name, body, options.Conditions.Index))));
         routes.Map(ApiEndpoints.RemoveService, (request, name) => runner.RunAsync(request, _ => new RemoveService(name)));
     }
 
@@ -59,25 +55,13 @@ internal sealed class ServiceApi(
             .Aggregate(new TrafficCounter(0, 0, 0, 0, 0, 0), (sum, counter) => sum.Plus(counter.Traffic));
         return new ServiceDocument
         {
-            Name = definition.Name,
-            Addresses = [.. definition.Addresses.Select(a => a.ToString())],
             Port = definition.Port,
             LastPort = definition.LastPort,
-            Protocol = Word(definition.Protocol),
-            Forwarding = Word(definition.Forwarding),
-            Scheduler = definition.Scheduler.Implementation().Name,
-            Hash = Word(definition.Hash),
             TargetPort = definition.TargetPort,
             TargetPortSet = definition.TargetPortSet,
-            ProxyProtocol = definition.ProxyProtocol,
-            Allow = [.. definition.Allow.Select(network => network.ToString())],
-            Check = definition.HealthCheck is { } check ? StateDocuments.Of(check) : null,
-            BackupNodes = definition.BackupNodes,
-            MinNodes = definition.MinNodes,
             Checking = service.Pending is not null,
             OnBackup = service.IsOnBackup,
-            SlowStart = definition.SlowStartMs > 0 ? DurationText.Format(TimeSpan.FromMilliseconds(definition.SlowStartMs)) : null,
-            Policy = PolicyOf(definition),
+            Policy = KeyDocuments.PolicyOf(definition),
             Chosen = service.Chosen,
             Starting = [.. service.SlowStart.Nodes.Keys],
             Nodes = service.Input.Nodes,
@@ -86,7 +70,7 @@ internal sealed class ServiceApi(
             Bytes = traffic.BytesToNode + traffic.BytesFromNode,
             Index = service.LastChange.Value,
             Warning = ServiceWarnings.Of(state, service, states.ConflictsIn(state)),
-        };
+        }.With(ServiceKeys.All.Keys, definition);
     }
 
     private IResult Ring(string name)
@@ -113,12 +97,18 @@ internal sealed class ServiceApi(
             RestJson.Answers.RingDocument);
     }
 
-    private AddService AddService(ServiceRequest body) => string.IsNullOrEmpty(body.Name)
+    private async Task<IResult> WriteAsync(HttpRequest request, Func<ServiceBody, RequestOptions, Command> build)
+    {
+        ServiceBody body = await ServiceBody.ReadAsync(request);
+        return await runner.CarryOutAsync(request, options => build(body, options));
+    }
+
+    private AddService AddService(ServiceBody body) => string.IsNullOrEmpty(body.Fields.Name)
         ? throw Problem.Invalid("name", "the new service's name expected")
-        : new AddService(Define(body.Name, body));
+        : new AddService(Define(body.Fields.Name, body));
 
     /// <summary>A changed service keeps its owner, and a new one has no group.</summary>
-    private ServiceDefinition Define(string name, ServiceRequest body, LogIndex? ifMatch = null)
+    private ServiceDefinition Define(string name, ServiceBody body, LogIndex? ifMatch = null)
     {
         ServiceDefinition service = requests.Define(name, body, ifMatch);
         ClusterState state = states.State;

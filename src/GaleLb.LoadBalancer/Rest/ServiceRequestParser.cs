@@ -1,11 +1,10 @@
 using System.Net;
 using GaleLb.Api;
-using GaleLb.Configuration;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Keys;
 using GaleLb.State.Log;
-using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Rest;
@@ -15,63 +14,55 @@ namespace GaleLb.LoadBalancer.Rest;
 internal sealed class ServiceRequestParser(
     ReservedPorts reservedPorts, MachineAddresses machines, string? l2Obstacle, Func<Membership> membership, Func<ClusterState> state)
 {
+    /// <summary>All clients know these keys, so a request that omits one means its default, also with If-Match.</summary>
+    private static readonly Key<ServiceDefinition>[] NeverKept =
+    [
+        ServiceKeys.Name, ServiceKeys.Addresses, ServiceKeys.Port, ServiceKeys.Protocol, ServiceKeys.Forwarding, ServiceKeys.Hash,
+        ServiceKeys.TargetPort, ServiceKeys.TargetPortSet,
+    ];
+
+    public ServiceDefinition Define(string name, ServiceRequest body) => Define(name, new ServiceBody(body), ifMatch: null);
+
     /// <param name="ifMatch">The version of the service that the client has read; null if unknown.</param>
-    public ServiceDefinition Define(string name, ServiceRequest body, LogIndex? ifMatch = null)
+    public ServiceDefinition Define(string name, ServiceBody request, LogIndex? ifMatch)
     {
+        ServiceRequest body = request.Fields;
         if (body.Name is { } given && given != name)
             throw Problem.Invalid("name", $"\"{name}\" or nothing expected, as in the path; not \"{given}\"");
-        ServiceDefinition? read = ifMatch is { } index && state().FindService(name) is { } present && present.LastChange == index
-            ? present.Definition
-            : null;
-        ServicePorts ports = Ports(body, read);
-        if (body.TargetPort is < 1 or > 65535)
-            throw Problem.Invalid("target_port", $"1 to 65535 expected, or nothing for the service's own port; not {body.TargetPort}");
-        if (body.MinNodes is < 1 or > ServiceDefinition.MinNodesMax)
-            throw Problem.Invalid("min_nodes", $"1 to {ServiceDefinition.MinNodesMax} expected, not {body.MinNodes}");
-        IPAddress[] addresses =
-        [
-            .. (body.Addresses ?? []).Select(text => RequestValues.ReadAddress(text)
-                ?? throw Problem.Invalid("addresses", $"IP addresses such as \"203.0.113.10\" expected, not \"{text}\"")),
-        ];
-        Protocol protocol = Choice(body.Protocol, "protocol", [("tcp", Protocol.Tcp), ("udp", Protocol.Udp)]);
-        ForwardingMode forwarding = Choice(
-            body.Forwarding, "forwarding", [("l4", ForwardingMode.L4), ("l3", ForwardingMode.L3), ("l2", ForwardingMode.L2)]);
-        HashPolicy hash = Choice(body.Hash, "hash", [("five_tuple", HashPolicy.FiveTuple), ("source", HashPolicy.Source)]);
-        Scheduler scheduler = Choice(body.Scheduler ?? read?.Scheduler.Implementation().Name, "scheduler", Schedulers.Choices);
+        ServiceRecord? present = state().FindService(name);
+        ServiceDefinition? read = present?.LastChange == ifMatch ? present?.Definition : null;
+        if (request.IsWrittenBack)
+            RefuseAccidentalRange(body, present?.Definition);
+        ServiceDefinition service = ServiceKeys.Port.With(ServiceKeys.All.Blank with { Name = name }, Ports(body, read));
+        service = KeyRequests.Read(body, ServiceKeys.All, service, read);
 
-        ServiceDefinition service = new(
-            name, [.. addresses], ports.First, protocol, forwarding, hash, (ushort)(body.TargetPort ?? ports.First), scheduler)
-        {
-            LastPort = ports.Last,
-            HealthCheck = body.Check is { } check ? CheckRequestParser.Read(check) : read?.HealthCheck,
-
-            // Earlier releases of galectl send target_port with every change of a service. That must not make it override the service_port
-            // of nodes.
-            TargetPortSet = body.TargetPortSet
-            ?? (body.TargetPort is { } target && !(read is { TargetPortSet: false } && read.TargetPort == target)),
-            ProxyProtocol = body.ProxyProtocol ?? read?.ProxyProtocol ?? false,
-            Allow = body.Allow is { } networks
-                ? [.. networks.Select(text => RequestValues.ReadRange(text, "allow", read?.Allow))]
-                : read?.Allow ?? [],
-            BackupNodes = body.BackupNodes is { } backups ? [.. backups] : read?.BackupNodes ?? [],
-            MinNodes = (ushort)(body.MinNodes ?? (body.BackupNodes is { Count: 0 } ? 1 : read?.MinNodes ?? 1)),
-            SlowStartMs = body.SlowStart == "0s" ? 0 : RequestValues.ReadDuration(body.SlowStart, "slow_start") ?? read?.SlowStartMs ?? 0,
-        };
-        service = ServicePolicyParser.Read(service, body, read);
+        // Earlier releases of galectl send target_port with every change of a service. That must not make it override the service_port
+        // of nodes.
+        bool repeatsUnsetTarget = read is { TargetPortSet: false } && read.TargetPort == body.TargetPort;
+        service = service with { TargetPortSet = body.TargetPortSet ?? (service.TargetPortSet && !repeatsUnsetTarget) };
+        if (read is not null)
+            service = KeepOmitted(service, request, read);
         if (service.Check() is { } wrong)
             throw Problem.Invalid(wrong.Field, wrong.Message);
         RefuseCollision(service);
         uint stateVersion = state().StateVersion;
         return service.For(stateVersion)
-            ?? throw Problem.TooNew(
-                NameRules.CheckServicesAt(stateVersion, [name]) is not null ? "name"
-                : stateVersion < scheduler.Implementation().StateVersionMin ? "scheduler"
-                : service.Policy.Any() && stateVersion < StateVersions.ServicePolicy ? service.Policy.First().Key
-                : stateVersion < service.HealthCheck?.StateVersionMin ? "check"
-                : !service.Allow.IsEmpty && stateVersion < StateVersions.ProxyProtocol ? "allow"
-                : !service.BackupNodes.IsEmpty && stateVersion < StateVersions.ProxyProtocol ? "backup_nodes"
-                : service.SlowStartMs > 0 && stateVersion < StateVersions.SlowStart ? "slow_start"
-                : service.ProxyProtocol && stateVersion < StateVersions.ProxyProtocol ? "proxy_protocol" : "port");
+            ?? throw Problem.TooNew(ServiceKeys.All.Keys.MaxBy(key => key.StateVersionMinOf(service))!.Name);
+    }
+
+    /// <summary>A client of an earlier release omits the keys that it does not know. They keep their values while they apply.</summary>
+    private static ServiceDefinition KeepOmitted(ServiceDefinition service, ServiceBody request, ServiceDefinition read) =>
+        ServiceKeys.All.Keys.Except(NeverKept).Where(key => request.Omits(key.Name))
+            .Aggregate(service, (kept, key) => key.Applies(kept) ? key.With(kept, key.ValueIn(read)) : kept);
+
+    /// <summary>An answer has a single port twice. Changing only the first one from 8080 to 80 would open 8,001 ports.</summary>
+    private static void RefuseAccidentalRange(ServiceRequest body, ServiceDefinition? present)
+    {
+        if (body is not { Port: { Range: null } port, LastPort: { } last } || port.Number >= last)
+            return;
+        bool hadOnlyLast = present is null ? body.TargetPort != port.Number : !present.IsRange && present.Port == last;
+        if (hadOnlyLast)
+            throw Problem.Invalid("last_port", $"{port} expected, as in port; not {last}. For a range, write port as \"{port}-{last}\"");
     }
 
     /// <param name="read">The definition that the request is based on; null if unknown. A client that repeats its port without last_port
@@ -118,12 +109,6 @@ internal sealed class ServiceRequestParser(
             }
         }
     }
-
-    /// <summary>The first choice is the default.</summary>
-    public static T Choice<T>(string? text, string field, (string Name, T Value)[] choices) =>
-        text is null ? choices[0].Value
-        : choices.FirstOrDefault(c => c.Name.Equals(text, StringComparison.OrdinalIgnoreCase)) is { Name: not null } chosen ? chosen.Value
-        : throw Problem.Invalid(field, $"{string.Join(" or ", choices.Select(c => c.Name))} expected, not \"{text}\"");
 
     private static Problem Conflict(string field, string detail) => new(StatusCodes.Status409Conflict, "Refused", detail, field);
 }

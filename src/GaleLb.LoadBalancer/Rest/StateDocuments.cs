@@ -1,11 +1,10 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using GaleLb.Api;
-using GaleLb.Configuration;
 using GaleLb.State;
 using GaleLb.State.Blocks;
+using GaleLb.State.Keys;
 using GaleLb.State.Nodes;
-using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;
@@ -49,48 +48,21 @@ internal static class StateDocuments
         ServiceDefinition defined = service.Definition;
         return new ServiceStateDocument
         {
-            Name = defined.Name,
-            Addresses = [.. defined.Addresses.Select(a => a.ToString())],
             Port = defined.Port,
             LastPort = defined.LastPort,
-            Protocol = Word(defined.Protocol),
-            Forwarding = Word(defined.Forwarding),
-            Scheduler = defined.Scheduler.Implementation().Name,
-            Hash = Word(defined.Hash),
             TargetPort = defined.TargetPort,
             TargetPortSet = defined.TargetPortSet,
-            ProxyProtocol = defined.ProxyProtocol,
-            Allow = [.. defined.Allow.Select(network => network.ToString())],
-            BackupNodes = defined.BackupNodes,
-            MinNodes = defined.MinNodes,
             SlowStartMs = defined.SlowStartMs,
-            Check = defined.HealthCheck is { } check ? Of(check) : null,
-            Policy = PolicyOf(defined),
+            Policy = KeyDocuments.PolicyOf(defined),
             Chosen = service.Chosen,
             Ids = [.. service.Endpoints.Select(e => (int)e.Id.Value)],
             Ring = service.Ring?.Value,
             Nodes = service.Input.Nodes,
             Index = service.LastChange.Value,
-        };
+        }.With(ServiceKeys.All.Keys, defined);
     }
 
-    public static ServicePolicyDocument? PolicyOf(ServiceDefinition service) => !service.Policy.Any() ? null : new()
-    {
-        Nodes = [.. service.Nodes.Items.Select(node => new ListedNodeFields(node.Name, node.Weight))],
-        Failback = service.Failback,
-        BackupUse = service.BackupUse == BackupUse.First ? "first" : "all",
-        FlowGrace = service.FlowGraceMs is not { } grace ? null : grace == ServiceDefinition.Forever ? "forever" : Duration(grace),
-        IdleTimeout = service.IdleTimeoutMs == 0 ? null : Duration(service.IdleTimeoutMs),
-        ClientLimits = service.ClientLimits is not { } limits ? null : new ClientLimitsFields(
-            limits.Connections == 0 ? null : (int)limits.Connections, limits.PerSecond == 0 ? null : (int)limits.PerSecond,
-            [.. limits.Except.Select(network => network.ToString())]),
-    };
-
-    private static string Duration(long ms) => DurationText.Format(TimeSpan.FromMilliseconds(ms));
-
-    public static CheckFields Of(ServiceCheck check) => CheckDocuments.Of(check);
-
-    private static NodeStateDocument Of(NodeRecord node) => new()
+    private static NodeStateDocument Of(NodeRecord node) => new NodeStateDocument
     {
         Id = node.Name,
         Instance = node.Instance.ToString(),
@@ -106,7 +78,6 @@ internal static class StateDocuments
         SuspectSinceLogMs = node.SuspectSince?.Milliseconds,
         Weight = node.Weight,
         OrderedWeight = node.WeightOverride,
-        MaxConnections = node.MaxConnections > 0 ? node.MaxConnections : null,
         LoadShare = node.LoadShare,
         Fails = node.Fails,
         FlowsRefused = node.FlowsRefused,
@@ -115,7 +86,7 @@ internal static class StateDocuments
         DrainRequests = node.DrainRequests,
         RegisteredIndex = node.RegisteredIndex.Value,
         Index = node.LastChange.Value,
-    };
+    }.With(NodeKeys.Parameters.Keys, node);
 
     private static RetiredPlaceDocument Of(RetiredPlace retired) => new()
     {

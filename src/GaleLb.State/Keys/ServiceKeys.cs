@@ -109,7 +109,7 @@ public static class ServiceKeys
     {
         Help = "Port on which nodes serve. It takes precedence over the nodes' service_port. For a range of ports, this is the first "
             + "port on the nodes. Without it, a range has the same ports on the nodes.",
-        WhenOmitted = "port",
+        WhenOmitted = "the service's own port",
         DigestText = s => $"{s.TargetPort}",
     });
 

@@ -21,7 +21,15 @@ public sealed class ForwardingPlanTests
         plan.Services.Select(s => $"{s.Name} {s.Protocol} {s.Forwarding} {s.Port}>{s.TargetPort} {s.Nodes!.Single().Name} {s.FlowGrace}")
             .Should().Equal(
                 "prod.default.web.53-tcp tcp l4 53>30053 prod.ipv4.* ", "prod.default.web.53-udp udp l4 53>30053 prod.ipv4.* 0s");
-        plan.Services[0].Check.Should().Be(new CheckFields("http", 10256, "/healthz", DrainStatus: 503, Interval: "1s", Rise: 1));
+        plan.Services[0].Check.Should().Be(new CheckFields
+        {
+            Type = "http",
+            Port = 10256,
+            Path = "/healthz",
+            DrainStatus = 503,
+            Interval = "1s",
+            Rise = 1,
+        });
         plan.NodePorts.Select(port => $"{port}").Should().Equal("10.0.0.1:30053", "10.0.0.2:30053", "10.0.0.3:30053", "10.0.0.4:30053");
     }
 

@@ -166,7 +166,13 @@ public sealed class NodePlanTests
         _cluster.Options = _cluster.Options with { NodeCheckPort = 10250, NodeCheckPath = "" };
         _cluster.Add("web");
 
-        _cluster.Plan("web").Services.Single().Check.Should().Be(new CheckFields("tcp", 10250, Interval: "1s", Rise: 1));
+        _cluster.Plan("web").Services.Single().Check.Should().Be(new CheckFields
+        {
+            Type = "tcp",
+            Port = 10250,
+            Interval = "1s",
+            Rise = 1,
+        });
     }
 
     [Fact]

@@ -8,7 +8,7 @@ namespace GaleLb.LoadBalancer.Tests.Rest;
 
 public sealed class DefinedNodeApiTests : IAsyncLifetime
 {
-    private const string PortExpected = "1 to 65535, or nothing for the port of each service, expected; not ";
+    private const string PortExpected = "1 to 65535, or nothing for the service's target port, expected; not ";
 
     private ApiHarness _api = null!;
 
@@ -98,7 +98,7 @@ public sealed class DefinedNodeApiTests : IAsyncLifetime
     [InlineData("""{"port":65616}""", 422, "check.port", "1 to 65535, *")]
     [InlineData("""{"rise":257}""", 422, "check.rise", "1 to * expected, not 257")]
     [InlineData("""{"type":"http","status":"ok"}""", 422, "check.status", "* expected, not \"ok\"")]
-    [InlineData("""{"type":"http","drain_status":0}""", 422, "check.drain_status", "a status from 100 to 599 expected, not 0")]
+    [InlineData("""{"type":"http","drain_status":0}""", 422, "check.drain_status", "100 to 599 expected, not 0")]
     public async Task Check_Wrong_IsRefusedByField(string check, int status, string field, string detail)
     {
         ApiAnswer answer = await _api.SendAsync("POST", "services", $$"""{"name":"pg","port":5432,"check":{{check}}}""");

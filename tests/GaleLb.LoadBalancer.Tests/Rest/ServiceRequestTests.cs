@@ -351,7 +351,7 @@ public sealed class ServiceRequestTests : IAsyncLifetime
             new ReservedPorts([], [], _ => false), Addresses.MachineAddressesTests.Of(_api, movesAddresses: false), "no MACs here",
             () => _api.Replica.Membership, () => _api.Machine.State);
         ServiceRequest Request(string forwarding) =>
-            new(null, ["203.0.113.10"], new PortRequest(80, null), null, null, forwarding, null, null, null, null, null);
+            new() { Addresses = ["203.0.113.10"], Port = new PortRequest(80, null), Forwarding = forwarding };
 
         parser.Define("web", Request("l3")).Forwarding.Should().Be(ForwardingMode.L3);
         ProblemDocument refusal = Assert.Throws<Problem>(() => parser.Define("web", Request("l2"))).Document;
