@@ -40,7 +40,8 @@ public sealed record ApiEndpoint(string Method, string Path, string Summary)
         .Concat(Path.StartsWith(ApiRoot, StringComparison.Ordinal) ? [401, 403] : [])
         .Concat(PathParameter is null ? [] : [404])
         .Concat(Body is null ? [] : [400, 415])
-        .Concat(IsWrite ? [409, 422, 503] : Parameters.Contains(ApiParameter.IfNoneMatch) ? [304] : [])
+        .Concat(IsWrite ? [409, 422, 503] : [])
+        .Concat(!IsWrite && Parameters.Contains(ApiParameter.IfNoneMatch) ? [304] : [])
         .Append(200).Distinct().Order();
 
     public static ApiEndpoint Text(string path, string summary) => new("GET", path, summary) { MediaType = "text/plain" };

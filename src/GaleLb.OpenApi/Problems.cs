@@ -44,14 +44,13 @@ internal static class Problems
     private static OpenApiResponse Describe(string description, (string Name, string Description)? header, IOpenApiSchema problem) => new()
     {
         Description = description,
-        Headers = header is not { } given ? null : new Dictionary<string, IOpenApiHeader>
-        {
-            [given.Name] = new OpenApiHeader
-            {
-                Description = given.Description,
-                Schema = new OpenApiSchema { Type = given == RetryAfter ? JsonSchemaType.Integer : JsonSchemaType.String },
-            },
-        },
+        Headers = header is { } given ? new Dictionary<string, IOpenApiHeader> { [given.Name] = DescribeHeader(given) } : null,
         Content = new Dictionary<string, OpenApiMediaType> { ["application/problem+json"] = new() { Schema = problem } },
+    };
+
+    private static OpenApiHeader DescribeHeader((string Name, string Description) header) => new()
+    {
+        Description = header.Description,
+        Schema = new OpenApiSchema { Type = header == RetryAfter ? JsonSchemaType.Integer : JsonSchemaType.String },
     };
 }

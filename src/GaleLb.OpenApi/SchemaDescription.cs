@@ -18,20 +18,24 @@ internal static class SchemaDescription
         type.Type.Namespace == typeof(AnswerDocument).Namespace && type.Kind == JsonTypeInfoKind.Object ? NameOf(type.Type) : null;
 
     /// <summary>Generated clients use these names, so that of the answer to a write request stays "Order".</summary>
-    public static string NameOf(Type type) => type == typeof(WriteDocument) ? "Order"
-        : type.Name.EndsWith(Suffix, StringComparison.Ordinal) ? type.Name[..^Suffix.Length] : type.Name;
+    public static string NameOf(Type type)
+    {
+        if (type == typeof(WriteDocument))
+            return "Order";
+        return type.Name.EndsWith(Suffix, StringComparison.Ordinal) ? type.Name[..^Suffix.Length] : type.Name;
+    }
 
     public static Task CompleteAsync(OpenApiSchema schema, OpenApiSchemaTransformerContext context, CancellationToken cancellation)
     {
-        Type type = context.JsonTypeInfo.Type;
+        Type type = Nullable.GetUnderlyingType(context.JsonTypeInfo.Type) ?? context.JsonTypeInfo.Type;
 
         // The descriptions come from comments, which have line breaks.
         schema.Description = schema.Description?.ReplaceLineEndings(" ");
         if (context.JsonTypeInfo.Kind == JsonTypeInfoKind.Object)
             CompleteObject(schema, context.JsonTypeInfo);
-        else if (type == typeof(PortRequest) || type == typeof(PortRequest?))
+        else if (type == typeof(PortRequest))
             schema.Type = JsonSchemaType.Integer | JsonSchemaType.String | JsonSchemaType.Null;
-        else if (type == typeof(ulong) || type == typeof(ulong?) || type == typeof(uint) || type == typeof(uint?))
+        else if (type == typeof(ulong) || type == typeof(uint))
             (schema.Format, schema.Minimum) = ("int64", "0");
         if (context.JsonPropertyInfo is { } property)
             CompleteProperty(schema, property);

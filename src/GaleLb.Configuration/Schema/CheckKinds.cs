@@ -56,10 +56,11 @@ internal static class CheckKinds
         int colon = text.Value.LastIndexOf(':');
         string host = colon < 0 ? "" : text.Value[..colon];
         bool isBracketed = host is ['[', .., ']'];
+        bool hasPort = ushort.TryParse(text.Value.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort number)
+            && number != 0;
         if (!NetworkKinds.TryParseAddress(isBracketed ? host[1..^1] : host, out IPAddress? address)
             || isBracketed != (address.AddressFamily == AddressFamily.InterNetworkV6)
-            || !ushort.TryParse(text.Value.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort number)
-            || number == 0)
+            || !hasPort)
         {
             return ValueKinds.Fail(value, path, report, Tcp.Name, "is not one");
         }

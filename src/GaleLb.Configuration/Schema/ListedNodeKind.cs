@@ -24,7 +24,10 @@ internal static class ListedNodeKind
         if (value is TomlTable table)
         {
             SectionValues item = SectionValues.Read(Section, table, path, [], report);
-            result = item.IsGiven(Name) ? new(item.Get(Name), item.IsGiven(Weight) ? (ushort)item.Get(Weight) : null) : null;
+            if (item.IsGiven(Name))
+            {
+                result = new(item.Get(Name), item.IsGiven(Weight) ? (ushort)item.Get(Weight) : null);
+            }
         }
         else if (value is not TomlString)
         {

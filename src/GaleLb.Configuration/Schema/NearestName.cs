@@ -47,7 +47,8 @@ internal static class NearestName
 
                 int change = a[i - 1] == b[j - 1] ? 0 : 1;
                 int best = Math.Min(Math.Min(cost[i - 1, j], cost[i, j - 1]) + 1, cost[i - 1, j - 1] + change);
-                bool swapped = i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1];
+                bool bothHaveTwoLetters = i > 1 && j > 1;
+                bool swapped = bothHaveTwoLetters && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1];
                 cost[i, j] = swapped ? Math.Min(best, cost[i - 2, j - 2] + 1) : best;
             }
         }

@@ -56,16 +56,26 @@ internal static class NetworkKinds
     private static bool TryParseNameServer(string text, [MaybeNullWhen(false)] out IPEndPoint server)
     {
         const int dns = 53;
-        bool isValid = IPEndPoint.TryParse(text, out server) && TryParseAddress(server.Address.ToString(), out _)
-            && (server.AddressFamily == AddressFamily.InterNetworkV6 || text.Split(':')[0] == server.Address.ToString())
-            && !server.Address.Equals(IPAddress.Any) && !server.Address.Equals(IPAddress.IPv6Any);
-        if (server is { Port: 0 })
+        if (!IPEndPoint.TryParse(text, out server))
+        {
+            return false;
+        }
+
+        if (server.Port == 0)
         {
             server.Port = dns;
         }
 
-        return isValid;
+        string address = server.Address.ToString();
+        bool hasStandardNotation = server.AddressFamily == AddressFamily.InterNetworkV6 || text.Split(':')[0] == address;
+        bool isUnspecified = server.Address.Equals(IPAddress.Any) || server.Address.Equals(IPAddress.IPv6Any);
+        return TryParseAddress(address, out _) && hasStandardNotation && !isUnspecified;
     }
+
+    private static bool TryParsePrefixLength(string text, AddressFamily family, out int length) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out length)
+        && text.Length <= 3
+        && length <= (family == AddressFamily.InterNetwork ? 32 : 128);
 
     private static bool ReadAddress(
         TomlValue value, string path, ConfigurationReport report, [MaybeNullWhen(false)] out IPAddress result)
@@ -106,9 +116,7 @@ internal static class NetworkKinds
         string[] parts = text.Value.Split('/');
         if (parts.Length != 2
             || !TryParseAddress(parts[0], out IPAddress? address)
-            || parts[1].Length > 3
-            || !int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out int prefix)
-            || prefix > (address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128))
+            || !TryParsePrefixLength(parts[1], address.AddressFamily, out int prefix))
         {
             return ValueKinds.Fail(value, path, report, Network.Name, "is not a network");
         }

@@ -29,12 +29,7 @@ internal static class TextKinds
     public static readonly ValueKind<string> Argument = Text("text", t => !t.Contains('\0', StringComparison.Ordinal));
 
     /// <summary>Whether a text is a valid host name: labels of letters, digits, '-' and '_' (RFC 1123, section 2.1).</summary>
-    public static bool IsHostName(string text) =>
-        text.Length is > 0 and <= 253
-        && text.TrimEnd('.').Split('.').All(label =>
-            label.Length is > 0 and <= 63
-            && label[0] != '-' && label[^1] != '-'
-            && label.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'));
+    public static bool IsHostName(string text) => text.Length is > 0 and <= 253 && text.TrimEnd('.').Split('.').All(IsHostLabel);
 
     /// <summary>Converts the value type for a key that can be omitted.</summary>
     public static ValueKind<string?> Optional(ValueKind<string> kind) =>
@@ -50,4 +45,10 @@ internal static class TextKinds
         text.Length is > 0 and <= 15 && text is not ("." or "..") && text.All(c => c is > ' ' and < '\x7F' and not '/' and not ':');
 
     private static bool IsPath(string text) => text.Length is > 0 and <= 4095 && !text.Contains('\0', StringComparison.Ordinal);
+
+    private static bool IsHostLabel(string label)
+    {
+        bool hasOuterHyphen = label.StartsWith('-') || label.EndsWith('-');
+        return label.Length is > 0 and <= 63 && !hasOuterHyphen && label.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
+    }
 }

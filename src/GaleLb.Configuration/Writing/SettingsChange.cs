@@ -12,7 +12,12 @@ public sealed record SettingsChange(FileEntry? Before, FileEntry? After)
     public FileEntry Entry => After ?? Before!;
 
     /// <summary>"added", "changed" or "removed".</summary>
-    public string Action => Before is null ? "added" : After is null ? "removed" : "changed";
+    public string Action => this switch
+    {
+        { Before: null } => "added",
+        { After: null } => "removed",
+        _ => "changed",
+    };
 
     /// <summary>"service", "node", "source", "pool", or the name of another section.</summary>
     public string Kind => Entry.Section switch

@@ -16,7 +16,8 @@ public static class TomlLine
                 '"' or '\\' => $"\\{rune}",
                 '\r' => "\\r",
                 '\n' => "\\n",
-                _ => PrintableText.IsPlain(rune) ? $"{rune}" : rune.IsBmp ? $"\\u{rune.Value:X4}" : $"\\U{rune.Value:X8}",
+                _ when PrintableText.IsPlain(rune) => $"{rune}",
+                _ => rune.IsBmp ? $"\\u{rune.Value:X4}" : $"\\U{rune.Value:X8}",
             });
         }
 

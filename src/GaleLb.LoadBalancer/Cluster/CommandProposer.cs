@@ -97,11 +97,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Clu
             return ProposalMessages.Read(
                 await there(leader.Client, new CallOptions(network.CallerHeader, cancellationToken: cancellation)));
         }
-        catch (Exception error) when (
-            error is ObjectDisposedException // The link was closed just before.
-            || (error is RpcException call
-                && (call.NeverLeft
-                    || call.StatusCode is StatusCode.FailedPrecondition or StatusCode.PermissionDenied or StatusCode.Unimplemented)))
+        catch (Exception error) when (WasNotProposed(error))
         {
             return new ProposalResult(ProposalOutcome.NotLeader, LogIndex.Zero, MemberId.None, default);
         }
@@ -110,5 +106,13 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Clu
             // The leader may have received the request and carried it out.
             return new ProposalResult(ProposalOutcome.Unknown, LogIndex.Zero, MemberId.None, default);
         }
+
+        static bool WasNotProposed(Exception error) => error switch
+        {
+            ObjectDisposedException => true, // The link was closed just before.
+            RpcException call => call.NeverLeft
+                || call.StatusCode is StatusCode.FailedPrecondition or StatusCode.PermissionDenied or StatusCode.Unimplemented,
+            _ => false,
+        };
     }
 }

@@ -22,10 +22,13 @@ internal static class CheckMessages
     /// <summary>
     /// Returns what nodes run that do not know extended checks; null for the default. A server that passes the whole check passes this too.
     /// </summary>
-    private static ServiceCheck? Substitute(ServiceConfig service, ServiceCheck check) =>
-        check with { Expect = "" } is { IsHttp: true, IsExtended: false } statusOnly ? statusOnly
-        : check.Type == CheckType.Udp || (check.Type == CheckType.Dns && service.Protocol == "udp") || check.Port == 0 ? null
-        : new ServiceCheck { Port = check.Port };
+    private static ServiceCheck? Substitute(ServiceConfig service, ServiceCheck check)
+    {
+        if (check with { Expect = "" } is { IsHttp: true, IsExtended: false } statusOnly)
+            return statusOnly;
+        bool usesUdp = check.Type == CheckType.Udp || (check.Type == CheckType.Dns && service.Protocol == "udp");
+        return usesUdp || check.Port == 0 ? null : new ServiceCheck { Port = check.Port };
+    }
 
     private static CheckConfig Basic(ServiceCheck check) => new()
     {

@@ -20,17 +20,21 @@ internal static class RequestValues
         bool isRange = parts.Length == 2 && byte.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out length);
         if ((parts.Length > 1 && !isRange) || ReadAddress(parts[0]) is not { } address)
             throw Wrong($"a range of clients such as \"203.0.113.0/24\", or one address, expected; not \"{text}\"");
-        ClientPrefix prefix = new(address, isRange ? length : (byte)(address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128));
+        byte addressBits = (byte)(address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128);
+        ClientPrefix prefix = new(address, isRange ? length : addressBits);
         return prefix.CheckNew() is { } wrong && stored?.Contains(prefix) != true ? throw Wrong(wrong) : prefix;
 
         Problem Wrong(string detail) => Problem.Invalid(field, detail);
     }
 
     /// <summary>Rejects "10.1", which .NET would read as 10.0.0.1, and addresses with a zone such as %eth0.</summary>
-    public static IPAddress? ReadAddress(string text) =>
-        IPAddress.TryParse(text, out IPAddress? address)
-        && (address.AddressFamily == AddressFamily.InterNetwork ? address.ToString() == text : !text.Contains('%'))
-            ? address : null;
+    public static IPAddress? ReadAddress(string text)
+    {
+        if (!IPAddress.TryParse(text, out IPAddress? address))
+            return null;
+        bool hasStandardNotation = address.AddressFamily == AddressFamily.InterNetwork ? address.ToString() == text : !text.Contains('%');
+        return hasStandardNotation ? address : null;
+    }
 
     /// <summary>Reads a duration in milliseconds; null if none is given.</summary>
     public static long? ReadDuration(string? text, string field = "duration")

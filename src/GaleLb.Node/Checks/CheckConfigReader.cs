@@ -7,11 +7,15 @@ namespace GaleLb.Node.Checks;
 internal static class CheckConfigReader
 {
     /// <summary>Returns null for the default. The substitute applies if the check is of a later release than this program.</summary>
-    public static ServiceCheck? Read(ServiceConfig service) =>
-        service.ExtendedCheck is { } extended && ServiceCheck.Types.Any(type => type.Name == extended.Type)
-        && extended.Steps.All(step => CheckStep.Keys.Contains(step.Kind))
-            ? Read(extended)
-            : service.Check is { } basic ? Read(basic) : null;
+    public static ServiceCheck? Read(ServiceConfig service)
+    {
+        if (service.ExtendedCheck is { } extended && IsSupported(extended))
+            return Read(extended);
+        return service.Check is { } basic ? Read(basic) : null;
+    }
+
+    private static bool IsSupported(CheckConfig check) =>
+        ServiceCheck.Types.Any(type => type.Name == check.Type) && check.Steps.All(step => CheckStep.Keys.Contains(step.Kind));
 
     private static ServiceCheck Read(CheckConfig check) => new()
     {
