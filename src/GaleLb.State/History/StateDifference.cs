@@ -53,9 +53,8 @@ public sealed record StateDifference(
             ImmutableArray<FieldDifference> changed = Fields(before is null ? [] : fields(before), after is null ? [] : fields(after));
             if (!changed.IsEmpty)
             {
-                differences.Add(
-                    new ItemDifference(
-                        key.ToString()!, before is null ? Change.Added : after is null ? Change.Removed : Change.Changed, changed));
+                Change ofExisting = after is null ? Change.Removed : Change.Changed;
+                differences.Add(new ItemDifference(key.ToString()!, before is null ? Change.Added : ofExisting, changed));
             }
         }
 

@@ -37,8 +37,10 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
     /// <summary>Returns the settings as a state version can store them, without the definitions that need a later one.</summary>
     public ClusterSettings For(uint stateVersion)
     {
+        if (stateVersion >= StateVersionMin)
+            return this;
         int rows = 0;
-        return stateVersion >= StateVersionMin ? this : this with
+        return this with
         {
             Services = [.. Services.Select(s => s.For(stateVersion)).OfType<ServiceDefinition>()
                 .TakeWhile(s => (rows += s.Rows) <= ForwardingTable.AddressesMaxIn(stateVersion))],

@@ -114,7 +114,9 @@ public static partial class StateSnapshotCodec
             service = service with { SlowStart = Start(ref codec, value?.SlowStart).WithToken(service.Definition.SlowStartMs) };
         if (service.ChoosesNode)
             service = service with { Chosen = codec.OptionalText(value?.Chosen) };
-        return codec.StateVersion < StateVersions.PendingChecks ? service : service with
+        if (codec.StateVersion < StateVersions.PendingChecks)
+            return service;
+        return service with
         {
             CheckChange = codec.Index(value?.CheckChange),
             Pending = codec.Bool(value?.Pending is not null) ? Pending(ref codec, value?.Pending) : null,
@@ -139,7 +141,7 @@ public static partial class StateSnapshotCodec
         Definition = codec.Service(value?.Definition),
         Endpoints = codec.List(value?.Endpoints, ServiceDefinition.AddressesMax, elementBytesMin: 3, static (scoped ref c, endpoint) =>
             new ServiceEndpoint(new ServiceId(c.U16(endpoint?.Id.Value)), c.OptionalAddress(endpoint?.Address))),
-        Ring = codec.U32(value is null ? null : value.Ring?.Value ?? 0) is > 0 and uint ring ? new RingId(ring) : null,
+        Ring = codec.U32(value?.Ring?.Value ?? 0) is > 0 and uint ring ? new RingId(ring) : null,
         LastChange = codec.Index(value?.LastChange),
     };
 
@@ -151,7 +153,8 @@ public static partial class StateSnapshotCodec
         AddressAssignment assigned = new(
             codec.Address(value?.Address), codec.Index(value?.Epoch), codec.Member(value?.Holder), codec.Member(value?.Next),
             default, default);
-        byte reason = codec.U8(value is null ? null : (byte)((byte)value.Reason | (value.IsSource ? SourceFlag : 0)));
+        int mark = value is { IsSource: true } ? SourceFlag : 0;
+        byte reason = codec.U8((byte?)((byte?)value?.Reason | mark));
         if ((reason & ~SourceFlag) > (byte)AssignmentReason.Moved)
             throw codec.Bad($"no reason for an assignment has the number {reason & ~SourceFlag}");
         return assigned with
