@@ -81,6 +81,9 @@ public abstract class Key<TOwner>(byte tag, string name) : INamedKey
     /// <summary>Returns why the value is beyond the limits of its kind; null if it is not.</summary>
     public abstract string? FindFault(TOwner owner);
 
+    /// <summary>Returns the result of <see cref="FindFault"/> with the name of the key.</summary>
+    internal (string Field, string Message)? Check(TOwner owner) => FindFault(owner) is { } fault ? (Name, fault) : null;
+
     internal abstract void Write(scoped ref FieldCodec codec, TOwner owner);
 
     /// <summary>Returns false if the stored value is the default, or does not fit into its property.</summary>

@@ -14,9 +14,10 @@ internal static class CheckValidation
     /// <summary>The limit for all steps together, and for all headers.</summary>
     private const int TotalMax = 4096;
 
+    /// <summary>Stored answers have the field of the first fault, so the order of released rules never changes.</summary>
     public static Fault? FindFault(ServiceCheck check) =>
-        InValues(check) ?? CheckKeys.All.FindFault(check) ?? InType(check) ?? InSteps(check) ?? InRequest(check) ?? InQuery(check)
-        ?? InFiles(check) ?? InTimes(check);
+        InValues(check) ?? InTexts(check) ?? InType(check) ?? InSteps(check) ?? InRequest(check) ?? InQuery(check)
+        ?? InFileNames(check) ?? InFiles(check) ?? CheckKeys.Interval.Check(check) ?? InTimes(check) ?? CheckKeys.All.FindFault(check);
 
     private static Fault? InValues(ServiceCheck check)
     {
@@ -31,8 +32,17 @@ internal static class CheckValidation
             return ("host", $"a host name expected, without a port; not \"{check.Host}\"");
         if (check.StatusFirst < 100 || check.StatusLast > 599 || check.StatusLast < check.StatusFirst)
             return ("status", $"a status from 100 to 599, or a range such as \"200-399\", expected; not {check.StatusText}");
+        if (CheckKeys.DrainStatus.Check(check) is { } drainStatus)
+            return drainStatus;
         return check.User.Any(char.IsControl) ? ("user", "a name without control characters expected") : null;
     }
+
+    private static Fault? InTexts(ServiceCheck check) =>
+        CheckKeys.Send.Check(check) ?? CheckKeys.Expect.Check(check) ?? CheckKeys.Query.Check(check) ?? CheckKeys.User.Check(check);
+
+    private static Fault? InFileNames(ServiceCheck check) =>
+        CheckKeys.PasswordFile.Check(check) ?? CheckKeys.CaFile.Check(check) ?? CheckKeys.CertFile.Check(check)
+        ?? CheckKeys.KeyFile.Check(check);
 
     private static Fault? InType(ServiceCheck check)
     {

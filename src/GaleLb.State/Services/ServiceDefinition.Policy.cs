@@ -60,6 +60,8 @@ public sealed partial record ServiceDefinition
             return ("hash", "\"least_connections\" does not keep a client with one node; expected another scheduler, or no hash");
         if (BackupUse != BackupUse.All && BackupNodes.IsEmpty)
             return ("backup_use", "there are no backup_nodes; expected those too, or nothing");
+        if ((ServiceKeys.FlowGrace.Check(this) ?? ServiceKeys.IdleTimeout.Check(this)) is { } beyondLimits)
+            return beyondLimits;
         if (IdleTimeoutMs != 0 && Forwarding != ForwardingMode.L4)
             return ("idle_timeout", "replicas time the flows of a service only with forwarding \"l4\"; expected that, or nothing");
         if (ClientLimits is not null && (Protocol != Protocol.Tcp || Forwarding != ForwardingMode.L4))

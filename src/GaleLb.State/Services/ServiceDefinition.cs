@@ -148,15 +148,15 @@ public sealed partial record ServiceDefinition(
 
         if (ClientPrefix.CheckList(Allow, AllowMax) is { } allow)
             return ("allow", allow);
-        if (ServiceKeys.All.FindFault(this) is { } beyondLimits)
-            return beyondLimits;
-        if (CheckBackupNodes() is { } backups)
-            return backups;
+
+        // Stored answers have the field of the first fault, so the order of released rules never changes.
+        if ((CheckBackupNodes() ?? ServiceKeys.SlowStart.Check(this)) is { } ofNodes)
+            return ofNodes;
         if (CheckPolicy() is { } policy)
             return policy;
         if (HealthCheck?.Check() is { } check)
             return ($"check.{check.Field}", check.Message);
-        return CheckPortFault is { } fault ? ("check.port", fault) : null;
+        return CheckPortFault is { } fault ? ("check.port", fault) : ServiceKeys.All.FindFault(this);
     }
 
     private (string Field, string Message)? CheckBackupNodes()
@@ -171,6 +171,8 @@ public sealed partial record ServiceDefinition(
                 return ("backup_nodes", $"'{BackupNodes[i]}' is listed twice");
         }
 
+        if (ServiceKeys.MinNodes.Check(this) is { } beyondLimits)
+            return beyondLimits;
         return MinNodes != 1 && BackupNodes.IsEmpty ? ("min_nodes", "it needs backup_nodes, which are missing") : null;
     }
 

@@ -123,7 +123,18 @@ public sealed class CheckValidationTests
     [InlineData(100, 10, 1, 0, "fall")]
     [InlineData(100, 10, 100, 101, "fall")]
     public void Check_TimeOrCountOutOfRange_IsRefused(long interval, long timeout, byte rise, byte fall, string field) =>
-        Refuses(Tcp with { IntervalMs = interval, TimeoutMs = timeout, Rise = rise, Fall = fall }, $"{field}: from *");
+        Refuses(Tcp with { IntervalMs = interval, TimeoutMs = timeout, Rise = rise, Fall = fall }, $"{field}: * to * expected, not *");
+
+    /// <summary>The stored answer to the change of a group has this field, so all releases must name the same one.</summary>
+    [Fact]
+    public void Check_TwoFaults_NamesTheFieldThatReleasesName()
+    {
+        Refuses(Tcp with { Path = "/ready", Rise = 0 }, "type: *");
+        Refuses(Tcp with { CaFile = "../ca" }, "type: *");
+        Refuses(Tcp with { TimeoutMs = 3_000, Fall = 0 }, "timeout: *");
+        (Cluster.Web with { BackupNodes = ["*"], SlowStartMs = 1 }).Check()!.Value.Field.Should().Be("backup_nodes");
+        (Cluster.Web with { Failback = false, IdleTimeoutMs = 1 }).Check()!.Value.Field.Should().Be("failback");
+    }
 
     private static void Accepts(ServiceCheck check) => check.Check().Should().BeNull();
 
