@@ -39,6 +39,9 @@ public static class KeyKinds
     internal static readonly KeyKind<CheckStep> Step = new(static (scoped ref c, step) =>
         new((CheckStepKind)c.Choice((byte?)step?.Kind, (byte)CheckStepKind.ExpectHex, "a kind of step"), c.Text(step?.Text)));
 
+    /// <summary>A number that equals <see cref="Unset"/> becomes the next one, so that it is refused instead of omitted.</summary>
+    internal static long OrUnset(long? number) => number is { } value ? Math.Max(value, Unset + 1) : Unset;
+
     internal static ListKind<ClientPrefix> Networks(int countMax) =>
         new(Network, countMax, "a list of networks such as [\"198.51.100.0/24\"]") { Placeholder = "CIDR" };
 }

@@ -181,7 +181,7 @@ public static class ServiceKeys
 
     public static readonly Key<ServiceDefinition> FlowGrace = All.Add<long>(new(
         tag: 18, "flow_grace", new DurationKind(0, NodeHealthSettings.DurationMsMax) { AllowsForever = true },
-        s => s.FlowGraceMs ?? KeyKinds.Unset, (s, v) => s with { FlowGraceMs = v == KeyKinds.Unset ? null : v })
+        s => KeyKinds.OrUnset(s.FlowGraceMs), (s, v) => s with { FlowGraceMs = v == KeyKinds.Unset ? null : v })
     {
         Help = "Time after which connections end when their node fails the check of this service, also if it serves others. Without it, "
             + "TCP connections end only if the whole node is down (docs/operations/scheduling.md).",
