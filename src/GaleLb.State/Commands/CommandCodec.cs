@@ -81,8 +81,20 @@ public static partial class CommandCodec
     }
 
     /// <summary>Requests with equal bytes are the same request, also if the state version was raised between them.</summary>
-    internal static byte[] Identify(Command command) =>
-        EncodeBody(command, FindLaterKey(command, LastUntagged) is null ? LastUntagged : StateVersions.TaggedFields);
+    internal static byte[] Identify(Command command, uint stateVersion)
+    {
+        if (stateVersion > LastUntagged && FindLaterKey(command, LastUntagged) is not null)
+            return EncodeBody(command, stateVersion);
+        try
+        {
+            return EncodeBody(command, LastUntagged);
+        }
+        catch (InvalidDataException)
+        {
+            // Tags can carry invalid values that the former encoding takes for flags. The rules refuse them afterwards.
+            return EncodeBody(command, StateVersions.TaggedFields);
+        }
+    }
 
     /// <summary>Encodes a command without its envelope.</summary>
     internal static byte[] EncodeBody(Command command, uint stateVersion = ClusterState.StateVersionMax)

@@ -19,7 +19,7 @@ public static class CommandRules
         ulong bodyHash = 0;
         if (envelope.IdempotencyKey is { } key)
         {
-            bodyHash = XxHash64.HashToUInt64(CommandCodec.Identify(envelope.Command.WithoutCircumstances()));
+            bodyHash = XxHash64.HashToUInt64(CommandCodec.Identify(envelope.Command.WithoutCircumstances(), state.StateVersion));
             if (state.Answers.TryGetValue(key, out RememberedAnswer? remembered))
                 return (transition.State, Repeat(transition, remembered, bodyHash));
         }
