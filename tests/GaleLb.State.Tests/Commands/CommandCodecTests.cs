@@ -12,63 +12,65 @@ public sealed class CommandCodecTests
         CommandSamples.All.Select(c => c.Kind).Distinct().Order().Should().Equal(Enum.GetValues<CommandKind>());
 
     [Theory]
-    [MemberData(nameof(CommandSamples.Indexes), MemberType = typeof(CommandSamples))]
-    public void Decode_Encoded_IsTheSameCommand(int sample)
+    [MemberData(nameof(CommandSamples.Encodings), MemberType = typeof(CommandSamples))]
+    public void Decode_Encoded_IsTheSameCommand(int sample, uint version)
     {
         CommandEnvelope envelope = Envelope(CommandSamples.All[sample]);
 
-        byte[] bytes = CommandCodec.Encode(envelope);
+        byte[] bytes = CommandCodec.Encode(envelope, version);
         CommandEnvelope decoded = CommandCodec.Decode(bytes);
 
         decoded.Should().BeEquivalentTo(envelope, o => o.RespectingRuntimeTypes().ComparingByMembers<Command>());
-        CommandCodec.Encode(decoded).Should().Equal(bytes);
+        CommandCodec.Encode(decoded, version).Should().Equal(bytes);
     }
 
     [Theory]
-    [MemberData(nameof(CommandSamples.Indexes), MemberType = typeof(CommandSamples))]
-    public void Decode_AnyTruncation_IsRefused(int sample)
+    [MemberData(nameof(CommandSamples.Encodings), MemberType = typeof(CommandSamples))]
+    public void Decode_AnyTruncation_IsRefused(int sample, uint version)
     {
-        byte[] bytes = CommandCodec.Encode(Envelope(CommandSamples.All[sample]));
+        byte[] bytes = CommandCodec.Encode(Envelope(CommandSamples.All[sample]), version);
 
         for (int length = 0; length < bytes.Length; length++)
             Assert.Throws<InvalidDataException>(Decoding(bytes[..length]));
         Decoding([.. bytes, 0]).Should().Throw<InvalidDataException>().WithMessage("*1 bytes too many*");
     }
 
-    [Fact]
-    public void Decode_AnyFlippedByte_IsRefusedOrCanonical()
+    [Theory]
+    [MemberData(nameof(CommandSamples.Encodings), MemberType = typeof(CommandSamples))]
+    public void Decode_AnyFlippedByte_IsRefusedOrCanonical(int sample, uint version)
     {
-        foreach (Command command in CommandSamples.All)
+        Command command = CommandSamples.All[sample];
+        byte[] bytes = CommandCodec.Encode(Envelope(command), version);
+        for (int i = 0; i < bytes.Length * 8; i++)
         {
-            byte[] bytes = CommandCodec.Encode(Envelope(command));
-            for (int i = 0; i < bytes.Length * 8; i++)
+            byte[] flipped = [.. bytes];
+            flipped[i / 8] ^= (byte)(1 << (i % 8));
+            CommandEnvelope decoded;
+            try
             {
-                byte[] flipped = [.. bytes];
-                flipped[i / 8] ^= (byte)(1 << (i % 8));
-                CommandEnvelope decoded;
-                try
-                {
-                    decoded = CommandCodec.Decode(flipped);
-                }
-                catch (InvalidDataException)
-                {
-                    continue;
-                }
-
-                if (!CommandCodec.Encode(decoded).AsSpan().SequenceEqual(flipped))
-                    Assert.Fail($"{command.Kind} with bit {i} flipped is accepted and has another encoding");
+                decoded = CommandCodec.Decode(flipped);
             }
+            catch (InvalidDataException)
+            {
+                continue;
+            }
+
+            if (!CommandCodec.Encode(decoded, version).AsSpan().SequenceEqual(flipped))
+                Assert.Fail($"{command.Kind} with bit {i} flipped is accepted and has another encoding");
         }
     }
 
     [Theory]
-    [InlineData(0, "*format version 1 expected, 9 found*")]
-    public void Decode_OtherVersion_NamesBoth(int offset, string message)
+    [InlineData(7, 2, "command, offset 1: format version 1 expected, 2 found.")]
+    [InlineData(7, 9, "command, offset 1: format version 1 expected, 9 found.")]
+    [InlineData(8, 0, "command, offset 1: format version 2 expected, 0 found.")]
+    [InlineData(8, 3, "command, offset 1: format version 2 expected, 3 found.")]
+    public void Decode_OtherVersion_NamesBoth(uint stateVersion, byte format, string message)
     {
         byte[] bytes = CommandCodec.Encode(Envelope(new UnbanNode("n")));
-        bytes[offset] = 9;
+        bytes[0] = format;
 
-        Decoding(bytes).Should().Throw<InvalidDataException>().WithMessage(message);
+        Assert.Throws<InvalidDataException>(() => CommandCodec.Decode(bytes, stateVersion)).Message.Should().Be(message);
     }
 
     [Fact]

@@ -133,4 +133,18 @@ internal static class CommandSamples
     ];
 
     public static TheoryData<int> Indexes => [.. Enumerable.Range(0, All.Length)];
+
+    /// <summary>The index of each sample with the newest state version, and with version 7 unless it has the limits of a source.</summary>
+    public static TheoryData<int, uint> Encodings()
+    {
+        TheoryData<int, uint> encodings = [];
+        for (int i = 0; i < All.Length; i++)
+        {
+            encodings.Add(i, ClusterState.StateVersionMax);
+            if (CommandCodec.FindLaterKey(All[i], 7) != "limits")
+                encodings.Add(i, 7);
+        }
+
+        return encodings;
+    }
 }

@@ -11,10 +11,12 @@ namespace GaleLb.State.Tests.Snapshots;
 
 public sealed class StateSnapshotCodecTests
 {
-    [Fact]
-    public void Decode_Encoded_EncodesToTheSameBytesAndDerivesTheSameTable()
+    [Theory]
+    [InlineData(7)]
+    [InlineData(ClusterState.StateVersionMax)]
+    public void Decode_Encoded_EncodesToTheSameBytesAndDerivesTheSameTable(uint version)
     {
-        ClusterState state = Eventful().State;
+        ClusterState state = Eventful(version).State;
 
         byte[] bytes = StateSnapshotCodec.Encode(state);
         ClusterState decoded = StateSnapshotCodec.Decode(bytes);
@@ -26,11 +28,13 @@ public sealed class StateSnapshotCodecTests
         decoded.Rings.Should().Equal(state.Rings);
     }
 
-    [Fact]
-    public void Decode_Encoded_BehavesTheSameFromThere()
+    [Theory]
+    [InlineData(7)]
+    [InlineData(ClusterState.StateVersionMax)]
+    public void Decode_Encoded_BehavesTheSameFromThere(uint version)
     {
-        Cluster one = Eventful();
-        Cluster other = Eventful();
+        Cluster one = Eventful(version);
+        Cluster other = Eventful(version);
         other.Machine.Restore(other.State.AppliedIndex, StateSnapshotCodec.Encode(other.State));
 
         foreach (Cluster cluster in (Cluster[])[one, other])
@@ -45,20 +49,24 @@ public sealed class StateSnapshotCodecTests
         StateSnapshotCodec.Encode(one.State).Should().Equal(StateSnapshotCodec.Encode(other.State));
     }
 
-    [Fact]
-    public void Decode_AnyTruncation_IsRefused()
+    [Theory]
+    [InlineData(7)]
+    [InlineData(ClusterState.StateVersionMax)]
+    public void Decode_AnyTruncation_IsRefused(uint version)
     {
-        byte[] bytes = StateSnapshotCodec.Encode(Eventful().State);
+        byte[] bytes = StateSnapshotCodec.Encode(Eventful(version).State);
 
         for (int length = 0; length < bytes.Length; length++)
             Assert.Throws<InvalidDataException>(() => StateSnapshotCodec.Decode(bytes.AsSpan(0, length)));
         ((byte[])[.. bytes, 0]).Invoking(b => StateSnapshotCodec.Decode(b)).Should().Throw<InvalidDataException>();
     }
 
-    [Fact]
-    public void Decode_FlippedBits_AreRefusedOrCanonical()
+    [Theory]
+    [InlineData(7)]
+    [InlineData(ClusterState.StateVersionMax)]
+    public void Decode_FlippedBits_AreRefusedOrCanonical(uint version)
     {
-        byte[] bytes = StateSnapshotCodec.Encode(Eventful().State);
+        byte[] bytes = StateSnapshotCodec.Encode(Eventful(version).State);
         for (int i = 0; i < bytes.Length * 8; i += 29)
         {
             byte[] flipped = [.. bytes];
@@ -97,9 +105,10 @@ public sealed class StateSnapshotCodecTests
     }
 
     /// <summary>Returns a state in which no collection is empty.</summary>
-    internal static Cluster Eventful()
+    internal static Cluster Eventful(uint version = ClusterState.StateVersionMax)
     {
-        Cluster cluster = Cluster.Bootstrapped(null, Cluster.Web, Cluster.Service("dns", 53, "192.0.2.1", "2001:db8::1")).WithRoutable(4);
+        Cluster cluster = Cluster.BootstrappedAt(version, null, Cluster.Web, Cluster.Service("dns", 53, "192.0.2.1", "2001:db8::1"))
+            .WithRoutable(4);
         cluster.Route("six", "2001:db8::6", weight: 10, "dns", "web");
         cluster.Wait(100);
         cluster.Down("node-3");

@@ -3,6 +3,7 @@ using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Keys;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
@@ -246,6 +247,13 @@ internal sealed class TextHistory
             CommandCodec.Encode(
                 new CommandEnvelope(new UnstageSettings()) { IdempotencyKey = new string('k', CommandEnvelope.IdempotencyKeyMax + 1) }));
         Apply([.. CommandCodec.Encode(new CommandEnvelope(new Batch([new UnstageSettings()])))[..^1], (byte)CommandKind.Batch]);
+        if (_cluster.State.StateVersion >= StateVersions.TaggedFields)
+        {
+            byte[] open = CommandCodec.Encode(new CommandEnvelope(new AddService(range)), StateVersions.TaggedFields)[..^1];
+            Apply([.. open, 0xFF]);
+            Apply([.. open, ServiceKeys.MinNodes.Tag, 1, 0]);
+            Apply([.. open, ServiceKeys.MinNodes.Tag, 0x82, 0, 0]);
+        }
 
         // Only entries that cannot be decoded, so that a flipped bit never changes the rest of the state.
         void Apply(byte[] payload)
