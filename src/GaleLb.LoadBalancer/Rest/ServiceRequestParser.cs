@@ -40,6 +40,8 @@ internal sealed class ServiceRequestParser(
         // of nodes.
         bool repeatsUnsetTarget = read is { TargetPortSet: false } && read.TargetPort == body.TargetPort;
         service = service with { TargetPortSet = body.TargetPortSet ?? (service.TargetPortSet && !repeatsUnsetTarget) };
+        if (request.IsWrittenBack)
+            service = WithIntendedTarget(service, body, present?.Definition);
         if (read is not null)
             service = KeepOmitted(service, request, read);
         if (service.Check() is { } wrong)
@@ -54,6 +56,21 @@ internal sealed class ServiceRequestParser(
     private static ServiceDefinition KeepOmitted(ServiceDefinition service, ServiceBody request, ServiceDefinition read) =>
         ServiceKeys.All.Keys.Except(NeverKept).Where(key => request.Omits(key.Name))
             .Aggregate(service, (kept, key) => key.Applies(kept) ? key.With(kept, key.ValueIn(read)) : kept);
+
+    /// <summary>An answer has target_port and target_port_set even if nobody has set them, and clients change only one field.</summary>
+    private static ServiceDefinition WithIntendedTarget(ServiceDefinition service, ServiceRequest body, ServiceDefinition? present)
+    {
+        if (body.TargetPort is null)
+            return service with { TargetPortSet = false };
+        if (service.TargetPortSet || present is not { TargetPortSet: false })
+            return service;
+        if (service.TargetPort != present.TargetPort)
+            return service with { TargetPortSet = service.TargetPort != service.Port };
+
+        // As with galectl, the target port follows the port of a range, and of a service without NAT.
+        bool needsSamePorts = service.IsRange || present.IsRange || service.Forwarding != ForwardingMode.L4;
+        return needsSamePorts && service.Port != present.Port ? service with { TargetPort = service.Port } : service;
+    }
 
     /// <summary>An answer has a single port twice. Changing only the first one from 8080 to 80 would open 8,001 ports.</summary>
     private static void RefuseAccidentalRange(ServiceRequest body, ServiceDefinition? present)

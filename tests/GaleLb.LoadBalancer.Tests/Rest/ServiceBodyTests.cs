@@ -65,6 +65,26 @@ public sealed class ServiceBodyTests : IAsyncLifetime
         Stored.Nodes.ToString().Should().Be("c");
     }
 
+    [Fact]
+    public async Task Put_AnswerWithOtherTargetPort_SetsItUntilItIsNull()
+    {
+        (await WriteBackAsync("target_port", "9000")).Being(200);
+        Stored.PortOn(nodePort: 90).Should().Be(9000);
+
+        (await WriteBackAsync("target_port", "null")).Being(200);
+        Stored.Should().Be(_before);
+    }
+
+    [Fact]
+    public async Task Put_AnswerWithMovedRange_MovesThePortsOnNodesToo()
+    {
+        (await WriteBackAsync("check", "null")).Being(200);
+
+        (await WriteBackAsync("port", "\"5400-5432\"")).Being(200);
+
+        Stored.PortOn(nodePort: 0).Should().Be(5400);
+    }
+
     [Theory]
     [InlineData("port", "80", 422, "last_port")]
     [InlineData("policy", "3", 422, "policy")]
