@@ -139,7 +139,9 @@ internal sealed class WriteOptions
         if (report is { NeedsRestart.Count: > 0 })
         {
             call.Output.WriteLine($"needs a restart: {string.Join(", ", report.NeedsRestart)}", Tone.Attention);
-            call.Output.WriteLine("the answering replica runs with other values; edit its file, then: systemctl restart gale-lb");
+            call.Output.WriteLine(
+                "the answering replica runs with other values; unless these are meant for another replica, edit its file, then: "
+                + "systemctl restart gale-lb");
         }
 
         foreach (RejectionDocument rejection in report?.Rejected ?? [])

@@ -25,9 +25,7 @@ internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailur
         SortedSet<string> standbys = new(StringComparer.Ordinal);
         foreach ((ServiceRecord service, ServiceSummaryDocument counts, List<NodeRecord> candidates) in Count(state))
         {
-            // Checks quote a server after this word. A server that is dead, hangs or refuses the connection is no standby.
-            NodeRecord[] others =
-                [.. candidates.Where(node => lastFailure(node, service.Name)?.Contains(" answered ", StringComparison.Ordinal) == true)];
+            NodeRecord[] others = [.. candidates.Where(node => QuotesServer(lastFailure(node, service.Name) ?? ""))];
             standbys.UnionWith(others.Where(node => node.Phase == NodePhase.Down).Select(node => node.Name));
             ServiceSummaryDocument summary = counts with
             {
@@ -45,6 +43,10 @@ internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailur
             Standbys = [.. standbys],
         };
     }
+
+    /// <summary>A server that is dead, hangs, or refuses or closes the connection is no standby.</summary>
+    private static bool QuotesServer(string failure) =>
+        failure.Contains(" answered ", StringComparison.Ordinal) && !failure.Contains(" answered nothing", StringComparison.Ordinal);
 
     private static string StateOf(ServiceRecord service, ServiceSummaryDocument counts) => counts switch
     {

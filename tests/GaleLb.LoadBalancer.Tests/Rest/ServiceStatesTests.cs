@@ -55,6 +55,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     [Theory]
     [InlineData(First + "," + Http, Answered, "healthy", 1)]
     [InlineData(First + "," + Http, "connecting to 10.98.2.102:80: Connection refused", "degraded", 0)]
+    [InlineData(First + "," + Http, "10.98.2.102:80 answered nothing; 'master' was expected", "degraded", 0)]
     [InlineData(First, Answered, "degraded", 0)]
     [InlineData(Http, Answered, "degraded", 0)]
     public async Task Of_NodeFailsItsOnlyCheck_IsAStandbyIfItAnswersACheckForThePrimary(

@@ -55,7 +55,7 @@ internal sealed class PathMonitor(
         Findings = [.. FindAll(state, faults, now).DistinctBy(finding => finding with { Message = "" })];
         Verdicts =
         [
-            .. from path in outcomes.Select(outcome => outcome.Path).Union(_suspects.Keys)
+            .. from path in outcomes.Where(probed => !probed.Outcome.StopsAll).Select(probed => probed.Path).Union(_suspects.Keys)
                let verdict = Judge(path, state)
                where verdict is not null
                group verdict.Value by (path.Service, path.Node) into verdicts
@@ -129,7 +129,8 @@ internal sealed class PathMonitor(
             .Where(probed => probed.Suspect is not null).ToLookup(probed => probed.Suspect!.IsRefuted, p => (p.Path, p.Suspect!));
         IEnumerable<(ClientPath, SuspectPath)> waiting = _suspects.ExceptBy(outcomes.Select(probed => probed.Path), path => path.Key)
             .Where(path => path.Value.IsRefuted && path.Key.IsProbed(state)).Select(path => (path.Key, path.Value));
-        _suspects = byRefuted[false].Take(SuspectsMax).Concat(byRefuted[true].Concat(waiting).Take(RefutedMax)).ToDictionary();
+        _suspects = byRefuted[false].OrderByDescending(path => path.Suspect.Outcome.StopsAll).Take(SuspectsMax)
+            .Concat(byRefuted[true].Concat(waiting).Take(RefutedMax)).ToDictionary();
         HashSet<ClientPath> addresses = [.. byRefuted[false].Select(suspect => suspect.Path.ToAllNodes)];
         _working = passed.Where(path => addresses.Contains(path.ToAllNodes) && !IsBypassed(path, state) && FindFailing(path, state) is null)
             .DistinctBy(path => path.ToAllNodes).ToDictionary(path => path.ToAllNodes);

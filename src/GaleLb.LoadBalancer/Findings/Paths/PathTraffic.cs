@@ -29,8 +29,8 @@ internal sealed class PathTraffic(bool isUdp)
     private readonly Queue<(TimeSpan At, Handshakes Counts)> _rounds = [];
     private TimeSpan? _forgottenUntil;
 
-    /// <summary>The number of packets that were no SYNs, and the first and last round that have found it.</summary>
-    private (long Count, TimeSpan Since, TimeSpan Until)? _otherPackets;
+    /// <summary>The number of packets that were no SYNs, the first and last round that have found it, and the SYNs before.</summary>
+    private (long Count, TimeSpan Since, TimeSpan Until, long Begun)? _otherPackets;
 
     public bool IsUdp => isUdp;
 
@@ -86,8 +86,9 @@ internal sealed class PathTraffic(bool isUdp)
         IsFailing = HasFailed && troubles.Count >= RoundsMin && troubles[^1] - troubles[0] >= Lasting;
         if ((long?)packets - Total.Begun - Total.Repeated is { } others)
         {
-            _otherPackets =
-                _otherPackets is { } was && Math.Abs(others - was.Count) <= Skew ? was with { Until = now } : (others, now, now);
+            _otherPackets = _otherPackets is { } was && Math.Abs(others - was.Count) <= Skew
+                ? was with { Until = now }
+                : (others, now, now, Total.Begun);
         }
 
         IsFailing |= GetsOnlySyns(now);
@@ -101,7 +102,8 @@ internal sealed class PathTraffic(bool isUdp)
     private bool GetsOnlySyns(TimeSpan now)
     {
         bool lasts = _otherPackets is { } others && others.Until - others.Since >= WithoutSuccess && now - others.Until < Afterwards;
-        return lasts && Recent.Completed == 0 && Failed.Begun is >= LoneSynsMin and <= LoneSynsMax;
+        bool areLone = Total.Begun - _otherPackets?.Begun >= LoneSynsMin && Failed.Begun is >= LoneSynsMin and <= LoneSynsMax;
+        return lasts && areLone && Recent.Completed == 0;
     }
 
     private bool AreClients(Handshakes counts) => isUdp

@@ -237,6 +237,21 @@ public sealed class ProbeFindingTests
     }
 
     [Fact]
+    public async Task Round_ManyPathsHaveASmallMtu_StillFindsAWorseFault()
+    {
+        const int Last = PathMonitor.SuspectsMax + 10;
+        await using WatchedPaths paths = new(nodes: Last)
+        {
+            Answers = probe => probe.PaddedForMss == 1460 && probe.Node.Value != Last ? Silent : Accepted,
+        };
+        await paths.RunAsync();
+
+        paths.Answers = probe => probe.PaddedForMss == 1460 || probe.Node.Value == Last ? Silent : Accepted;
+
+        (await paths.RunAsync()).Should().Contain($"node_unreached n{Last}");
+    }
+
+    [Fact]
     public async Task Round_TenThousandNodesFail_ProbesAllInBoundedRounds()
     {
         await using WatchedPaths paths = new(nodes: 10_000) { Answers = _ => Silent };

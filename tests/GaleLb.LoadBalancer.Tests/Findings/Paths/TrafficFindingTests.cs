@@ -55,6 +55,19 @@ public sealed class TrafficFindingTests
     }
 
     [Fact]
+    public async Task Round_OneSynAfterAScanWithResets_FindsNothing()
+    {
+        await using WatchedPaths paths = new(L2, nodes: 1) { Clients = _ => new(10), OtherPackets = 10 };
+        await paths.RunAsync(2);
+        (paths.Clients, paths.OtherPackets) = (_ => default, 0);
+        await paths.RunAsync(16);
+
+        paths.Clients = _ => new(1);
+
+        (await paths.RunAsync(2)).Should().BeEmpty();
+    }
+
+    [Fact]
     public async Task Round_RouteIsRepaired_FindsNoOtherCauseForTheEarlierFailures()
     {
         await using WatchedPaths paths = new() { Clients = _ => Repeating with { Answered = 4 }, Obstacle = "no route" };

@@ -69,7 +69,7 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
     public ImmutableArray<IPAddress?> Sources { get; set; } = [Source];
 
     /// <summary>The packets of each round that are no SYNs.</summary>
-    public int OtherPackets { get; init; } = 10;
+    public int OtherPackets { get; set; } = 10;
 
     public string? Obstacle { get; set; }
 
