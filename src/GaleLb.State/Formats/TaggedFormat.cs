@@ -13,11 +13,12 @@ internal static class TaggedFormat
 {
     private const byte End = 0;
 
-    public static T Tagged<T>(this scoped ref FieldCodec codec, KeyTable<T> table, T? value)
+    /// <param name="into">The record that gets the values that are read, in place of a blank one.</param>
+    public static T Tagged<T>(this scoped ref FieldCodec codec, KeyTable<T> table, T? value, T? into = null)
         where T : class
     {
         if (value is null)
-            return Read(ref codec, table);
+            return Read(ref codec, table, into ?? table.Blank);
         foreach (Key<T> key in table.Stored)
         {
             if (!key.IsSetIn(value))
@@ -33,10 +34,9 @@ internal static class TaggedFormat
     }
 
     /// <summary>A key of a later state version gives the same error, at the same offset, as in a program that does not know it.</summary>
-    private static T Read<T>(scoped ref FieldCodec codec, KeyTable<T> table)
+    private static T Read<T>(scoped ref FieldCodec codec, KeyTable<T> table, T record)
         where T : class
     {
-        T record = table.Blank;
         byte tag = codec.U8(null);
         foreach (Key<T> key in table.Stored)
         {

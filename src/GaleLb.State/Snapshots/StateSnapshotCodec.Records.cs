@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using GaleLb.State.Addresses;
 using GaleLb.State.Blocks;
 using GaleLb.State.Commands;
@@ -23,10 +22,10 @@ public static partial class StateSnapshotCodec
     /// <summary>In the byte of the phase: the services that the node asks to drain follow at the end. From state version 6 on.</summary>
     private const byte DrainingFlag = 0x40;
 
-    /// <summary>In the byte of the phase: the services that bypass the node follow its departures. From state version 8 on.</summary>
-    private const byte BypassedFlag = 0x20;
+    private static NodeRecord Node(scoped ref FieldCodec codec, NodeRecord? value) =>
+        WithTagged(ref codec, NodeFields, value, UntaggedNode(ref codec, value));
 
-    private static NodeRecord Node(scoped ref FieldCodec codec, NodeRecord? value)
+    private static NodeRecord UntaggedNode(scoped ref FieldCodec codec, NodeRecord? value)
     {
         NodeRecord node = Node(ref codec, value, out bool asksForDrain);
         if (!asksForDrain)
@@ -52,7 +51,7 @@ public static partial class StateSnapshotCodec
             Place = place,
             WeightOverride = weightOverride,
             NotServing = codec.Texts(value?.NotServing, NodeDescription.ServicesMax),
-            Phase = Phase(ref codec, value, out bool isDefined, out asksForDrain, out bool isBypassed),
+            Phase = Phase(ref codec, value, out bool isDefined, out asksForDrain),
             IsDefined = isDefined,
             PhaseSince = codec.Time(value?.PhaseSince),
             DownReason = codec.Reason(value?.DownReason),
@@ -65,14 +64,8 @@ public static partial class StateSnapshotCodec
             LoadShare = codec.StateVersion >= StateVersions.LeastLoad ? LoadShare(ref codec, value?.LoadShare) : (byte)100,
             Departures = codec.StateVersion < StateVersions.Departures
                 ? [] : codec.List(value?.Departures, ForwardingTable.ServicesMax, elementBytesMin: 3, Departure),
-            Bypassed = isBypassed ? Bypassed(ref codec, value) : [],
         });
     }
-
-    private static ImmutableArray<string> Bypassed(scoped ref FieldCodec codec, NodeRecord? value) =>
-        codec.Texts(value?.Bypassed, ForwardingTable.ServicesMax) is { IsEmpty: false } services
-            ? services
-            : throw codec.Bad(TextCode.RedundantFlags);
 
     private static ServiceDeparture Departure(scoped ref FieldCodec codec, ServiceDeparture? value)
     {
@@ -83,16 +76,13 @@ public static partial class StateSnapshotCodec
         return new ServiceDeparture(service, kind == expired ? null : codec.Time(value?.Since)) { IsDrained = kind == drained };
     }
 
-    private static NodePhase Phase(
-        scoped ref FieldCodec codec, NodeRecord? value, out bool isDefined, out bool asksForDrain, out bool isBypassed)
+    private static NodePhase Phase(scoped ref FieldCodec codec, NodeRecord? value, out bool isDefined, out bool asksForDrain)
     {
         int marks = (value is { IsDefined: true } ? DefinedFlag : 0) | (value is { DrainRequests.IsEmpty: false } ? DrainingFlag : 0);
-        marks |= value is { Bypassed.IsEmpty: false } ? BypassedFlag : 0;
         byte phase = codec.U8((byte?)((byte?)value?.Phase | marks));
         isDefined = (phase & DefinedFlag) != 0 && codec.StateVersion >= StateVersions.DefinedNodes;
         asksForDrain = (phase & DrainingFlag) != 0 && codec.StateVersion >= StateVersions.DrainRequests;
-        isBypassed = (phase & BypassedFlag) != 0 && codec.StateVersion >= StateVersions.Findings;
-        int flags = (isDefined ? DefinedFlag : 0) | (asksForDrain ? DrainingFlag : 0) | (isBypassed ? BypassedFlag : 0);
+        int flags = (isDefined ? DefinedFlag : 0) | (asksForDrain ? DrainingFlag : 0);
         NodePhase read = (NodePhase)(phase & ~flags);
         return read <= NodePhase.Blacklisted ? read : throw codec.Bad($"no phase has the number {phase}");
     }
@@ -130,11 +120,12 @@ public static partial class StateSnapshotCodec
             service = service with { Chosen = codec.OptionalText(value?.Chosen) };
         if (codec.StateVersion < StateVersions.PendingChecks)
             return service;
-        return service with
+        service = service with
         {
             CheckChange = codec.Index(value?.CheckChange),
             Pending = codec.Bool(value?.Pending is not null) ? Pending(ref codec, value?.Pending) : null,
         };
+        return WithTagged(ref codec, ServiceFields, value, service);
     }
 
     private static PendingCheck Pending(scoped ref FieldCodec codec, PendingCheck? value) => codec.Bool(value?.IsNew)
