@@ -87,6 +87,9 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<IpKey, AddressAssignment> Addresses { get; init; } =
         ImmutableSortedDictionary<IpKey, AddressAssignment>.Empty;
 
+    /// <summary>The replicas that an operator has taken out of service. They keep their votes.</summary>
+    public ImmutableArray<MemberId> DrainedMembers { get; init; } = [];
+
     /// <summary>The last <see cref="EventsMax"/> events, oldest first.</summary>
     public ImmutableList<StateEvent> Events { get; init; } = [];
 

@@ -79,6 +79,7 @@ public static class StateVersions
     public const uint ControlPortsAtServices = 7;
 
     public const uint SizeLimits = 8;
+    public const uint MemberDrains = 8;
 
     /// <summary>Services, nodes and settings are encoded with tags.</summary>
     public const uint TaggedFields = 8;
@@ -112,6 +113,7 @@ public static class StateVersions
         (ServicePolicy, "the schedulers first and least_connections"),
         (ExtendedChecks, "checks of type tls, udp, dns and mysql, and those with steps, headers or files"),
         (DnsOptions, "hold, family and the default name_servers of nodes from DNS"),
+        (MemberDrains, "galectl cluster drain"),
         (SourceOwners, "sources of nodes whose commands name their owner"),
         (SizeLimits, "changes and restores above 6 MiB, and limits that keep exports and backups usable"),
         (TargetLimits, "nodes from DNS for tokens with nodes: or allow:local"),

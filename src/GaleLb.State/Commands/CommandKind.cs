@@ -81,6 +81,9 @@ public enum CommandKind : byte
     /// <summary>Requires state version 7.</summary>
     ChangeClaims = 63,
 
+    /// <summary>Requires state version 8.</summary>
+    SetMemberDrain = 64,
+
     /// <summary>Requires state version 7.</summary>
     ApplySettings = 70,
 

@@ -44,6 +44,8 @@ public enum EventKind : byte
     AddressReleased = 62,
     PoolAddressAssigned = 63,
     PoolAddressReleased = 64,
+    MemberDrained = 65,
+    MemberUndrained = 66,
     FindingRaised = 70,
     FindingEnded = 71,
 }

@@ -73,6 +73,7 @@ public static class CommandRules
             ServiceCommand requested => GroupRules.Follow(transition, requested, () => ServiceRules.Apply(transition, requested)),
             BlockCommand or BlockExpired => BlockRules.Apply(transition, command),
             AssignAddress or MoveAddress or SetSourceAddresses => AddressRules.Apply(transition, command),
+            SetMemberDrain drain => MemberDrainRules.Apply(transition, drain),
             ChangeClaims claims => PoolRules.Apply(transition, claims),
             SetLoadShare share => HealthRules.SetLoadShare(transition, share),
             SetBypass bypass => FindingRules.SetBypass(transition, bypass),
