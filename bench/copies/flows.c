@@ -65,8 +65,9 @@ static void forward(int program, struct frame *frame, const char *what)
 
 static struct frame segment(uint32_t from, uint16_t from_port, uint32_t to, uint16_t to_port)
 {
-	/* The MAC address of the loopback interface, by which test-run receives, is zero. */
+	/* The MAC address of the loopback interface, by which test-run receives, is zero. The sender needs another one. */
 	struct frame frame = {
+		.ethernet.h_source = { 2, 0, 0, 0, 0, 1 },
 		.ethernet.h_proto = htons(ETH_P_IP),
 		.ip = { .version = 4,
 			.ihl = 5,
