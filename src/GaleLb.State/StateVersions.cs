@@ -81,6 +81,9 @@ public static class StateVersions
     public const uint SizeLimits = 8;
     public const uint MemberDrains = 8;
 
+    /// <summary>A service keeps its former check and ports while no node passes the new ones.</summary>
+    public const uint HeldChanges = 8;
+
     /// <summary>Services, nodes and settings are encoded with tags.</summary>
     public const uint TaggedFields = 8;
 
@@ -113,6 +116,7 @@ public static class StateVersions
         (ServicePolicy, "the schedulers first and least_connections"),
         (ExtendedChecks, "checks of type tls, udp, dns and mysql, and those with steps, headers or files"),
         (DnsOptions, "hold, family and the default name_servers of nodes from DNS"),
+        (HeldChanges, "services that keep their check and port while no node passes the new ones"),
         (MemberDrains, "galectl cluster drain"),
         (SourceOwners, "sources of nodes whose commands name their owner"),
         (SizeLimits, "changes and restores above 6 MiB, and limits that keep exports and backups usable"),

@@ -37,6 +37,7 @@ public static partial class CommandCodec
         CommandKind.AdvanceSlowStart when codec.StateVersion >= StateVersions.SlowStart =>
             new AdvanceSlowStart(codec.Text(((AdvanceSlowStart?)value)?.Service)),
         CommandKind.ServiceChecked when codec.StateVersion >= StateVersions.PendingChecks => Fields(ref codec, (ServiceChecked?)value),
+        CommandKind.RetryCheck when codec.StateVersion >= StateVersions.HeldChanges => RetryCheck.Fields(ref codec, (RetryCheck?)value),
         CommandKind.SetBypass when codec.StateVersion >= StateVersions.Findings => Fields(ref codec, (SetBypass?)value),
         CommandKind.RecordFinding when codec.StateVersion >= StateVersions.Findings => Fields(ref codec, (RecordFinding?)value),
         CommandKind.DrainNode => Fields(ref codec, (DrainNode?)value),

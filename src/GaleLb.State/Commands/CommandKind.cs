@@ -66,6 +66,9 @@ public enum CommandKind : byte
     AddService = 40,
     ReplaceService = 41,
     RemoveService = 42,
+
+    /// <summary>Requires state version 8.</summary>
+    RetryCheck = 43,
     BlockClients = 50,
     UnblockClients = 51,
 

@@ -49,6 +49,7 @@ public static class CommandTexts
             new[] { key.Code, key.Service, key.Node, key.Subject, key.Replica, found.Message }.Select(Reason),
         AdvanceSlowStart advance => [Service("service", advance.Service)],
         ServiceChecked results => [Service("service", results.Service)],
+        RetryCheck retry => [Service("service", retry.Service)],
         AddService add => Definition(add.Definition),
         ReplaceService replace => Definition(replace.Definition),
         RemoveService remove => [Service("name", remove.Name)],

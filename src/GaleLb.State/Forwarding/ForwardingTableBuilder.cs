@@ -132,7 +132,7 @@ public sealed class ForwardingTableBuilder
             if (node.Place is not null)
             {
                 (NodeFlows flows, ImmutableArray<ServiceId> departed) = endings.Of(node);
-                Add(new NodeRow(node.Place.Index, node.Place.Generation, node.Name, node.Place.Address, node.Port, flows)
+                Add(new NodeRow(node.Place.Index, node.Place.Generation, node.Name, node.Place.Address, node.ForwardedPort, flows)
                 { MaxConnections = node.MaxConnections, DepartedServices = departed });
             }
         }

@@ -50,11 +50,12 @@ internal sealed class CheckVotes
         Heartbeat combined = new(node.Name, votes[0].Result.Description, ServingStatus.Serving, [], "")
         {
             IsCombined = true,
+            PassedTrials = [.. votes.SelectMany(vote => vote.Result.PassedTrials ?? [])],
             ChecksIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1)),
         };
         if (combined.ChecksIndex == checksIndex && votes.All(vote => vote.Result.NotServing.IsEmpty))
             return combined;
-        ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.Definition.EffectiveCheck is not null)];
+        ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.Checked.EffectiveCheck is not null)];
         List<string> notServing = [], draining = [];
         bool hasAnswered = false, isAwaited = false;
         _differences = [];
@@ -141,7 +142,7 @@ internal sealed class CheckVotes
         TimeSpan now)
     {
         // The replicas take turns, so each change of a server makes them differ for up to an interval and a timeout.
-        ServiceCheck check = service.Definition.EffectiveCheck!;
+        ServiceCheck check = service.Checked.EffectiveCheck!;
         TimeSpan lastingAt = now + TimeSpan.FromMilliseconds(Math.Max(DisagreementMsMin, (2 * check.IntervalMs) + check.TimeoutMs));
         foreach (Vote vote in votes.Where(vote => vote.Fails(service.Name) != isOut))
         {

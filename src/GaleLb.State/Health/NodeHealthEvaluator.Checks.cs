@@ -26,13 +26,17 @@ public sealed partial class NodeHealthEvaluator
             return false;
         List<AwaitedCheck> before = _awaited;
         _checksIndex = state.FindChecksIndex().Value;
-        _awaited =
-        [
-            .. state.Services.Values.Where(service => service.Pending is not null).Select(service =>
-                before.Find(awaited => awaited.Service == service.Name && awaited.Change == service.CheckChange)
-                ?? new AwaitedCheck(service.Name, service.CheckChange, now)),
-        ];
+        _awaited = [.. state.Services.Values.Where(service => service.Pending is not null).Select(Continue)];
         return !before.SequenceEqual(_awaited);
+
+        AwaitedCheck Continue(ServiceRecord service)
+        {
+            AwaitedCheck? known = before.Find(awaited => awaited.Service == service.Name);
+            if (known?.Change == service.CheckChange)
+                return known;
+            int retries = (known?.Retries ?? 0) + (service.IsHeld ? 0 : 1);
+            return new AwaitedCheck(service.Name, service.CheckChange, now) { Retries = service.HasFailedChange ? retries : 0 };
+        }
     }
 
     /// <summary>
@@ -46,7 +50,7 @@ public sealed partial class NodeHealthEvaluator
         string[] frozen =
         [
             .. _state.ServicesOf(record)
-                .Where(s => s.Pending is { IsNew: false } || (last.ChecksIndex < s.CheckChange.Value && !IsIn(s.Name)))
+                .Where(s => MayBeOfPendingCheck(last, s) || (last.ChecksIndex < s.CheckChange.Value && !IsIn(s.Name)))
                 .Select(s => s.Name),
         ];
         bool isServing = last.Status == ServingStatus.Serving;
@@ -67,15 +71,31 @@ public sealed partial class NodeHealthEvaluator
             record.Phase == NodePhase.Routable && (record.Passes(service) || record.DrainRequests.Contains(service));
     }
 
+    private bool MayBeOfPendingCheck(Heartbeat result, ServiceRecord service)
+    {
+        if (!service.IsHeld)
+            return service.Pending is { IsNew: false };
+        return result.ChecksIndex is { } index
+            ? index < service.CheckChange.Value
+            : !_awaited.Exists(awaited => awaited.Service == service.Name && awaited.CountsUnnamed);
+    }
+
     private void ProposeCheckResults(ImmutableArray<Command>.Builder commands, TimeSpan now)
     {
         foreach (AwaitedCheck awaited in _awaited)
         {
-            if (now < awaited.InFlight?.RetryAt || FindPassed(awaited, now) is not { } passed)
+            if (now < awaited.InFlight?.RetryAt || DecideCheck(awaited, now) is not { } command)
                 continue;
             awaited.InFlight = InFlight.After(awaited.InFlight, awaited.Change, now);
-            commands.Add(new ServiceChecked(awaited.Service, awaited.Change, passed));
+            commands.Add(command);
         }
+    }
+
+    private Command? DecideCheck(AwaitedCheck awaited, TimeSpan now)
+    {
+        if (_state.Services[awaited.Service] is { IsHeld: true } held)
+            return DecideRetry(awaited, held, now);
+        return FindPassed(awaited, now) is { } passed ? new ServiceChecked(awaited.Service, awaited.Change, passed) : null;
     }
 
     /// <summary>
@@ -113,7 +133,10 @@ public sealed partial class NodeHealthEvaluator
                 return null;
         }
 
-        return isComplete || isServed ? [.. passed] : null;
+        // The former check must not pause for ever because a result is missing.
+        TimeSpan checkTime = TimeSpan.FromMilliseconds(service.Definition.EffectiveCheck is { } check ? check.Rise * check.TimeoutMs : 0);
+        bool givesUp = service.Pending!.Former is not null && now - awaited.Since >= Timeout + Timeout + UnnamedChecksTime + checkTime;
+        return isComplete || isServed || givesUp ? [.. passed] : null;
     }
 
     /// <summary>A node that asks for a drain works. It stays until the next decision about it, in case all nodes ask.</summary>
@@ -133,5 +156,11 @@ public sealed partial class NodeHealthEvaluator
         public LogIndex Change => change;
         public TimeSpan Since => since;
         public InFlight? InFlight { get; set; }
+
+        /// <summary>How often this leader has retried the change.</summary>
+        public int Retries { get; init; }
+
+        /// <summary>Of a held change: whether nodes that do not name their checks have had the time to run the former one.</summary>
+        public bool CountsUnnamed { get; set; }
     }
 }

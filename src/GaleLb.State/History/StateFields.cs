@@ -47,6 +47,7 @@ internal static class StateFields
         Add(fields, "group", defined.Group);
         Add(fields, "target_port_set", defined.TargetPortSet ? "true" : null);
         Add(fields, "addresses", string.Join(',', defined.Addresses));
+        Add(fields, "change_held", service.HasFailedChange ? "true" : null);
         Add(fields, "checking", service.Pending is null ? null : "true");
         Add(
             fields, "starting",
@@ -68,6 +69,7 @@ internal static class StateFields
         Add(fields, "address", node.Place?.Address.ToString());
         Add(fields, "generation", node.Place is { } place ? Text(place.Generation.Value) : null);
         Add(fields, "ordered_weight", node.WeightOverride is { } weight ? Text(weight) : null);
+        Add(fields, "former_port", node.FormerPort is { } port ? Text(port) : null);
         Add(fields, "load_share", node.LoadShare < 100 ? Text(node.LoadShare) : null);
         Add(fields, "group", node.Group);
         Add(fields, "not_serving", string.Join(',', node.Failing));

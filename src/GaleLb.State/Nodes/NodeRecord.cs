@@ -23,6 +23,11 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     /// <summary>The weight that an operator has set in place of the node's own; null if there is none.</summary>
     public ushort? WeightOverride { get; init; }
 
+    /// <summary>The port that packets go to while a service waits for the checks of a changed one; otherwise null.</summary>
+    public ushort? FormerPort { get; init; }
+
+    public ushort ForwardedPort => FormerPort ?? Port;
+
     /// <summary>The percentage of its weight that the node gets in services with the scheduler least_load, 1 to 100.</summary>
     public byte LoadShare { get; init; } = 100;
 

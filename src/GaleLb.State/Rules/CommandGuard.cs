@@ -44,7 +44,7 @@ internal static class CommandGuard
         {
             if (before.FindService(service.Name) is not { } former || service.Pending is { IsNew: true })
                 continue;
-            bool losesAllNodes = Count(former) > 0 && Count(service) == 0;
+            bool losesAllNodes = former.HasUsableNodes && !service.HasUsableNodes;
             bool losesRegularNodes = former.Regular.Nodes > 0 && service.Regular.Nodes == 0;
             if (losesAllNodes || losesRegularNodes)
             {
@@ -55,8 +55,5 @@ internal static class CommandGuard
         }
 
         return null;
-
-        // Not the input of the ring: a service that uses one node chooses it after all rules of an entry.
-        static int Count(ServiceRecord service) => service.Regular.Nodes + service.Backups.Nodes + service.Draining.Nodes;
     }
 }

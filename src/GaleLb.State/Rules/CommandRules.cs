@@ -25,6 +25,7 @@ public static class CommandRules
         }
 
         CommandAnswer answer = CheckIfMatch(transition, envelope) ?? Run(transition, envelope.Command);
+        HeldChangeRules.ReleasePorts(transition);
         LastNodeRules.Apply(transition, state);
         AddressRules.Release(transition);
         transition.AssignRings(state);
@@ -81,6 +82,7 @@ public static class CommandRules
             DeparturesExpired expired => DepartureRules.Expire(transition, expired),
             AdvanceSlowStart advance => ServiceRules.AdvanceSlowStart(transition, advance),
             ServiceChecked results => ServiceCheckRules.Finish(transition, results),
+            RetryCheck retry => HeldChangeRules.Retry(transition, retry),
             RestoreState restore => RestoreRules.Apply(transition, restore),
             PlaceReleased released => RegistrationRules.Release(transition, released),
             _ => ClusterRules.Apply(transition, command),

@@ -46,6 +46,9 @@ internal static class DefinitionRules
         NodeRecord? node = t.State.FindNode(definition.Name);
         if (node?.Definition is { } present && present.Equals(definition))
             return t.Ok(TextCode.NothingToChange);
+        node = HeldChangeRules.ChangePort(t, node, definition);
+        if (definition.Equals(node?.Definition))
+            return t.Ok();
 
         // The checks of the same services at the same place go on.
         bool isChecked = node?.Definition is { } former

@@ -114,6 +114,7 @@ internal static class RegistrationRules
         NodeRecord after = description.CopyTo(node) with
         {
             Instance = description.Instance,
+            FormerPort = elsewhere ? null : node.FormerPort,
             Place = moves ? GivePlace(t, description) : node.Place,
         };
 

@@ -27,13 +27,20 @@ internal static class ServiceCheckRules
         // A service whose list gives it its first nodes is like a new one.
         if (before is null || !t.State.Nodes.Values.Any(before.Includes))
             return after with { CheckChange = t.Index, Pending = PendingCheck.New };
-        if (before.Pending is null && HasSameCheck(before.Definition, after.Definition, nodes))
-            return after;
+        bool hasOtherTarget = HeldChangeRules.AreInForce(t) && !HasSameTarget(before.Definition, after.Definition, nodes);
+        bool isUnchanged = before.Pending is null && !hasOtherTarget && HasSameCheck(before.Definition, after.Definition, nodes);
+        return isUnchanged ? after : Restart(t, before, after);
+    }
+
+    /// <summary>Returns a changed service that waits for new results.</summary>
+    public static ServiceRecord Restart(Transition t, ServiceRecord before, ServiceRecord after)
+    {
         ServiceDefinition former = before.Forwarded;
         PendingCheck kept = new(IsNew: false, former.TargetPort, former.TargetPortSet, former.ProxyProtocol);
         // If the former target does not fit the new definition, it is another service under the same name.
         bool keepsModeOrPort = former.Forwarding == after.Definition.Forwarding || former.TargetPort == after.Definition.TargetPort;
         bool fits = former.Protocol == after.Definition.Protocol && kept.ApplyTo(after.Definition).Check() is null && keepsModeOrPort;
+        kept = HeldChangeRules.WithFormerCheck(t, kept, before, after.Definition);
         return after with { CheckChange = t.Index, Pending = fits && before.Pending is not { IsNew: true } ? kept : PendingCheck.New };
     }
 
@@ -67,8 +74,9 @@ internal static class ServiceCheckRules
     {
         if (t.State.FindService(command.Service) is not { } service)
             return t.NotFound($"no service is named '{command.Service}'");
-        if (service.Pending is null || service.CheckChange != command.Seen)
+        if (service.Pending is null || service.IsHeld || service.CheckChange != command.Seen)
             return t.Stale($"service '{service.Name}' does not wait for the checks of index {command.Seen}");
+        Transition.Savepoint before = t.Save();
         HashSet<NodeIndex> passed = [.. command.Passed];
         ILookup<bool, NodeRecord> nodes = t.State.Nodes.Values.Where(service.Includes)
             .ToLookup(node => node.Place is { } place && passed.Contains(place.Index));
@@ -78,6 +86,12 @@ internal static class ServiceCheckRules
         foreach (NodeRecord node in nodes[false].Where(n => n.Passes(service.Name) && n.Phase is (NodePhase.Routable or NodePhase.Probing)))
             SetHealth(t, node, node.NotServing.Add(service.Name));
         t.PutService((t.State.Services[service.Name] with { Pending = null }).Count(t.State.Nodes.Values));
+        if (HeldChangeRules.MustHold(service, t.State.Services[service.Name]))
+        {
+            t.GoBackTo(before);
+            return HeldChangeRules.Hold(t, service);
+        }
+
         StateText cause = new(TextCode.ServiceChecked, nodes[true].Count(), nodes[true].Count() + nodes[false].Count());
         t.Record(EventKind.ServiceChanged, service.Name, cause);
         return t.Ok();
@@ -99,6 +113,14 @@ internal static class ServiceCheckRules
             NotServing = notServing,
             DrainRequests = [.. notServing.Where(s => s == draining || node.DrainRequests.BinarySearch(s, StringComparer.Ordinal) >= 0)],
         };
+    }
+
+    /// <summary>Only L4 has a port and a header that a service can keep.</summary>
+    private static bool HasSameTarget(ServiceDefinition before, ServiceDefinition after, NodeRecord[] nodes)
+    {
+        if (before.Forwarding != ForwardingMode.L4 || after.Forwarding != ForwardingMode.L4)
+            return true;
+        return before.ProxyProtocol == after.ProxyProtocol && nodes.All(node => before.PortOn(node.Port) == after.PortOn(node.Port));
     }
 
     /// <summary>Whether the results so far stay valid. How often and how patiently a check runs does not matter for that.</summary>

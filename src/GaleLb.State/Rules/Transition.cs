@@ -24,6 +24,12 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
         LogTime = LogTime.Later(state.LogTime, envelope.LogTime),
     };
 
+    /// <summary>The state before the entry.</summary>
+    public ClusterState Before { get; } = state;
+
+    /// <summary>Of the entry.</summary>
+    public Command Command => envelope.Command;
+
     public LogIndex Index { get; } = index;
 
     /// <summary>Of the entry.</summary>

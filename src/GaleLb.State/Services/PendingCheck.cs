@@ -11,7 +11,15 @@ public sealed record PendingCheck(bool IsNew, ushort TargetPort, bool TargetPort
 {
     public static readonly PendingCheck New = new(IsNew: true, 0, TargetPortSet: false, ProxyProtocol: false);
 
-    /// <summary>Returns a definition that sends its packets to the former target port.</summary>
-    internal ServiceDefinition ApplyTo(ServiceDefinition definition) =>
-        IsNew ? definition : definition with { TargetPort = TargetPort, TargetPortSet = TargetPortSet, ProxyProtocol = ProxyProtocol };
+    /// <summary>Null if the change takes effect even if no node passes.</summary>
+    public FormerCheck? Former { get; init; }
+
+    /// <summary>Returns a definition with the former target port, and with the former check if that is kept.</summary>
+    internal ServiceDefinition ApplyTo(ServiceDefinition definition)
+    {
+        if (IsNew)
+            return definition;
+        definition = definition with { TargetPort = TargetPort, TargetPortSet = TargetPortSet, ProxyProtocol = ProxyProtocol };
+        return Former is null ? definition : definition with { HealthCheck = Former.Check };
+    }
 }

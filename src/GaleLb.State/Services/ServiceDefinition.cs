@@ -100,6 +100,11 @@ public sealed partial record ServiceDefinition(
         return ProxyProtocol && offset >= 0 && offset <= LastPort - Port;
     }
 
+    /// <summary>Whether another definition has the same check, target port and PROXY header.</summary>
+    public bool HasTargetOf(ServiceDefinition other) =>
+        (HealthCheck, TargetPort, TargetPortSet, ProxyProtocol)
+        == (other.HealthCheck, other.TargetPort, other.TargetPortSet, other.ProxyProtocol);
+
     /// <summary>The first state version that can store this definition.</summary>
     public uint StateVersionMin =>
         Math.Max(ServiceKeys.All.StateVersionMinOf(this), TargetPortSet == (TargetPort != Port) ? 1 : StateVersions.TargetPortSet);

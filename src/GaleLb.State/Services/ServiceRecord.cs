@@ -68,6 +68,18 @@ public sealed record ServiceRecord
     /// <summary>The definition by which packets are forwarded.</summary>
     public ServiceDefinition Forwarded => Pending?.ApplyTo(Definition) ?? Definition;
 
+    /// <summary>The definition whose check decides about the nodes.</summary>
+    public ServiceDefinition Checked => IsHeld ? Forwarded : Definition;
+
+    /// <inheritdoc cref="ChangeStage.Held"/>
+    public bool IsHeld => Pending?.Former?.Stage == ChangeStage.Held;
+
+    /// <summary>Whether no node has passed the pending change so far.</summary>
+    public bool HasFailedChange => Pending?.Former?.Stage is ChangeStage.Held or ChangeStage.Retrying;
+
+    /// <summary>Unlike <see cref="Input"/>, this is right before the service has chosen its node at the end of an entry.</summary>
+    internal bool HasUsableNodes => Regular.Nodes + Backups.Nodes + Draining.Nodes > 0;
+
     public string Name => Definition.Name;
 
     /// <inheritdoc cref="ServiceDefinition.Includes(NodeRecord)"/>

@@ -18,13 +18,24 @@ public static partial class StateSnapshotCodec
 
     private static readonly KeyTable<NodeRecord> NodeFields = new KeyTable<NodeRecord>(
             new() { Name = "", Instance = 0, Place = null, Phase = default, PhaseSince = default, RegisteredIndex = default })
-        .Field(tag: 1, ServiceNames, n => n.Bypassed, (n, v) => n with { Bypassed = v });
+        .Field(tag: 1, ServiceNames, n => n.Bypassed, (n, v) => n with { Bypassed = v })
+        .Field(tag: 2, new KeyKind<ushort?>(FormerPort), n => n.FormerPort, (n, v) => n with { FormerPort = v });
 
-    private static readonly KeyTable<ServiceRecord> ServiceFields = new(
-        new() { Definition = ServiceKeys.All.Blank, Endpoints = [], LastChange = default });
+    private static readonly KeyTable<ServiceRecord> ServiceFields = new KeyTable<ServiceRecord>(
+            new() { Definition = ServiceKeys.All.Blank, Endpoints = [], LastChange = default })
+        .Field(tag: 1, new KeyKind<FormerCheck?>(FormerCheck), s => s.Pending?.Former, WithFormerCheck);
 
     private static readonly KeyTable<ClusterState> ClusterFields = new KeyTable<ClusterState>(ClusterState.Empty)
         .Field(tag: 1, Members, s => s.DrainedMembers, (s, v) => s with { DrainedMembers = v });
+
+    private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
+
+    private static FormerCheck FormerCheck(scoped ref FieldCodec codec, FormerCheck? value) => new(
+        codec.Bool(value?.Check is not null) ? codec.Tagged(CheckKeys.All, value?.Check) : null,
+        (ChangeStage)codec.Choice((byte?)value?.Stage, (byte)ChangeStage.Retrying, "a stage of a change"));
+
+    private static ServiceRecord WithFormerCheck(ServiceRecord service, FormerCheck? former) =>
+        service.Pending is { IsNew: false } pending ? service with { Pending = pending with { Former = former } } : service;
 
     /// <param name="read">The record with its fields before the tagged ones.</param>
     private static T WithTagged<T>(scoped ref FieldCodec codec, KeyTable<T> fields, T? value, T read)

@@ -52,6 +52,7 @@ internal static class CurrentTexts
         TextCode.FiveTuple => "five_tuple",
         TextCode.Source => "source",
         TextCode.ProxyProtocol => "proxy_protocol",
+        TextCode.ChangeHeld => "no node passes its new check or port; it keeps the former ones until one does",
         TextCode.ServiceChecked => "{0} of {1} nodes pass its check",
         TextCode.NodeChosen => "{0} gets the connections",
         TextCode.NoNodeChosen => "{0} gets no more connections, and no other node can",

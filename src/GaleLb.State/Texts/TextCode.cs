@@ -102,6 +102,7 @@ public enum TextCode : byte
     BlockExpired = 111,
     ProxyProtocol = 112,
     ServiceChecked = 113,
+    ChangeHeld = 240,
     NodeChosen = 114,
     NoNodeChosen = 115,
 

@@ -63,6 +63,7 @@ internal static class CommandSamples
         new SetBypass("node-1", "web", IsBypassed: true),
         new RecordFinding(new("source_blocked", "web", "node-1", "10.0.0.9", "10.0.0.1:9090"), IsRaised: true, "why"),
         new AdvanceSlowStart("web"),
+        new RetryCheck("web", Seen, Force: true),
         new DeparturesExpired("node-1"),
         new ServiceChecked("web", Seen, [new NodeIndex(3), new NodeIndex(9)]),
         new DrainNode("node-1", Force: true),

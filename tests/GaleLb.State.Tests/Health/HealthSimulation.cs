@@ -163,6 +163,7 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
     public ImmutableArray<string> Services { get; set; } = [];
     public ImmutableArray<string> NotServing { get; set; } = [];
     public ImmutableArray<string> Draining { get; set; } = [];
+    public ImmutableArray<string>? PassedTrials { get; set; }
     public uint? Load { get; set; }
     public bool Silent { get; set; }
 
@@ -178,5 +179,5 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
             Name,
             new NodeDescription(Instance, Address, Port, Weight, NodeDescription.Canonical(Services)) { MaxConnections = MaxConnections },
             Status, NodeDescription.Canonical(NotServing), "")
-        { Load = Load, Draining = Draining };
+        { Load = Load, Draining = Draining, PassedTrials = PassedTrials };
 }

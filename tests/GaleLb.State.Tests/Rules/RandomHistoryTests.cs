@@ -170,6 +170,8 @@ public sealed class RandomHistoryTests
         ClientPrefix prefix = new(IPAddress.Parse($"192.0.{random.Next(3)}.0"), 24);
         if (state.StateVersion >= StateVersions.Findings && random.Next(5) == 0)
             return new SetBypass(name, service, IsBypassed: random.Next(4) != 0);
+        if (state.FindService(service) is { IsHeld: true } held && random.Next(5) == 0)
+            return new RetryCheck(service, held.CheckChange, Force: random.Next(3) == 0);
         return random.Next(state.StateVersion >= StateVersions.PendingChecks ? 32 : 27) switch
         {
             0 or 1 or 2 => new NodeRegister(name, seen, Description(random), random.Next(4) != 0),

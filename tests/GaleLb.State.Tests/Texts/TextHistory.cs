@@ -57,6 +57,14 @@ internal sealed class TextHistory
     {
         _cluster.Machine.Apply(_cluster.State.AppliedIndex.Next(), new Term(7), EntryKind.Empty, default);
         _cluster.WithRoutable(5);
+        if (_cluster.State.StateVersion >= StateVersions.HeldChanges)
+        {
+            ServiceDefinition web = _cluster.State.Services["web"].Definition;
+            Do(new ReplaceService(web with { TargetPort = 9 }));
+            Do(new ServiceChecked("web", _cluster.State.Services["web"].CheckChange, []));
+            Do(new ReplaceService(web));
+            _cluster.Pass("web");
+        }
         if (_cluster.State.StateVersion >= StateVersions.Findings)
         {
             Do(new RecordFinding(new("node_silent", "web", "node-1", "", ""), IsRaised: true, "why"));

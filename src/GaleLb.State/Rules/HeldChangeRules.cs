@@ -1,0 +1,91 @@
+using GaleLb.State.Commands;
+using GaleLb.State.Events;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+using GaleLb.State.Texts;
+
+namespace GaleLb.State.Rules;
+
+/// <summary>Lets a working service keep its former check and ports until a node passes the new ones.</summary>
+internal static class HeldChangeRules
+{
+    /// <summary>Whether the changes of this entry can be held.</summary>
+    public static bool AreInForce(Transition t) => t.State.StateVersion >= StateVersions.HeldChanges
+        && t.Command is not (ApplySettings { Force: true } or ChangeGroup { Force: true });
+
+    /// <summary>Adds the check that the service has used so far, if that is known and fits its new definition.</summary>
+    public static PendingCheck WithFormerCheck(Transition t, PendingCheck pending, ServiceRecord before, ServiceDefinition after)
+    {
+        if (!AreInForce(t) || before.Pending is { Former: null })
+            return pending;
+        PendingCheck whole = pending with { Former = new FormerCheck(before.Forwarded.HealthCheck, ChangeStage.Checking) };
+        return whole.ApplyTo(after).Check() is null ? whole : pending;
+    }
+
+    /// <summary>Whether the results of the new check must not take effect.</summary>
+    public static bool MustHold(ServiceRecord before, ServiceRecord after) => before.Pending?.Former is { } former
+        && !after.HasUsableNodes && (before.HasUsableNodes || former.Stage == ChangeStage.Retrying);
+
+    public static CommandAnswer Hold(Transition t, ServiceRecord service)
+    {
+        if (!service.HasFailedChange)
+            t.Record(EventKind.ServiceChanged, service.Name, TextCode.ChangeHeld);
+        return Continue(t, service, service.Pending!.Former! with { Stage = ChangeStage.Held });
+    }
+
+    public static CommandAnswer Retry(Transition t, RetryCheck command)
+    {
+        if (t.State.FindService(command.Service) is not { Pending.Former: { } former } service)
+            return t.Ok(TextCode.NothingToChange);
+        if (command.Force)
+            return Continue(t, service, former: null);
+        return service.IsHeld && service.CheckChange == command.Seen
+            ? Continue(t, service, former with { Stage = ChangeStage.Retrying })
+            : t.Stale($"service '{service.Name}' does not hold the change of index {command.Seen}");
+    }
+
+    /// <summary>
+    /// Gives a routable node the port of its new definition. It stays in its rings with the former one, while its services check the new
+    /// one. Returns the node as it is then.
+    /// </summary>
+    public static NodeRecord? ChangePort(Transition t, NodeRecord? node, NodeDefinition definition)
+    {
+        if (!AreInForce(t) || node is not { Phase: NodePhase.Routable, Place: { } place })
+            return node;
+        if (node.Port == definition.Port || !place.Address.Equals(definition.Address))
+            return node;
+        NodeRecord changed = node with { Port = definition.Port, FormerPort = node.ForwardedPort };
+        // The limits of a group's token have been checked only for a port that was in use.
+        if (!t.Before.ServicesOf(node).Any(service => Differs(service.Forwarded, changed.Port, changed.ForwardedPort)))
+            changed = changed with { FormerPort = null };
+        foreach (ServiceRecord service in t.State.ServicesOf(node).Where(IsAffected).ToArray())
+            t.PutService(ServiceCheckRules.Restart(t, service, service));
+        t.Record(EventKind.NodeChanged, node.Name, new(TextCode.PortChanged, node.Port, changed.Port));
+        return t.PutNode(node, IsAwaited(t.State, changed) ? changed : changed with { FormerPort = null });
+
+        bool IsAffected(ServiceRecord service) =>
+            service.Definition.EffectiveCheck is not null && Differs(service.Definition, node.Port, changed.Port);
+    }
+
+    /// <summary>Lets nodes use their new ports once no service waits for the checks of these.</summary>
+    public static void ReleasePorts(Transition t)
+    {
+        if (!t.HasChangedServices)
+            return;
+        foreach (NodeRecord node in t.State.Nodes.Values.Where(node => node.FormerPort is not null && !IsAwaited(t.State, node)))
+            t.PutNode(node, node with { FormerPort = null });
+    }
+
+    private static bool IsAwaited(ClusterState state, NodeRecord node) => state.ServicesOf(node).Any(
+        service => service.Pending is { IsNew: false } && Differs(service.Forwarded, node.Port, node.ForwardedPort));
+
+    private static bool Differs(ServiceDefinition service, ushort nodePort, ushort otherPort) =>
+        service.PortOn(nodePort) != service.PortOn(otherPort);
+
+    /// <summary>Another check counts from now on, so earlier results do not.</summary>
+    private static CommandAnswer Continue(Transition t, ServiceRecord service, FormerCheck? former)
+    {
+        t.PutService(service with { CheckChange = t.Index, Pending = service.Pending! with { Former = former } });
+        return t.Ok();
+    }
+}
