@@ -80,6 +80,7 @@ internal sealed class NodeAgent(
             _events.Writer.TryWrite(new NodeEvent.Leave());
         });
         await using NodeChecks checks = new(options, time, TakeReport, log.Write);
+        await using TrialChecks trials = new(options, time, log.Write);
         await using FaultMonitor faults = new(options, host, time, log.Write);
         try
         {
@@ -90,7 +91,7 @@ internal sealed class NodeAgent(
                 (int index, TimeSpan delay) = _selector.Next();
                 if (!await WaitAsync(delay, stop))
                     return false;
-                if (await ServeAsync(options.LoadBalancers[index], checks, faults, giveUp.Token))
+                if (await ServeAsync(options.LoadBalancers[index], checks, trials, faults, giveUp.Token))
                     return true;
             }
         }
@@ -118,7 +119,8 @@ internal sealed class NodeAgent(
     /// <summary>
     /// Uses one replica, from connecting to the end of the stream. Returns true if it has confirmed that this node has left.
     /// </summary>
-    private async Task<bool> ServeAsync(LoadBalancerAddress replica, NodeChecks checks, FaultMonitor faults, CancellationToken giveUp)
+    private async Task<bool> ServeAsync(
+        LoadBalancerAddress replica, NodeChecks checks, TrialChecks trials, FaultMonitor faults, CancellationToken giveUp)
     {
         try
         {
@@ -144,7 +146,7 @@ internal sealed class NodeAgent(
             // Configure the host first, because the check may use the service addresses, and replicas may route packets here afterwards.
             TakeServices(own, config.Services);
             Channel<NodeEvent> events = Channel.CreateUnbounded<NodeEvent>();
-            ServiceReport report = await CheckAsync(checks, config, own, events, giveUp);
+            ServiceReport report = await CheckAsync(checks, trials, config, own, events, giveUp);
             using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = client.Heartbeat(
                 metadata, cancellationToken: giveUp);
             HeartbeatSession session = new(interval, report, _isLeaving);
@@ -179,7 +181,8 @@ internal sealed class NodeAgent(
                 TakeFailure(replica, $"{replica}: {cause}");
 
             HeartbeatRequest Form(Beat beat) => identity.Form(
-                beat, _load.Read(), faults.Take(new ReplicaContact(channel.RemoteAddress!, Answers), isNewStream: beat.Sequence == 1));
+                beat, _load.Read(), faults.Take(new ReplicaContact(channel.RemoteAddress!, Answers), isNewStream: beat.Sequence == 1),
+                trials.Read());
 
             Task<GetConfigResponse> AskConfigAsync(CancellationToken cancellationToken) => time.CallAsync(
                 _connectTimeout * 2,
@@ -211,7 +214,7 @@ internal sealed class NodeAgent(
                 {
                     GetConfigResponse next = await AskConfigAsync(ended.Token);
                     TakeServices(own, next.Services);
-                    await CheckAsync(checks, next, own, events, ended.Token);
+                    await CheckAsync(checks, trials, next, own, events, ended.Token);
                     config = next;
                 }
                 catch (Exception e) when (ended.IsCancellationRequested && e is OperationCanceledException or RpcException)
@@ -239,9 +242,10 @@ internal sealed class NodeAgent(
 
     /// <summary>Starts the checks of a configuration, and returns the first report for it. All reports go to a stream's events.</summary>
     private async Task<ServiceReport> CheckAsync(
-        NodeChecks checks, GetConfigResponse config, IPAddress own, Channel<NodeEvent> events, CancellationToken cancellation)
+        NodeChecks checks, TrialChecks trials, GetConfigResponse config, IPAddress own, Channel<NodeEvent> events,
+        CancellationToken cancellation)
     {
-        await checks.UseAsync(config.Services, own, cancellation);
+        await Task.WhenAll(checks.UseAsync(config.Services, own, cancellation), trials.UseAsync(config.Trials, own, cancellation));
         lock (_reporting)
         {
             // Results that have arrived meanwhile name the former index. They must not reach a new stream, nor be the last of an old one.

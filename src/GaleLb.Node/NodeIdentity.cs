@@ -16,7 +16,7 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
 
     /// <param name="load">Null if the load is unknown or not needed.</param>
     /// <param name="faults">Null if the replica already has them.</param>
-    public HeartbeatRequest Form(Beat beat, uint? load = null, HostFaults? faults = null)
+    public HeartbeatRequest Form(Beat beat, uint? load = null, HostFaults? faults = null, TrialResults? trials = null)
     {
         HeartbeatRequest request = new()
         {
@@ -31,6 +31,7 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
             Detail = beat.Report.Text,
             ChecksIndex = beat.Report.ChecksIndex,
             Faults = faults,
+            Trials = trials,
         };
         if (load is { } value)
             request.Load = value;

@@ -31,8 +31,17 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>Whether a new or changed service waits for the result.</summary>
     public bool IsAwaited => AwaitedBy > 0 && State is null;
 
+    /// <summary>See <see cref="PlannedCheck.IsTrial"/>.</summary>
+    public bool IsTrial { get; set; }
+
+    /// <summary>See <see cref="PlannedCheck.NewPort"/>.</summary>
+    public IPEndPoint? NewPort { get; init; }
+
+    /// <summary>The connection that tries it; null once one was not refused, since some servers block clients that say nothing.</summary>
+    public ProbeTarget? NewPortProbe { get; set; }
+
     /// <summary>Whether the server expects a PROXY protocol header.</summary>
-    public bool ExpectsHeader { get; set; }
+    public bool ExpectsHeader { get; init; }
 
     /// <summary>Whether the clients of the service use TCP.</summary>
     public bool IsTcp { get; set; }

@@ -123,6 +123,7 @@ internal sealed class HeartbeatRegistry(
         {
             Load = observation.HasLoad ? observation.Load : null,
             ChecksIndex = observation.HasChecksIndex ? observation.ChecksIndex : null,
+            PassedTrials = observation.RunsTrials ? [.. observation.PassedTrials] : null,
             IsCheck = observation.Check,
             Unreached = [.. observation.Unreached],
             Silent = [.. observation.Silent],

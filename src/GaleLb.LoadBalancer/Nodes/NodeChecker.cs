@@ -84,7 +84,19 @@ internal sealed class NodeChecker(
     public CheckResult? FindLastResult(string node, string service)
     {
         lock (_gate)
-            return _nodes.GetValueOrDefault(node)?.Services.FirstOrDefault(s => s.Service == service)?.Last;
+            return _nodes.GetValueOrDefault(node)?.Services.FirstOrDefault(s => s.Service == service && !s.IsTrial)?.Last;
+    }
+
+    /// <summary>Returns what the new check of a changed service has found on one of its nodes; null if it has failed on none.</summary>
+    public string? FindFailureOfChange(string service)
+    {
+        lock (_gate)
+        {
+            // The new check follows the former one.
+            return _nodes.Values.Select(node => (node.Record.Name, node.Services.LastOrDefault(s => s.Service == service)?.Last))
+                .Where(found => found.Last is { Outcome: not CheckOutcome.Passed })
+                .Select(found => $"{found.Name}: {found.Last?.Detail}").FirstOrDefault();
+        }
     }
 
     /// <summary>Starts the checks of a node that are due. Equal ones run once for all their services.</summary>
@@ -93,8 +105,8 @@ internal sealed class NodeChecker(
         TimeSpan now = Now;
         if (!node.Services.Any(service => !service.IsRunning && service.NextAt <= now))
             return;
-        foreach (IGrouping<ProbeTarget, CheckedService> equal in
-            node.Services.Where(s => !s.IsRunning && s.NextAt <= now + SharingTolerance).GroupBy(s => s.Probe))
+        foreach (IGrouping<(ProbeTarget Check, ProbeTarget? NewPort), CheckedService> equal in
+            node.Services.Where(s => !s.IsRunning && s.NextAt <= now + SharingTolerance).GroupBy(s => (s.Probe, s.NewPortProbe)))
         {
             if (equal.All(service => service.NextAt > now))
                 continue;
@@ -105,7 +117,7 @@ internal sealed class NodeChecker(
                     (service.IsRunning, service.NextAt) = (true, next);
             }
 
-            _ = CheckAsync(node, equal.Key, [.. equal], stop);
+            _ = CheckAsync(node, equal.Key.Check, [.. equal], stop);
         }
     }
 
@@ -116,9 +128,14 @@ internal sealed class NodeChecker(
             CheckResult result = new(
                 CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
             if (isAllowed(target.EndPoint.Address))
+                result = await RunAsync(target);
+            if (result.Outcome == CheckOutcome.Passed && services[0].NewPortProbe is { } newPort)
             {
-                using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs), Time);
-                result = await Probe(target, timeout.Token);
+                // Silence proves nothing: a firewall may admit only the source addresses there.
+                if (await RunAsync(newPort) is { Outcome: CheckOutcome.Failed } refusal)
+                    result = refusal;
+                else
+                    Array.ForEach(services, service => service.NewPortProbe = null);
             }
             lock (_gate)
             {
@@ -128,7 +145,7 @@ internal sealed class NodeChecker(
                     return;
                 _reached = null;
                 CheckedService[] changed = Array.FindAll(services, service => Take(service, result));
-                foreach (IGrouping<CheckOutcome?, CheckedService> equal in changed.GroupBy(service => service.State))
+                foreach (IGrouping<CheckOutcome?, CheckedService> equal in changed.Where(s => !s.IsTrial).GroupBy(s => s.State))
                     LogChange(node.Record.Name, [.. equal], result);
                 if (changed.Length > 0)
                     Report(node);
@@ -141,6 +158,12 @@ internal sealed class NodeChecker(
             lock (_gate)
                 Array.ForEach(services, service => service.IsRunning = false);
         }
+    }
+
+    private async Task<CheckResult> RunAsync(ProbeTarget target)
+    {
+        using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs), Time);
+        return await Probe(target, timeout.Token);
     }
 
     /// <summary>Counts a result. Returns whether it has changed the state of the service on this node.</summary>
@@ -178,16 +201,17 @@ internal sealed class NodeChecker(
             return;
         // A routable node must not fall silent while its changed check runs.
         bool isRoutable = node.Record.Phase == NodePhase.Routable;
-        bool hasReport = node.Services.IsEmpty || node.Services.Any(s => s.State is not null || (s.IsAwaited && isRoutable));
+        ImmutableArray<CheckedService> counted = node.Services.RemoveAll(service => service.IsTrial);
+        bool hasReport = counted.IsEmpty || counted.Any(s => s.State is not null || (s.IsAwaited && isRoutable));
         if (!hasReport)
             return;
 
         node.ReportAt = Now + TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs);
-        CheckedService[] failing = [.. node.Services.Where(s => s.State != CheckOutcome.Passed && !s.IsAwaited)];
+        CheckedService[] failing = [.. counted.Where(s => s.State != CheckOutcome.Passed && !s.IsAwaited)];
         if (failing.Length > 0)
         {
-            _reached ??= [.. _nodes.Values.SelectMany(n => n.Services).Where(s => s.Last is { Outcome: not CheckOutcome.Unreached })
-                .Select(s => s.Service)];
+            _reached ??= [.. _nodes.Values.SelectMany(n => n.Services)
+                .Where(s => s is { IsTrial: false, Last.Outcome: not CheckOutcome.Unreached }).Select(s => s.Service)];
         }
 
         heartbeats.Hear(new Heartbeat(
@@ -196,7 +220,8 @@ internal sealed class NodeChecker(
             string.Join("; ", failing.Select(s => s.Last?.Detail).Where(detail => detail?.Length > 0).Distinct().Take(3)))
         {
             IsCheck = true,
-            ChecksIndex = node.Services.Where(s => s.IsAwaited).Select(s => s.AwaitedBy - 1).Append(_checksIndex).Min(),
+            PassedTrials = [.. node.Services.Where(s => s is { IsTrial: true, Last.Outcome: CheckOutcome.Passed }).Select(s => s.Service)],
+            ChecksIndex = counted.Where(s => s.IsAwaited).Select(s => s.AwaitedBy - 1).Append(_checksIndex).Min(),
             ForwardsNothing = ForwardsNothing,
             Silent = [.. failing.Where(s => s.Last is null or { Outcome: CheckOutcome.Unreached }).Select(s => s.Service)],
             Draining = [.. failing.Where(s => s.State == CheckOutcome.Draining).Select(s => s.Service)],
@@ -260,34 +285,35 @@ internal sealed class NodeChecker(
     {
         TimeSpan now = Now;
         List<CheckedService> services = [];
-        Dictionary<string, CheckedService> former = (known?.Services ?? []).ToDictionary(s => s.Service, StringComparer.Ordinal);
+        ImmutableArray<CheckedService> running = known?.Services ?? [];
+        ILookup<string, CheckedService> former = running.ToLookup(s => s.Service, StringComparer.Ordinal);
         ILookup<IPEndPoint, CheckedService>? byTarget = null;
         Dictionary<IPEndPoint, long> delays = [];
-        ServiceDefinition[] withHeader = [.. own.Select(s => s.Definition).Where(s => s.ProxyProtocol)];
-        foreach (ServiceRecord service in own)
+        foreach (PlannedCheck planned in PlannedCheck.Of(record, own))
         {
+            (ServiceRecord service, ServiceCheck check, IPEndPoint target) = (planned.Service, planned.Check, planned.Target);
             ServiceDefinition defined = service.Definition;
-            if (defined.EffectiveCheck is not { } check)
-                continue;
-            IPEndPoint target = new(record.Place!.Address, check.Port != 0 ? check.Port : defined.PortOn(record.Port));
-            if (!former.TryGetValue(service.Name, out CheckedService? one) || one.Check != check || !one.Target.Equals(target))
+            if (former[service.Name].FirstOrDefault(s => planned.Continues(s) && s != services.LastOrDefault()) is not { } one)
             {
                 // A thousand new nodes are not checked at the same moment, but the services at one port are.
                 if (delays.TryAdd(target, started))
                     started++;
-                one = new CheckedService(service.Name, check, target, service.Pending is null ? StateOf(record, service.Name) : null)
+                bool isAwaited = service.Pending is not null && !service.IsHeld;
+                one = new CheckedService(service.Name, check, target, isAwaited || planned.IsTrial ? null : StateOf(record, service.Name))
                 {
-                    AwaitedBy = service.Pending is null ? 0 : service.CheckChange.Value,
-                    ReplacesCheck = service.Pending is { IsNew: false },
+                    AwaitedBy = isAwaited ? service.CheckChange.Value : 0,
+                    ReplacesCheck = isAwaited && service.Pending is { IsNew: false },
+                    ExpectsHeader = planned.ExpectsHeader,
+                    NewPort = planned.NewPort,
+                    NewPortProbe = planned.NewPort is { } port
+                        ? new ProbeTarget(ServiceCheck.Default, port) { ExpectsHeader = defined.ProxyProtocol }
+                        : null,
                     NextAt = now + TimeSpan.FromMilliseconds(delays[target] % check.IntervalMs),
                 };
                 // Services that share the port of their check need not wait for a node that is known to work, or to be dead.
-                byTarget ??= former.Values.Where(s => s is { Check.Port: not 0, State: not null, Last: not null }).ToLookup(s => s.Target);
-                if (withHeader.All(s => !s.ExpectsHeaderAt(target.Port, record.Port)) && check.Type != CheckType.Dns
-                    && byTarget[target].FirstOrDefault(s => s.Check == check && !s.ExpectsHeader) is { } equal)
-                {
+                byTarget ??= running.Where(s => s is { Check.Port: not 0, State: not null, Last: not null }).ToLookup(s => s.Target);
+                if (check.Type != CheckType.Dns && byTarget[target].FirstOrDefault(planned.Continues) is { } equal)
                     one.Join(equal);
-                }
             }
 
             ushort weight = defined.BackupIndexOf(record.Name) < 0 ? service.WeightOf(record) : (ushort)0;
@@ -296,7 +322,7 @@ internal sealed class NodeChecker(
                 (one.StartsUntil, one.NextAt) = (now + StartingTime, one.Last is null ? one.NextAt : now);
             one.Weight = weight;
             one.IsTcp = defined.Protocol == Protocol.Tcp;
-            one.ExpectsHeader = withHeader.Any(s => s.ExpectsHeaderAt(target.Port, record.Port));
+            one.IsTrial = planned.IsTrial;
             services.Add(one);
         }
 

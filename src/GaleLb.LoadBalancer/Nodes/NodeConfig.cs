@@ -56,27 +56,32 @@ internal sealed class NodeConfig(ClusterMachine machine)
         };
         foreach (ServiceRecord service in state.Services.Values)
         {
-            ServiceDefinition definition = service.Definition;
-            ServiceConfig config = new()
-            {
-                Name = definition.Name,
-                Group = definition.Group,
-                Protocol = definition.Protocol.ToString().ToLowerInvariant(),
-                Port = definition.Port,
-                LastPort = definition.IsRange ? definition.LastPort : 0u,
-                TargetPort = definition.TargetPort,
-                Forwarding = definition.Forwarding.ToString().ToLowerInvariant(),
-                UsesLoad = definition.Scheduler == Scheduler.LeastLoad,
-                ProxyProtocol = definition.ProxyProtocol,
-                TargetPortSet = (definition.TargetPortSet || definition.IsRange)
-                && state.StateVersion >= StateVersions.TargetPortSet,
-            };
-            if (definition.HealthCheck is { } check)
-                CheckMessages.AddTo(config, check);
-            config.Addresses.AddRange(definition.Addresses.Select(a => a.ToString()));
-            response.Services.Add(config);
+            response.Services.Add(Describe(service.Checked, state.StateVersion));
+            if (service.IsHeld)
+                response.Trials.Add(Describe(service.Definition, state.StateVersion));
         }
 
         return response;
+    }
+
+    private static ServiceConfig Describe(ServiceDefinition definition, uint version)
+    {
+        ServiceConfig config = new()
+        {
+            Name = definition.Name,
+            Group = definition.Group,
+            Protocol = definition.Protocol.ToString().ToLowerInvariant(),
+            Port = definition.Port,
+            LastPort = definition.IsRange ? definition.LastPort : 0u,
+            TargetPort = definition.TargetPort,
+            Forwarding = definition.Forwarding.ToString().ToLowerInvariant(),
+            UsesLoad = definition.Scheduler == Scheduler.LeastLoad,
+            ProxyProtocol = definition.ProxyProtocol,
+            TargetPortSet = (definition.TargetPortSet || definition.IsRange) && version >= StateVersions.TargetPortSet,
+        };
+        if (definition.HealthCheck is { } check)
+            CheckMessages.AddTo(config, check);
+        config.Addresses.AddRange(definition.Addresses.Select(a => a.ToString()));
+        return config;
     }
 }

@@ -157,6 +157,8 @@ internal sealed class ObservationForwarder(
             Detail = detail,
             AgeMs = (uint)Time.GetElapsedTime(heard.HeardAt).TotalMilliseconds,
             Count = 1,
+            RunsTrials = heard.Heartbeat.PassedTrials is not null,
+            PassedTrials = { heard.Heartbeat.PassedTrials ?? [] },
             Check = heard.Heartbeat.IsCheck,
             ForwardsNothing = heard.Heartbeat.ForwardsNothing,
         };

@@ -33,7 +33,7 @@ internal sealed class ProbeDiagnosis(IPathObserver observer, bool hasSourceNat)
     public async Task<ProbeOutcome> RunAsync(ServiceRow service, NodeRecord node, bool isOfGroup, bool hasFailed)
     {
         NodePlace place = node.Place!;
-        NodeRow row = new(place.Index, place.Generation, node.Name, place.Address, node.Port, NodeFlows.Keep);
+        NodeRow row = new(place.Index, place.Generation, node.Name, place.Address, node.ForwardedPort, NodeFlows.Keep);
         NodeProbe direct = new(row.Index, row.Address, service.PortAt(row, service.Port));
         ImmutableArray<NodeProbe> probes = ProbesOf(service, direct, isOfGroup);
         if (probes.IsEmpty)
