@@ -271,7 +271,7 @@ public static class ApiEndpoints
         BodyMediaType = "application/toml",
         Parameters =
         [
-            IfMatch, IfNoneMatch, IdempotencyKey, .. WriteTerms,
+            IfMatch, IfNoneMatch, IdempotencyKey, .. WriteTerms, RequireChecks,
             new("prune", "true: also remove the services and nodes that commands have added.", ParameterType.Flag) { Default = "false" },
         ],
     };
@@ -282,7 +282,17 @@ public static class ApiEndpoints
         "/api/v1/groups/{name}", "One group, with its ETag.", Consistency, IfNoneMatch);
 
     public static ApiEndpoint ReplaceGroup { get; } = Write(
-        "PUT", "/api/v1/groups/{name}", "Create a group or replace all its services and nodes, with one log entry.", typeof(GroupRequest));
+        "PUT", "/api/v1/groups/{name}", "Create a group or replace all its services and nodes, with one log entry.",
+        typeof(GroupRequest)) with
+    {
+        Parameters = [IfMatch, IfNoneMatch, IdempotencyKey, .. WriteTerms, RequireChecks],
+    };
+
+    private static ApiParameter RequireChecks =>
+        new("require_checks", "true: withdraw a changed check or port that no node passes, and answer 409.", ParameterType.Flag)
+        {
+            Default = "false",
+        };
 
     public static ApiEndpoint RemoveGroup { get; } = Write(
         "DELETE", "/api/v1/groups/{name}", "Remove a group with its services and nodes, and release its addresses.");

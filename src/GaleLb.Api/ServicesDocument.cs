@@ -48,6 +48,9 @@ public sealed partial record ServiceDocument : AnswerDocument
     /// </summary>
     public bool Checking { get; set; }
 
+    /// <summary>Whether no node passes its changed check or port. It keeps the former ones until one does.</summary>
+    public bool ChangeHeld { get; set; }
+
     /// <summary>Whether backup nodes get connections now.</summary>
     public bool OnBackup { get; set; }
 

@@ -28,6 +28,10 @@ public sealed record WriteDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ChangesDocument? Report { get; set; }
 
+    /// <summary>A sentence for each service that keeps its former check and port, because no node has passed the new ones.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Pending { get; set; }
+
     /// <summary>Present if the request claims addresses: what each claim has got, in the order of the request.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<ClaimDocument>? Addresses { get; set; }

@@ -10,14 +10,18 @@ internal static class ApplyCommand
     /// <summary>How a replica calls the file in its messages.</summary>
     internal const string BodyName = "body:";
 
+    /// <summary>A replica waits up to 30 s for the checks, and then withdraws the change.</summary>
+    private static readonly TimeSpan ChecksTime = TimeSpan.FromSeconds(45);
+
     public static Command Create(GlobalOptions globals)
     {
         Argument<FileInfo> file = new("FILE") { Description = "An lb.toml, or only its [node_health], [[services]] and [[nodes]]" };
         Option<bool> prune = new("--prune") { Description = "Also remove the services and nodes that commands have added" };
         Option<string?> group = new("--group") { Description = "Replace the services and nodes of this group instead", HelpName = "NAME" };
+        Option<bool> require = new("--require-checks") { Description = "Fail and withdraw a changed check or port that no node passes" };
         Command command = new("apply", "Make the cluster's services, nodes, pools and health settings those of a file")
         {
-            file, prune, group,
+            file, prune, group, require,
         };
         WriteOptions write = new(globals.Environment);
         write.AddTo(command);
@@ -36,6 +40,12 @@ internal static class ApplyCommand
                 ContentType = "application/toml",
                 BodyName = path,
             };
+            if (parsed.GetValue(require))
+            {
+                char separator = parsed.GetValue(prune) ? '&' : '?';
+                request = request with { Path = $"{resource}{separator}require_checks=true", ExtraTime = ChecksTime };
+            }
+
             try
             {
                 return await write.SendAsync(call, parsed, request, cancellation);

@@ -37,7 +37,10 @@ internal static class ServicesCommand
         table.Write(call.Output);
         foreach (ServiceDocument s in services.Services.Where(s => s.Checking))
         {
-            call.Output.WriteLine($"{s.Name}: the service is new or changed, and waits for the checks of its nodes", Tone.Attention);
+            string state = s.ChangeHeld
+                ? "no node passes the new check or port; the service keeps the former ones until one does"
+                : "the service is new or changed, and waits for the checks of its nodes";
+            call.Output.WriteLine($"{s.Name}: {state}", Tone.Attention);
         }
 
         foreach (ServiceDocument s in services.Services.Where(s => s.Chosen is not null))

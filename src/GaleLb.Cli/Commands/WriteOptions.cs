@@ -94,7 +94,7 @@ internal sealed class WriteOptions
                 Path = query.Length == 0 ? request.Path : $"{request.Path}{separator}{string.Join('&', query)}",
                 IfMatch = (_isAboutMembers ? null : parsed.GetValue(_ifMatch)?.ToString(CultureInfo.InvariantCulture)) ?? request.IfMatch,
                 IdempotencyKey = request.IdempotencyKey ?? parsed.GetValue(_idempotencyKey) ?? _environment.NewKey(),
-                ExtraTime = (wait ?? TimeSpan.Zero) + (TimePerMiB * ((request.Body?.Length ?? 0) >> 20)),
+                ExtraTime = request.ExtraTime + (wait ?? TimeSpan.Zero) + (TimePerMiB * ((request.Body?.Length ?? 0) >> 20)),
             },
             cancellation);
         WriteDocument answer = ApiClient.Parse(body, CliJson.Default.WriteDocument);
@@ -197,6 +197,11 @@ internal sealed class WriteOptions
         bool hadNoEffect = answer.Detail is "nothing to change" or "it is already draining" or "it is not draining";
         string done = summary is null || hadNoEffect ? "" : $"{summary}; ";
         output.WriteLine($"{done}{Quantity.OrDash(answer.Outcome)} at index {answer.Index}{DetailOf(answer)}");
+        foreach (string pending in answer.Pending ?? [])
+        {
+            output.WriteLine(pending, Tone.Attention);
+        }
+
         if (answer.AppliedOn is { Count: > 0 } applied)
         {
             output.WriteLine($"applied on {string.Join(", ", applied)}", Tone.Good);

@@ -25,7 +25,8 @@ internal sealed record ReloadResult(bool IsOk, IReadOnlyList<string> Lines);
 /// <param name="ownAddresses">Returns the addresses of the public interface that do not move.</param>
 internal sealed class FileReloader(
     string path, FileSettings running, ClusterMachine machine, IReplica replica, CommandProposer proposer, MemberDigests members,
-    Func<ClusterSettings, string?> findObstacle, Func<IEnumerable<IPAddress>> ownAddresses, TimeProvider time, ILogger<FileReloader> log)
+    PendingChanges pending, Func<ClusterSettings, string?> findObstacle, Func<IEnumerable<IPAddress>> ownAddresses, TimeProvider time,
+    ILogger<FileReloader> log)
     : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
 {
     /// <summary>The other replicas often reload at the same time, and one change wins in each attempt.</summary>
@@ -51,7 +52,12 @@ internal sealed class FileReloader(
     public Func<ClusterSettings, string?> FindConflict { get; init; } = static _ => null;
 
     /// <summary>Applies what has changed in the file since the cluster last took it.</summary>
-    public async Task<ReloadResult> ReloadAsync(CancellationToken stop)
+    public Task<ReloadResult> ReloadAsync(CancellationToken stop) => ReloadAsync(requiresChecks: false, stop);
+
+    /// <summary>Does the same, but fails and withdraws a changed check or port that no node passes.</summary>
+    public Task<ReloadResult> ReloadIfChecksPassAsync(CancellationToken stop) => ReloadAsync(requiresChecks: true, stop);
+
+    private async Task<ReloadResult> ReloadAsync(bool requiresChecks, CancellationToken stop)
     {
         await _turn.WaitAsync(stop);
         try
@@ -60,7 +66,7 @@ internal sealed class FileReloader(
             foreach (ConfigurationMessage warning in _file.Warnings)
                 Log.LogWarning("{Warning}", warning);
             List<string> lines = [];
-            _failure = _file.Errors.Count > 0 ? string.Join("; ", _file.Errors) : await ApplyAsync(lines, stop);
+            _failure = _file.Errors.Count > 0 ? string.Join("; ", _file.Errors) : await ApplyAsync(lines, requiresChecks, stop);
             foreach (string line in lines)
                 Log.LogInformation("Reload of {File}: {Line}", path, line);
             if (_failure is not null)
@@ -122,7 +128,7 @@ internal sealed class FileReloader(
     }
 
     /// <summary>Returns why the changes were not applied; null if they were.</summary>
-    private async Task<string?> ApplyAsync(List<string> lines, CancellationToken stop)
+    private async Task<string?> ApplyAsync(List<string> lines, bool requiresChecks, CancellationToken stop)
     {
         if (running.Started.Quorum.IsWitness)
         {
@@ -138,23 +144,34 @@ internal sealed class FileReloader(
             if (file.Edits.IsEmpty)
             {
                 lines.Add("its services, nodes, pools and health settings have not changed since the cluster took them");
-                return null;
+                return await FollowChecksAsync(state.AppliedIndex, lines, requiresChecks, stop);
             }
 
             if (state.StateVersion < StateVersions.AppliedFiles || state.IsBootstrapIncomplete)
                 return $"a reload needs state version {StateVersions.AppliedFiles}. Until then: galectl config stage {path}";
+            if (requiresChecks && state.StateVersion < StateVersions.HeldChanges)
+                return $"--require-checks needs state version {StateVersions.HeldChanges}; upgrade all replicas first";
             (CommandResult result, string? obstacle) = await ProposeAsync(file, state, stop);
             if (result.Answer is { IsOk: true } answer)
             {
                 await ReadBarrier.PassAsync(replica, Time, stop);
                 lines.AddRange(Describe(answer.Index));
-                return null;
+                return await FollowChecksAsync(answer.Index, lines, requiresChecks, stop);
             }
 
             bool mayRepeat = result.Unknown || result.Answer?.Outcome == CommandOutcome.PreconditionFailed;
             if (!mayRepeat || attempt == AttemptsMax)
                 return obstacle ?? result.Failure ?? Describe(result.Answer!);
         }
+    }
+
+    private async Task<string?> FollowChecksAsync(LogIndex index, List<string> lines, bool requiresChecks, CancellationToken stop)
+    {
+        ChangedServices changed = pending.Of(command: null, index);
+        if (requiresChecks)
+            return await pending.RequireAsync(changed, replica.Self, $"reload {replica.Self}", stop);
+        lines.AddRange(await pending.AwaitAsync(changed, pending.UsualTimeout, stop));
+        return null;
     }
 
     private async Task<(CommandResult Result, string? Obstacle)> ProposeAsync(

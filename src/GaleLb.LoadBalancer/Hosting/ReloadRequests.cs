@@ -27,12 +27,12 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
     internal Func<Socket, uint> UserOf { get; init; } = ReadUser;
 
     /// <summary>Asks the process that runs with a file to reload it. Returns the exit code.</summary>
-    public static async Task<int> RequestAsync(string file, TextWriter output, TextWriter errors)
+    public static async Task<int> RequestAsync(string file, bool requiresChecks, TextWriter output, TextWriter errors)
     {
         using Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await socket.ConnectAsync(EndPointOf(file));
+            await socket.ConnectAsync(EndPointOf(file, requiresChecks));
             using StreamReader answer = new(new NetworkStream(socket));
             bool isOk = (await answer.ReadLineAsync() ?? throw new IOException("it has stopped")) == "0";
             await (isOk ? output : errors).WriteAsync(await answer.ReadToEndAsync());
@@ -46,7 +46,10 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
     }
 
     /// <param name="hangups">Has an item when SIGHUP has arrived.</param>
-    public void Start(ChannelReader<bool> hangups) => _running = Task.WhenAll(FollowAsync(hangups), ListenAsync());
+    public void Start(ChannelReader<bool> hangups) => _running = Task.WhenAll(FollowAsync(hangups), ListenAsync(requiresChecks: false));
+
+    /// <summary>Takes the requests with --require-checks. They have their own socket, which earlier releases lack.</summary>
+    public void StartRequiringChecks() => _running = ListenAsync(requiresChecks: true);
 
     public async ValueTask DisposeAsync()
     {
@@ -56,8 +59,9 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
         _stop.Dispose();
     }
 
-    private static UnixDomainSocketEndPoint EndPointOf(string file) =>
-        new($"\0gale-lb/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.GetFullPath(file))))}");
+    private static UnixDomainSocketEndPoint EndPointOf(string file, bool requiresChecks) => new(
+        $"\0gale-lb/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.GetFullPath(file))))}"
+        + (requiresChecks ? "/require-checks" : ""));
 
     /// <summary>Reads the second field of struct ucred. A listening socket has the credentials of its own process.</summary>
     private static uint ReadUser(Socket socket)
@@ -73,11 +77,11 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
             await ReloadAsync();
     }
 
-    private async Task ListenAsync()
+    private async Task ListenAsync(bool requiresChecks)
     {
         try
         {
-            _listener.Bind(EndPointOf(file));
+            _listener.Bind(EndPointOf(file, requiresChecks));
             _listener.Listen();
             while (true)
             {

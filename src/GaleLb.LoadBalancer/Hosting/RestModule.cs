@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest;
@@ -18,7 +19,11 @@ internal sealed class RestModule : IAsyncDisposable
         EventStreamEndpoints watches = new(Watchers, cluster.Replica, cluster.Contact, time, logging.CreateLogger<EventStreamEndpoints>());
         StateReader states = new(
             cluster.Replica, cluster.Machine, new ForwardingTableCache(() => plane.Tables.View), cluster.Contact, time);
-        CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, time);
+        Pending = new(cluster.Machine, cluster.Replica, cluster.Proposer, cluster.Files, nodes.Checker.FindFailureOfChange, time)
+        {
+            UsualTimeout = options.ChecksTimeout,
+        };
+        CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, Pending, time);
         MachineAddresses machines = nodes.Machines;
         SelfPorts selfPorts = new(machines, () => plane.DataPlane.SelfAddresses);
         ServiceRequestParser services = new(
@@ -38,7 +43,7 @@ internal sealed class RestModule : IAsyncDisposable
             Warnings = () =>
             [
                 .. options.Warnings(), .. machines.Warnings(cluster.Machine.State), .. nodes.OwnPortsIn(cluster.Machine.State).Warnings,
-                .. nodes.LocalNodes.Warnings(cluster.Machine.State), .. cluster.Sharing.Warnings,
+                .. nodes.LocalNodes.Warnings(cluster.Machine.State), .. cluster.Sharing.Warnings, .. Pending.Warnings,
             ],
             AddressUsers = machines.UsersIn,
         };
@@ -75,6 +80,8 @@ internal sealed class RestModule : IAsyncDisposable
     }
 
     public DefinitionObstacles Obstacles { get; }
+
+    public PendingChanges Pending { get; }
 
     public WatchHub Watchers { get; }
 

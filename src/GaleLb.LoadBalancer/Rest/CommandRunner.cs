@@ -17,10 +17,14 @@ namespace GaleLb.LoadBalancer.Rest;
 /// Runs write requests: checks conditions, submits the command and answers. With <c>?dry_run=true</c> it only shows what would
 /// change.
 /// </summary>
-internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, StateReader states, AppliedWait applied, TimeProvider time)
+internal sealed class CommandRunner(
+    CommandProposer proposer, IReplica replica, StateReader states, AppliedWait applied, PendingChanges pending, TimeProvider time)
 {
     // Less than the 5 s that galectl waits, so that it gets the reason instead of a timeout.
     public static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(4);
+
+    /// <summary>A change waits so long for the results of its checks, including the time of the write.</summary>
+    public static readonly TimeSpan ChecksTimeout = TimeSpan.FromSeconds(3.5);
 
     /// <summary>A large entry takes longer to send, store and apply. galectl waits longer still.</summary>
     private static readonly TimeSpan WriteTimePerMiB = TimeSpan.FromSeconds(2);
@@ -67,6 +71,8 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
             return Problem.TooNew(key);
         if (EntrySize.FindExcess(command, states.State.StateVersion) is { } excess)
             return new Problem(StatusCodes.Status413PayloadTooLarge, "Change too large", excess);
+        if (options.RequiresChecks && states.State.StateVersion < State.StateVersions.HeldChanges)
+            return Problem.TooNew(RequestOptions.RequireChecks);
         if (options.DryRun)
             return await PreviewAsync(envelope, report, aborted);
         TimeSpan limit = WriteTimeout + (WriteTimePerMiB * ((request.ContentLength ?? 0) >> 20));
@@ -101,13 +107,16 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
     /// service includes the first results of its check, and of the new nodes that it depends on.
     /// </summary>
     public async Task<IResult> RespondAsync(
-        CommandAnswer answer, string outcome, RequestOptions options, CancellationToken aborted, ChangesDocument? changes = null)
+        CommandAnswer answer, string outcome, RequestOptions options, CancellationToken aborted, ChangesDocument? changes = null,
+        ChangedServices? changed = null, LogIndex? forcedAt = null)
     {
+        LogIndex last = forcedAt ?? answer.Index;
         AppliedReport? report = options.Wait is { } limit
-            ? await applied.WaitAsync(answer.Index, () => FindCompletion(answer.Index), limit, aborted)
+            ? await applied.WaitAsync(last, () => FindCompletion(last), limit, aborted)
             : null;
-        string detail = answer.Message;
-        if (report is not null && FindWaiting(states.State, answer.Index) is { } waiting)
+        string[] held = changed is null ? [] : await pending.AwaitAsync(changed, TimeSpan.Zero, aborted);
+        string detail = forcedAt is null ? answer.Message : "";
+        if (report is not null && FindWaiting(states.State, last) is { } waiting)
         {
             string service = changes is null ? "the service" : $"service {waiting.Name}";
             detail = $"{service} still waits for the checks of its nodes";
@@ -122,6 +131,7 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
                 Missing = report?.Missing,
                 Unreachable = report?.Unreachable,
                 Report = changes,
+                Pending = held.Length > 0 ? held : null,
             },
             RestJson.Answers.WriteDocument);
     }
@@ -177,16 +187,38 @@ internal sealed class CommandRunner(CommandProposer proposer, IReplica replica, 
     private async Task<IResult> SubmitAsync(
         CommandEnvelope envelope, RequestOptions options, ChangeReport? report, TimeSpan limit, CancellationToken aborted)
     {
+        long started = time.GetTimestamp();
         using TimeLimit timeout = new(limit, time, aborted);
         CommandResult result = await proposer.SubmitAsync(envelope, timeout.Token);
         if (result.Answer is not { } answer)
             return Problem.NoLeader(result.Failure + (result.Unknown ? ". To be sure, repeat it with the same Idempotency-Key." : "."));
         if (!answer.IsOk)
             return Refused(answer, envelope.Command);
+        bool mayChangeChecks = envelope.Command is ReplaceService or DefineNode or ChangeGroup or ApplySettings;
         // The report compares the states before and after the entry. It says so if they are missing.
-        if (report is not null && states.State.AppliedIndex < answer.Index)
+        if ((report is not null || mayChangeChecks) && states.State.AppliedIndex < answer.Index)
             await ReadBarrier.PassAsync(replica, time, aborted);
-        return await RespondAsync(answer, "committed", options, aborted, report?.Of(answer));
+        ChangesDocument? changes = report?.Of(answer);
+        if (!mayChangeChecks)
+            return await RespondAsync(answer, "committed", options, aborted, changes);
+
+        ChangedServices changed = pending.Of(envelope.Command, answer.Index);
+        LogIndex? forcedAt = options.Force ? await pending.ForceAsync(changed, options.Origin) : null;
+        if (options.RequiresChecks && await RequireChecksAsync(changed, answer.Index, options) is { } failure)
+            return failure;
+        if (options.Wait is null)
+            await pending.AwaitAsync(changed, pending.UsualTimeout - time.GetElapsedTime(started), aborted);
+        return await RespondAsync(answer, "committed", options, aborted, changes, changed, forcedAt);
+    }
+
+    /// <summary>Returns null if the change has passed. It is withdrawn even if its caller has left.</summary>
+    private async Task<Problem?> RequireChecksAsync(ChangedServices changed, LogIndex index, RequestOptions options)
+    {
+        if (changed.State.AppliedIndex < index)
+            return Problem.NoLeader($"The change is committed at index {index}, but this replica cannot follow its checks. Repeat it.");
+        return await pending.RequireAsync(changed, MemberId.None, options.Origin, CancellationToken.None) is { } failure
+            ? new Problem(StatusCodes.Status409Conflict, "Checks failed", failure, RequestOptions.RequireChecks)
+            : null;
     }
 
     /// <summary>Evaluates the request against the current state without changing it.</summary>

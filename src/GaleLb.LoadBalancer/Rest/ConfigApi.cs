@@ -78,7 +78,7 @@ internal sealed class ConfigApi(
         List<string> warnings = [.. file.Warnings.Select(warning => warning.ToString())];
         if (bytes > ConfigurationFile.BytesMax)
             warnings.Add($"{BodyName}: {ExportWarnings.TooLargeForReplicas}");
-        RequestOptions options = RequestOptions.Read(request, prune);
+        RequestOptions options = RequestOptions.Read(request, prune, RequestOptions.RequireChecks);
         ClusterSettings settings = Require(file);
         await runner.RequireVersionAsync(StateVersions.AppliedFiles, request);
         bool prunes = TableQuery.Flag(request, prune);

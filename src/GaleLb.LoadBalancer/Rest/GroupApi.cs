@@ -54,7 +54,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
 
     private async Task<IResult> ReplaceAsync(HttpRequest request, string name)
     {
-        RequestOptions options = RequestOptions.Read(request);
+        RequestOptions options = RequestOptions.Read(request, RequestOptions.RequireChecks);
         if (GroupRecord.CheckName(name) is { } wrong)
             return Problem.Invalid("name", wrong);
         await runner.RequireVersionAsync(StateVersions.Groups, request);
@@ -74,7 +74,9 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
             ChangeReport report = Report(name, content);
             ChangeGroup command = ChangeGroup.To(content.Settings, content.Kept, state, name, hash, options.Force);
             bool isRepeated = options.IdempotencyKey is { } key && CommandRules.IsRepeated(state, key);
-            if (!options.DryRun && !isRepeated && command.AnswerIfUnchanged(state) is { } unchanged)
+            bool hasPendingChange = state.Services.Values.Any(s => s.Definition.Group == name && s.Pending?.Former is not null);
+            bool mustRun = options.DryRun || isRepeated || hasPendingChange;
+            if (!mustRun && command.AnswerIfUnchanged(state) is { } unchanged)
             {
                 // Controllers repeat their requests all the time. Nothing is written for that.
                 return options.Conditions.Check(command.Seen) ?? await runner.RespondAsync(

@@ -13,10 +13,16 @@ namespace GaleLb.LoadBalancer.Rest;
 internal sealed record RequestOptions(
     Preconditions Conditions, string? IdempotencyKey, bool Force, bool DryRun, TimeSpan? Wait, string Origin)
 {
+    /// <summary>A parameter of requests that apply a file or a group.</summary>
+    public const string RequireChecks = "require_checks";
+
     /// <summary>The query parameters of write requests.</summary>
     internal static readonly string[] Known = ["force", "dry_run", "wait", "timeout"];
     private static readonly TimeSpan WaitDefault = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WaitMax = TimeSpan.FromHours(1);
+
+    /// <summary>Whether the request fails, and withdraws a changed check or port, if no node passes that.</summary>
+    public bool RequiresChecks { get; init; }
 
     /// <param name="further">Parameters of this request alone.</param>
     public static RequestOptions Read(HttpRequest request, params string[] further)
@@ -30,6 +36,9 @@ internal sealed record RequestOptions(
         }
 
         bool force = TableQuery.Flag(request, "force"), dryRun = TableQuery.Flag(request, "dry_run");
+        bool requiresChecks = TableQuery.Flag(request, RequireChecks);
+        if (force && requiresChecks)
+            throw Problem.Invalid(RequireChecks, "force lets a change take effect although no node passes; expected only one of the two");
         TimeSpan? wait = ReadWait(request);
         (Preconditions? conditions, Problem? badTag) = Preconditions.Read(request);
         if (conditions is null)
@@ -38,7 +47,7 @@ internal sealed record RequestOptions(
         if (key is { Length: 0 or > CommandEnvelope.IdempotencyKeyMax })
             throw Problem.Invalid("Idempotency-Key", $"1 to {CommandEnvelope.IdempotencyKeyMax} characters expected");
         string origin = $"rest {CallerAddress.Normalize(request.HttpContext.Connection.RemoteIpAddress)}";
-        return new RequestOptions(conditions, key, force, dryRun, wait, origin);
+        return new RequestOptions(conditions, key, force, dryRun, wait, origin) { RequiresChecks = requiresChecks };
     }
 
     private static TimeSpan? ReadWait(HttpRequest request)

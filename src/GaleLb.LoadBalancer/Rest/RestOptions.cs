@@ -48,5 +48,8 @@ internal sealed record RestOptions
     /// <summary>Whether this replica is stopping, so that its data plane may be closed.</summary>
     public Func<bool> IsStopping { get; init; } = () => false;
 
+    /// <inheritdoc cref="PendingChanges.UsualTimeout"/>
+    public TimeSpan ChecksTimeout { get; init; }
+
     public WatchOptions Watching { get; init; } = new();
 }

@@ -62,6 +62,7 @@ internal sealed class ServiceApi(
             LastPort = definition.LastPort,
             TargetPort = definition.TargetPort,
             TargetPortSet = definition.TargetPortSet,
+            ChangeHeld = service.HasFailedChange,
             Checking = service.Pending is not null,
             OnBackup = service.IsOnBackup,
             Policy = KeyDocuments.PolicyOf(definition),

@@ -130,7 +130,7 @@ internal sealed class ServiceNodeApi(
         };
         if (one.Node is { Place: { } place } node)
         {
-            described.Address = new IPEndPoint(place.Address, service.Forwarded.PortOn(node.Port)).ToString();
+            described.Address = new IPEndPoint(place.Address, service.Forwarded.PortOn(node.ForwardedPort)).ToString();
             described.Share = Math.Round((double)slots.GetValueOrDefault(place.Index) / ForwardingTable.RingSlots, 6);
         }
         return described;

@@ -402,6 +402,24 @@ public sealed class FileReloaderTests : IAsyncLifetime
         _machine.AppliedIndex.Should().Be(before);
     }
 
+    [Fact]
+    public async Task Reload_PortThatNoNodePasses_IsNamedOrWithdrawnAndTriedAgain()
+    {
+        const string Node = "[[nodes]]\nname = 'w'\nip = '10.98.2.50'\n";
+        await EditAsync(Web + Node);
+        await ReloadAsync();
+        _replica.Apply(new NodeRoutable("w", _machine.State.Nodes["w"].LastChange));
+        await EditAsync(Web + "target_port = 81\n" + Node);
+        await ReloadAsync();
+        _replica.Apply(new ServiceChecked("web", _machine.State.Services["web"].CheckChange, []));
+        (await ReloadAsync()).Lines[^1].Should().Match("service web keeps its former check and port, because * (w: refused)");
+
+        (await _reloader.ReloadIfChecksPassAsync(CancellationToken.None)).IsOk.Should().BeFalse();
+
+        _machine.State.Baseline.IsSameAs(Settings(Web + Node)).Should().BeTrue();
+        (await ReloadAsync()).Lines[0].Should().Be("changed service web: target_port from default to 81");
+    }
+
     private static ClusterSettings Settings(string services) => SampleOptions.Of(services: services).ToClusterSettings();
 
     private void Apply(string services) =>
@@ -441,8 +459,10 @@ public sealed class FileReloaderTests : IAsyncLifetime
         _running = new FileSettings(SampleOptions.Of(enforce: true, services: services));
         _handshake = new PeerHandshake(identity, _running, () => _replica.Status, _machine, () => view);
         _members = new MemberDigests(_replica, _running, network.Directory, _handshake);
+        CommandProposer proposer = new(_replica, network, _machine, _time);
+        PendingChanges pending = new(_machine, _replica, proposer, _members, _ => "w: refused", _time);
         _reloader = new FileReloader(
-            _path, _running, _machine, _replica, new CommandProposer(_replica, network, _machine, _time), _members, _ => _obstacle,
+            _path, _running, _machine, _replica, proposer, _members, pending, _ => _obstacle,
             () => [IPAddress.Parse("10.98.1.1")], _time, NullLogger<FileReloader>.Instance)
         {
             FindConflict = whole => whole.Services.Length > 1 ? _conflict : null,

@@ -228,7 +228,7 @@ internal sealed class ApiHarness : IAsyncDisposable
     /// <summary>Creates a runner for commands that no endpoint builds.</summary>
     public CommandRunner CreateRunner() => new(
         _cluster.Proposer, Replica, new StateReader(Replica, Machine, new(() => Tables.View), _cluster.Contact, Time), _cluster.Applied,
-        Time);
+        _rest.Pending, Time);
 
     public Task<ApiAnswer> GetAsync(string path) => SendAsync("GET", path);
 

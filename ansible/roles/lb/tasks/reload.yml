@@ -13,7 +13,9 @@
 
     # As systemctl reload does, but with the reason of a failure.
     - name: Reload it
-      ansible.builtin.command: /usr/bin/gale-lb --config {{ lb_config }} --reload
+      ansible.builtin.command: >-
+        /usr/bin/gale-lb --config {{ lb_config }} --reload
+        {{ '--require-checks' if lb_state.json.state_version | default(0) >= 8 else '' }}
       changed_when: true
   rescue:
     - name: Save the reason
@@ -28,6 +30,16 @@
         group: root
         mode: "0644"
 
+    # The cluster has withdrawn only the check or port.
+    - name: Undo the other changes of the file
+      ansible.builtin.command: /usr/bin/gale-lb --config {{ lb_config }} --reload
+      register: lb_undone
+      when: "'the new check or port' in lb_reload_failure"
+      changed_when: true
+      failed_when: false
+
     - name: Stop
       ansible.builtin.fail:
-        msg: "{{ inventory_hostname }} could not reload the next configuration, and has its former file again: {{ lb_reload_failure }}"
+        msg: >-
+          {{ inventory_hostname }} could not reload the next configuration, and has its former file again: {{ lb_reload_failure }}
+          {{ 'The other changes are undone too.' if lb_undone.rc | default(1) == 0 else lb_undone.stderr | default('') }}

@@ -1,0 +1,86 @@
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
+using GaleLb.State.Commands;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Tests.Rest;
+
+/// <summary>What requests say and do about a changed check or port that no node passes. The test decides as the leader.</summary>
+public sealed class PendingChangeApiTests : IAsyncLifetime
+{
+    private ApiHarness _api = null!;
+
+    private ServiceRecord Web => _api.State.Services["web"];
+
+    public async Task InitializeAsync()
+    {
+        _api = await ApiHarness.StartAsync();
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+    }
+
+    public Task DisposeAsync() => _api.DisposeAsync().AsTask();
+
+    [Theory]
+    [InlineData("config")]
+    [InlineData("groups/team")]
+    public async Task Put_HeldChange_IsNamedUntilItIsForced(string path)
+    {
+        await HoldAsync(path);
+
+        (await PutAsync(path, 81)).Should().Match("200 *service web keeps its former check and port, because no node passes*");
+        (await _api.GetAsync("status"))["warnings"].Should().Contain("takes effect when a node passes");
+        (await _api.GetAsync("services/web")).Json.GetProperty("change_held").GetBoolean().Should().BeTrue();
+
+        (await PutAsync($"{path}?force=true", 81)).Should().StartWith("200").And.NotContain("pending");
+        _api.Replica.Apply(new ServiceChecked("web", Web.CheckChange, []));
+        (Web.Pending, _api.State.Nodes["w"].ForwardedPort).Should().Be((null, 81));
+    }
+
+    [Theory]
+    [InlineData("config")]
+    [InlineData("groups/team")]
+    public async Task Put_RequiringChecks_WithdrawsOnlyCheckAndPorts(string path)
+    {
+        await HoldAsync(path);
+
+        (await PutAsync($"{path}?require_checks=true", 81)).Should().Match("409 *service web. That change is withdrawn*");
+
+        (Web.Definition.HealthCheck!.Path, _api.State.Nodes["w"].Port, Web.Definition.SlowStartMs).Should().Be(("/80", 80, 81_000));
+        _api.State.Baseline.Nodes.Should().NotContain(node => node.Port == 81);
+        _api.Replica.Apply(new ServiceChecked("web", Web.CheckChange, [_api.State.Nodes["w"].Place!.Index]));
+        (await PutAsync($"{path}?require_checks=true", 80)).Should().StartWith("200");
+    }
+
+    [Fact]
+    public async Task Put_RequiringChecksWithForce_IsRefused() =>
+        (await PutAsync("config?require_checks=true&force=true", 80)).Should().Match("4*only one of the two*");
+
+    [Fact]
+    public async Task Put_OneServiceOrNode_NamesItsPendingChange()
+    {
+        await HoldAsync("config");
+
+        (await _api.SendAsync("PUT", "nodes/w", """{"address":"10.98.2.50","port":82}""")).Being(200)["pending"].Should().Contain("web");
+        (await _api.SendAsync("PUT", "services/web", """{"port":80,"target_port":9}""")).Being(200)["pending"].Should().Contain("web");
+    }
+
+    private async Task HoldAsync(string path)
+    {
+        (await PutAsync(path, 80)).Should().StartWith("200");
+        _api.Replica.Apply(new NodeRoutable("w", _api.State.Nodes["w"].LastChange));
+        (await PutAsync(path, 81)).Should().Match("200 *keeps its former check and port until a node passes*");
+        _api.Replica.Apply(new ServiceChecked("web", Web.CheckChange, []));
+    }
+
+    /// <summary>Returns status and body.</summary>
+    private async Task<string> PutAsync(string path, int port)
+    {
+        using StringContent file = new(
+            $"[[services]]\nname = 'web'\nport = 80\naddresses = ['203.0.113.1']\nslow_start = '{port}s'\n"
+            + $"check = {{ type = 'http', path = '/{port}' }}\n[[nodes]]\nname = 'w'\nip = '10.98.2.50'\nport = {port}\n",
+            new System.Net.Http.Headers.MediaTypeHeaderValue("application/toml"));
+        using HttpClient client = new();
+        using HttpResponseMessage answer = await client.PutAsync(new Uri(_api.Address, $"/api/v1/{path}"), file);
+        return $"{(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync()}";
+    }
+}
