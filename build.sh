@@ -54,7 +54,7 @@ usage: ./build.sh VERB [arguments]
                                 Services of type LoadBalancer on real clusters; gets its programs itself; needs root
   sim [--seeds N] [--seed S]    the deterministic simulator of address leases; sim --help lists all options
   slips [FILTER]                mistakes in networks, firewalls, servers and files, each of which must be named or harmless; needs root
-  soak [MINUTES] [SEED]         real processes to which something happens all the time, beside connections that are held; needs root
+  soak [MINUTES] [SEED]         random failures in one cluster and random valid changes in another, under open connections; needs root
   upgrade [COMMIT]              rolling upgrades under load from the last release, or from COMMIT, which it builds; needs root
   fuzz packets [--packets N] [--seed S] [--hook xdp|tc]
                                 damaged packets through the packet programs; needs root
@@ -636,7 +636,7 @@ verb_soak() {
 	[[ $minutes =~ ^[1-9][0-9]{0,4}$ && $seed =~ ^[0-9]{1,9}$ ]] || die 2 "soak: MINUTES and SEED are whole numbers"
 	build_all release
 	build_tests
-	echo "what happens is told in .build/e2e/lanes/1/SoakedClusterFixture/soak.log"
+	echo "the steps are logged in .build/e2e/lanes/*/{SoakedClusterFixture,ChangeFixture}/soak.log"
 	GALE_SOAK_MINUTES=$minutes GALE_SOAK_SEED=$seed GALE_HANG_TIMEOUT=$((minutes + 10))m run_tests --partial --filter 'Category=Soak' e2e/GaleLb.E2E.Tests
 	totals
 }
