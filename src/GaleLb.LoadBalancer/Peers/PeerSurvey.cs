@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.Executable;
 using GaleLb.Rpc.Client;
 using GaleLb.State.Log;
 using Grpc.Core;
@@ -21,9 +22,36 @@ internal sealed class PeerSurvey(IReplica replica, PeerNetwork network, TimeProv
     /// <param name="here">Returns the answer of this replica.</param>
     public Task<ReplicaAnswer<T>[]> AskAsync<T>(Func<Task<T>> here, Call<T> there, TimeSpan timeout, CancellationToken cancellation)
         where T : class =>
-        Task.WhenAll(replica.Status.Membership.Members.Where(member => !member.Vacant).Select(async member => member.Id == replica.Self
-            ? new ReplicaAnswer<T>(member, await here(), null)
-            : await AskAsync(member, there, timeout, cancellation)));
+        AskAllAsync(async self => new ReplicaAnswer<T>(self, await here(), null), there, timeout, cancellation);
+
+    /// <summary>Treats this replica like the others: it is missing if it fails or takes too long.</summary>
+    /// <param name="here">Returns the answer of this replica. Its token is cancelled when nobody waits for it any more.</param>
+    public Task<ReplicaAnswer<T>[]> AskAlikeAsync<T>(
+        Func<CancellationToken, Task<T>> here, Call<T> there, TimeSpan timeout, CancellationToken cancellation)
+        where T : class =>
+        AskAllAsync(self => AskSelfAsync(self, here, timeout, cancellation), there, timeout, cancellation);
+
+    private Task<ReplicaAnswer<T>[]> AskAllAsync<T>(
+        Func<Member, Task<ReplicaAnswer<T>>> here, Call<T> there, TimeSpan timeout, CancellationToken cancellation)
+        where T : class =>
+        Task.WhenAll(replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member => member.Id == replica.Self
+            ? here(member)
+            : AskAsync(member, there, timeout, cancellation)));
+
+    private async Task<ReplicaAnswer<T>> AskSelfAsync<T>(
+        Member self, Func<CancellationToken, Task<T>> here, TimeSpan timeout, CancellationToken cancellation)
+        where T : class
+    {
+        using TimeLimit limit = new(timeout, time, cancellation);
+        try
+        {
+            return new ReplicaAnswer<T>(self, await here(limit.Token).WaitAsync(limit.Token), null);
+        }
+        catch (Exception error) when (!cancellation.IsCancellationRequested)
+        {
+            return new ReplicaAnswer<T>(self, null, error is OperationCanceledException ? Silent : $"has failed: {error.Message}");
+        }
+    }
 
     private async Task<ReplicaAnswer<T>> AskAsync<T>(Member member, Call<T> call, TimeSpan timeout, CancellationToken cancellation)
         where T : class

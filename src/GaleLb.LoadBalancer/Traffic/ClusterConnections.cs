@@ -14,9 +14,8 @@ internal sealed class ClusterConnections(PeerSurvey survey, LocalConnections loc
         CountAsync(query, Timeout, cancellation);
 
     public Task<ReplicaAnswer<ConnectionCounts>[]> CountAsync(ConnectionQuery query, TimeSpan timeout, CancellationToken cancellation) =>
-        survey.AskAsync(
-            () => local.CountAsync(query, cancellation), (peer, options) => peer.CountConnectionsAsync(query, options), timeout,
-            cancellation);
+        survey.AskAlikeAsync(
+            ended => local.CountAsync(query, ended), (peer, options) => peer.CountConnectionsAsync(query, options), timeout, cancellation);
 
     /// <summary>Ends connections, and returns how many were open on each replica.</summary>
     /// <param name="origin">Who has asked for it, for the log.</param>

@@ -33,12 +33,16 @@ internal sealed class NodeConnections(ClusterConnections connections, Func<Clust
     /// <summary>The time from the end of one count to the start of the next, at least.</summary>
     public static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
 
+    /// <summary>After a slow count, the rest is this many times its duration. So counts take at most a fifth of the time.</summary>
+    public const int RestFactor = 4;
+
     /// <summary>A replica that hangs must leave time for the rest of the request.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(1500);
+    public static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(1500);
 
     private readonly Lock _gate = new();
     private Task<NodeCounts>? _last;
     private long _ended;
+    private TimeSpan _rest;
 
     /// <summary>Whether the connections of a service are among <see cref="NodeCounts.Direct"/>.</summary>
     public static bool IsDirect(ServiceRecord service) =>
@@ -49,7 +53,7 @@ internal sealed class NodeConnections(ClusterConnections connections, Func<Clust
         Task<NodeCounts> counting;
         lock (_gate)
         {
-            if (_last is null || (_last.IsCompleted && time.GetElapsedTime(_ended) >= Rest))
+            if (_last is null || (_last.IsCompleted && time.GetElapsedTime(_ended) >= _rest))
                 _last = AskAsync();
             counting = _last;
         }
@@ -59,6 +63,7 @@ internal sealed class NodeConnections(ClusterConnections connections, Func<Clust
 
     private async Task<NodeCounts> AskAsync()
     {
+        long started = time.GetTimestamp();
         try
         {
             bool hasDirect = state().Services.Values.Any(IsDirect);
@@ -68,6 +73,7 @@ internal sealed class NodeConnections(ClusterConnections connections, Func<Clust
         finally
         {
             _ended = time.GetTimestamp();
+            _rest = TimeSpan.FromTicks(Math.Max(Rest.Ticks, time.GetElapsedTime(started, _ended).Ticks * RestFactor));
         }
     }
 }

@@ -93,8 +93,12 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public IReadOnlyDictionary<string, long> CountDirectConnections() => Direct;
 
+    /// <summary>Runs during each pass over the flow table.</summary>
+    public Action Counting { get; set; } = () => { };
+
     public FlowCensus CountFlows(FlowFilter filter, int clientsMax)
     {
+        Counting();
         AskedFor = filter;
         return Census;
     }

@@ -36,6 +36,46 @@ public sealed class NodeConnectionsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Nodes_OwnPassFails_NamesThisReplicaAsMissing()
+    {
+        _api.DataPlane.Counting = () => throw new IOException("no memory");
+
+        (await _api.GetAsync("nodes?open=true")).Being(200).Column("counted_by", "missing").Should().Contain("has failed: no memory");
+    }
+
+    [Fact]
+    public async Task Nodes_OwnPassHangs_NamesThisReplicaAsMissing()
+    {
+        TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously), released = new();
+        _api.DataPlane.Counting = () =>
+        {
+            begun.SetResult();
+            released.Task.Wait();
+        };
+        Task<ApiAnswer> list = _api.GetAsync("nodes?open=true");
+        await begun.Task;
+
+        _api.Time.Advance(NodeConnections.Timeout);
+
+        ApiAnswer answer = await list;
+        released.SetResult();
+        answer.Being(200).Column("counted_by", "missing").Should().OnlyContain(why => why == "does not answer");
+    }
+
+    [Fact]
+    public async Task Nodes_AfterASlowPass_SharesItsCountForLonger()
+    {
+        _api.DataPlane.Counting = () => _api.Time.Advance(NodeConnections.Rest);
+        (await _api.GetAsync("nodes?open=true")).Being(200);
+        _api.DataPlane.Direct.Clear();
+
+        _api.Time.Advance(NodeConnections.Rest * (NodeConnections.RestFactor - 1));
+        (await _api.GetAsync("nodes/node-1?open=true"))["cluster_open_connections"].Should().Be("12");
+        _api.Time.Advance(NodeConnections.Rest);
+        (await _api.GetAsync("nodes/node-1?open=true"))["cluster_open_connections"].Should().Be("7");
+    }
+
+    [Fact]
     public async Task Nodes_WithoutOpen_CountsNothing()
     {
         (await _api.GetAsync("nodes")).Being(200);
