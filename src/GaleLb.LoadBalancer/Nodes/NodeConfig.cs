@@ -1,6 +1,7 @@
 using GaleLb.LoadBalancer.Local;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
@@ -56,15 +57,15 @@ internal sealed class NodeConfig(ClusterMachine machine)
         };
         foreach (ServiceRecord service in state.Services.Values)
         {
-            response.Services.Add(Describe(service.Checked, state.StateVersion));
+            response.Services.Add(Describe(service.Checked, state));
             if (service.IsHeld)
-                response.Trials.Add(Describe(service.Definition, state.StateVersion));
+                response.Trials.Add(Describe(service.Definition, state));
         }
 
         return response;
     }
 
-    private static ServiceConfig Describe(ServiceDefinition definition, uint version)
+    private static ServiceConfig Describe(ServiceDefinition definition, ClusterState state)
     {
         ServiceConfig config = new()
         {
@@ -77,8 +78,11 @@ internal sealed class NodeConfig(ClusterMachine machine)
             Forwarding = definition.Forwarding.ToString().ToLowerInvariant(),
             UsesLoad = definition.Scheduler == Scheduler.LeastLoad,
             ProxyProtocol = definition.ProxyProtocol,
-            TargetPortSet = (definition.TargetPortSet || definition.IsRange) && version >= StateVersions.TargetPortSet,
+            TargetPortSet = (definition.TargetPortSet || definition.IsRange) && state.StateVersion >= StateVersions.TargetPortSet,
         };
+        long graceMs = definition.FlowGraceMs ?? state.NodeHealth.FlowGraceMs;
+        if (definition.Forwarding != ForwardingMode.L4)
+            config.FlowGraceMs = graceMs == ServiceDefinition.Forever ? ulong.MaxValue : (ulong)graceMs;
         if (definition.HealthCheck is { } check)
             CheckMessages.AddTo(config, check);
         config.Addresses.AddRange(definition.Addresses.Select(a => a.ToString()));

@@ -31,7 +31,7 @@ internal static class Listeners
     }
 
     /// <summary>An address is printed as numbers of 32 bits in the byte order of this machine.</summary>
-    private static IPEndPoint Parse(string text)
+    public static IPEndPoint Parse(string text)
     {
         string[] parts = text.Split(':');
         byte[] address = [.. parts[0].Chunk(8).SelectMany(digits => BitConverter.GetBytes(Number(digits)))];

@@ -10,10 +10,17 @@ namespace GaleLb.Node.Forwarding;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addresses, TunnelDecapsulation tunnel, NodeLog log)
 {
+    /// <summary>The default of flow_grace, for replicas that do not report theirs.</summary>
+    private const ulong AssumedGraceMs = 30_000;
+
     private readonly Lock _gate = new();
     private IPAddress _own = IPAddress.None;
     private ServiceConfig[] _direct = [];
     private string? _lastLogged;
+    private bool _hasBegun;
+
+    /// <summary>Ends the keeper of an earlier process, and returns what it has kept; null if there is none.</summary>
+    public Func<HostChanges?> TakeOver { get; init; } = () => null;
 
     /// <summary>Configures the host, as far as the configuration has changed or failed the last time.</summary>
     /// <param name="own">The address of this node, to which replicas send packets.</param>
@@ -25,6 +32,10 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
         _own = own;
         _direct = [.. services.Where(service => service.Forwarding is "l2" or "l3" && options.Node.Offers(service.Name, service.Group))];
         ImmutableArray<IPAddress> wanted = NodeServiceAddresses.Wanted(options, services);
+        // Without a mode, this process may lack the privileges to clean up, so a keeper does that itself.
+        if (!_hasBegun && options.Forwarding.Mode != NodeForwardingMode.None && TakeOver() is { } former)
+            addresses.Adopt(former, wanted);
+        _hasBegun = true;
         addresses.Hold(wanted);
         ImmutableArray<IPAddress> held = [.. wanted.Except(addresses.Refused)];
         bool isUnwrapped = TryUnwrap(own, held);
@@ -38,6 +49,30 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
             if (Has(service, addresses.Refused))
                 return true;
             return !isUnwrapped && service.Forwarding == "l3" && Has(service, held);
+        }
+    }
+
+    /// <summary>Passes the setup to a keeper if open connections need it. Otherwise, this process removes it when it ends.</summary>
+    /// <param name="hasConnections">Returns whether one of the addresses has a TCP connection.</param>
+    /// <param name="startKeeper">Takes the setup and the longest flow_grace in milliseconds, and returns the id of the process.</param>
+    public void HandOver(Func<ImmutableArray<IPAddress>, bool> hasConnections, Func<HostChanges, ulong, int> startKeeper)
+    {
+        using Lock.Scope scope = _gate.EnterScope();
+        HostChanges changes = addresses.Changes;
+        ulong graceMs = _direct.Where(service => service.Protocol == "tcp")
+            .Select(service => service.HasFlowGraceMs ? service.FlowGraceMs : AssumedGraceMs).DefaultIfEmpty().Max();
+        try
+        {
+            if (graceMs == 0 || changes.Addresses.IsEmpty || !hasConnections(changes.Addresses))
+                return;
+            int keeper = startKeeper(changes with { Settings = changes.Settings.AddRange(tunnel.Settings) }, graceMs);
+            addresses.Abandon();
+            tunnel.Abandon();
+            log.Write($"process {keeper} keeps the service addresses for open connections; under systemd, it needs KillMode=process");
+        }
+        catch (HostNetworkException e)
+        {
+            log.Write($"open connections of l2 and l3 services cannot be kept: {e.Message}");
         }
     }
 

@@ -16,7 +16,7 @@ namespace GaleLb.Node.Forwarding;
 /// Does not touch existing settings: an address of the host's own configuration is not removed, and a stricter setting is kept. An address
 /// that another program removes is added again.
 /// </remarks>
-internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork network, NodeLog log, TimeProvider time) : IDisposable
+internal sealed class NodeServiceAddresses(string device, IHostNetwork network, NodeLog log, TimeProvider time) : IDisposable
 {
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(1);
 
@@ -30,6 +30,21 @@ internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork net
     private readonly HashSet<IPAddress> _lost = [];
     private ImmutableArray<IPAddress> _held = [];
     private ITimer? _renewal;
+
+    public NodeServiceAddresses(NodeOptions options, IHostNetwork network, NodeLog log, TimeProvider time)
+        : this(options.Forwarding.Device, network, log, time)
+    {
+    }
+
+    /// <summary>What <see cref="Dispose"/> would undo.</summary>
+    public HostChanges Changes
+    {
+        get
+        {
+            lock (_gate)
+                return new HostChanges(device, _held, [.. _changed]);
+        }
+    }
 
     /// <summary>
     /// The addresses of the last call of <see cref="Hold"/> that this host did not accept, such as IPv6 addresses if IPv6 is off.
@@ -97,6 +112,23 @@ internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork net
             _renewal ??= time.CreateTimer(_ => Renew(), null, RenewalInterval, RenewalInterval);
     }
 
+    /// <summary>Takes over from another process, before the first <see cref="Hold"/>. Wanted addresses stay without a gap.</summary>
+    public void Adopt(HostChanges former, ImmutableArray<IPAddress> wanted)
+    {
+        using Lock.Scope scope = _gate.EnterScope();
+        _changed.AddRange(former.Settings);
+        foreach (IPAddress address in former.Addresses.Where(address => former.Device != device || !wanted.Contains(address)))
+            Attempt(() => network.RemoveAddress(address, former.Device));
+    }
+
+    /// <summary>Leaves addresses and settings as they are, because another process has taken them over.</summary>
+    public void Abandon()
+    {
+        using Lock.Scope scope = _gate.EnterScope();
+        _changed.Clear();
+        _held = [];
+    }
+
     /// <summary>Removes the added addresses, then restores the settings.</summary>
     public void Dispose()
     {
@@ -119,10 +151,10 @@ internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork net
 
     private void Add(IPAddress address)
     {
-        bool isOwn = network.KeepAddress(address, options.Forwarding.Device) != KeptAddress.Permanent;
+        bool isOwn = network.KeepAddress(address, device) != KeptAddress.Permanent;
         log.Write(
             $"service address {address} is on "
-            + $"{options.Forwarding.Device}{(isOwn ? "" : "; it was there before, and gale-node will not remove it")}");
+            + $"{device}{(isOwn ? "" : "; it was there before, and gale-node will not remove it")}");
     }
 
     private void Renew()
@@ -131,9 +163,9 @@ internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork net
         foreach (IPAddress address in _held)
         {
             KeptAddress found = default;
-            string? failure = Failure(() => found = network.KeepAddress(address, options.Forwarding.Device));
+            string? failure = Failure(() => found = network.KeepAddress(address, device));
             if (found == KeptAddress.Added)
-                log.Write($"service address {address} was missing on {options.Forwarding.Device} and has been added again");
+                log.Write($"service address {address} was missing on {device} and has been added again");
             if (failure is null)
                 _lost.Remove(address);
             else if (_lost.Add(address))
@@ -155,8 +187,8 @@ internal sealed class NodeServiceAddresses(NodeOptions options, IHostNetwork net
 
     private void Release(IPAddress address)
     {
-        if (network.RemoveAddress(address, options.Forwarding.Device))
-            log.Write($"service address {address} was removed from {options.Forwarding.Device}");
+        if (network.RemoveAddress(address, device))
+            log.Write($"service address {address} was removed from {device}");
     }
 
     // Continue the cleanup after a failure.

@@ -26,6 +26,11 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
     private int? _strictness;
     private ImmutableArray<IPAddress> _unwrapped = [];
     private (long Answers, long Packets, bool IsBypassed)? _counted;
+    private bool _isAbandoned;
+
+    /// <summary>The settings that <see cref="Dispose"/> would restore.</summary>
+    public ImmutableArray<(string Path, int Before, int Now)> Settings =>
+        _strictness is { } before ? [(ReversePath(_device.Name), before, LooseReversePath)] : [];
 
     /// <param name="own">The address of this node, to which replicas send packets.</param>
     /// <param name="services">The destinations of the inner packets. <see cref="NodeServiceAddresses"/> adds them to this host.</param>
@@ -84,7 +89,14 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
         return faults;
     }
 
-    public void Dispose() => TakeOff();
+    /// <summary>Leaves the program and the settings as they are, because another process has taken them over.</summary>
+    public void Abandon() => _isAbandoned = true;
+
+    public void Dispose()
+    {
+        if (!_isAbandoned)
+            TakeOff();
+    }
 
     /// <summary>
     /// The route to a replica does not tell where its packets arrive, since routes can be asymmetric. But its answers to heartbeats take

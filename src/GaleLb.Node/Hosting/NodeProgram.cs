@@ -4,6 +4,7 @@ using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Executable;
 using GaleLb.Node.Forwarding;
+using GaleLb.Node.Keeping;
 using GaleLb.Rpc.Security;
 
 namespace GaleLb.Node.Hosting;
@@ -21,8 +22,10 @@ internal static class NodeProgram
     private const int Failed = 1;
 
     public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time) =>
-        new ServiceCommand<NodeOptions>("gale-node", Description, ConfigurationFile.LoadNode).RunAsync(
-            arguments, output, errors, (_, _, options) => ServeAsync(options, output, errors, time));
+        arguments is [KeeperProcess.Argument, ..]
+            ? KeeperProcess.RunAsync(arguments, output, errors, time)
+            : new ServiceCommand<NodeOptions>("gale-node", Description, ConfigurationFile.LoadNode).RunAsync(
+                arguments, output, errors, (_, _, options) => ServeAsync(options, output, errors, time));
 
     private static async Task<int> ServeAsync(NodeOptions options, TextWriter output, TextWriter errors, TimeProvider time)
     {
@@ -61,12 +64,15 @@ internal static class NodeProgram
         LinuxHostNetwork network = new(time);
         using NodeServiceAddresses addresses = new(options, network, log, time);
         using TunnelDecapsulation tunnel = new(options.Forwarding, network, new KernelTunnelHost(), log);
-        NodeAgent agent = new(options, identity, credentials, new HostSetup(options, addresses, tunnel, log), Random.Shared, time, log);
+        KeeperProcess keeper = new(name);
+        HostSetup host = new(options, addresses, tunnel, log) { TakeOver = () => KeeperSocket.TakeOver(name, log) };
+        NodeAgent agent = new(options, identity, credentials, host, Random.Shared, time, log);
         if (systemd?.Ready($"node {name}; replicas: {string.Join(", ", options.LoadBalancers)}") is { } unheard)
             log.Write(unheard);
         using SystemdWatchdog? watch = systemd is null ? null : new SystemdWatchdog(systemd, agent.Progress, time, log);
         watch?.Start();
         bool isNoted = await agent.RunAsync(stop.Token);
+        host.HandOver(OpenConnections.ExistAt, keeper.Start);
         log.Write(
             isNoted
                 ? "stopped: the replicas have confirmed that this node leaves"

@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
@@ -48,6 +49,22 @@ public sealed class NodeConfigTests
 
         side.Apply(new ReplaceService(web with { TargetPort = 80, LastPort = 89 }));
         (config.Current.Services[1].LastPort, config.Current.Services[1].TargetPortSet).Should().Be((89u, true));
+    }
+
+    [Theory]
+    [InlineData(null, 30_000ul)]
+    [InlineData(0L, 0ul)]
+    [InlineData(ServiceDefinition.Forever, ulong.MaxValue)]
+    public async Task Current_DirectService_HasItsFlowGraceOrThatOfTheCluster(long? own, ulong expected)
+    {
+        await using NodeSide side = new();
+        ServiceDefinition web = new("web", [IPAddress.Parse("192.0.2.10")], 80, Protocol.Tcp, ForwardingMode.L2, HashPolicy.FiveTuple, 80);
+        side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        side.Apply(new AddService(web with { FlowGraceMs = own }));
+
+        ServiceConfig sent = new NodeConfig(side.Machine).Current.Services[1];
+
+        (sent.HasFlowGraceMs, sent.FlowGraceMs).Should().Be((true, expected));
     }
 
     [Theory]
