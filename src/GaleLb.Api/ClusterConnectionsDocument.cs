@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 /// <summary>The clients, services and nodes with most connections through all replicas, the largest first.</summary>
@@ -48,4 +50,12 @@ public sealed record ReplicaConnectionsDocument
 
     /// <summary>Why it gave none; null if it did.</summary>
     public string? Missing { get; set; }
+
+    /// <summary>In counted_by: a log index that its kernel had reached before the count began. Absent if none is known.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ulong? KernelIndex { get; set; }
+
+    /// <summary>In counted_by: true if it is known to be a witness, which has no connections. Otherwise absent.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Witness { get; set; }
 }

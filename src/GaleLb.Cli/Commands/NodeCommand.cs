@@ -16,9 +16,7 @@ internal static class NodeCommand
     {
         Command command = new("node", "Change one node");
         command.Subcommands.Add(Add(globals));
-        command.Subcommands.Add(
-            Simple(
-                globals, completions, "drain", "Send no new connections to the node; existing ones continue", HttpMethod.Post, "/drain"));
+        command.Subcommands.Add(NodeDrainCommand.Create(globals, completions));
         command.Subcommands.Add(
             Simple(
                 globals, completions, "undrain", "Send new connections to the node again and reset its failures", HttpMethod.Post,

@@ -33,7 +33,9 @@ internal sealed class RestModule : IAsyncDisposable
         Obstacles = new DefinitionObstacles(services, definitions, machines, selfPorts, nodes.LocalNodes, () => cluster.Machine.State);
         GroupGuard guard = new(selfPorts, nodes.LocalNodes, nodes.OwnPortsIn, nodes.Sources.MachineServers);
         SlowReads slow = new();
-        NodeConnections open = new(cluster.Connections, () => cluster.Machine.State, time);
+        NodeConnections open = new(
+            cluster.Connections, () => cluster.Machine.State,
+            () => cluster.Survey.ReadProgress(new(plane.Tables.View.KernelIndex, cluster.Identity.IsWitness)), time);
         ReplicaParts parts = new(
             cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
             cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Missing);

@@ -12,12 +12,20 @@ namespace GaleLb.LoadBalancer.Peers;
 internal sealed record ReplicaAnswer<T>(Member Replica, T? Answer, string? Missing)
     where T : class;
 
+/// <param name="KernelIndex">The index of the table in the replica's kernel; null if the replica cannot be reached.</param>
+internal readonly record struct ReplicaProgress(LogIndex? KernelIndex, bool IsWitness);
+
 /// <summary>Asks all members at once. Those that fail do not keep the others from answering.</summary>
 internal sealed class PeerSurvey(IReplica replica, PeerNetwork network, TimeProvider time)
 {
     private const string Silent = "does not answer";
 
     public delegate AsyncUnaryCall<T> Call<T>(PeerServiceClient peer, CallOptions options);
+
+    /// <summary>Returns what each member has last reported, without asking it.</summary>
+    public Dictionary<MemberId, ReplicaProgress> ReadProgress(ReplicaProgress own) =>
+        replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member => member.Id).ToDictionary(
+            id => id, id => id == replica.Self ? own : new ReplicaProgress(network.KernelIndexOf(id), network.Directory.IsWitness(id)));
 
     /// <param name="here">Returns the answer of this replica.</param>
     public Task<ReplicaAnswer<T>[]> AskAsync<T>(Func<Task<T>> here, Call<T> there, TimeSpan timeout, CancellationToken cancellation)

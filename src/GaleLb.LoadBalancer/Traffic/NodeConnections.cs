@@ -3,6 +3,7 @@ using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Traffic;
@@ -28,7 +29,8 @@ internal sealed record NodeCounts(
 }
 
 /// <summary>Counts the open connections of all nodes. A count reads the tables of all replicas, so requests share it.</summary>
-internal sealed class NodeConnections(ClusterConnections connections, Func<ClusterState> state, TimeProvider time)
+internal sealed class NodeConnections(
+    ClusterConnections connections, Func<ClusterState> state, Func<Dictionary<MemberId, ReplicaProgress>> progress, TimeProvider time)
 {
     /// <summary>The time from the end of one count to the start of the next, at least.</summary>
     public static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
@@ -61,14 +63,24 @@ internal sealed class NodeConnections(ClusterConnections connections, Func<Clust
         return await counting.WaitAsync(cancellation);
     }
 
+    private static ReplicaConnectionsDocument With(ReplicaConnectionsDocument replica, ReplicaProgress progress) =>
+        replica with { KernelIndex = progress.KernelIndex?.Value, Witness = progress.IsWitness ? true : null };
+
     private async Task<NodeCounts> AskAsync()
     {
         long started = time.GetTimestamp();
         try
         {
             bool hasDirect = state().Services.Values.Any(IsDirect);
-            return NodeCounts.Sum(
-                await connections.CountAsync(new ConnectionQuery { WithDirect = hasDirect }, Timeout, CancellationToken.None), hasDirect);
+            // Read first: a replica that applies a drain during the count may have opened connections that the count lacks.
+            Dictionary<MemberId, ReplicaProgress> before = progress();
+            ReplicaAnswer<ConnectionCounts>[] answers =
+                await connections.CountAsync(new ConnectionQuery { WithDirect = hasDirect }, Timeout, CancellationToken.None);
+            NodeCounts counts = NodeCounts.Sum(answers, hasDirect);
+            return counts with
+            {
+                Replicas = [.. counts.Replicas.Zip(answers, (one, answer) => With(one, before.GetValueOrDefault(answer.Replica.Id)))],
+            };
         }
         finally
         {

@@ -76,6 +76,22 @@ public sealed class NodeConnectionsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Node_DrainReachesTheKernelDuringThePass_ReportsTheIndexBeforeIt()
+    {
+        ulong before = _api.Tables.View.KernelIndex.Value;
+        _api.DataPlane.Counting = () =>
+        {
+            _api.Replica.Apply(new DrainNode("node-1", true));
+            _api.Tables.Reconcile();
+        };
+
+        ApiAnswer node = (await _api.GetAsync("nodes/node-1?open=true")).Being(200);
+
+        _api.Tables.View.KernelIndex.Value.Should().BeGreaterThan(before);
+        node["counted_by"].Should().Contain($"\"kernel_index\":{before}}}");
+    }
+
+    [Fact]
     public async Task Nodes_WithoutOpen_CountsNothing()
     {
         (await _api.GetAsync("nodes")).Being(200);
