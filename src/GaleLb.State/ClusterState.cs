@@ -77,6 +77,9 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<IpKey, RetiredPlace> Retired { get; init; } =
         ImmutableSortedDictionary<IpKey, RetiredPlace>.Empty;
 
+    /// <summary>The places that removed and moved nodes have left, and whose connections last.</summary>
+    public ImmutableSortedSet<LingeringPlace> Lingering { get; init; } = LingeringPlace.None;
+
     public ImmutableSortedDictionary<string, BlacklistEntry> Blacklist { get; init; } =
         ImmutableSortedDictionary.Create<string, BlacklistEntry>(StringComparer.Ordinal);
 

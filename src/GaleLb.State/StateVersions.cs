@@ -90,6 +90,11 @@ public static class StateVersions
     /// <summary>No rule concludes the owner of a node from its name.</summary>
     public const uint SourceOwners = 8;
 
+    /// <summary>
+    /// Removed and renamed nodes keep their connections, an edited weight replaces that of a command, and a restore keeps the health.
+    /// </summary>
+    public const uint GracefulChanges = 8;
+
     /// <summary>A source of nodes stores where its nodes may be.</summary>
     public const uint TargetLimits = 8;
 
@@ -119,6 +124,7 @@ public static class StateVersions
         (HeldChanges, "services that keep their check and port while no node passes the new ones"),
         (MemberDrains, "galectl cluster drain"),
         (SourceOwners, "sources of nodes whose commands name their owner"),
+        (GracefulChanges, "removals, renames and restores that keep connections"),
         (SizeLimits, "changes and restores above 6 MiB, and limits that keep exports and backups usable"),
         (TargetLimits, "nodes from DNS for tokens with nodes: or allow:local"),
         (Findings, "events of findings, and services that bypass nodes which clients cannot reach"),

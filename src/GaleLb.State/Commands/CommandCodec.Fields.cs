@@ -30,6 +30,8 @@ public static partial class CommandCodec
         CommandKind.NodeFailureConfirmed
             when codec.StateVersion >= StateVersions.ConfirmedFailures => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
+        CommandKind.PlaceEmptied when codec.StateVersion >= StateVersions.GracefulChanges =>
+            PlaceEmptied.Fields(ref codec, (PlaceEmptied?)value),
         CommandKind.BlockExpired => Fields(ref codec, (BlockExpired?)value),
         CommandKind.SetLoadShare when codec.StateVersion >= StateVersions.LeastLoad => Fields(ref codec, (SetLoadShare?)value),
         CommandKind.DeparturesExpired when codec.StateVersion >= StateVersions.Departures =>

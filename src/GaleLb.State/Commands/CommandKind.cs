@@ -99,6 +99,9 @@ public enum CommandKind : byte
     /// <summary>Requires state version 7.</summary>
     RemoveGroup = 73,
 
+    /// <summary>Requires state version 8.</summary>
+    PlaceEmptied = 75,
+
     /// <summary>Requires state version 7.</summary>
     RestoreState = 80,
 }

@@ -43,6 +43,7 @@ public static class CommandTexts
             "draining", drain.Draining)],
         NodeDecision decision => [Node(decision.Node)],
         DeparturesExpired expired => [Node(expired.Node)],
+        PlaceEmptied emptied => [Node(emptied.Node)],
         SetLoadShare share => [Node(share.Node)],
         SetBypass bypass => [Node(bypass.Node), Service("service", bypass.Service)],
         RecordFinding { Key: var key } found =>

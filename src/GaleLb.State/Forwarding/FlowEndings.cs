@@ -23,6 +23,9 @@ internal sealed class FlowEndings(ClusterState state)
                 .Concat(_withOneNode.Where(service => service.Chosen != node.Name && service.Includes(node)))));
     }
 
+    /// <summary>Returns the rows of services whose flows end at a <see cref="LingeringPlace"/>.</summary>
+    public ImmutableArray<ServiceId> OfRemovedNodes() => Rows(state.Services.Values.Where(s => LingeringPlace.EndsAtOnce(s.Definition)));
+
     private NodeFlows FlowsOf(NodeRecord node)
     {
         if (node.FlowsRefused)

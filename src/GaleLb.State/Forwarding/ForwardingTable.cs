@@ -75,6 +75,14 @@ public sealed record NodeRow(NodeIndex Index, Generation Generation, string Name
     /// the response of on_node_failure.
     /// </summary>
     public ImmutableArray<ServiceId> DepartedServices { get; init; } = [];
+
+    /// <summary>Whether the node has left this place. Packets do not depend on that, so it is not part of the digest.</summary>
+    public bool IsFormer { get; init; }
+
+    /// <summary>Distinguishes the places of one name. The present place of a node has its name as the key.</summary>
+    public string Key => IsFormer ? KeyOfFormer(Name, Generation) : Name;
+
+    internal static string KeyOfFormer(string name, Generation generation) => $"{name} {generation.Value}";
 }
 
 public static class NodeRows
@@ -84,7 +92,7 @@ public static class NodeRows
     /// are given up.
     /// </summary>
     public static IEnumerable<NodeRow> Present(this IEnumerable<NodeRow> rows) =>
-        rows.GroupBy(row => row.Name, StringComparer.Ordinal).Select(places => places.MaxBy(row => row.Generation.Value)!);
+        rows.GroupBy(row => row.Name, StringComparer.Ordinal).Select(places => places.MaxBy(row => (!row.IsFormer, row.Generation.Value))!);
 }
 
 /// <summary>

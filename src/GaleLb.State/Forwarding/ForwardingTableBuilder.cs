@@ -64,10 +64,10 @@ public sealed class ForwardingTableBuilder
     {
         bool hasSameRecords =
             ReferenceEquals(a.Nodes, b.Nodes) && ReferenceEquals(a.Services, b.Services) && ReferenceEquals(a.Retired, b.Retired);
-        return hasSameRecords && a.HashSeed == b.HashSeed && a.StateVersion == b.StateVersion;
+        return hasSameRecords && ReferenceEquals(a.Lingering, b.Lingering) && (a.HashSeed, a.StateVersion) == (b.HashSeed, b.StateVersion);
     }
 
-    private static ImmutableArray<ServiceRow> ServiceRows(ClusterState state)
+    internal static ImmutableArray<ServiceRow> ServiceRows(ClusterState state)
     {
         List<ServiceRow> rows = [];
         bool knowsSetPorts = state.StateVersion >= StateVersions.TargetPortSet;
@@ -123,7 +123,7 @@ public sealed class ForwardingTableBuilder
         return new BuiltRing(input, row, ForwardingTableDigest.OfSlots(row.Slots));
     }
 
-    private ImmutableArray<NodeRow> NodeRows(ClusterState state, NodeRecord[] records)
+    internal ImmutableArray<NodeRow> NodeRows(ClusterState state, NodeRecord[] records)
     {
         List<NodeRow> rows = new(records.Length + state.Retired.Count);
         FlowEndings endings = new(state);
@@ -140,7 +140,16 @@ public sealed class ForwardingTableBuilder
         foreach (RetiredPlace retired in state.Retired.Values)
         {
             Add(new NodeRow(
-                retired.Place.Index, retired.Place.Generation, retired.Name, retired.Place.Address, 0, NodeFlows.Refuse));
+                retired.Place.Index, retired.Place.Generation, retired.Name, retired.Place.Address, 0, NodeFlows.Refuse)
+            { IsFormer = true });
+        }
+
+        ImmutableArray<ServiceId> ended = state.Lingering.IsEmpty ? [] : endings.OfRemovedNodes();
+        foreach (LingeringPlace left in state.Lingering)
+        {
+            NodeFlows flows = left.MovesDatagrams ? NodeFlows.KeepConnections : NodeFlows.Keep;
+            Add(new NodeRow(left.Place.Index, left.Place.Generation, left.Name, left.Place.Address, left.Port, flows)
+            { IsFormer = true, DepartedServices = ended });
         }
 
         rows.Sort(static (a, b) => a.Index.Value.CompareTo(b.Index.Value));

@@ -22,7 +22,7 @@ internal static class BaselineRules
         if (GroupRules.CheckFile(t, command.Settings) is { } owned)
             return owned;
         ClusterSettings old = t.State.Baseline;
-        DefinitionChange change = FindChange(t.State, command);
+        DefinitionChange change = FindChange(t.State, command) with { FormerFile = old };
         ImmutableArray<AddressPool> pools = PoolRules.After(
             t.State, command.Settings, ((command as ReloadSettings)?.Edited ?? command.Settings).Pools,
             command is ApplySettings { Prune: true });

@@ -32,6 +32,7 @@ internal static class BlacklistRules
             FlowsRefused = true,
         });
         Put(t, node.Name, command.DurationMs ?? t.State.NodeHealth.BlackListExpiryMs, ordered: true, command.Reason);
+        LingeringRules.End(t, node);
         return t.Ok();
     }
 

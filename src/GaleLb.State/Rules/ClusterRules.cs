@@ -134,6 +134,12 @@ internal static class ClusterRules
             MemberFiles = t.State.MemberFiles.Clear(),
         };
 
+        DefinitionChange change = new(
+            [.. settings.Services.Where(service => IsNewOrChanged(old, service))], [.. settings.Nodes.Except(old.Nodes)],
+            [.. old.Services.Select(s => s.Name).Where(name => Find(settings, name) is null && t.State.Services.ContainsKey(name))],
+            [.. FindLeaving(t, old, settings)]);
+        GracefulChange? graceful = GracefulChange.Begin(t, change with { FormerFile = old }, endsConnections: false);
+
         // Changes of a service at run time stay, unless the new files have a new definition of this service.
         foreach (ServiceDefinition service in old.Services)
         {
@@ -147,10 +153,11 @@ internal static class ClusterRules
                 ServiceRules.Put(t, service);
         }
 
-        foreach (string node in FindLeaving(t, old, settings))
+        foreach (string node in change.RemovedNodes)
             NodeCommandRules.Apply(t, new RemoveNode(node, Force: true));
         foreach (NodeDefinition node in settings.Nodes.Except(old.Nodes))
             DefinitionRules.Put(t, node);
+        graceful?.Finish();
     }
 
     /// <summary>Returns the nodes that only the old settings define, also by their sources.</summary>

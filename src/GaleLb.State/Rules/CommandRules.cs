@@ -85,6 +85,7 @@ public static class CommandRules
             RetryCheck retry => HeldChangeRules.Retry(transition, retry),
             RestoreState restore => RestoreRules.Apply(transition, restore),
             PlaceReleased released => RegistrationRules.Release(transition, released),
+            PlaceEmptied emptied => LingeringRules.Apply(transition, emptied),
             _ => ClusterRules.Apply(transition, command),
         };
     }

@@ -3,6 +3,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
+using GaleLb.State.Settings;
 
 namespace GaleLb.State.Rules;
 
@@ -16,6 +17,9 @@ internal sealed record DefinitionChange(
     ImmutableArray<ServiceDefinition> Services, ImmutableArray<NodeDefinition> Nodes, ImmutableArray<string> RemovedServices,
     ImmutableArray<string> RemovedNodes)
 {
+    /// <summary>The operator's file before the change; null for the change of a group.</summary>
+    public ClusterSettings? FormerFile { get; init; }
+
     public bool IsEmpty => !ChangesServices && !ChangesNodes;
 
     private bool ChangesServices => !Services.IsEmpty || !RemovedServices.IsEmpty;
@@ -47,8 +51,9 @@ internal sealed record DefinitionChange(
     public CommandAnswer? CarryOut(Transition t, bool force)
     {
         ClusterState before = t.State;
+        GracefulChange? graceful = GracefulChange.Begin(t, this, endsConnections: force);
         // Removals come first: they free ids and indexes, and nobody waits for the checks of nodes that leave.
-        foreach (string service in RemovedServices)
+        foreach (string service in RemovedServices.Where(t.State.Services.ContainsKey))
             ServiceRules.Remove(t, t.State.Services[service]);
         foreach (string node in RemovedNodes)
             NodeCommandRules.Apply(t, new RemoveNode(node, Force: true));
@@ -60,6 +65,7 @@ internal sealed record DefinitionChange(
                 return refusal with { Field = $"nodes.{node.Name}" };
         }
 
+        graceful?.Finish();
         NodeCollision? collision = NodeCollision.Find(
             t.State.Services.Values.Select(s => s.Definition), t.State.Nodes.Values.Select(n => n.Definition).OfType<NodeDefinition>());
         if (collision is not null)

@@ -52,6 +52,10 @@ internal static class DepartureRules
         }
     }
 
+    /// <summary>Returns the departures to pass to <see cref="After"/> for a node that a rename or restore takes from a service.</summary>
+    public static ImmutableArray<ServiceDeparture> WithLeft(NodeRecord node, ServiceRecord service, LogTime now) =>
+        Of(service, node, node, known: null, wasMember: true, now) is { } left ? node.Departures.Add(left) : node.Departures;
+
     /// <summary>When flow_grace ends next for a service that the node has left; null if none is waiting.</summary>
     public static LogTime? NextExpiry(ClusterState state, NodeRecord node) =>
         node.Departures.IsEmpty ? null : node.Departures.Min(departure => Expiry(state, departure));

@@ -126,7 +126,9 @@ internal static class GroupRules
         t.State = t.State with { Groups = t.State.Groups.Remove(command.Group) };
         t.Record(EventKind.SettingsChanged, $"group {command.Group}", TextCode.Withdrawn);
         PoolRules.Release(t, t.State.Pools.Of(command.Group));
-        return change.CarryOut(t, command.Force) ?? t.Ok();
+        CommandAnswer? refusal = change.CarryOut(t, command.Force);
+        LingeringRules.End(t, t.State.Lingering.Where(place => place.Group == command.Group));
+        return refusal ?? t.Ok();
     }
 
     /// <summary>Returns the definitions whose names another owner has. Files also own the names that a command has removed.</summary>

@@ -73,6 +73,7 @@ internal static class NodeCommandRules
         if (CommandGuard.Refuse(t, node, command.Force) is { } refusal)
             return refusal;
         RegistrationRules.Drop(t, node);
+        LingeringRules.End(t, node);
         t.Record(EventKind.NodeRemoved, node.Name, TextCode.Ordered);
         return t.Ok();
     }

@@ -35,7 +35,10 @@ internal static class RegistrationRules
         }
 
         bool moves = node?.Place is null || !node.Place.Address.Equals(command.Description.Address);
-        if (moves && !HasFreeIndex(t.State, address))
+        bool needsIndex = moves && LingeringRules.FindOwn(t.State, command.Node, node?.Group ?? group, command.Description.Address) is null;
+        if (needsIndex && !HasFreeIndex(t.State, address))
+            LingeringRules.MakeRoom(t, nodes: 1);
+        if (needsIndex && !HasFreeIndex(t.State, address))
             return t.Conflict($"{ForwardingTable.NodesMax - 1} nodes are registered, which is the maximum");
         return node is null ? Add(t, command, isDefined, group) : Change(t, node, command, moves);
     }
@@ -95,7 +98,7 @@ internal static class RegistrationRules
             Instance = description.Instance,
             IsDefined = isDefined,
             Group = group,
-            Place = GivePlace(t, description),
+            Place = GivePlace(t, description, command.Node, group),
             Phase = phase,
             PhaseSince = t.Now,
             DownReason = phase == NodePhase.Down ? DownReason.NotServing : DownReason.None,
@@ -115,7 +118,7 @@ internal static class RegistrationRules
         {
             Instance = description.Instance,
             FormerPort = elsewhere ? null : node.FormerPort,
-            Place = moves ? GivePlace(t, description) : node.Place,
+            Place = moves ? GivePlace(t, description, node.Name, node.Group) : node.Place,
         };
 
         // The old endpoint passed the checks. The new one must pass them, too.
@@ -176,13 +179,19 @@ internal static class RegistrationRules
 
     /// <summary>
     /// Assigns a place with an unused index or, if there is none, with the one that has been free for longest. The generation is higher
-    /// than all previous ones.
+    /// than all previous ones. A node that comes back while its connections last gets its former place instead.
     /// </summary>
-    private static NodePlace GivePlace(Transition t, NodeDescription description)
+    private static NodePlace GivePlace(Transition t, NodeDescription description, string name, string group)
     {
         IpKey address = IpKey.Of(description.Address);
         if (t.State.Retired.ContainsKey(address))
             DropRetired(t, address);
+        if (LingeringRules.FindOwn(t.State, name, group, description.Address) is { } own)
+        {
+            t.State = t.State with { Lingering = t.State.Lingering.Remove(own) };
+            return own.Place;
+        }
+
         ClusterState state = t.State;
         ushort index = state.NodeIndexNext;
         if (index < ForwardingTable.NodesMax)
@@ -199,9 +208,12 @@ internal static class RegistrationRules
         return new NodePlace(new NodeIndex(index), new Generation(state.GenerationNext), description.Address);
     }
 
-    private static void Retire(Transition t, NodePlace place, string name)
+    /// <summary>Ends the flows of a place, unless <see cref="LingeringRules"/> keeps it.</summary>
+    public static void Retire(Transition t, NodePlace place, string name)
     {
-        if (t.State.NodesAt(place.Address).Any())
+        if (LingeringRules.IsKept(t.State, name, place))
+            return;
+        if (t.State.NodesAt(place.Address).Any() || t.State.Retired.ContainsKey(IpKey.Of(place.Address)))
             FreeIndex(t, place.Index);
         else
             t.State = t.State with { Retired = t.State.Retired.SetItem(IpKey.Of(place.Address), new RetiredPlace(place, name, t.Now)) };

@@ -81,7 +81,10 @@ internal static class RestoreRules
     {
         ClusterState present = t.State;
         LogTime now = LogTime.Later(t.Now, saved.LogTime);
-        ClusterState next = StateSnapshotCodec.Rebase(Place(saved, present) with { StateVersion = present.StateVersion }, t.Index, now);
+        bool isGraceful = present.StateVersion >= StateVersions.GracefulChanges;
+        Renames renames = isGraceful ? Renames.Between(present, saved) : Renames.None;
+        ClusterState placed = Place(saved, present, renames) with { StateVersion = present.StateVersion };
+        ClusterState next = StateSnapshotCodec.Rebase(placed, t.Index, now);
         foreach (ServiceRecord service in present.Services.Values)
             t.DropService(service);
         t.State = t.State with
@@ -103,7 +106,10 @@ internal static class RestoreRules
             Blacklist = next.Blacklist,
             Ejections = next.Ejections,
             Blocks = next.Blocks,
+            Lingering = placed.Lingering,
         };
+        if (isGraceful && saved.ClusterId == present.ClusterId)
+            new RestoredHealth(t, present, renames).Keep();
         StateText text = new(TextCode.Restored, $"{saved.ClusterId}", $"{saved.AppliedIndex}", next.Services.Count, next.Nodes.Count);
         string[] unlike =
         [
@@ -119,11 +125,15 @@ internal static class RestoreRules
 
     /// <summary>
     /// Gives the saved nodes places in the maps of this cluster. A node that has one keeps it, and with it its connections. The others get
-    /// a new generation, so that no connection continues with another node.
+    /// a new generation, so that no connection continues with another node. The places of removed nodes stay as far as there is room.
     /// </summary>
-    private static ClusterState Place(ClusterState saved, ClusterState present)
+    private static ClusterState Place(ClusterState saved, ClusterState present, Renames renames)
     {
+        Dictionary<string, NodePlace?> places = present.Nodes.Values.ToDictionary(node => renames.OfNode(node.Name), node => node.Place);
         SortedSet<ushort> taken = [.. saved.Nodes.Values.Select(Kept).OfType<NodePlace>().Select(place => place.Index.Value)];
+        int room = ForwardingTable.NodesMax - 1 - saved.Nodes.Values.Count(node => node.Place is not null);
+        LingeringPlace[] lingering = [.. present.Lingering.Where(Stays).OrderByDescending(place => place.Since.Value).Take(room)];
+        taken.UnionWith(lingering.Select(place => place.Place.Index.Value));
         ImmutableSortedDictionary<string, NodeRecord>.Builder nodes = saved.Nodes.ToBuilder();
         uint generation = present.GenerationNext;
         ushort index = 1;
@@ -134,13 +144,23 @@ internal static class RestoreRules
         {
             Nodes = nodes.ToImmutable(),
             Retired = saved.Retired.Clear(),
+            Lingering = LingeringPlace.None.Union(lingering),
             NodeIndexNext = (ushort)(last + 1),
             NodeIndexesFree = [.. Enumerable.Range(1, last).Select(i => (ushort)i).Where(i => !taken.Contains(i))],
             GenerationNext = generation,
         };
 
-        NodePlace? Kept(NodeRecord node) =>
-            present.FindNode(node.Name)?.Place is { } place && place.Address.Equals(node.Place?.Address) ? place : null;
+        NodePlace? Kept(NodeRecord node)
+        {
+            if (node.Place is not { Address: var address })
+                return null;
+            return places.GetValueOrDefault(node.Name) is { } place && place.Address.Equals(address)
+                ? place
+                : LingeringRules.FindOwn(present, node.Name, node.Group, address)?.Place;
+        }
+
+        bool Stays(LingeringPlace place) =>
+            !taken.Contains(place.Place.Index.Value) && saved.Blacklist.GetValueOrDefault(place.Name) is not { Ordered: true };
 
         NodePlace New(NodeRecord node)
         {

@@ -108,6 +108,22 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
         return after;
     }
 
+    /// <summary>Replaces a record by one at the same place, which may have another name. The caller counts all services again.</summary>
+    public void Overwrite(NodeRecord before, NodeRecord after)
+    {
+        after = after with { LastChange = Index, RingTokens = RingInput.Tokens(State.HashSeed, after) };
+        ImmutableSortedSet<NodeAtAddress> holders = State.AddressHolders;
+        if (before.Place is { Address: var address })
+            holders = holders.Remove(new(IpKey.Of(address), before.Name)).Add(new(IpKey.Of(address), after.Name));
+        State = State with
+        {
+            Nodes = State.Nodes.Remove(before.Name).Add(after.Name, after),
+            AddressHolders = holders,
+            Tally = State.Tally.With(before, after),
+            Size = State.Size.With(before, null).With(null, after),
+        };
+    }
+
     public void DropNode(NodeRecord node)
     {
         Exchange(node, null);

@@ -31,6 +31,9 @@ public static partial class StateSnapshotCodec
 
         if (state.Retired.Values.FirstOrDefault(p => state.NodesAt(p.Place.Address).Any()) is { } held)
             throw codec.Bad($"the address {held.Place.Address} is held and retired");
+        HashSet<NodeIndex?> used = [.. state.Nodes.Values.Select(n => n.Place?.Index), .. state.Retired.Values.Select(p => p.Place.Index)];
+        if (state.Lingering.FirstOrDefault(place => !used.Add(place.Place.Index)) is { } shared)
+            throw codec.Bad($"the removed node '{shared.Name}' has the index of another one");
 
         ImmutableSortedDictionary<string, ServiceRecord>.Builder services = state.Services.ToBuilder();
         ImmutableSortedDictionary<RingInput, RingUse>.Builder rings = ImmutableSortedDictionary.CreateBuilder<RingInput, RingUse>();

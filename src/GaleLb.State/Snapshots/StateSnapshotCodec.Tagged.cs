@@ -26,7 +26,8 @@ public static partial class StateSnapshotCodec
         .Field(tag: 1, new KeyKind<FormerCheck?>(FormerCheck), s => s.Pending?.Former, WithFormerCheck);
 
     private static readonly KeyTable<ClusterState> ClusterFields = new KeyTable<ClusterState>(ClusterState.Empty)
-        .Field(tag: 1, Members, s => s.DrainedMembers, (s, v) => s with { DrainedMembers = v });
+        .Field(tag: 1, Members, s => s.DrainedMembers, (s, v) => s with { DrainedMembers = v })
+        .Field(tag: 2, new LingeringKind(), s => s.Lingering, (s, v) => s with { Lingering = v });
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
 

@@ -24,6 +24,8 @@ internal static class CurrentTexts
 
         TextCode.MaxConnectionsChanged => "max_connections {0} to {1}",
 
+        TextCode.RenamedTo => "renamed to {0}",
+        TextCode.RenamedFrom => "renamed from {0}",
         TextCode.HeardAgain => "passes its checks again",
         TextCode.HeardAgainAfter => "passes its checks again; was down: {0}",
         TextCode.ChecksPassed => "passed its checks",

@@ -55,6 +55,8 @@ public enum TextCode : byte
     ClaimedAfterSilence = 51,
     IndexFree = 52,
     MaxConnectionsChanged = 53,
+    RenamedTo = 54,
+    RenamedFrom = 55,
 
     // Health of a node.
     HeardAgain = 60,

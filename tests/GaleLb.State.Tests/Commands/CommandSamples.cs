@@ -57,6 +57,7 @@ internal static class CommandSamples
         new NodeFailsReset("node-1", Seen),
         new NodeForget("node-1", Seen),
         new BlacklistExpired("node-1", Seen),
+        new PlaceEmptied("node-1", new Generation(9), new LogIndex(4)),
         new PlaceReleased(new NodeIndex(3), new Generation(9)),
         new BlockExpired(V6, Seen),
         new SetLoadShare("node-1", 55),

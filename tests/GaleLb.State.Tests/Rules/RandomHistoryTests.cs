@@ -4,6 +4,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Preview;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
@@ -52,6 +53,48 @@ public sealed class RandomHistoryTests
                 throw new InvalidOperationException($"seed {seed}, step {step}: {command} was answered {answer}: {e.Message}", e);
             }
         }
+    }
+
+    [Theory]
+    [InlineData(21)]
+    [InlineData(22)]
+    [InlineData(23)]
+    public void Apply_HistoryWithEditsAndRestores_KeepsTheInvariants(int seed)
+    {
+        Random random = new(seed);
+        Cluster cluster = Cluster.Bootstrapped(new() { BlackListAfterFails = 2 }, Cluster.Service("s1", 1), Cluster.Service("s2", 2));
+        ClusterState saved = cluster.State;
+        int renames = 0, lingering = 0;
+        for (int step = 0; step < 2000; step++)
+        {
+            ClusterState before = cluster.Wait(random.Next(5_000)).State;
+            saved = random.Next(30) == 0 ? before : saved;
+            Command command = random.Next(30) switch
+            {
+                0 => RestoreState.Of(saved, force: true),
+                1 when before.Lingering.Min is { } left => new PlaceEmptied(left.Name, left.Place.Generation, left.Since),
+                2 => new StageSettings(Edited(random, before)),
+                < 9 when before.Staged is { } staged => new SwitchSettings(staged.Index),
+                < 9 => new ApplySettings(Edited(random, before), [], Prune: true, Force: random.Next(4) == 0),
+                _ => Anything(random, before),
+            };
+            CommandAnswer answer = cluster.Apply(command);
+            try
+            {
+                Assert.True(answer.IsOk || command is not RestoreState);
+                Action<ClusterState, ClusterState> check = command is RestoreState ? StateInvariants.CheckRestored : StateInvariants.Check;
+                check(before, cluster.State);
+                CheckSnapshot(cluster.State with { Events = [] });
+                renames += ChangeOutcome.Describe(before, cluster.State, isDryRun: true).Count(note => note.Contains("is the former"));
+                lingering += cluster.State.Lingering.Except(before.Lingering).Count;
+            }
+            catch (Exception e)
+            {
+                throw new InvalidOperationException($"seed {seed}, step {step}: {command.Kind} was answered {answer}: {e.Message}", e);
+            }
+        }
+
+        Math.Min(renames, lingering).Should().BeGreaterThan(10);
     }
 
     [Theory]
@@ -211,6 +254,27 @@ public sealed class RandomHistoryTests
                 service, state.FindService(service)?.CheckChange ?? seen,
                 [.. state.Nodes.Values.Where(node => node.Place is not null && random.Next(4) != 0).Select(node => node.Place!.Index)]),
             _ => random.Next(2) == 0 ? new BlockClients(prefix, 1_000, "") : new UnblockClients(prefix),
+        };
+    }
+
+    /// <summary>Returns the definitions in effect, of which some are renamed, changed, added or removed.</summary>
+    private static ClusterSettings Edited(Random random, ClusterState state)
+    {
+        ClusterSettings file = SettingsInEffect.Of(state);
+        IEnumerable<ServiceDefinition> services = file.Services
+            .Select(service => random.Next(4) == 0 ? service with { Name = $"s{random.Next(1, 5)}" } : service)
+            .Select(service => random.Next(8) == 0 ? WithPolicy(random, Cluster.Service(service.Name, service.Port)) : service)
+            .Append(Cluster.Service("s1", 6));
+        IEnumerable<NodeDefinition> nodes = file.Nodes.Where(_ => random.Next(10) > 0).Select(node => random.Next(10) switch
+        {
+            0 => Definition(random, node.Name),
+            < 4 => node with { Name = Names[random.Next(Names.Length)] },
+            _ => node,
+        }).Append(Definition(random, Names[random.Next(Names.Length)]));
+        return file with
+        {
+            Services = [.. services.DistinctBy(service => service.Name).DistinctBy(service => service.Port)],
+            Nodes = [.. nodes.DistinctBy(node => node.Name).Where(node => state.FindNode(node.Name) is not { IsDefined: false })],
         };
     }
 

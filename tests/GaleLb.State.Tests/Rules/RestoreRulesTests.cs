@@ -121,9 +121,9 @@ public sealed class RestoreRulesTests
         typeof(ClusterState).GetProperties().Where(property => property.CanWrite).Select(property => property.Name).Should().BeEquivalentTo(
             [
                 "HashSeed", "Services", "Rings", "Nodes", "AddressHolders", "Tally", "Retired", "Blacklist", "Ejections", "Blocks",
-                "Groups", "Pools", "Size",
+                "Groups", "Pools", "Size", "Lingering",
                 "AppliedIndex", "LogTime", "StateVersion", "ClusterId", "NodeHealth", "Baseline", "Staged", "SettingsLastChange",
-                "MemberFiles", "MemberFilesLastChange", "Addresses", "Events",
+                "MemberFiles", "MemberFilesLastChange", "Addresses", "DrainedMembers", "Events",
             ],
             "RestoreRules has to copy a new property, unless it belongs to the replicas of the cluster");
 

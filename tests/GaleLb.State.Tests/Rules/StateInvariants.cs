@@ -23,6 +23,13 @@ internal static class StateInvariants
             CheckLastNodes(after);
     }
 
+    /// <summary>A restore brings the ring ids of its backup, so only the new state is checked for those.</summary>
+    public static void CheckRestored(ClusterState before, ClusterState after)
+    {
+        CheckPlaces(before, after);
+        Check(after, after);
+    }
+
     private static void CheckTally(ClusterState state)
     {
         NodeRecord[] nodes = [.. state.Nodes.Values];
@@ -40,7 +47,7 @@ internal static class StateInvariants
     private static void CheckPlaces(ClusterState before, ClusterState after)
     {
         NodePlace[] held = [.. after.Nodes.Values.Where(n => n.Place is not null).Select(n => n.Place!)];
-        NodePlace[] all = [.. held, .. after.Retired.Values.Select(r => r.Place)];
+        NodePlace[] all = [.. held, .. after.Retired.Values.Select(r => r.Place), .. after.Lingering.Select(r => r.Place)];
         Assert.Equal(all.Length, all.Select(p => p.Index).Distinct().Count());
         Assert.Equal(all.Length, all.Select(p => p.Generation).Distinct().Count());
         NodeRecord[] holders = [.. after.Nodes.Values.Where(n => n.Place is not null).OrderBy(n => IpKey.Of(n.Place!.Address))];
@@ -54,7 +61,7 @@ internal static class StateInvariants
 
         // A place is either unchanged, or new with a generation above all previous ones.
         NodePlace[] old = [.. before.Nodes.Values.Where(n => n.Place is not null).Select(n => n.Place!), .. before.Retired.Values.Select(
-            r => r.Place)];
+            r => r.Place), .. before.Lingering.Select(r => r.Place)];
         uint highest = old.Length == 0 ? 0 : old.Max(p => p.Generation.Value);
         foreach (NodePlace place in all)
         {

@@ -41,9 +41,18 @@ internal sealed class TextHistory
         history.AddUnreadableEntries();
         if (version >= StateVersions.Pools)
             history.ClaimAddress();
+        if (version >= StateVersions.GracefulChanges)
+            history.RenameServices();
         if (version >= StateVersions.Restore)
             history.Do(RestoreState.Of(Cluster.Bootstrapped().State, force: true));
         return history._cluster.State;
+    }
+
+    private void RenameServices()
+    {
+        ClusterSettings file = _cluster.State.Baseline;
+        foreach (string name in new[] { "former", "renamed" })
+            Do(new ApplySettings(file with { Services = [Cluster.Service(name, 99)] }, [], Prune: false, Force: true));
     }
 
     private void ClaimAddress()

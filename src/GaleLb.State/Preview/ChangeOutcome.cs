@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+using GaleLb.State.Rules;
+using GaleLb.State.Scheduling;
+using GaleLb.State.Services;
+
+namespace GaleLb.State.Preview;
+
+/// <summary>Finds the effects of one entry that the differences of the definitions do not show.</summary>
+public static class ChangeOutcome
+{
+    /// <summary>Returns lines about renames, about the weights that apply, and about new choices of the scheduler first.</summary>
+    public static IEnumerable<string> Describe(ClusterState before, ClusterState after, bool isDryRun)
+    {
+        Renames renames = after.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, after) : Renames.None;
+        foreach ((string old, string name) in renames.Nodes.Where(n => before.Nodes[n.Key].Place == after.Nodes[n.Value].Place))
+            yield return $"node {name} is the former {old}";
+        foreach ((string old, string name) in renames.Services)
+            yield return $"service {name} is the former {old}";
+        foreach (NodeRecord old in before.Nodes.Values.Where(node => node.WeightOverride is not null))
+        {
+            if (after.FindNode(renames.OfNode(old.Name)) is { } node && DescribeWeight(before, after, old, node) is { } line)
+                yield return $"node {node.Name}: {line}";
+        }
+
+        ClusterState settled = isDryRun ? Settle(before, after) : after;
+        foreach (ServiceRecord old in before.Services.Values.Where(s => s is { Definition.Scheduler: Scheduler.First, Chosen: not null }))
+        {
+            string name = renames.OfService(old.Name), verb = isDryRun ? "would change" : "changes";
+            if (after.FindService(name) is not { Definition.Scheduler: Scheduler.First } service)
+                continue;
+            if (service.Chosen != renames.OfNode(old.Chosen!))
+                yield return $"service {name}: the writer {verb} from {old.Chosen} to {service.Chosen ?? "no node"}";
+            if (settled.Services[name].Chosen is { } later && later != service.Chosen)
+                yield return $"service {name}: the writer would change to {later} when that node passes its check";
+        }
+    }
+
+    /// <summary>Returns the state in which the nodes have passed the checks that the last entry makes them wait for.</summary>
+    internal static ClusterState Settle(ClusterState before, ClusterState after)
+    {
+        Renames renames = Renames.Between(before, after);
+        Dictionary<string, NodeRecord> former = before.Nodes.Values.ToDictionary(node => renames.OfNode(node.Name));
+        Transition t = new(after, after.AppliedIndex.Next(), new CommandEnvelope(new Batch([])));
+        LogIndex entry = after.AppliedIndex;
+        foreach (NodeRecord node in after.Nodes.Values.Where(node => node.LastChange == entry))
+        {
+            ImmutableArray<string> failed = former.GetValueOrDefault(node.Name) is { } old && old.Place == node.Place
+                ? renames.OfServices(old.NotServing.RemoveAll(service => before.FindService(service)?.Includes(old) != true))
+                : [];
+            NodeRecord passed = node with
+            {
+                Phase = node.Phase == NodePhase.Probing ? NodePhase.Routable : node.Phase,
+                NotServing = node.NotServing.RemoveAll(service => !failed.Contains(service)),
+                DrainRequests = node.DrainRequests.RemoveAll(service => !failed.Contains(service)),
+            };
+            if (passed != node)
+                t.PutNode(node, passed);
+        }
+        foreach (NodeRecord node in t.State.Nodes.Values)
+            ExpireLeft(t, node);
+        t.AssignRings(after);
+        return t.State;
+    }
+
+    /// <summary>Lets flow_grace pass for the services that no longer list a node since this moment.</summary>
+    private static void ExpireLeft(Transition t, NodeRecord node)
+    {
+        if (node.Departures.Any(Expires))
+            t.SetDepartures(node, [.. node.Departures.Select(left => Expires(left) ? left with { Since = null } : left)]);
+
+        bool Expires(ServiceDeparture departure) => departure.Since == t.Now
+            && t.State.FindService(departure.Service) is { Definition.FlowGraceMs: not ServiceDefinition.Forever } service
+            && !service.Includes(node);
+    }
+
+    private static string? DescribeWeight(ClusterState before, ClusterState after, NodeRecord old, NodeRecord node)
+    {
+        if (node.WeightOverride is not { } ordered)
+            return $"its own weight {node.Weight} applies, and replaces the weight {old.WeightOverride} of galectl node weight";
+        bool isEdited = node.Weight != old.Weight || after.ServicesOf(node).Any(HasNewListedWeight);
+        return isEdited ? $"the weight {ordered} of galectl node weight still applies, not that of the file" : null;
+
+        bool HasNewListedWeight(ServiceRecord service) => service.Definition.Nodes.WeightOf(node.Name) is > 0 and var weight
+            && weight != before.FindService(service.Name)?.Definition.Nodes.WeightOf(old.Name);
+    }
+}
