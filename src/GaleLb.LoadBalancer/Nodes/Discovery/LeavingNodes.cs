@@ -6,6 +6,11 @@ using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
+/// <summary>A node that gets no new connections.</summary>
+/// <param name="IsGivenUp">Whether its flows are refused.</param>
+/// <param name="Services">The services whose connections it may have.</param>
+internal sealed record LeavingNode(bool IsGivenUp, bool IsDown, IEnumerable<ServiceDefinition> Services);
+
 /// <summary>
 /// Decides when the connections of drained nodes are over. Two surveys in a row must find so, which gives a last request the time for its
 /// answer. Not thread-safe.
@@ -29,50 +34,58 @@ internal sealed class LeavingNodes
     private TimeSpan _surveyedAt = -IntervalMax;
 
     /// <summary>Sets the nodes that are drained now. Returns whether a survey is due.</summary>
-    public bool Watch(NodeRecord[] drained, TimeSpan now)
+    public bool Watch(NodeRecord[] drained, TimeSpan now) => WatchKeys(drained.Select(node => node.Name), now);
+
+    /// <summary>Does the same for places, by their <see cref="NodeRow.Key"/>.</summary>
+    public bool WatchKeys(IEnumerable<string> keys, TimeSpan now)
     {
-        _watched = drained.ToDictionary(node => node.Name, node => _watched.GetValueOrDefault(node.Name) ?? new Watched(now));
+        _watched = keys.ToDictionary(key => key, key => _watched.GetValueOrDefault(key) ?? new Watched(now));
         TimeSpan waited = now - _surveyedAt;
         return waited >= IntervalMin
             && _watched.Values.Any(node => node.WasOver || waited >= IntervalMax || waited >= (now - node.Since) / 10);
     }
 
     /// <summary>Returns the watched nodes that can be removed.</summary>
-    public string[] Take(UseSurvey survey, ClusterState state, TimeSpan now)
+    public string[] Take(UseSurvey survey, ClusterState state, TimeSpan now) => Take(survey, name => Find(state, name), now);
+
+    /// <summary>Returns the watched keys whose connections are over.</summary>
+    public string[] Take(UseSurvey survey, Func<string, LeavingNode?> find, TimeSpan now)
     {
         _surveyedAt = now;
         List<string> over = [];
         foreach ((string name, Watched watched) in _watched)
         {
             bool wasOver = watched.WasOver;
-            watched.WasOver = state.FindNode(name) is { } node && IsOver(node, watched, survey, state, now);
+            watched.WasOver = find(name) is { } node && IsOver(name, node, watched, survey, now);
             if (wasOver && watched.WasOver)
                 over.Add(name);
         }
         return [.. over];
     }
 
-    private static bool IsOver(NodeRecord node, Watched watched, UseSurvey survey, ClusterState state, TimeSpan now)
+    private static LeavingNode? Find(ClusterState state, string name) => state.FindNode(name) is { } node
+        ? new(node.FlowsRefused, node.Phase is NodePhase.Down or NodePhase.Blacklisted, state.ServicesOf(node).Select(s => s.Definition))
+        : null;
+
+    private static bool IsOver(string key, LeavingNode node, Watched watched, UseSurvey survey, TimeSpan now)
     {
-        if (node.FlowsRefused)
+        if (node.IsGivenUp)
             return true;
-        NodeUse[] uses = [.. survey.Replicas.Select(replica => replica.GetValueOrDefault(node.Name)).OfType<NodeUse>()];
+        NodeUse[] uses = [.. survey.Replicas.Select(replica => replica.GetValueOrDefault(key)).OfType<NodeUse>()];
         ulong packets = uses.Aggregate(0UL, (sum, use) => sum + use.Packets);
         if (packets != watched.Packets)
             (watched.Packets, watched.SilentSince) = (packets, now);
         watched.IncompleteSince = survey.IsIncomplete ? watched.IncompleteSince ?? now : null;
-        bool isDown = node.Phase is NodePhase.Down or NodePhase.Blacklisted;
         bool awaitsReplicas = uses.Length < survey.Replicas.Count || now - watched.IncompleteSince < ReplicaWaitMax;
-        if (awaitsReplicas || (survey.HasEarlierRelease && !isDown))
+        if (awaitsReplicas || (survey.HasEarlierRelease && !node.IsDown))
             return false;
         if (uses.All(use => use.Unreachable))
             return true;
 
-        ServiceDefinition[] direct = [.. state.Services.Values.Where(service => service.Includes(node))
-            .Select(service => service.Definition).Where(service => service.Forwarding != ForwardingMode.L4)];
+        ServiceDefinition[] direct = [.. node.Services.Where(service => service.Forwarding != ForwardingMode.L4)];
         bool hasDatagrams = uses.Any(use => use.DatagramFlows) || direct.Any(service => service.Protocol == Protocol.Udp);
         bool hasDirect = direct.Any(service => service.Protocol == Protocol.Tcp)
-            && now - watched.SilentSince < (isDown ? DirectSilenceIfDown : DirectSilence);
+            && now - watched.SilentSince < (node.IsDown ? DirectSilenceIfDown : DirectSilence);
         TimeSpan drainedFor = now - watched.Since;
         bool awaitsDatagrams = hasDatagrams && drainedFor < DatagramsMax;
         bool awaitsDirect = hasDirect && drainedFor < DirectMax;

@@ -5,18 +5,20 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
+using GaleLb.State.Nodes;
 using Grpc.Core;
 
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
-/// <summary>What the replicas still forward to nodes with the weight 0.</summary>
+/// <summary>What the replicas still forward to removed nodes and those with the weight 0.</summary>
 /// <param name="Replicas">The nodes of each replica that has answered, by name.</param>
 /// <param name="IsIncomplete">A replica has not answered.</param>
 /// <param name="HasEarlierRelease">A replica cannot tell.</param>
 internal sealed record UseSurvey(IReadOnlyList<Dictionary<string, NodeUse>> Replicas, bool IsIncomplete, bool HasEarlierRelease);
 
-/// <summary>Asks all replicas what they still forward to nodes with the weight 0, and answers for this one.</summary>
+/// <summary>Asks all replicas what they still forward to removed nodes and those with the weight 0, and answers for this one.</summary>
 internal sealed class NodeUseSurveyor(
     IReplica replica, PeerNetwork network, ClusterMachine machine, IDataPlane dataPlane, Func<TableView> table, TimeProvider time)
 {
@@ -35,6 +37,13 @@ internal sealed class NodeUseSurveyor(
             .Where(node => node is { IsDefined: true, EffectiveWeight: 0 } && node.LastChange.Value <= inKernel.Value)
             .Select(node => node.Name)];
         HashSet<string> unreachable = [.. dataPlane.Status.NextHops.Where(hop => !hop.Resolved).Select(hop => hop.Name)];
+        HashSet<NodeIndex> unresolved = [.. dataPlane.Status.NextHops.Where(hop => !hop.Resolved).Select(hop => hop.Node)];
+        foreach (LingeringPlace place in machine.State.Lingering.Where(place => place.Since.Value <= inKernel.Value))
+        {
+            drained.Add(place.Key);
+            if (unresolved.Contains(place.Place.Index))
+                unreachable.Add(place.Key);
+        }
         IReadOnlyDictionary<string, NodeActivity> activity = dataPlane.ReadActivity(drained);
         NodeUseList list = new();
         foreach (string node in drained)

@@ -11,7 +11,7 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>
 /// Reads names in DNS and files with the addresses of nodes, and defines, drains and removes these nodes. Only the leader does this. Each
-/// source has rounds of its own, so that none delays another.
+/// source has rounds of its own, so that none delays another. So have the places of the nodes that files and groups have removed.
 /// </summary>
 /// <param name="findObstacle">Returns why a node cannot be used; null if it can.</param>
 internal sealed class SourceFollower(
@@ -27,6 +27,7 @@ internal sealed class SourceFollower(
     private readonly OwnerlessNodes _ownerless = new();
     private readonly long _startedAt = time.GetTimestamp();
     private volatile FollowedSource[] _followed = [];
+    private LingeringPlaces? _lingering;
 
     /// <summary>The rounds that may still run, also of sources that are no longer followed.</summary>
     private volatile Task[] _running = [];
@@ -44,6 +45,9 @@ internal sealed class SourceFollower(
     /// <summary>The file with the name servers of this machine.</summary>
     public string ResolverFile { get; set; } = "/etc/resolv.conf";
 
+    /// <summary>The last round for the places of removed nodes.</summary>
+    public Task Releasing { get; private set; } = Task.CompletedTask;
+
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
     /// <summary>Completes when the round that a source has begun last is over.</summary>
@@ -55,7 +59,7 @@ internal sealed class SourceFollower(
     public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
-        await Task.WhenAll(_running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll([.. _running, Releasing]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     protected override ValueTask RoundAsync(CancellationToken stop)
@@ -67,7 +71,22 @@ internal sealed class SourceFollower(
         foreach (FollowedSource followed in _followed.Where(f => f.Work.IsCompleted))
             followed.Work = Task.Run(() => FollowAsync(followed, stop), stop);
         _running = [.. _running.Where(work => !work.IsCompleted).Union(_followed.Select(followed => followed.Work))];
+        _lingering = replica.IsLeading && !machine.State.Lingering.IsEmpty ? _lingering ?? new(machine, proposer, surveyor, Time) : null;
+        if (_lingering is { } places && Releasing.IsCompleted)
+            Releasing = Task.Run(() => ReleaseAsync(places, stop), stop);
         return ValueTask.CompletedTask;
+    }
+
+    private async Task ReleaseAsync(LingeringPlaces places, CancellationToken stop)
+    {
+        try
+        {
+            await places.ReleaseAsync(Now, stop);
+        }
+        catch (Exception error) when (!stop.IsCancellationRequested)
+        {
+            Log.LogError(error, "Looking for the connections of removed nodes failed; retrying");
+        }
     }
 
     private ISourceReader ReaderOf(NodeSource source) => source.IsFile
