@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 /// <summary>A service, node or source that a request adds, changes or removes, or a change of [node_health].</summary>
@@ -31,6 +33,9 @@ public sealed record ChangesDocument
     /// <summary>Null if the replica no longer has the state before the change, as for a request that is repeated late.</summary>
     public IReadOnlyList<ChangeDocument>? Changes { get; set; }
 
+    /// <summary>Lines about renames, about the weights that apply, and about services whose writer changes.</summary>
+    public IReadOnlyList<string> Notes { get; set; } = [];
+
     /// <summary>Of a group: the services and nodes that were not taken. Their former definitions stay.</summary>
     public IReadOnlyList<RejectionDocument> Rejected { get; set; } = [];
 
@@ -40,7 +45,7 @@ public sealed record ChangesDocument
     /// <summary>The keys that are not applied: they differ from those that the answering replica runs with, and need a restart.</summary>
     public IReadOnlyList<string> NeedsRestart { get; set; } = [];
 
-    /// <summary>Of a dry run: the open connections through the answering replica that would end. L2 and L3 are not counted.</summary>
+    /// <summary>Of a dry run: the open connections that would end, by their present names. With L4, those of this replica.</summary>
     public IReadOnlyList<EndingDocument> Ending { get; set; } = [];
 }
 
@@ -57,4 +62,8 @@ public sealed record EndingDocument
     public string Service { get; set; } = "";
     public string Node { get; set; } = "";
     public int Connections { get; set; }
+
+    /// <summary>Present and true with L2 and L3, whose connections cannot be counted by service. Their number is then 0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Uncounted { get; set; }
 }

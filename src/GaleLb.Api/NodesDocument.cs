@@ -28,6 +28,10 @@ public sealed partial record NodeDocument : AnswerDocument
     public bool Suspect { get; set; }
     public int Weight { get; set; }
 
+    /// <summary>Present while a command has set the weight: the weight of the node's definition, or that which it reports.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? OwnWeight { get; set; }
+
     /// <summary>The percentage of its weight that the node gets in services with the scheduler least_load.</summary>
     public int LoadShare { get; set; } = 100;
 

@@ -32,6 +32,7 @@ public sealed record StateDocument
     public IReadOnlyList<ServiceStateDocument> Services { get; set; } = [];
     public IReadOnlyList<NodeStateDocument> Nodes { get; set; } = [];
     public IReadOnlyList<RetiredPlaceDocument> RetiredPlaces { get; set; } = [];
+    public IReadOnlyList<LingeringPlaceDocument> LingeringPlaces { get; set; } = [];
     public IReadOnlyList<BanStateDocument> Blacklist { get; set; } = [];
     public IReadOnlyList<BlockStateDocument> Blocks { get; set; } = [];
     public IReadOnlyList<EjectionDocument> Ejections { get; set; } = [];
@@ -142,6 +143,18 @@ public sealed record RetiredPlaceDocument
     public int Place { get; set; }
     public uint Generation { get; set; }
     public long SinceLogMs { get; set; }
+}
+
+/// <summary>The index in the BPF maps of a node that was removed or has moved. It stays until its connections are over.</summary>
+public sealed record LingeringPlaceDocument
+{
+    public string Node { get; set; } = "";
+    public string Address { get; set; } = "";
+    public int Place { get; set; }
+    public uint Generation { get; set; }
+
+    /// <summary>The log entry with which the node has left.</summary>
+    public ulong Index { get; set; }
 }
 
 /// <summary>A blacklist entry.</summary>

@@ -15,6 +15,28 @@ public sealed class ApplyCommandTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Fact]
+    public async Task Apply_DryRunWithNotesAndL3_PrintsBoth()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
+            "PUT /api/v1/config?dry_run=true",
+            """{"dry_run":true,"report":{"notes":["a note"],"ending":[{"service":"web","node":"a","uncounted":true}]}}""");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", replica.Url, "apply", _file, "--dry-run");
+
+        run.Lines.Should().Equal(
+            "a note", "the request would succeed", "connections of service web to node a would end: not counted with L2 and L3");
+    }
+
+    [Fact]
+    public async Task Nodes_WeightOfACommand_IsShownBesideThatOfTheFile()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())
+            .Answer("GET /api/v1/nodes?open=true", """{"nodes":[{"id":"a","weight":80,"own_weight":100}]}""");
+
+        (await GalectlRun.OfAsync("--api", replica.Url, "nodes")).Lines.Should().ContainMatch("a * 80 (own 100) *");
+    }
+
+    [Fact]
     public async Task Apply_AFile_IsSentAndItsChangesArePrinted()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync())

@@ -62,7 +62,7 @@ internal static class NodesCommand
             foreach (NodeDocument n in nodes)
             {
                 table.Add(
-                    [n.Id, Address(n), State(n), $"{n.Weight}", Fails(n), Heartbeat(n), .. hasLimits ? [Limit(n)]
+                    [n.Id, Address(n), State(n), Weight(n), Fails(n), Heartbeat(n), .. hasLimits ? [Limit(n)]
                         : Array.Empty<Cell>(), Open(n), Reason(n)]);
             }
 
@@ -79,7 +79,7 @@ internal static class NodesCommand
         {
             wide.Add(
             [
-                n.Id, Address(n), State(n), $"{n.Weight}", $"{n.LoadShare} %", $"{n.Passes}", Fails(n), Heartbeat(n),
+                n.Id, Address(n), State(n), Weight(n), $"{n.LoadShare} %", $"{n.Passes}", Fails(n), Heartbeat(n),
                 Quantity.OrDash(n.Replica), NextHop(n), Services(n), .. hasLimits ? [Limit(n)] : Array.Empty<Cell>(), Open(n),
                 $"{n.Connections}", $"{n.Packets}", Quantity.Bytes(n.Bytes), $"{n.Index}", Reason(n),
             ]);
@@ -92,7 +92,7 @@ internal static class NodesCommand
     {
         (string Name, Cell Value)[] lines =
         [
-            ("node", n.Id), ("address", Address(n)), ("state", State(n)), ("reason", Reason(n)), ("weight", $"{n.Weight}"),
+            ("node", n.Id), ("address", Address(n)), ("state", State(n)), ("reason", Reason(n)), ("weight", Weight(n)),
             ("load share", n.LoadShare < 100 ? $"{n.LoadShare} %" : ""),
             ("passes", $"{n.Passes}"), ("fails", Fails(n)),
             ("heartbeat", n.LastHeartbeatMsAgo is null ? "none heard" : Heartbeat(n).Text + " ago"),
@@ -131,6 +131,9 @@ internal static class NodesCommand
                 _ => Tone.Bad,
             });
     }
+
+    private static Cell Weight(NodeDocument n) =>
+        n.OwnWeight is { } own && own != n.Weight ? new Cell($"{n.Weight} (own {own})", Tone.Attention) : new Cell($"{n.Weight}");
 
     private static Cell Fails(NodeDocument n) => new($"{n.Fails}", n.Fails > 0 ? Tone.Attention : Tone.Plain);
 

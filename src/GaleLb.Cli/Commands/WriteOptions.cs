@@ -136,6 +136,11 @@ internal sealed class WriteOptions
             call.Output.WriteLine(change.Summary, change.Action == "removed" ? Tone.Attention : Tone.Plain);
         }
 
+        foreach (string note in report?.Notes ?? [])
+        {
+            call.Output.WriteLine(note, Tone.Attention);
+        }
+
         if (report is { NeedsRestart.Count: > 0 })
         {
             call.Output.WriteLine($"needs a restart: {string.Join(", ", report.NeedsRestart)}", Tone.Attention);
@@ -173,9 +178,8 @@ internal sealed class WriteOptions
 
         foreach (EndingDocument ending in preview.Report?.Ending ?? [])
         {
-            call.Output.WriteLine(
-                $"connections of service {ending.Service} to node {ending.Node} would end: {ending.Connections} on this replica",
-                Tone.Attention);
+            string count = ending.Uncounted == true ? "not counted with L2 and L3" : $"{ending.Connections} on this replica";
+            call.Output.WriteLine($"connections of service {ending.Service} to node {ending.Node} would end: {count}", Tone.Attention);
         }
 
         return ExitCodeOf(preview.Report);

@@ -10,15 +10,16 @@ namespace GaleLb.Configuration.Writing;
 public static class SettingsWriter
 {
     /// <summary>Returns a whole file: the replica's own sections, and the settings.</summary>
-    public static string Write(ClusterSettings settings, LoadBalancerOptions replica) =>
-        Write([.. replica.OwnEntries, .. SettingsEntries.Of(settings)]);
+    public static string Write(ClusterSettings settings, LoadBalancerOptions replica, Func<string, string?>? commentOnNode = null) =>
+        Write([.. replica.OwnEntries, .. SettingsEntries.Of(settings)], commentOnNode);
 
     /// <summary>Returns the services, nodes and sources alone, as the file of a group has them.</summary>
-    public static string WriteDefinitions(ClusterSettings settings) =>
-        Write([.. SettingsEntries.Of(settings).Where(entry => entry.Section != FileEntry.Health)]);
+    public static string WriteDefinitions(ClusterSettings settings, Func<string, string?>? commentOnNode = null) =>
+        Write([.. SettingsEntries.Of(settings).Where(entry => entry.Section != FileEntry.Health)], commentOnNode);
 
     /// <summary>Returns a file with these sections.</summary>
-    public static string Write(IReadOnlyList<FileEntry> entries)
+    /// <param name="commentOnNode">Returns a line that ends the section of the node with a name; null for none.</param>
+    public static string Write(IReadOnlyList<FileEntry> entries, Func<string, string?>? commentOnNode = null)
     {
         HashSet<string> services = [.. entries.Where(entry => entry.Section == FileEntry.Services).Select(s => TomlLine.Text(s.Name))];
         // Without this key, a file has the service of [public_interface].
@@ -30,6 +31,11 @@ public static class SettingsWriter
             foreach ((string key, string value) in Lines(entry, services))
             {
                 text.Append(key).Append(" = ").Append(value).Append('\n');
+            }
+
+            if (entry.Section == FileEntry.Nodes && commentOnNode?.Invoke(entry.Name) is { } comment)
+            {
+                text.Append("# ").Append(comment).Append('\n');
             }
         }
 

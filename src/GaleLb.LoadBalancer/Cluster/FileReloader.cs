@@ -10,6 +10,7 @@ using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Log;
+using GaleLb.State.Preview;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Cluster;
@@ -206,6 +207,7 @@ internal sealed class FileReloader(
     private IEnumerable<string> Describe(LogIndex index) =>
         (machine.History.Find(index.Previous()), machine.History.Find(index)) is ({ } before, { } after)
             ? SettingsChange.Between(SettingsInEffect.Of(before), SettingsInEffect.Of(after)).Select(change => change.ToString())
+                .Concat(ChangeOutcome.Describe(before, after, isDryRun: false))
                 .DefaultIfEmpty("the cluster already has its changes")
             : [$"committed at index {index}"];
 

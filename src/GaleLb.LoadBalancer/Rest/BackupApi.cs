@@ -4,6 +4,8 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Backups;
 using GaleLb.State.Commands;
+using GaleLb.State.Nodes;
+using GaleLb.State.Settings;
 using GaleLb.Storage;
 
 namespace GaleLb.LoadBalancer.Rest;
@@ -75,8 +77,17 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
             return Problem.NoLeader("The cluster is still being created; try again in a moment.");
         if (restore.Deflated.Length > RestoreState.DeflatedBytesMaxIn(state.StateVersion))
             return Problem.Invalid("body", RestoreState.TooLarge);
-        return state.StateVersion < StateVersions.Restore
-            ? Problem.TooNew("body")
-            : await runner.CarryOutAsync(request, options => restore with { Force = options.Force });
+        if (state.StateVersion < StateVersions.Restore)
+            return Problem.TooNew("body");
+        RequestOptions options = RequestOptions.Read(request);
+        ChangeReport? report = options.DryRun ? new(parts.Machine, parts.DataPlane, OfAllOwners) : null;
+        return await runner.CarryOutAsync(request, options, _ => restore with { Force = options.Force }, report);
     }
+
+    private static ClusterSettings OfAllOwners(ClusterState state) =>
+        new(state.NodeHealth, [.. state.Services.Values.Select(service => service.Definition)])
+        {
+            Nodes = [.. state.Nodes.Values.Select(node => node.Definition).OfType<NodeDefinition>()],
+            Pools = state.Pools.Defined,
+        };
 }

@@ -5,9 +5,7 @@ using GaleLb.DataPlane.Flows;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.State;
 using GaleLb.State.Commands;
-using GaleLb.State.Forwarding;
-using GaleLb.State.Nodes;
-using GaleLb.State.Services;
+using GaleLb.State.Preview;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Rest;
@@ -31,11 +29,14 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
         Of(answer, machine.History.Find(answer.Index.Previous()), machine.History.Find(answer.Index));
 
     public ChangesDocument OfDryRun(CommandAnswer answer, ClusterState before, ClusterState after) =>
-        Of(answer, before, after) with { Ending = CountEnding(before, after) };
+        Of(answer, before, after, isDryRun: true) with { Ending = CountEnding(before, after) };
 
-    public ChangesDocument Of(CommandAnswer answer, ClusterState? before, ClusterState? after) => new()
+    public ChangesDocument Of(CommandAnswer answer, ClusterState? before, ClusterState? after, bool isDryRun = false) => new()
     {
         Changes = before is null || after is null ? null : DescribeChanges(before, after),
+        Notes = before is null || after is null || ReferenceEquals(before, after)
+            ? []
+            : [.. ChangeOutcome.Describe(before, after, isDryRun)],
         Warnings = Warnings,
         NeedsRestart = NeedsRestart,
         Rejected = [.. Rejected, .. answer.Items.Select(item => new RejectionDocument { Field = item.Field, Detail = item.Message })],
@@ -53,31 +54,18 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
     private ChangeDocument[] DescribeChanges(ClusterState before, ClusterState after) =>
         ReferenceEquals(before, after) ? [] : [.. SettingsChange.Between(view(before), view(after)).Select(Describe)];
 
-    /// <summary>Counts the connections whose node is removed or moves, and those whose service gives up their address or port.</summary>
+    /// <summary>Counts the connections with L4 that end, and names the services and nodes of those with L2 and L3.</summary>
     private EndingDocument[] CountEnding(ClusterState before, ClusterState after)
     {
-        Dictionary<NodeIndex, NodeRecord> nodes = before.Nodes.Values.Where(n => n.Place is not null).ToDictionary(n => n.Place!.Index);
-        Dictionary<ServiceId, (ServiceRecord Service, ServiceEndpoint Endpoint)> services = before.Services.Values
-            .SelectMany(service => service.Endpoints.Select(endpoint => (service, endpoint))).ToDictionary(row => row.endpoint.Id);
-        return
-        [
-            .. dataPlane.ListFlows(FlowFilter.Everything, FlowsMax)
-                .Where(flow => flow.State is not ("closed" or "time_wait") && IsKnown(flow) && !Stays(flow))
-                .CountBy(flow => (Service: services[flow.ServiceId].Service.Name, Node: nodes[flow.NodeIndex].Name))
-                .Select(count => new EndingDocument { Service = count.Key.Service, Node = count.Key.Node, Connections = count.Value })
-                .OrderBy(ending => ending.Service, StringComparer.Ordinal).ThenBy(ending => ending.Node, StringComparer.Ordinal),
-        ];
-
-        bool IsKnown(FlowRow flow) => nodes.ContainsKey(flow.NodeIndex) && services.ContainsKey(flow.ServiceId);
-
-        bool Stays(FlowRow flow)
-        {
-            NodeRecord node = nodes[flow.NodeIndex];
-            (ServiceRecord service, ServiceEndpoint endpoint) = services[flow.ServiceId];
-            if (after.FindNode(node.Name)?.Place != node.Place || after.FindService(service.Name) is not { } next)
-                return false;
-            bool keepsPort = flow.Service.Port >= next.Definition.Port && flow.Service.Port <= next.Definition.LastPort;
-            return next.Endpoints.Contains(endpoint) && next.Definition.Protocol == flow.Protocol && keepsPort;
-        }
+        EndingConnections ending = new(before, after);
+        IEnumerable<EndingDocument> counted = dataPlane.ListFlows(FlowFilter.Everything, FlowsMax)
+            .Where(flow => flow is { State: not ("closed" or "time_wait"), WasEnded: false })
+            .Select(flow => ending.Find(flow.Protocol, flow.Client.Address, flow.Service, flow.NodeIndex))
+            .OfType<(string Service, string Node)>().CountBy(pair => pair)
+            .Select(count => new EndingDocument { Service = count.Key.Service, Node = count.Key.Node, Connections = count.Value });
+        HashSet<string> inUse = [.. dataPlane.CountDirectConnections().Where(count => count.Value > 0).Select(count => count.Key)];
+        IEnumerable<EndingDocument> named = ending.FindDirect(inUse)
+            .Select(pair => new EndingDocument { Service = pair.Service, Node = pair.Node, Uncounted = true });
+        return [.. counted.Concat(named).OrderBy(e => e.Service, StringComparer.Ordinal).ThenBy(e => e.Node, StringComparer.Ordinal)];
     }
 }

@@ -50,16 +50,20 @@ internal sealed class ConfigApi(
             return state.Groups.GetValueOrDefault(group) is { } found
                 ? Export(
                     $"The group {group}. For --if-match: {found.LastChange}", state, group,
-                    SettingsWriter.WriteDefinitions(SettingsInEffect.Of(state, group)))
+                    SettingsWriter.WriteDefinitions(SettingsInEffect.Of(state, group), node => CommentOn(state, node)))
                 : Problem.NotFound("group", group, state.Groups.Keys);
         }
 
         return state.IsBootstrapped
             ? Export(
                 $"The configuration in effect. For --if-match: {state.SettingsLastChange}", state, group: "",
-                SettingsWriter.Write(SettingsInEffect.Of(state), parts.File.Started))
+                SettingsWriter.Write(SettingsInEffect.Of(state), parts.File.Started, node => CommentOn(state, node)))
             : Problem.NoLeader("This replica does not have the settings of a cluster yet.");
     }
+
+    private static string? CommentOn(ClusterState state, string name) => state.FindNode(name) is { WeightOverride: { } weight } node
+        ? $"The weight {weight} of galectl node weight applies in place of {node.Weight}."
+        : null;
 
     private static IResult Export(string title, ClusterState state, string group, string file)
     {

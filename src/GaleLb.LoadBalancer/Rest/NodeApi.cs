@@ -133,6 +133,7 @@ internal sealed class NodeApi(
             State = Word(node.State),
             Suspect = node.IsSuspect,
             Weight = node.EffectiveWeight,
+            OwnWeight = node.WeightOverride is null ? null : node.Weight,
             LoadShare = node.LoadShare,
             OpenConnections = counter?.Open,
             Passes = live.Passes,

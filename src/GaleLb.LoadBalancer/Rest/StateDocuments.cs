@@ -34,6 +34,7 @@ internal static class StateDocuments
         Services = [.. state.Services.Values.Select(Of)],
         Nodes = [.. state.Nodes.Values.Select(Of)],
         RetiredPlaces = [.. state.Retired.Values.Select(Of)],
+        LingeringPlaces = [.. state.Lingering.Select(Of)],
         Blacklist = [.. state.Blacklist.Values.Select(Of)],
         Blocks = [.. state.Blocks.Values.Select(Of)],
         Ejections = [.. state.Ejections.Select(e => new EjectionDocument { Node = e.Node, AtLogMs = e.At.Milliseconds })],
@@ -96,6 +97,15 @@ internal static class StateDocuments
         Place = retired.Place.Index.Value,
         Generation = retired.Place.Generation.Value,
         SinceLogMs = retired.Since.Milliseconds,
+    };
+
+    private static LingeringPlaceDocument Of(LingeringPlace left) => new()
+    {
+        Node = left.Name,
+        Address = left.Place.Address.ToString(),
+        Place = left.Place.Index.Value,
+        Generation = left.Place.Generation.Value,
+        Index = left.Since.Value,
     };
 
     private static BanStateDocument Of(BlacklistEntry ban) =>

@@ -133,7 +133,7 @@ public sealed class ApplyApiTests : IAsyncLifetime
         _api.DataPlane.Flows =
         [
             To(80), To(81), To(82), To(80) with { State = "time_wait" }, To(80) with { NodeIndex = new(999) },
-            To(80) with { ServiceId = new(999) },
+            To(999), To(80) with { WasEnded = true },
         ];
 
         ApiAnswer preview = await _api.SendAsync(
@@ -172,6 +172,34 @@ public sealed class ApplyApiTests : IAsyncLifetime
         (await _api.SendAsync("PUT", "config", direct + Node)).Being(200);
         (await _api.SendAsync("PUT", "config", direct.Replace("80", "81") + Node)).Being(409)["field"]
             .Should().Be("services.web.addresses");
+    }
+
+    [Fact]
+    public async Task Put_AsADryRunWithL3_NamesTheNodeOnlyIfItsConnectionsEnd()
+    {
+        const string direct = Web + "forwarding = 'l3'\naddresses = ['192.0.2.1']\n";
+        (await _api.SendAsync("PUT", "config", direct + Node)).Being(200);
+
+        (await EndingAsync("false")).Should().Be("[]");
+        (await EndingAsync("true")).Should().Be("""[{"service":"web","node":"web-1","connections":0,"uncounted":true}]""");
+
+        async Task<string> EndingAsync(string force) => (await _api.SendAsync("PUT", $"config?dry_run=true&force={force}", direct))
+            .Being(200).Json.GetProperty("report").GetProperty("ending").GetRawText();
+    }
+
+    [Fact]
+    public async Task Weight_OfACommand_IsShownUntilTheFileReplacesIt()
+    {
+        (await _api.SendAsync("PUT", "config", Web + Node)).Being(200);
+        _api.Replica.Apply(new SetNodeWeight("web-1", 80, Force: false));
+        (await _api.GetAsync("nodes/web-1")).Json.GetProperty("own_weight").GetInt32().Should().Be(100);
+        using HttpResponseMessage export = await _api.SendRawAsync("GET", "/api/v1/config/export");
+        (await export.Content.ReadAsStringAsync()).Should().Contain("# The weight 80 of galectl node weight applies in place of 100.\n");
+
+        ApiAnswer answer = (await _api.SendAsync("PUT", "config", Web + Node + "weight = 0\n")).Being(200);
+
+        answer.Json.GetProperty("report").GetProperty("notes")[0].GetString().Should().StartWith("node web-1: its own weight 0 applies");
+        (await _api.GetAsync("nodes/web-1")).Json.TryGetProperty("own_weight", out _).Should().BeFalse();
     }
 
     internal static IEnumerable<string?> Changes(ApiAnswer answer) =>
