@@ -38,6 +38,23 @@ public sealed class PlannerTests
                 nameof(LookForFlowsFirst));
     }
 
+    [Theory]
+    [InlineData(ForwardingMode.L4)]
+    [InlineData(ForwardingMode.L3)]
+    [InlineData(ForwardingMode.L2)]
+    public void Plan_NodeIsRenamedOrReplacedButKeepsItsRow_LeavesItsEntries(ForwardingMode mode)
+    {
+        ServiceRow service = Service(0, VipOne, 80, 0) with { Forwarding = mode };
+        NodeRow node = Node(0, Addresses[0]), twin = Node(1, Addresses[0], generation: 2) with { Name = node.Name };
+        Apply(Of(1, [service with { Name = "former" }], [Ring(0, 0)], [node with { Name = "former" }]));
+
+        Apply(Of(2, [service], [Ring(0, 0)], [node])).Should().BeEmpty();
+        ImmutableArray<MapOperation> plan = Apply(Of(3, [service], [Ring(0, 1)], [node, twin]));
+
+        plan.OfType<WriteNode>().Select(write => write.Index).Should().Equal(twin.Index);
+        plan.Should().NotContain(new ClearNextHop(node.Index));
+    }
+
     /// <summary>Open flows must not hide a service that no longer uses flows, or that no longer takes all clients.</summary>
     [Fact]
     public void Plan_ServicesThatNeedALookUp_EndTheShortcutBeforeTheyAreWritten()
