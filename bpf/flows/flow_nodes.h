@@ -5,11 +5,13 @@
  * replace finished ones and flows with only one packet, otherwise one that has been idle since the last replacement. So a flood replaces
  * its own entries: SYNs replace no other flow, and other forged packets one flow per full bucket. UDP flows have no end and may be numerous
  * and short. They have a table of their own, so that they take no space from TCP, and user space removes those idle for timeouts.udp.
+ * User space copies the words to the other replicas. There, a packet without a word uses the copy, which then becomes a word.
  */
 #ifndef GALELB_FLOW_NODES_H
 #define GALELB_FLOW_NODES_H
 
 #include "flows/flow_open.h"
+#include "maps/node_copies.h"
 #include "packets/host.h"
 #include "services/ring.h"
 #include "flows/silence.h"
@@ -24,6 +26,12 @@ enum {
 	KNOWN_SPOKE = 1 << 16,	 /* since room was last looked for; a half-open TCP flow has it only after a SYN */
 	KNOWN_GENERATION = 17,	 /* shift of as much of the node's as there is room for */
 	KNOWN_CURRENT = 0x1ffff, /* all but that */
+};
+
+/* A copy has these in place of the state and KNOWN_SPOKE. */
+enum {
+	COPY_ROUNDS = 3 << 14, /* until user space removes it; 0: the way is free */
+	COPY_CLOSED = 1 << 16,
 };
 
 _Static_assert(GALE_NODES_MAX == KNOWN_NODE + 1, "a node's index fits");
@@ -97,6 +105,95 @@ static __always_inline struct flow_node_set *flow_node_set(const struct packet *
 						   : bpf_map_lookup_elem(&flow_nodes, &index);
 }
 
+static __always_inline __u32 copy_set_index(const struct packet *packet, __u64 hash)
+{
+	return hash % FLOW_NODE_SETS + (packet->key.protocol == IPPROTO_UDP ? FLOW_NODE_SETS : 0);
+}
+
+/* Returns 1 + the way of a flow's copy, or 0. */
+__attribute__((noinline)) int copy_find(__u32 index, __u32 hash)
+{
+	struct flow_node_set *set = bpf_map_lookup_elem(&node_copies, &index);
+
+	if (!set)
+		return 0;
+	for (int i = 0; i < FLOW_NODE_WAYS; i++) {
+		if (set->known[i] >> 32 == hash && set->known[i] & COPY_ROUNDS)
+			return 1 + i;
+	}
+	return 0;
+}
+
+/* Sets bits of a bucket in node_changes. Call it after the word is written. */
+__attribute__((noinline)) int known_note_change(__u32 index, __u32 ways)
+{
+	__u32 zero = 0;
+	struct node_changes *changes = bpf_map_lookup_elem(&node_changes, &zero);
+
+	if (changes)
+		changes->ways[index % (2 * FLOW_NODE_SETS)] |= ways;
+	return 0;
+}
+
+/* The copy of this connection may be on its way. Its replica must then learn that it has ended. */
+__attribute__((noinline)) int known_note_unknown_end(__u64 hash)
+{
+	__u32 zero = 0;
+	struct node_changes *changes = bpf_map_lookup_elem(&node_changes, &zero);
+
+	if (changes)
+		changes->unknown_ends[hash % FLOW_NODE_SETS] = hash >> 32;
+	return 0;
+}
+
+/*
+ * Continues a flow of another replica, and returns its node. Returns -1 if there is no copy, or its node takes no packets. way and room
+ * say where the flow's word can be written. Packet and service are in flow_openings.
+ */
+__attribute__((noinline)) int flow_node_copied(__u64 hash, __u32 way, __u32 room)
+{
+	struct flow_opening *opening = flow_opening();
+	__u32 index, found, mark, state, changed;
+	struct flow_node_set *set;
+	__u64 copy;
+
+	if (!opening)
+		return -1;
+	index = copy_set_index(&opening->packet, hash);
+	found = copy_find(index, hash >> 32);
+	set = found ? bpf_map_lookup_elem(&node_copies, &index) : NULL;
+	if (!set)
+		return -1;
+	barrier_var(found); /* The verifier needs the mask, although the compiler knows the range. */
+	found = (found - 1) % FLOW_NODE_WAYS;
+	copy = set->known[found];
+	mark = known_mark(copy & KNOWN_NODE);
+	if (!mark || copy >> 32 != hash >> 32 || mark >> KNOWN_GENERATION != (__u32)copy >> KNOWN_GENERATION)
+		return -1;
+	set = flow_node_set(&opening->packet, hash);
+	if (!set || opening->packet.traits & (PACKET_QUOTED | PACKET_FRAGMENT_LATER) || is_explaining())
+		return mark & KNOWN_NODE;
+	state = known_state(&opening->packet, copy & COPY_CLOSED ? KNOWN_ENDING : KNOWN_SETTLED);
+	changed = 1 << FLOW_NODE_WAYS << found;
+	if (room >= (state == KNOWN_SETTLED ? ROOM_SILENT : ROOM_LOOSE)) {
+		set->known[way % FLOW_NODE_WAYS] = hash >> 32 << 32 | mark | state;
+		changed |= 1 << way % FLOW_NODE_WAYS;
+	} else if (state == KNOWN_SETTLED) {
+		/* The flow goes on with its copy, so that no busy one loses its node. */
+		return mark & KNOWN_NODE;
+	}
+	known_note_change(index, changed);
+	return mark & KNOWN_NODE;
+}
+
+/* Whether other replicas need a new word. They get none of a handshake that was not completed, so a flood of SYNs sends them nothing. */
+static __always_inline int known_is_news(__u64 known, __u64 word)
+{
+	if ((word & KNOWN_STATE) == KNOWN_HALF_OPEN || (word ^ known) == KNOWN_SPOKE)
+		return 0;
+	return (word & KNOWN_STATE) == KNOWN_SETTLED || (known & (KNOWN_STATE | KNOWN_SPOKE)) != (KNOWN_HALF_OPEN | KNOWN_SPOKE);
+}
+
 /* Like flow_node, for packets that may change the stored state. hash is that of the flow. Packet and service are in flow_openings. */
 __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 {
@@ -136,12 +233,19 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 		__u32 family = service->forwarding == GALE_FORWARD_L2 ? FAMILY_L2 : FAMILY_ANY;
 
 		current = syn_node(service->ring, family, hash >> 32, known ? (__u32)known & KNOWN_NODE : NODE_UNKNOWN, current);
+	} else if (state != KNOWN_HALF_OPEN) {
+		int copied = flow_node_copied(hash, way, room);
+
+		if (copied >= 0)
+			return copied;
 	}
 	mark = known_mark(current);
 	if (!mark || packet->traits & (PACKET_QUOTED | PACKET_FRAGMENT_LATER) || is_explaining())
 		return current;
 	known_note_answer(packet, service, known, state, current);
 	if (!known) {
+		if (state == KNOWN_ENDING)
+			known_note_unknown_end(hash);
 		if (state == KNOWN_ENDING || (state == KNOWN_HALF_OPEN && room < ROOM_LOOSE))
 			return current;
 		for (int i = 0; i < FLOW_NODE_WAYS && room == ROOM_NONE; i++)
@@ -152,8 +256,11 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 		state = KNOWN_HALF_OPEN; /* until its next packet, because a single packet of any kind may be forged */
 	}
 	word = hash >> 32 << 32 | mark | state;
-	if (word != known)
-		set->known[way % FLOW_NODE_WAYS] = word;
+	if (word == known)
+		return current;
+	set->known[way % FLOW_NODE_WAYS] = word;
+	if (known_is_news(known, word))
+		known_note_change(copy_set_index(packet, hash), 1 << way % FLOW_NODE_WAYS);
 	return current;
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 /*
  * L2 and L3, with direct server return. The ring alone determines the node of a new flow, so all replicas choose the same one, and the node
- * answers the client directly. Flows that this replica forwards keep their node when the ring changes (flows/flow_nodes.h). Flows that it
- * does not know follow the ring, as on the other replicas.
+ * answers the client directly. Flows keep their node when the ring changes, also at another replica (flows/flow_nodes.h). Unknown flows
+ * follow the ring.
  */
 #ifndef GALELB_DSR_H
 #define GALELB_DSR_H

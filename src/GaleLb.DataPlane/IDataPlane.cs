@@ -110,6 +110,9 @@ public interface IDataPlane : IDisposable
     /// <summary>Copies flows from and to other replicas; null unless <see cref="DataPlaneOptions.CopyFlows"/> is set.</summary>
     Copies.IFlowCopier? Copier => null;
 
+    /// <summary>Copies L2 and L3 flows from and to other replicas; null if this replica forwards nothing.</summary>
+    Copies.IDirectCopier? DirectCopier => null;
+
     /// <summary>
     /// Runs the packet programs on a generated packet and returns their decision. Changes nothing. Returns null if no programs are loaded.
     /// </summary>

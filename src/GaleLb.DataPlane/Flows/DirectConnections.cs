@@ -29,7 +29,8 @@ internal sealed class DirectConnections(TimeSpan timeout, TimeProvider time)
     public bool IsRoundDue => time.GetElapsedTime(_aged) >= timeout / Rounds;
 
     /// <summary>Returns true once when an address has not been among the served ones for <see cref="MoveTime"/>.</summary>
-    public bool HasLostAddress(IEnumerable<IPAddress> served)
+    /// <param name="reported">Addresses that are never lost, because their next replica reports each connection that arrives.</param>
+    public bool HasLostAddress(IEnumerable<IPAddress> served, params IEnumerable<IPAddress?> reported)
     {
         long now = time.GetTimestamp();
         foreach (IPAddress address in served)
@@ -37,7 +38,7 @@ internal sealed class DirectConnections(TimeSpan timeout, TimeProvider time)
         IPAddress[] lost = [.. _lastServed.Where(last => time.GetElapsedTime(last.Value, now) >= MoveTime).Select(last => last.Key)];
         foreach (IPAddress address in lost)
             _lastServed.Remove(address);
-        return lost.Length > 0;
+        return lost.Except(reported).Any();
     }
 
     /// <summary>Notes which connections have sent a packet since the last round.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Runtime.InteropServices;
+using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;
@@ -11,7 +12,10 @@ namespace GaleLb.DataPlane.Kernel;
 public sealed partial class KernelDataPlane
 {
     private readonly DirectConnections _direct;
+    private readonly DirectCopier _directCopier;
     private long _directFollowed;
+
+    public IDirectCopier DirectCopier => _directCopier;
 
     public IReadOnlyDictionary<string, long> CountDirectConnections()
     {
@@ -34,6 +38,12 @@ public sealed partial class KernelDataPlane
 
     private static Span<ulong> WordsOf(BpfMappedArray memory) => MemoryMarshal.Cast<byte, ulong>(memory.Bytes);
 
+    private BpfMappedArray MapPinned(string name)
+    {
+        using BpfMap map = BpfMap.OpenPinned(_pins.Path(name));
+        return map.MapMemory();
+    }
+
     /// <summary>Stops counting the connections whose end this replica will not see. The sweeper calls it after each step.</summary>
     private void FollowDirectConnections()
     {
@@ -43,7 +53,8 @@ public sealed partial class KernelDataPlane
         _directFollowed = _time.GetTimestamp();
         IPAddress?[] addresses = [.. (Volatile.Read(ref _table)?.Services ?? []).Where(IsDirect).Select(row => row.Address)];
         HashSet<IPAddress> held = addresses.Length > 0 ? [.. HeldAddresses] : [];
-        bool hasLost = _direct.HasLostAddress(addresses.OfType<IPAddress>().Where(one => held.Contains(one) || IsOwnAddress(one)));
+        bool hasLost = _direct.HasLostAddress(
+            addresses.OfType<IPAddress>().Where(one => held.Contains(one) || IsOwnAddress(one)), _directCopier.IsShared ? addresses : []);
         // The addresses of an earlier process have left with it.
         if (isFirst && _programs.Former is not null)
             hasLost = _options.MovesAddresses || _options.RoutesAddresses;

@@ -61,6 +61,7 @@ public sealed partial class KernelDataPlane
             int limits = WriteLimits(next);
             int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
             UpdateReplicas(next);
+            _directCopier.Use(next.Services.Any(row => row.Forwarding != ForwardingMode.L4));
             Execute(plan, next);
             if (_mayHaveUnserved)
                 _ender.Follow(next, bound);

@@ -197,9 +197,12 @@ public sealed partial class KernelDataPlane : IDataPlane
         _flowSeed = config.FlowSeed;
         DatagramNodes datagrams = new(maps.DatagramNodes, options.Timeouts.Udp, time);
         _direct = new DirectConnections(options.Timeouts.Established, time);
+        _directCopier = new DirectCopier(MapPinned, options.Timeouts.Established, options.Timeouts.Udp, time);
+        rollback.OnFailure(_directCopier.Dispose);
+        _directCopier.Use(_image.Services.Values.Any(service => service.Forwarding != ForwardingMode.L4));
         _sweeper = new FlowSweeper(
             _programs.Sweep, maps.Sweep, maps.Limits, () => CounterReader.ReadPackets(maps, GaleReason.ForwardedL4), config.FlowSets, time,
-            ReleaseRings, ForgetRemoved, datagrams.Expire, FollowDirectConnections);
+            ReleaseRings, ForgetRemoved, datagrams.Expire, FollowDirectConnections, _directCopier.Expire);
         if (options.PublicHook == PublicHook.Xdp)
             _redirectErrors = RedirectErrors.Attach(maps, [_publicLink, .. network.PortsOf(_publicLink)], _privateLink, warnings);
         if (_redirectErrors is not null)
@@ -429,6 +432,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _ender.Dispose();
         _copier?.Dispose();
         _sweeper.Dispose();
+        _directCopier.Dispose();
         _silenceMemory.Dispose();
         _nextHops.Dispose();
         _arpSettings?.Dispose();

@@ -18,6 +18,9 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     /// </summary>
     private static readonly TimeSpan AbandonedTime = TimeSpan.FromMinutes(10);
 
+    /// <summary>Most L2 and L3 connections need no copy, so clients wait no longer than this for a replica that lacks some.</summary>
+    private static readonly TimeSpan DirectPatience = TimeSpan.FromSeconds(5);
+
     private readonly Lock _gate = new();
 
     /// <summary>Keeps the insertions of all streams in the order of their claims.</summary>
@@ -38,13 +41,18 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     private readonly HashSet<MemberId> _everComplete = [];
     private long? _heardAt;
     private bool _hasAll;
+    private long? _readySince;
+    private bool _isReadyForDirect;
 
     /// <summary>The replicas whose connections did not all have room here when they were last copied.</summary>
     private readonly HashSet<MemberId> _refused = [];
 
+    /// <summary>Takes the flows of L2 and L3.</summary>
+    public IDirectCopier? Direct { get; init; }
+
     /// <summary>
-    /// Whether this replica has had the flows of all others since it started, or was cut off. Before, connections would end if it took over
-    /// an address. That another one starts or fails changes nothing.
+    /// Whether this replica has had the L4 flows of all others since it started, or was cut off. Before, connections would end if it took
+    /// over an address. That another one starts or fails changes nothing.
     /// </summary>
     public bool HasAll
     {
@@ -53,11 +61,35 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
             lock (_gate)
             {
                 NoticeSilence();
-                PeerRecord[] others = [.. network.Directory.All.Where(peer => peer is { Introduction.TakesFlows: true })];
-                return _hasAll |= others.Length == 0
-                    || (_complete.Count > 0 && others.All(peer => !network.TakesFlows(peer) || _complete.Contains(peer.Id)));
+                return _hasAll |= copier is NoNatFlows || AreComplete(peer => peer is { Introduction.TakesFlows: true });
             }
         }
+    }
+
+    /// <summary>
+    /// Delays the moment at which this replica becomes ready until it has the L2 and L3 flows of the others. It never ends the readiness:
+    /// the last replica must go on alone.
+    /// </summary>
+    /// <param name="isReady">Whether it is ready in all other respects.</param>
+    public bool IsReadyForDirect(bool isReady)
+    {
+        lock (_gate)
+        {
+            NoticeSilence();
+            _readySince = isReady ? _readySince ?? time.GetTimestamp() : null;
+            if (_readySince is not { } since)
+                return _isReadyForDirect = false;
+            return _isReadyForDirect |= Direct is not { IsInUse: true } || time.GetElapsedTime(since) >= DirectPatience
+                || AreComplete(peer => peer is { Introduction.TakesDirectFlows: true });
+        }
+    }
+
+    /// <summary>Whether all senders that can be reached have sent everything, and at least one has unless there is none.</summary>
+    private bool AreComplete(Func<PeerRecord, bool> isSender)
+    {
+        PeerRecord[] senders = [.. network.Directory.All.Where(isSender)];
+        bool isOneMissing = senders.Any(peer => peer.Refusal is null && network.IsReachable(peer) && !_complete.Contains(peer.Id));
+        return senders.Length == 0 || (!isOneMissing && senders.Any(peer => _complete.Contains(peer.Id)));
     }
 
     /// <summary>Whether a replica has sent all its flows and copies since this process started.</summary>
@@ -169,6 +201,7 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
 
         /// <summary>When the last message was answered, as a time stamp and on the clock of flows.</summary>
         private (long At, uint Ms)? _answered;
+        private uint _answeredDirect;
 
         /// <summary>
         /// The last answer before the present pass. The sender waited for it, so the pass is younger, however late it arrives. Null for the
@@ -196,6 +229,12 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
             _hasRefused |= refused > 0;
             if (refused > 0)
                 receiver.NoteRefused(peer, refused);
+            if (receiver.Direct is { } direct)
+            {
+                direct.Insert(DirectFlowCodec.Decode(batch.DirectFlows.Span, IsLate ? _answeredDirect : direct.Now));
+                _answeredDirect = direct.Now;
+            }
+
             if (batch.Ends)
                 EndPass();
             _answered = (time.GetTimestamp(), _copier.NowMs);
@@ -206,8 +245,9 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
         /// The time from which the ages in a message count. A sender is never idle for long, so a late message was sent soon after the last
         /// answer. Its flows must not look younger than later connections at the same ports.
         /// </summary>
-        private uint SentMs() =>
-            _answered is { } last && time.GetElapsedTime(last.At) >= FlowStream.AnswerTimeout ? last.Ms : _copier.NowMs;
+        private uint SentMs() => IsLate ? _answered!.Value.Ms : _copier.NowMs;
+
+        private bool IsLate => _answered is { } last && time.GetElapsedTime(last.At) >= FlowStream.AnswerTimeout;
 
         /// <summary>Returns how many flows found no room.</summary>
         private int Insert(List<FlowRecord> flows)

@@ -33,6 +33,7 @@ internal sealed class FlowSender(
     private readonly Dictionary<MemberId, (FlowStream Stream, long Begun)> _streams = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly List<FlowRecord> _changed = [];
+    private readonly List<DirectFlow> _changedDirect = [];
     private readonly long _begun = time.GetTimestamp();
 
     /// <summary>
@@ -43,6 +44,9 @@ internal sealed class FlowSender(
 
     /// <summary>Whether another replica has sent all that it has since this process started.</summary>
     public Func<MemberId, bool> HasHeardAll { get; init; } = static _ => true;
+
+    /// <summary>Has the flows of L2 and L3.</summary>
+    public IDirectCopier? Direct { get; init; }
 
     /// <summary>
     /// Completes when all others have the flows that this replica has now, or cannot be reached. Called when an address is about to move.
@@ -69,6 +73,8 @@ internal sealed class FlowSender(
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
+        if (copier is NoNatFlows && Direct is not { IsInUse: true })
+            return;
         List<FlowStream> ended = [];
         lock (_gate)
         {
@@ -76,19 +82,28 @@ internal sealed class FlowSender(
                 _left = [];
             foreach (PeerRecord peer in network.Directory.All)
             {
-                if (!network.TakesFlows(peer) || IsOpen(peer.Id) || network.Link(peer.Id) is not { } link)
+                IFlowCopier nat = network.TakesFlows(peer) ? copier : NoNatFlows.Instance;
+                IDirectCopier? direct = TakesDirectFlows(peer) ? Direct : null;
+                bool hasFlows = nat is not NoNatFlows || direct is { IsInUse: true };
+                if (!hasFlows || IsOpen(peer.Id) || network.Link(peer.Id) is not { } link)
                     continue;
                 if (_streams.TryGetValue(peer.Id, out (FlowStream Stream, long Begun) former))
                     ended.Add(former.Stream);
-                FlowStream stream = FlowStream.Start(copier, () => HasHeardAll(peer.Id), link, network.CallerHeader, Time, _stop.Token);
-                stream.Add(_left);
+                FlowStream stream = FlowStream.Start(
+                    nat, direct, () => HasHeardAll(peer.Id), link, network.CallerHeader, Time, _stop.Token);
+                stream.Add(_left, []);
                 _streams[peer.Id] = (stream, Time.GetTimestamp());
             }
+            Direct?.IsShared = network.Directory.All.Any(TakesDirectFlows)
+                && !network.Directory.All.Any(peer => peer.Introduction is { Witness: false, TakesDirectFlows: false });
             Send(_flushed is { } flushed && Time.GetElapsedTime(flushed) < HurryTime ? 0 : AgeMs);
         }
         foreach (FlowStream stream in ended)
             await stream.DisposeAsync();
     }
+
+    private bool TakesDirectFlows(PeerRecord peer) =>
+        peer is { Refusal: null, Introduction.TakesDirectFlows: true } && network.IsReachable(peer);
 
     /// <summary>Also if it has ended just now: a replica that refuses the flows is not asked all the time.</summary>
     private bool IsOpen(MemberId peer) => _streams.TryGetValue(peer, out (FlowStream Stream, long Begun) open)
@@ -97,14 +112,17 @@ internal sealed class FlowSender(
     /// <summary>Called with the lock held: the flows must reach all streams in the order in which they were read.</summary>
     private void Send(int ageMs)
     {
+        // Also without streams, because reading dates the changes.
+        _changedDirect.Clear();
+        Direct?.ReadChanged(_changedDirect);
         if (_streams.Count == 0)
             return;
         _changed.Clear();
         copier.ReadChanged(_changed, ageMs);
-        if (_changed.Count == 0)
+        if (_changed.Count + _changedDirect.Count == 0)
             return;
         foreach ((FlowStream stream, _) in _streams.Values)
-            stream.Add(_changed);
+            stream.Add(_changed, _changedDirect);
     }
 
     private static List<FlowRecord> ReadLeft(IFlowCopier copier, ImmutableHashSet<GaleAddress> sources)

@@ -14,11 +14,12 @@ namespace GaleLb.LoadBalancer.Copies;
 /// Sends this replica's flows to one other: all of them, then those that change, and every <see cref="PassInterval"/> all again.
 /// On request, a pass also has the copies of other replicas' flows, since nobody else sends those of a replica that has failed.
 /// </summary>
+/// <param name="direct">Has the flows of L2 and L3; null if the other replica takes none.</param>
 /// <param name="hasHeardAll">
 /// Whether the other replica has sent all that it has. Until then it may know flows of this replica's source addresses that are missing
 /// here. Passes name no source address meanwhile, so that it deletes none of them.
 /// </param>
-internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, TimeProvider time) : IAsyncDisposable
+internal sealed class FlowStream(IFlowCopier copier, IDirectCopier? direct, Func<bool> hasHeardAll, TimeProvider time) : IAsyncDisposable
 {
     /// <summary>Less than COPY_KEPT_MS in bpf/flow_copies.bpf.c: copies do not expire in between.</summary>
     public static readonly TimeSpan PassInterval = TimeSpan.FromSeconds(30);
@@ -30,14 +31,18 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
     private static readonly TimeSpan StepInterval = TimeSpan.FromSeconds(1);
     private const int BatchMax = 8192, BacklogMax = 1 << 18, SetsAtOnce = 64;
 
+    /// <summary>Further changes of L2 and L3 flows are left to the next pass, so that they never end the stream.</summary>
+    private const int DirectBacklogMax = 1 << 16;
+
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _wake = new(0);
     private List<FlowRecord> _changed = [];
+    private List<DirectFlow> _changedDirect = [];
     private List<TaskCompletionSource> _waiting = [];
     private bool _hasEnded;
 
     /// <summary>The position in the table, and where the present step of a pass ends.</summary>
-    private int _next, _end = copier.Sets;
+    private int _next, _end = PassLength(copier, direct);
     private long _stepped;
 
     /// <summary>The source addresses that this replica had when the pass began, and whether the pass names them.</summary>
@@ -50,21 +55,27 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
     /// <summary>Completes when the stream has ended, for whatever reason. The next one begins with everything.</summary>
     public Task Running { get; private set; } = Task.CompletedTask;
 
+    private int Sets => PassLength(copier, direct);
+
     public static FlowStream Start(
-        IFlowCopier copier, Func<bool> hasHeardAll, PeerLink link, Metadata caller, TimeProvider time, CancellationToken stop)
+        IFlowCopier copier, IDirectCopier? direct, Func<bool> hasHeardAll, PeerLink link, Metadata caller, TimeProvider time,
+        CancellationToken stop)
     {
-        FlowStream stream = new(copier, hasHeardAll, time);
+        FlowStream stream = new(copier, direct, hasHeardAll, time);
         stream.Running = Task.Run(() => stream.RunAsync(link, caller, stop), CancellationToken.None);
         return stream;
     }
 
-    public void Add(List<FlowRecord> changed)
+    public void Add(List<FlowRecord> changed, List<DirectFlow> changedDirect)
     {
         lock (_gate)
         {
             if (_hasEnded)
                 return;
-            _changed.AddRange(changed);
+            if (copier is not NoNatFlows)
+                _changed.AddRange(changed);
+            if (direct is not null && _changedDirect.Count < DirectBacklogMax)
+                _changedDirect.AddRange(changedDirect);
             Wake();
         }
     }
@@ -90,6 +101,10 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
         _wake.Dispose();
     }
 
+    /// <summary>A pass reads both tables side by side. A small L4 table must not make the steps in the other one large.</summary>
+    private static int PassLength(IFlowCopier copier, IDirectCopier? direct) =>
+        direct is null ? copier.Sets : Math.Max(copier.Sets, DirectFlow.Sets / 8);
+
     private void Wake()
     {
         if (_wake.CurrentCount == 0)
@@ -111,7 +126,7 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
         {
             List<TaskCompletionSource> waiting;
             lock (_gate)
-                (_hasEnded, waiting, _changed) = (true, _waiting, []);
+                (_hasEnded, waiting, _changed, _changedDirect) = (true, _waiting, [], []);
             waiting.ForEach(drained => drained.TrySetResult());
         }
     }
@@ -122,26 +137,33 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
         FlowEncoder encoder = new();
         long sent = time.GetTimestamp();
         List<FlowRecord> flows = [];
+        List<DirectFlow> directFlows = [];
         while (!encoder.IsExhausted)
         {
             flows.Clear();
+            directFlows.Clear();
             if (flows.Capacity > 2 * BatchMax)
                 flows.Capacity = 0;
             List<TaskCompletionSource> waiting;
             lock (_gate)
+            {
                 (flows, _changed, waiting, _waiting) = (_changed, flows, _waiting, []);
+                (directFlows, _changedDirect) = (_changedDirect, directFlows);
+            }
             try
             {
                 if (flows.Count > BacklogMax)
                     return;
                 FlowBatch batch = new();
-                ContinuePass(batch, flows);
-                bool hasContent = flows.Count > 0 || batch.Begins is not null || batch.Ends;
+                ContinuePass(batch, flows, directFlows);
+                bool hasContent = flows.Count + directFlows.Count > 0 || batch.Begins is not null || batch.Ends;
                 if (hasContent || time.GetElapsedTime(sent) >= StepInterval)
                 {
                     (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = encoder.Encode(
                         CollectionsMarshal.AsSpan(flows), copier.NowMs);
                     (batch.Routes, batch.Flows) = (UnsafeByteOperations.UnsafeWrap(routes), UnsafeByteOperations.UnsafeWrap(bytes));
+                    batch.DirectFlows = UnsafeByteOperations.UnsafeWrap(
+                        DirectFlowCodec.Encode(CollectionsMarshal.AsSpan(directFlows), direct?.Now ?? 0));
                     Follow(await ExchangeAsync(call, batch).WaitAsync(AnswerTimeout, time, stop), batch.Ends);
                     sent = time.GetTimestamp();
                 }
@@ -163,20 +185,21 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
         if (!answer.WantsCopies || _copied is not null)
             return;
         _copied = [.. copier.AllSources.Where(source => !answer.ExceptSources.Contains(SourceCodec.Write(source)))];
-        (_next, _end) = (0, copier.Sets);
+        (_next, _end) = (0, Sets);
     }
 
     /// <summary>Waits until flows have changed, or the next step of a pass is due.</summary>
     private async Task WaitForWorkAsync(CancellationToken stop)
     {
-        using ITimer step = time.CreateTimer(static stream => ((FlowStream)stream!).Add([]), this, StepInterval, Timeout.InfiniteTimeSpan);
+        using ITimer step = time.CreateTimer(
+            static stream => ((FlowStream)stream!).Add([], []), this, StepInterval, Timeout.InfiniteTimeSpan);
         await _wake.WaitAsync(stop);
     }
 
     /// <summary>
     /// Adds the next flows of a pass over the table, if some are due. They are later than the changes, which were read before.
     /// </summary>
-    private void ContinuePass(FlowBatch batch, List<FlowRecord> flows)
+    private void ContinuePass(FlowBatch batch, List<FlowRecord> flows, List<DirectFlow> directFlows)
     {
         ImmutableHashSet<GaleAddress> sources = copier.Sources;
         TimeSpan passed = time.GetElapsedTime(_stepped);
@@ -184,12 +207,12 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
         if (!_sources.SetEquals(sources) || namesSources != _namesSources)
         {
             // This replica has lost a source address, or has another's. The pass that has begun would report the wrong flows.
-            (_next, _end, _sources, _namesSources) = (0, copier.Sets, sources, namesSources);
+            (_next, _end, _sources, _namesSources) = (0, Sets, sources, namesSources);
         }
         else if (_next >= _end && passed >= StepInterval)
         {
-            _next = _next >= copier.Sets ? 0 : _next;
-            _end = Math.Min(copier.Sets, _next + (int)Math.Ceiling(copier.Sets * Math.Min(1, passed / PassInterval)));
+            _next = _next >= Sets ? 0 : _next;
+            _end = Math.Min(Sets, _next + (int)Math.Ceiling(Sets * Math.Min(1, passed / PassInterval)));
         }
         if (_next >= _end)
             return;
@@ -206,16 +229,20 @@ internal sealed class FlowStream(IFlowCopier copier, Func<bool> hasHeardAll, Tim
         do
         {
             copier.ReadSets(_next, SetsAtOnce, from, flows);
+            int first = DirectSetAt(_next);
             _next += SetsAtOnce;
+            direct?.ReadSets(first, DirectSetAt(_next) - first, withCopies: _copied is not null, directFlows);
         }
-        while (_next < _end && flows.Count < BatchMax);
-        if (_next < copier.Sets)
+        while (_next < _end && flows.Count + directFlows.Count < BatchMax);
+        if (_next < Sets)
             return;
         // If an address has moved meanwhile, some flows are missing. It may be back before the next batch, so the pass begins again here.
         batch.Ends = sources.SetEquals(copier.Sources);
         if (!batch.Ends)
             _next = 0;
     }
+
+    private int DirectSetAt(int position) => (int)Math.Min(DirectFlow.Sets, (long)position * DirectFlow.Sets / Sets);
 
     private static async Task<FlowsCopied> ExchangeAsync(AsyncDuplexStreamingCall<FlowBatch, FlowsCopied> call, FlowBatch batch)
     {

@@ -64,25 +64,29 @@ internal sealed class AddressModule : IAsyncDisposable
                 Fitness = () => Fitness,
             };
         }
-        bool onlyAnnounces = _announcer is not null && copier is null;
-        if (options.Failover == AddressFailover.None || onlyAnnounces)
-            return;
-        if (copier is not null)
+        IDirectCopier? direct = plane.DataPlane.DirectCopier;
+        cluster.PeerHandshake.TakesDirectFlows = direct is not null;
+        if (copier is not null || direct is not null)
         {
-            Copies = new FlowReceiver(copier, cluster.Network, time, logging.CreateLogger<FlowReceiver>());
+            IFlowCopier nat = copier ?? NoNatFlows.Instance;
+            Copies = new FlowReceiver(nat, cluster.Network, time, logging.CreateLogger<FlowReceiver>()) { Direct = direct };
             _sender = new FlowSender(
-                copier, [.. plane.Options.SourceAddresses.Select(GaleAddress.From)], cluster.Network, time,
+                nat, [.. plane.Options.SourceAddresses.Select(GaleAddress.From)], cluster.Network, time,
                 logging.CreateLogger<FlowSender>())
             {
                 HasHeardAll = Copies.HasHeardAll,
+                Direct = direct,
             };
         }
+        bool onlyAnnounces = _announcer is not null && copier is null;
+        if (options.Failover == AddressFailover.None || onlyAnnounces)
+            return;
         _holder = new AddressHolder(
             cluster.Replica, cluster.Machine, Leader, cluster.Network, plane.DataPlane, IsReady, time,
             logging.CreateLogger<AddressHolder>())
         {
             Sources = new SourceAddresses(
-                cluster.Replica.Self, _sender is null ? [] : plane.Options.SourceAddresses,
+                cluster.Replica.Self, copier is null ? [] : plane.Options.SourceAddresses,
                 member => cluster.Replica.Status.Membership.Find(member) is not null, cluster.Proposer, time,
                 logging.CreateLogger<SourceAddresses>()),
             Flush = _sender is null ? null : _sender.FlushAsync,
@@ -181,6 +185,7 @@ internal sealed class AddressModule : IAsyncDisposable
         if (_ready is { } last && _time.GetElapsedTime(last.At) < ReadinessInterval)
             return last.IsReady;
         bool isReady = Forwards() && _plane.DataPlane.CanHoldAddresses && Copies is not { HasAll: false };
+        isReady = Copies?.IsReadyForDirect(isReady) ?? isReady;
         _ready = new Readout(_time.GetTimestamp(), isReady);
         return isReady;
     }

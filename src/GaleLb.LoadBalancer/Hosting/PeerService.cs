@@ -211,7 +211,7 @@ internal sealed class PeerService(
         if (Copies is null)
         {
             throw new RpcException(
-                new Status(StatusCode.FailedPrecondition, "this replica takes no copies of flows: its source_addresses do not move"));
+                new Status(StatusCode.FailedPrecondition, "this replica takes no copies of flows: it forwards no packets"));
         }
         FlowReceiver.FlowIntake intake = Copies.Begin(caller);
         await foreach (FlowBatch batch in batches.ReadAllAsync(context.CancellationToken))

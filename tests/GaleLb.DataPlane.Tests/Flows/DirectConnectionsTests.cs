@@ -75,5 +75,18 @@ public sealed class DirectConnectionsTests
         lost.Should().Equal(false, false, false, false, true, false);
     }
 
+    [Fact]
+    public void HasLostAddress_ItsNextReplicaReportsConnections_IsFalse()
+    {
+        _direct.HasLostAddress([IPAddress.Loopback]);
+        _time.Advance(DirectConnections.MoveTime);
+
+        _direct.HasLostAddress([], IPAddress.Loopback).Should().BeFalse();
+    }
+
+    [Fact]
+    public void Count_TwoRowsWithOneName_HasTheirSum() =>
+        _direct.Count([Open, Open + 1], [Node, Node with { Index = new NodeIndex(10) }])["a"].Should().Be(2);
+
     private long Count(ulong[] words) => _direct.Count(words, [Node]).GetValueOrDefault("a");
 }

@@ -44,6 +44,9 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     /// <summary>Handles an open stream of flows. Null: the replica takes none, or does not know of them.</summary>
     public Func<IAsyncEnumerable<FlowBatch>, IServerStreamWriter<FlowsCopied>, Task>? Copied { get; set; }
 
+    /// <summary>Whether it takes the flows of L2 and L3 in place of those of L4.</summary>
+    public bool TakesDirectFlows { get; set; }
+
     /// <summary>Whether it takes empty batches of observations with other messages. Earlier releases do not.</summary>
     public bool TakesEmptyBatches { get; set; } = true;
 
@@ -69,7 +72,8 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
         Address = Address,
         Consensus = "dotnext",
         StateVersionMax = State.ClusterState.StateVersionMax,
-        TakesFlows = Copied is not null,
+        TakesFlows = Copied is not null && !TakesDirectFlows,
+        TakesDirectFlows = TakesDirectFlows,
         TakesEmptyBatches = TakesEmptyBatches,
     };
 
