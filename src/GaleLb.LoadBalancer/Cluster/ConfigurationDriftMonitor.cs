@@ -11,7 +11,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// <summary>
 /// Compares this replica's configuration file with the cluster's settings. If enforce_single_configuration is on and they
 /// differ, this replica refuses new connections, since its forwarding table may be out of date; established connections
-/// continue. If only other replicas have that key, it does so only without a leader.
+/// continue. If only other replicas have that key, it does so only without a leader. The file of a majority is not refused.
 /// </summary>
 internal sealed class ConfigurationDriftMonitor(
     ReplicaIdentity identity, FileSettings file, PeerHandshake introductions, PeerNetwork network,
@@ -70,24 +70,26 @@ internal sealed class ConfigurationDriftMonitor(
     private string? FindRefusal(ClusterSettingsStatus agreed, Introduction[] heard)
     {
         bool isAlone = identity.Peers.Length <= 1;
-        if (isAlone || introductions.IsOwnFileIn(agreed))
+        if (isAlone || introductions.IsOwnFileIn(introductions.WithMajority(agreed)))
             return null;
         if (!file.Enforce && hearsLeader())
             return null;
         return $"this replica's configuration file differs from the cluster's in {Differences(agreed, heard)}; it accepts no new "
-            + "connections. Use the cluster's file (galectl config export), or give this one to another replica: galectl apply FILE, or "
-            + "galectl config stage FILE";
+            + "connections. Restart it with the cluster's settings (on another replica: galectl config export --local). To keep this "
+            + "file, run galectl apply FILE or galectl config stage FILE on a replica that has a leader. If none has, start a majority "
+            + "of the replicas with this file, then: systemctl reload gale-lb";
     }
 
     /// <summary>
-    /// Compares with the settings in the log. If this replica does not have that log yet, it uses the file of an accepted replica.
+    /// Compares with the settings in the log. If this replica does not have that log yet, it uses a file that has these settings.
     /// </summary>
     private string Differences(ClusterSettingsStatus agreed, Introduction[] heard)
     {
         IEnumerable<SettingDifference> differences = [];
+        Introduction? current = Array.Find(heard, theirs => theirs.ConfigDigest == agreed.Baseline);
         if (agreed.Since == introductions.Agreed?.Since)
             differences = introductions.OwnDifferences;
-        else if (Array.Find(heard, agreed.Takes) is { } taken && introductions.Settings.Read(taken) is { } list)
+        else if (current is not null && introductions.Settings.Read(current) is { } list)
             differences = SettingsDigest.Compare(list, file.List);
         string text = string.Join("; ", differences.Select(d => $"{d.Key}: {d.Ours ?? "(not set)"} there, {d.Theirs ?? "(not set)"} here"));
         return text.Length > 0 ? text : $"the settings in log entry {agreed.Since}";

@@ -11,13 +11,22 @@ namespace GaleLb.LoadBalancer.Cluster;
 internal sealed class MemberDigests(IReplica replica, FileSettings file, PeerDirectory directory, PeerHandshake introductions)
 {
     /// <summary>A file that the cluster does not accept now does not become acceptable.</summary>
-    public ImmutableArray<MemberDigest> List() =>
-        [.. replica.Status.Membership.Members.Where(member => !member.Vacant).Select(AcceptedDigest)];
+    public ImmutableArray<MemberDigest> List()
+    {
+        ClusterSettingsStatus? agreed = introductions.Agreed;
+        if (agreed is not null && introductions.IsEnforced)
+            agreed = introductions.WithMajority(agreed);
+        return [.. replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member => AcceptedDigest(member, agreed))];
+    }
 
-    private MemberDigest AcceptedDigest(Member member)
+    /// <summary>Whether the file of a member is accepted only because a majority runs with it at present.</summary>
+    public bool DependOnMajority => introductions is { IsEnforced: true, Agreed: { } logged }
+        && List().Any(running => running.Digest.Length > 0 && !logged.Takes(running.Member, running.Digest));
+
+    private MemberDigest AcceptedDigest(Member member, ClusterSettingsStatus? agreed)
     {
         string? digest = member.Id == replica.Self ? file.Digest : directory.Find(member.Id)?.Introduction?.ConfigDigest;
-        return digest is not null && introductions.Agreed?.Takes(member.Id, digest) == true
+        return digest is not null && agreed?.Takes(member.Id, digest) == true
             ? new MemberDigest(member.Id, digest)
             : new MemberDigest(member.Id, "");
     }

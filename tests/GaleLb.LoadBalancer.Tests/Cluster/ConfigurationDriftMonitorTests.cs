@@ -29,6 +29,7 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
 
     private readonly ToldLogger<ConfigurationDriftMonitor> _log = new();
     private PeerNetwork? _network;
+    private Membership _members = Membership.Empty;
     private bool _hearsLeader;
 
     [Fact]
@@ -41,6 +42,20 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
             .Should().Contain("node_health.checks_timeout: 5000 there, 7000 here").And.Contain("galectl config stage");
 
         _dataPlane.TakesNewFlows.Should().BeFalse();
+    }
+
+    [Fact]
+    public void Follow_AMajorityStartsWithThisFile_TakesConnections()
+    {
+        _members = new(Enumerable.Range(1, 3).Select(n => new Member(new MemberId((ulong)n), $"10.98.2.{n}:9090", MemberRole.Voter)));
+        ConfigurationDriftMonitor watch = Watch("7s", founded: "5s");
+        watch.Refusal.Should().Contain("galectl config export --local");
+
+        Heard("7s", enforce: true);
+        _directory.Find(Other)!.Introduction!.MemberId = 2;
+        watch.Follow();
+
+        _dataPlane.TakesNewFlows.Should().BeTrue();
     }
 
     [Fact]
@@ -136,6 +151,19 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         watch.Refusal.Should().Contain("differs from the cluster's in the settings in log entry 9;");
     }
 
+    [Fact]
+    public void Follow_AnotherRunsWithAFormerFile_DoesNotShowItAsTheClusters()
+    {
+        ConfigurationDriftMonitor watch = Watch("5s", founded: "5s");
+        Heard("7s", enforce: true, baselineOf: "9s", since: 9);
+        Introduction theirs = _directory.Find(Other)!.Introduction!;
+        theirs.MemberFiles.Add(new MemberFileDigest { MemberId = theirs.MemberId, Digest = theirs.ConfigDigest });
+
+        watch.Follow();
+
+        watch.Refusal.Should().Contain("the settings in log entry 9;");
+    }
+
     [Theory]
     [InlineData("7s", "The replicas have 2 different configuration files: ")]
     [InlineData("9s", "The replicas have 3 different configuration files, and no majority uses the same one: ")]
@@ -201,8 +229,8 @@ public sealed class ConfigurationDriftMonitorTests : IAsyncDisposable
         ReplicaStatus status = new(
             new MemberId(1), RaftRole.Follower, Term.Zero, MemberId.None, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero, LogIndex.Zero,
             LogIndex.Zero,
-            Membership.Empty, [], LeaderContact: false, DirectoryEmpty: true, new BootstrapStatus(false, ""));
-        PeerHandshake introductions = new(identity, file, () => status, _machine, () => view);
+            _members, [], LeaderContact: false, DirectoryEmpty: true, new BootstrapStatus(false, ""));
+        PeerHandshake introductions = new(identity, file, () => status, _machine, () => view) { Heard = () => _network!.Heard };
         _network = new PeerNetwork(identity, _directory, tls: null, _time, NullLogger<PeerNetwork>.Instance);
         ConfigurationDriftMonitor watch = new(
             identity, file, introductions, _network, () => _hearsLeader, _dataPlane, _time,

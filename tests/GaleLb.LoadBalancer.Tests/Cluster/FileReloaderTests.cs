@@ -199,6 +199,9 @@ public sealed class FileReloaderTests : IAsyncLifetime
         _handshake.Check(other).Refusal.Should().BeNull();
         _running.Digest.Should().Be(SettingsDigest.Of(Settings(Web + "hash = 'source'\n")));
         _handshake.Check(new Introduction(other) { MemberId = 0x13, Address = "10.98.2.3:9090" }).Refusal.Should().Contain("differs");
+        // Two of four voters are no majority.
+        _replica.Membership = _replica.Membership.With(new Member(new(0x44), "10.98.2.4:9090", MemberRole.Voter))
+            .With(new Member(new(0x55), "10.98.2.5:9090", MemberRole.Voter));
         _handshake.Check(new Introduction(other) { ConfigDigest = _running.Digest }).Refusal.Should().Contain("differs");
     }
 
