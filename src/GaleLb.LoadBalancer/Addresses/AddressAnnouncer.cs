@@ -5,6 +5,7 @@ using GaleLb.DataPlane.Addresses;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
+using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
@@ -34,6 +35,11 @@ internal sealed class AddressAnnouncer(
 
     public Func<FitnessView> Fitness { get; init; } = static () => FitnessView.Empty;
 
+    public MemberId Self { get; init; }
+
+    /// <summary>Copies new connections to the other replicas without delay until a task ends. Null if that is not needed.</summary>
+    public Func<Task, Task>? FlushUntil { get; init; }
+
     /// <summary>Whether this replica offers addresses.</summary>
     public bool IsOffering => _isOffered;
 
@@ -62,20 +68,32 @@ internal sealed class AddressAnnouncer(
         return Task.Delay(RoutedAddresses.Withdrawal, Time);
     }
 
-    protected override ValueTask RoundAsync(CancellationToken stop)
+    protected override async ValueTask RoundAsync(CancellationToken stop)
     {
+        bool isLeaving;
         lock (_gate)
         {
             if (_isStopping)
-                return ValueTask.CompletedTask;
-            bool ready = isReady();
+                return;
+            bool ready = isReady(), isRelieved = IsRelieved();
+            isLeaving = _isOffered && isRelieved;
             _hasBeenReady |= ready;
             // During the start, the kernel still forwards for an earlier process, whose addresses may be there.
             if (_hasBeenReady || !dataPlane.TakesNewFlows)
-                Offer(ready);
+                Offer(ready && !isRelieved);
         }
 
-        return ValueTask.CompletedTask;
+        if (isLeaving && FlushUntil is not null)
+            await FlushUntil(Task.Delay(RoutedAddresses.Withdrawal, Time, stop));
+    }
+
+    /// <summary>Whether this replica leaves all clients to others. A drained one serves only while no other does.</summary>
+    private bool IsRelieved()
+    {
+        FitnessView fitness = Fitness() with { Drained = machine.State.DrainedMembers };
+        if (!fitness.Drained.Contains(Self))
+            return fitness.YieldsAll;
+        return _isOffered ? fitness.HasRelief : !fitness.IsLastResort;
     }
 
     private void Offer(bool isOffered)

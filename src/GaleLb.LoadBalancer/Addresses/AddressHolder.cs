@@ -37,12 +37,16 @@ internal sealed class AddressHolder(
     /// </summary>
     private static readonly TimeSpan FlushTimeout = AddressLeases.Duration / 4;
 
-    /// <summary>Several times what another replica takes to announce an address that this one has given up.</summary>
+    /// <summary>Several times what another replica takes to announce an address once it has the lease.</summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How much longer a stop waits for a handover that has begun, as on a busy machine.</summary>
+    private static readonly TimeSpan HandOverExtension = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly HeldAddresses _held = new(replica.Self, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
     private volatile bool _isStopping;
+    private volatile bool _isHandingOver;
     private object? _seen;
 
     /// <summary>
@@ -77,6 +81,8 @@ internal sealed class AddressHolder(
     /// <summary>Copies the connections of this replica to the others.</summary>
     public Func<Task>? Flush { get; init; }
 
+    public Func<FitnessView> Fitness { get; init; } = static () => FitnessView.Empty;
+
     /// <summary>Called before the consensus engine starts.</summary>
     public void FollowState() => machine.WhenChanged(() =>
     {
@@ -94,6 +100,8 @@ internal sealed class AddressHolder(
         Wake();
         if (_hasBeenReady)
             await Task.WhenAny(_released.Task, Task.Delay(timeout, Time));
+        if (_isHandingOver && replica.Status.LeaderContact)
+            await Task.WhenAny(_released.Task, Task.Delay(HandOverExtension, Time));
         await DisposeAsync();
         if (_hasBeenReady)
             Apply(null);
@@ -102,7 +110,8 @@ internal sealed class AddressHolder(
     /// <summary>Renews the leases once. Returns true if the next request is to follow at once.</summary>
     internal async Task<bool> RenewAsync(CancellationToken stop)
     {
-        bool takes = !_isStopping && isReady() && Sources.AreNamed(machine.State);
+        bool isLeaving = _isStopping || (_hasBeenReady && Fitness().ReleasesAddresses);
+        bool takes = !isLeaving && isReady() && Sources.AreNamed(machine.State);
         // Before, the state may lack addresses that an earlier process held. The kernel must not begin to answer for those.
         _hasBeenReady |= takes || IsWitness;
         if (!_hasBeenReady)
@@ -139,7 +148,8 @@ internal sealed class AddressHolder(
         }
 
         if (answer is not null)
-            _held.Answered(request, KeepSources(answer), asked);
+            _held.Answered(request, KeepSources(answer, isLeaving), asked);
+        _isHandingOver |= _isStopping && !_held.IsSettled;
         // Nobody has an address from when it is given up here until its new holder announces it.
         if (!_held.IsSettled && Flush is not null)
             await Task.WhenAny(Flush(), Task.Delay(FlushTimeout, Time, stop));
@@ -153,18 +163,25 @@ internal sealed class AddressHolder(
 
     /// <summary>
     /// Keeps this replica's own source addresses until others have its service addresses: clients' packets come here until then, and it
-    /// opens no connections without them.
+    /// opens no connections without them. The time counts from when the leader recalls them and the log names the next holders.
     /// </summary>
-    private LeaseAnswer KeepSources(LeaseAnswer answer)
+    private LeaseAnswer KeepSources(LeaseAnswer answer, bool isLeaving)
     {
         bool IsOwnSource(AddressEpoch address) =>
             machine.State.Addresses.GetValueOrDefault(IpKey.Of(address.Address))?.Home == replica.Self;
-        if (!_held.IsSettled || !answer.Recalled.All(IsOwnSource))
+        bool isWaiting = answer.Recalled.IsEmpty
+            ? isLeaving || machine.State.DrainedMembers.Contains(replica.Self)
+            : !answer.Recalled.All(IsOwnSource) || AwaitsNextHolder();
+        if (!_held.IsSettled || isWaiting)
             _handedOverAt = Time.GetTimestamp();
         return _handedOverAt is { } at && Time.GetElapsedTime(at) < HandOverTime
             ? answer with { Recalled = answer.Recalled.RemoveAll(IsOwnSource) }
             : answer;
     }
+
+    /// <summary>Whether the log still names this replica for a service address that it has given up.</summary>
+    private bool AwaitsNextHolder() => !OnlySources && replica.Status.DiskFailure is null
+        && machine.State.Addresses.Any(a => !a.Value.IsSource && a.Value.Holder == replica.Self && _held.Until(a.Key) is null);
 
     /// <summary>Others have all addresses, or there are no others. One that is busy or has just started may take them soon.</summary>
     private bool IsHandedOver(LeaseAnswer? answer) => _held.IsEmpty

@@ -5,6 +5,7 @@ using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
+using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 using ServiceReach = GaleLb.State.Addresses.ServiceReach;
@@ -25,14 +26,20 @@ internal sealed class FitnessMonitor(
     /// <summary>A disk that has a little room now and then must not make routes flap.</summary>
     private static readonly TimeSpan DiskRecoveryTime = TimeSpan.FromSeconds(10);
 
+    /// <summary>Long enough for the withdrawal of routes, and for the introductions of all replicas after a start.</summary>
+    private static readonly TimeSpan SettlingTime = TimeSpan.FromMilliseconds(900);
+
     private readonly ConditionalWeakTable<Introduction, ReplicaFitness> _read = [];
 
     /// <summary>The services of which a node has answered a probe of any replica.</summary>
     private readonly HashSet<string> _answered = new(StringComparer.Ordinal);
     private (bool HasFailed, long Since) _disk;
+    private long? _yieldsSince, _aloneSince;
     private volatile FitnessView _view = FitnessView.Empty;
 
     public FitnessView View => _view;
+
+    public Func<ClusterState> ReadState { get; init; } = static () => ClusterState.Empty;
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
@@ -48,13 +55,44 @@ internal sealed class FitnessMonitor(
         ReplicaFitness own = new(
             services is not null && takesAddresses(), !hasFailed && !isOutdated && now.LeaderContact, isOutdated,
             services ?? ReplicaFitness.Unknown.Services, index);
-        FitnessView view = new(now.Self, own, others) { Unreached = FindUnreached(own, others.Values) };
+        ClusterState state = ReadState();
+        FitnessView view = new(now.Self, own, others) { Unreached = FindUnreached(own, others.Values), Drained = state.DrainedMembers };
+        bool yieldsAll = YieldsAll(view, state, now.Membership);
+        view = view with
+        {
+            YieldsAll = yieldsAll,
+            ReleasesAddresses = HasSettled(yieldsAll, ref _yieldsSince),
+            IsLastResort = HasSettled(view.Drained.Contains(now.Self) && now.LeaderContact && !view.HasRelief, ref _aloneSince),
+        };
         _view = view with { Unfitness = FindUnfitness(view, wasUnfit: _view.Unfitness is not null) };
         return ValueTask.CompletedTask;
     }
 
+    private bool HasSettled(bool holds, ref long? since)
+    {
+        since = holds ? since ?? Time.GetTimestamp() : null;
+        return since is { } at && Time.GetElapsedTime(at) >= SettlingTime;
+    }
+
+    private bool YieldsAll(FitnessView view, ClusterState state, Membership members)
+    {
+        ReplicaFitness own = view.Own;
+        bool hasYielded = _view.YieldsAll;
+        // The leader itself moves the source addresses of a replica that reaches nothing.
+        bool hasLostSome = hasYielded ? !own.Services.Keys.All(own.Reaches) : view.Unreached.Any(UsesSources) && !own.ReachesNothing;
+        if (!hasLostSome || ServiceAddresses.NeedSourcesAtHome(state) || !state.Addresses.Values.Any(a => a.Home == view.Self))
+            return false;
+        // An address that is given up has no holder until a quorum has written the next one.
+        bool canMove = hasYielded || members.Voters.Count(voter => view.Of(voter).IsCurrent) >= members.Quorum;
+        return canMove && view.IsReplaced(own.Services.Keys, hasYielded);
+
+        bool UsesSources(string service) => state.FindService(service)?.Definition.Forwarding == State.Forwarding.ForwardingMode.L4;
+    }
+
     private static string? FindUnfitness(FitnessView view, bool wasUnfit)
     {
+        if (view.YieldsAll)
+            return "this replica reaches no node of some services, and another one serves all services at least as well";
         ReplicaFitness own = view.Own;
         bool reachesNothing = wasUnfit ? !own.Services.Keys.Any(own.Reaches) : own.ReachesNothing;
         bool isImpaired = own.IsOutdated || reachesNothing;

@@ -19,10 +19,32 @@ internal sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableD
     /// <summary>Why clients should use another replica for all services; null if they need not.</summary>
     public string? Unfitness { get; init; }
 
-    public ReplicaFitness Of(MemberId member) => member == Self ? Own : Others.GetValueOrDefault(member, ReplicaFitness.Unknown);
+    public ImmutableArray<MemberId> Drained { get; init; } = [];
+
+    /// <summary>This replica is drained and has a leader, but no replica that is not drained takes clients.</summary>
+    public bool IsLastResort { get; init; }
+
+    /// <summary>
+    /// This replica leaves all clients to a better one, although it has lost only some services. Their nodes answer to its source
+    /// addresses, so their open connections continue only if these move. Without them, it can serve no other service either.
+    /// </summary>
+    public bool YieldsAll { get; init; }
+
+    /// <summary><see cref="YieldsAll"/> has lasted long enough for routers to send new clients elsewhere.</summary>
+    public bool ReleasesAddresses { get; init; }
+
+    /// <summary>Whether another replica takes clients and is not drained.</summary>
+    public bool HasRelief => Others.Keys.Any(other => Of(other).TakesAddresses);
+
+    /// <summary>What a replica says of itself, whether it is drained or not.</summary>
+    public ReplicaFitness Reported(MemberId member) => member == Self ? Own : Others.GetValueOrDefault(member, ReplicaFitness.Unknown);
+
+    /// <summary>The fitness for comparisons, in which a drained replica replaces no other.</summary>
+    public ReplicaFitness Of(MemberId member) =>
+        Drained.Contains(member) ? Reported(member) with { TakesAddresses = false } : Reported(member);
 
     /// <summary>Whether another replica serves these services better than this one.</summary>
     /// <param name="wasReplaced">The last result for these services.</param>
     public bool IsReplaced(IEnumerable<string> services, bool wasReplaced) =>
-        Others.Values.Any(other => wasReplaced ? other.StillReplaces(Own, services) : other.Replaces(Own, services));
+        Others.Keys.Select(Of).Any(other => wasReplaced ? other.StillReplaces(Own, services) : other.Replaces(Own, services));
 }

@@ -52,6 +52,12 @@ public sealed class AddressLeases
     private readonly Dictionary<IpKey, (LogIndex Epoch, TimeSpan At)> _seen = [];
 
     /// <summary>
+    /// Returned service addresses whose clients may still come to the former holder. The next one has announced an address when it asks
+    /// again after its first lease.
+    /// </summary>
+    private readonly Dictionary<IpKey, (MemberId From, bool IsGranted)> _inTransit = [];
+
+    /// <summary>
     /// Replicas without their NAT source addresses. They cannot open connections, so service addresses are of no use to them.
     /// </summary>
     private HashSet<MemberId> _withoutSource = [];
@@ -60,6 +66,8 @@ public sealed class AddressLeases
     private ImmutableSortedDictionary<IpKey, IPAddress> _addresses = ImmutableSortedDictionary<IpKey, IPAddress>.Empty;
     private ILookup<IpKey, string> _servicesAt = ServiceAddresses.ServicesAt(ClusterState.Empty);
     private object? _servicesOf, _addressesOf;
+    private ImmutableArray<MemberId> _drained = [];
+    private bool _needsSourcesAtHome;
     private Term? _term;
     private TimeSpan _leadsSince;
     private TimeSpan _earlierGrantsUntil;
@@ -81,6 +89,7 @@ public sealed class AddressLeases
         _closed.Clear();
         _earlierLeaderAt.Clear();
         _seen.Clear();
+        _inTransit.Clear();
         _addressesOf = null;
         _term = term;
         _leadsSince = now;
@@ -113,9 +122,10 @@ public sealed class AddressLeases
         Follow(state, now);
         ImmutableArray<AddressEpoch>.Builder granted = ImmutableArray.CreateBuilder<AddressEpoch>();
         ImmutableArray<AddressEpoch>.Builder recalled = ImmutableArray.CreateBuilder<AddressEpoch>();
-        bool isLeaving = !request.TakesAddresses && CanAnotherTake(request.From, isSource: false, now);
-        bool sourcesLeave = (!request.TakesAddresses && CanAnotherTake(request.From, isSource: true, now))
-            || IsUselessForSources(request.From, now);
+        bool isLeaving = IsLeaving(request, isSource: false, now), sourcesLeave = IsLeaving(request, isSource: true, now);
+        bool ownSourcesLeave = sourcesLeave && !NeedsOwnSources(state, request);
+        if (IsUselessForSources(request.From, now))
+            sourcesLeave = ownSourcesLeave = true;
         foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
         {
             bool acceptsAddress = assigned.IsSource || !request.OnlySources;
@@ -124,7 +134,10 @@ public sealed class AddressLeases
             AddressEpoch held = new(assigned.Address, assigned.Epoch);
             granted.Add(held);
             _granted[key] = (request.From, request.Instance, now);
-            if (IsWanted(assigned, now) || (assigned.IsSource ? sourcesLeave : isLeaving))
+            if (_inTransit.Remove(key, out (MemberId From, bool IsGranted) transit) && !transit.IsGranted)
+                _inTransit[key] = transit with { IsGranted = true };
+            bool leavesAsSource = assigned.Home == request.From ? ownSourcesLeave : sourcesLeave;
+            if (IsWanted(assigned, now) || (assigned.IsSource ? leavesAsSource : isLeaving))
                 recalled.Add(held);
         }
 
@@ -249,7 +262,26 @@ public sealed class AddressLeases
 
         _closed[key] = (returned.Epoch, assigned.Next.IsNone ? AssignmentReason.HandedOver : AssignmentReason.Moved);
         _granted[key] = last with { At = TimeSpan.MinValue };
+        if (!assigned.IsSource)
+            _inTransit[key] = (request.From, IsGranted: false);
     }
+
+    private bool IsLeaving(LeaseRequest request, bool isSource, TimeSpan now) =>
+        request.TakesAddresses ? IsRelieved(request.From, isSource, now) : CanAnotherTake(request.From, isSource, now);
+
+    /// <summary>Whether new clients may still come to a replica that leaves. Without its source addresses, it would refuse them.</summary>
+    private bool NeedsOwnSources(ClusterState state, LeaseRequest request)
+    {
+        if (request.TakesAddresses && KeepsSourcesWhileDrained(request.From))
+            return true;
+        return !request.OnlySources && state.Addresses.Any(a => !a.Value.IsSource && HasClients(a.Key, a.Value));
+
+        bool HasClients(IpKey key, AddressAssignment assigned) =>
+            assigned.Holder == request.From || _inTransit.GetValueOrDefault(key).From == request.From;
+    }
+
+    /// <summary>The leader cannot know when routers, or clients of a replica's own address, stop sending new connections.</summary>
+    private bool KeepsSourcesWhileDrained(MemberId member) => _needsSourcesAtHome || _asked.GetValueOrDefault(member).OnlySources;
 
     private bool IsClosed(IpKey key, LogIndex epoch) =>
         _closed.TryGetValue(key, out (LogIndex Epoch, AssignmentReason Reason) closed) && closed.Epoch >= epoch;
@@ -289,11 +321,13 @@ public sealed class AddressLeases
 
     private void Follow(ClusterState state, TimeSpan now)
     {
+        _drained = state.DrainedMembers;
         if (ReferenceEquals(state.Services, _servicesOf) && ReferenceEquals(state.Addresses, _addressesOf))
             return;
         (_servicesOf, _addressesOf) = (state.Services, state.Addresses);
         _addresses = ServiceAddresses.AndSources(state);
         _servicesAt = ServiceAddresses.ServicesAt(state);
+        _needsSourcesAtHome = ServiceAddresses.NeedSourcesAtHome(state);
         _withoutSource = [.. state.Addresses.Values.Where(a => a.IsSource && a.Holder != a.Home).Select(a => a.Home)];
         foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
         {
@@ -305,7 +339,8 @@ public sealed class AddressLeases
     /// <summary>Whether an address is to move, and the replica that gets it is ready and would not lose it again.</summary>
     private bool IsWanted(AddressAssignment assigned, TimeSpan now)
     {
-        if (!CanTake(assigned.Next, assigned.IsSource, now))
+        bool ignoresDrain = assigned.IsSource && (assigned.Holder.IsNone || KeepsSourcesWhileDrained(assigned.Next));
+        if (!(ignoresDrain ? IsReady(assigned.Next, isSource: true, now) : CanTake(assigned.Next, assigned.IsSource, now)))
             return false;
         (ReplicaFitness holder, ReplicaFitness next) = (FitnessOf(assigned.Holder), FitnessOf(assigned.Next));
         return !CanTake(assigned.Holder, assigned.IsSource, now) || !(assigned.IsSource
@@ -319,10 +354,18 @@ public sealed class AddressLeases
         && Takers(holder, isSource: true, now).Any(m => FitnessOf(m).ReplacesSourceOf(fitness));
 
     private bool IsBetter(MemberId member, MemberId than, IpKey key, bool isSource) => isSource
-        ? FitnessOf(member).ReplacesSourceOf(FitnessOf(than))
+        ? FitnessOf(member).ReplacesSourceOf(FitnessOf(than)) || FitnessOf(member).Replaces(FitnessOf(than), FitnessOf(than).Services.Keys)
         : FitnessOf(member).Replaces(FitnessOf(than), _servicesAt[key]);
 
-    private bool CanTake(MemberId member, bool isSource, TimeSpan now)
+    private bool CanTake(MemberId member, bool isSource, TimeSpan now) =>
+        IsReady(member, isSource, now) && !IsRelieved(member, isSource, now);
+
+    /// <summary>Whether a replica is drained, and one that is not can hold addresses in its place.</summary>
+    private bool IsRelieved(MemberId member, bool isSource, TimeSpan now) => _drained.Contains(member) && IsUndrainedReady(isSource, now);
+
+    private bool IsUndrainedReady(bool isSource, TimeSpan now) => _asked.Keys.Any(m => !_drained.Contains(m) && IsReady(m, isSource, now));
+
+    private bool IsReady(MemberId member, bool isSource, TimeSpan now)
     {
         if (!CanHold(member, isSource, now) || !_asked[member].Takes)
             return false;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
@@ -31,6 +32,10 @@ public static class ServiceAddresses
     /// <summary>The names of the services at each address.</summary>
     public static ILookup<IpKey, string> ServicesAt(ClusterState state) => state.Services.Values
         .SelectMany(s => s.Definition.Addresses.Select(a => (Key: IpKey.Of(a), s.Name))).ToLookup(s => s.Key, s => s.Name);
+
+    /// <summary>Whether an L4 service is at each replica's own address. A replica serves it only with its source addresses.</summary>
+    public static bool NeedSourcesAtHome(ClusterState state) =>
+        state.Services.Values.Any(s => s.Definition is { Addresses.IsEmpty: true, Forwarding: ForwardingMode.L4 });
 
     public static bool Has(ClusterState state, IPAddress address) =>
         state.Services.Values.Any(s => s.Definition.Addresses.Contains(address));

@@ -29,6 +29,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     private MemoryDataPlane _kernel = null!;
     private AddressHolder _holder = null!;
     private bool _isReady = true, _answersHeartbeats = true;
+    private FitnessView _fitness = FitnessView.Empty;
     private Action _afterCall = () => { };
     private Func<Task> _flush = () => Task.CompletedTask;
 
@@ -136,6 +137,37 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
         _log.Lines.Last().Should().EndWith(": none");
     }
 
+    /// <summary>Leaders of earlier releases recall all addresses at once.</summary>
+    [Fact]
+    public async Task Renew_NextHolderIsCommittedLate_KeepsTheSourceUntilThen()
+    {
+        Term term = _side.Replica.Status.Term;
+        _side.Apply(new AssignAddress(Vip.Address, LogIndex.Zero, SoleReplica.Id, AssignmentReason.First, term));
+        LogIndex epoch = _side.State.AppliedIndex;
+        _answer = new([Vip, Source], [Vip, Source]);
+        await RenewAsync();
+        _answer = new([Source], [Source]);
+        await RenewAsync();
+        await RenewAsync(afterMs: 400);
+        _kernel.HeldAddresses.Should().Equal(Source.Address);
+
+        _side.Apply(new AssignAddress(Vip.Address, epoch, _leader.Id, AssignmentReason.HandedOver, term));
+        await RenewAsync(afterMs: 100);
+
+        _kernel.HeldAddresses.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Renew_ReplicaYieldsAllServices_TakesNoAddresses()
+    {
+        await RenewAsync();
+        _fitness = FitnessView.Empty with { ReleasesAddresses = true };
+
+        await RenewAsync();
+
+        _calls.Select(call => call.TakesAddresses).Should().Equal(true, false);
+    }
+
     [Fact]
     public async Task Renew_OnAWitness_CallsWithoutTakingAddresses()
     {
@@ -188,6 +220,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
                 SoleReplica.Id, [Source.Address], _ => true, _side.Cluster.Proposer, _side.Time, NullLogger<SourceAddresses>.Instance),
             Heartbeats = new LeaseHeartbeats(own, () => _kernel.LeaseClock),
             Flush = () => _flush(),
+            Fitness = () => _fitness,
             IsWitness = isWitness,
         };
     }

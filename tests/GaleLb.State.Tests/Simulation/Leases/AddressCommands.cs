@@ -32,6 +32,7 @@ internal static class AddressCommands
             0 => new RemoveService(Web.Name),
             1 => new SetSourceAddresses(home ?? member, home is null ? [Source] : []),
             2 or 3 or 4 => new MoveAddress(Source, home ?? member),
+            5 or 6 => new SetMemberDrain(member, !state.DrainedMembers.Contains(member)),
             _ => new MoveAddress(Web.Addresses[random.Next(Web.Addresses.Length)], member),
         };
     }

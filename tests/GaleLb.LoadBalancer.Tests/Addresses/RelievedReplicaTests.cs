@@ -1,0 +1,144 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State.Addresses;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+using GaleLb.State.Services;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace GaleLb.LoadBalancer.Tests.Addresses;
+
+/// <summary>A replica leaves all clients to another one, because it is drained or has lost the nodes of one of its two services.</summary>
+public sealed class RelievedReplicaTests : IAsyncDisposable
+{
+    private static readonly MemberId Other = new(0x22);
+    private static readonly ServiceReach Reached = new(1, 1, false), Recovering = new(1, 0, false), Unreached = new(1, 0, true);
+    private static readonly ServiceDefinition Database =
+        new("db", [IPAddress.Parse("192.0.2.2")], 5432, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 5432);
+
+    private readonly HolderSide _side = new();
+    private readonly NodeSide _peers = new();
+    private readonly FitnessMonitor _monitor;
+    private readonly AddressAnnouncer _announcer;
+    private ServiceReach _database = Reached;
+    private ReplicaFitness _other = new(true, true, false, Services(Reached), LogIndex.Zero);
+
+    public RelievedReplicaTests()
+    {
+        _side.Replica.Apply(new AddService(Database));
+        _side.Replica.Apply(new SetSourceAddresses(SoleReplica.Id, [IPAddress.Parse("10.98.2.51")]));
+        _peers.Time.Advance(TimeSpan.FromSeconds(1));
+        _monitor = new FitnessMonitor(
+            () => _side.Replica.Status, () => _peers.Tables.View, _peers.Network, () => Services(_database), () => true, _side.Time,
+            NullLogger<FitnessMonitor>.Instance)
+        {
+            ReadState = () => _side.Machine.State,
+        };
+        _announcer = new AddressAnnouncer(
+            _side.Machine, _side.DataPlane, () => true, TimeSpan.Zero, _side.Time, NullLogger<AddressAnnouncer>.Instance)
+        {
+            Fitness = () => _monitor.View,
+            Self = SoleReplica.Id,
+        };
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _announcer.DisposeAsync();
+        await _monitor.DisposeAsync();
+        await _peers.DisposeAsync();
+        await _side.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Drain_AnotherReplicaServes_WithdrawsUntilThatStopsOrTheDrainEnds()
+    {
+        (await CountRoutesAsync()).Should().Be(2);
+        _side.Replica.Apply(new SetMemberDrain(SoleReplica.Id, IsDrained: true));
+        (await CountRoutesAsync()).Should().Be(0);
+
+        _other = _other with { TakesAddresses = false };
+        (await CountRoutesAsync(seconds: 2)).Should().Be(2);
+        _other = _other with { TakesAddresses = true };
+        (await CountRoutesAsync()).Should().Be(0);
+
+        _side.Replica.Apply(new SetMemberDrain(SoleReplica.Id, IsDrained: false));
+        (await CountRoutesAsync()).Should().Be(2);
+    }
+
+    [Fact]
+    public async Task Drain_OfAllReplicas_KeepsTheRoutes()
+    {
+        await CountRoutesAsync();
+        _side.Replica.Apply(new SetMemberDrain(Other, IsDrained: true));
+        _side.Replica.Apply(new SetMemberDrain(SoleReplica.Id, IsDrained: true));
+
+        (await CountRoutesAsync()).Should().Be(2);
+    }
+
+    [Fact]
+    public async Task Drain_ReplicaStartsAndIsCutOff_AnnouncesNothing()
+    {
+        _side.Replica.Apply(new SetMemberDrain(SoleReplica.Id, IsDrained: true));
+        _other = ReplicaFitness.Unknown;
+        (await CountRoutesAsync()).Should().Be(0);
+
+        _side.Replica.HasLeaderContact = false;
+        (await CountRoutesAsync(seconds: 5)).Should().Be(0);
+    }
+
+    [Fact]
+    public async Task Service_IsLostOnlyHere_WithdrawsThenReleasesTheSourceUntilItAnswersReliably()
+    {
+        _database = Unreached;
+        (await CountRoutesAsync()).Should().Be(0);
+        _monitor.View.ReleasesAddresses.Should().BeFalse("routers still send new clients");
+
+        _database = Recovering;
+        (await CountRoutesAsync()).Should().Be(0);
+        _monitor.View.Should().Match<FitnessView>(view => view.ReleasesAddresses && view.Unfitness != null);
+
+        _database = Reached;
+        (await CountRoutesAsync()).Should().Be(2);
+        _monitor.View.Should().Match<FitnessView>(view => !view.ReleasesAddresses && view.Unfitness == null);
+    }
+
+    [Theory]
+    [InlineData("the other is drained", 2)]
+    [InlineData("no source address", 1)]
+    [InlineData("a service at its own address", 1)]
+    public async Task Service_IsLostButYieldingAllWouldNotHelp_KeepsTheOthers(string reason, int routes)
+    {
+        Command command = reason switch
+        {
+            "the other is drained" => new SetMemberDrain(Other, IsDrained: true),
+            "no source address" => new SetSourceAddresses(SoleReplica.Id, []),
+            _ => new AddService(new("own", [], 81, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 81)),
+        };
+        _side.Replica.Apply(command).IsOk.Should().BeTrue();
+        _database = Unreached;
+
+        (await CountRoutesAsync(seconds: 3)).Should().Be(routes);
+        _monitor.View.ReleasesAddresses.Should().BeFalse();
+    }
+
+    private static ImmutableSortedDictionary<string, ServiceReach> Services(ServiceReach database) =>
+        ReplicaFitness.Unknown.Services.Add("vip", Reached).Add("db", database);
+
+    private async Task<int> CountRoutesAsync(int seconds = 1)
+    {
+        _peers.Meet(new Rpc.V1.Introduction { MemberId = Other.Value, Address = "127.0.0.2:9090", Fitness = FitnessCodec.Write(_other) });
+        for (int second = 0; second < seconds; second++)
+        {
+            _side.Time.Advance(TimeSpan.FromSeconds(1));
+            await _monitor.RunOnceAsync(CancellationToken.None);
+            await _announcer.RunOnceAsync(CancellationToken.None);
+        }
+
+        IPAddress[] routes = [.. _side.DataPlane.HeldAddresses];
+        return routes.Length;
+    }
+}
