@@ -368,6 +368,12 @@ public static class ApiEndpoints
 
     public static ApiEndpoint RemoveMember { get; } = WriteWithoutTag("DELETE", "/api/v1/cluster/members/{id}", "Remove a member.");
 
+    public static ApiEndpoint DrainMember { get; } = WriteWithoutTag(
+        "POST", "/api/v1/cluster/members/{id}/drain", "Take a replica, named by its id or IP, out of service. It keeps its vote.");
+
+    public static ApiEndpoint UndrainMember { get; } = WriteWithoutTag(
+        "POST", "/api/v1/cluster/members/{id}/undrain", "Put a drained replica back into service.");
+
     public static ApiEndpoint TransferLeadership { get; } = WriteWithoutTag(
         "POST",
         "/api/v1/cluster/transfer-leadership",

@@ -38,6 +38,9 @@ public sealed record MemberDocument
 
     /// <summary>The member only votes: it forwards no packets.</summary>
     public bool Witness { get; set; }
+
+    /// <summary>An operator has taken the replica out of service. It keeps its vote.</summary>
+    public bool Drained { get; set; }
     public bool Reachable { get; set; }
 
     /// <summary>Why the replica that answers cannot talk to the member although its port accepts connections; otherwise null.</summary>

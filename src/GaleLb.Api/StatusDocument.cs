@@ -29,6 +29,9 @@ public sealed record ReplicaDocument
 
     /// <summary>The replica only votes: it forwards no packets.</summary>
     public bool Witness { get; set; }
+
+    /// <summary>An operator has taken the replica out of service. It keeps its vote.</summary>
+    public bool Drained { get; set; }
 }
 
 public sealed record RaftDocument

@@ -27,6 +27,8 @@ public sealed class WriteCommandTests
     [InlineData("ban node-1", "POST", "/api/v1/blacklist", """{"node":"node-1"}""")]
     [InlineData("unban node-1", "DELETE", "/api/v1/blacklist/node-1", "")]
     [InlineData("cluster add 10.0.0.4:9090", "POST", "/api/v1/cluster/members", """{"address":"10.0.0.4:9090"}""")]
+    [InlineData("cluster drain 10.0.0.2", "POST", "/api/v1/cluster/members/10.0.0.2/drain", "")]
+    [InlineData("cluster undrain a1", "POST", "/api/v1/cluster/members/a1/undrain", "")]
     [InlineData("cluster remove a1", "DELETE", "/api/v1/cluster/members/a1", "")]
     [InlineData("cluster transfer b2", "POST", "/api/v1/cluster/transfer-leadership", """{"to":"b2"}""")]
     [InlineData("cluster transfer", "POST", "/api/v1/cluster/transfer-leadership", "{}")]

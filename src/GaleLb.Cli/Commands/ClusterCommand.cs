@@ -26,6 +26,7 @@ internal static class ClusterCommand
             {
                 { Vacant: true } => new Cell(m.Role + ", vacant", Tone.Attention),
                 { Witness: true } => new Cell(m.Role + ", witness"),
+                { Drained: true } => new Cell(m.Role + ", drained", Tone.Attention),
                 _ => new Cell(m.Role),
             };
             Cell[] cells =

@@ -5,7 +5,7 @@ using GaleLb.Cli.Api;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary><c>galectl cluster add|remove|replace|transfer</c>: changes the members of a cluster.</summary>
+/// <summary><c>galectl cluster add|remove|replace|transfer|drain|undrain</c>: changes the members of a cluster.</summary>
 internal static class MemberCommands
 {
     public static IEnumerable<Command> Create(GlobalOptions globals)
@@ -14,6 +14,17 @@ internal static class MemberCommands
         yield return Remove(globals);
         yield return Replace(globals);
         yield return Transfer(globals);
+        yield return Drain(globals, "drain", "Take a replica out of service: others take its clients, and it keeps its vote");
+        yield return Drain(globals, "undrain", "Put a drained replica back into service");
+    }
+
+    private static Command Drain(GlobalOptions globals, string verb, string description)
+    {
+        Argument<string> replica = new("REPLICA") { Description = "The replica's id or IP, as `galectl cluster` shows them" };
+        return globals.HandleWrite(
+            new Command(verb, description) { replica },
+            parsed => new ApiRequest(HttpMethod.Post, $"cluster/members/{Uri.EscapeDataString(parsed.GetRequiredValue(replica))}/{verb}"),
+            isAboutMembers: true);
     }
 
     private static Command Add(GlobalOptions globals)

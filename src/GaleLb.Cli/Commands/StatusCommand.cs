@@ -23,6 +23,11 @@ internal static class StatusCommand
         Line(output, "cluster", Quantity.OrDash(status.Replica.ClusterId));
         bool isWitness = status.Replica.Witness;
         Line(output, "role", $"{(isWitness ? "witness, " : "")}{raft.Role}, term {raft.Term}", raft.LeaderContact ? Tone.Good : Tone.Bad);
+        if (status.Replica.Drained)
+        {
+            Line(output, "drained", $"yes; to put it back into service: galectl cluster undrain {status.Replica.Id}", Tone.Attention);
+        }
+
         Line(output, "leader", Leader(raft), raft.Leader is not null && raft.LeaderContact ? Tone.Plain : Tone.Bad);
         Line(
             output, "log", $"committed {raft.CommitIndex}, applied {raft.AppliedIndex}{Log(raft.Log)}",

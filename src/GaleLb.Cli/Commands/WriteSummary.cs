@@ -25,6 +25,8 @@ internal static class WriteSummary
             ("DELETE", ["blacklist", var name]) => $"lifted the ban of node {name}",
             ("POST", ["blocks"]) => $"blocked {Field("cidr")}{Duration()}",
             ("DELETE", ["blocks", var network]) => $"unblocked {network}",
+            ("POST", ["cluster", "members", var name, "drain"]) => $"replica {name} leaves its clients to the others",
+            ("POST", ["cluster", "members", var name, "undrain"]) => $"ended the drain of replica {name}",
             ("DELETE", ["groups", var name]) => $"removed group {name}",
             ("PUT", ["config", "staged"]) => "staged the file",
             ("DELETE", ["config", "staged"]) => "withdrew the staged file",

@@ -54,6 +54,7 @@ internal sealed class RestModule : IAsyncDisposable
             [
                 new StatusApi(parts, states, watches, status, time).Map,
                 new ClusterApi(parts, cluster.Members, states, runner, time).Map,
+                new MemberDrainApi(parts, runner, options.Fitness, time).Map,
                 new StateVersionApi(runner).Map,
                 new BackupApi(parts, options.Recovery, runner, slow, time).Map,
                 new RecoveryApi(parts, options.Recovery, slow, time).Map,

@@ -59,10 +59,12 @@ internal sealed class AddressApi(
     {
         if (RequestValues.ReadAddress(text) is not { } address)
             throw Problem.NotFound("service address", text);
-        if (FindMember(body.Replica) is not { } member)
+        if (FindMember(replica.Status.Membership, body.Replica) is not { } member)
             throw Problem.Invalid("replica", $"the id or the address of a replica expected; not \"{body.Replica}\"");
         if (member.Id == replica.Self ? identity.IsWitness : network.Directory.IsWitness(member.Id))
             throw Problem.Invalid("replica", $"a replica that can hold addresses expected; {member.Id} at {member.Address} is a witness");
+        if (states.State.DrainedMembers.Contains(member.Id))
+            throw Problem.Invalid("replica", $"a replica that is not drained expected; first: galectl cluster undrain {member.Id}");
         if (IsServedWorse(IpKey.Of(address), member.Id))
         {
             throw Problem.Invalid(
@@ -84,9 +86,8 @@ internal sealed class AddressApi(
     }
 
     /// <summary>By its id, its IP:PORT, or its IP if no other replica has that.</summary>
-    private Member? FindMember(string? text)
+    internal static Member? FindMember(Membership members, string? text)
     {
-        Membership members = replica.Status.Membership;
         if (MemberId.TryParse(text, out MemberId id) && members.Find(id) is { } byId)
             return byId;
         Member[] found = [.. members.Members.Where(

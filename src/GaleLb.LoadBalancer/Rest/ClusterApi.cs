@@ -71,6 +71,7 @@ internal sealed class ClusterApi(
                 Role = RoleName(member, status),
                 Vacant = member.Vacant,
                 Witness = parts.Identity.IsWitness,
+                Drained = states.State.DrainedMembers.Contains(member.Id),
                 Reachable = true,
                 MatchIndex = status.LastIndex.Value,
                 ConfigDigest = parts.File.Digest,
@@ -92,6 +93,7 @@ internal sealed class ClusterApi(
             Role = RoleName(member, status),
             Vacant = member.Vacant,
             Witness = peer?.Introduction?.Witness ?? false,
+            Drained = states.State.DrainedMembers.Contains(member.Id),
             Reachable = reachable,
             Obstacle = parts.Network.Directory.Find(member.Address)?.Obstacle,
             MatchIndex = match,
@@ -165,16 +167,23 @@ internal sealed class ClusterApi(
             : Problem.Invalid("to", $"a member's id, or no value to let the leader choose, expected; not \"{body.To}\"");
     }
 
-    private async Task<IResult> RunAsync(HttpRequest request, string outcome, Func<RequestOptions, MembersRequest> build)
+    /// <summary>Reads the options of a request about members, and refuses conditions.</summary>
+    internal static RequestOptions ReadOptions(HttpRequest request)
     {
         RequestOptions options = RequestOptions.Read(request);
         if (options.Conditions.IfNoneMatch is not null || options.Conditions is { IfMatch: not null, IsAnyMatch: false })
         {
-            return Problem.Invalid(
+            throw Problem.Invalid(
                 options.Conditions.IfNoneMatch is null ? "If-Match" : "If-None-Match",
                 "the members of a cluster have no ETag; omit this header");
         }
 
+        return options;
+    }
+
+    private async Task<IResult> RunAsync(HttpRequest request, string outcome, Func<RequestOptions, MembersRequest> build)
+    {
+        RequestOptions options = ReadOptions(request);
         MembersRequest asked = build(options);
         asked.DryRun = options.DryRun;
         asked.Origin = options.Origin;

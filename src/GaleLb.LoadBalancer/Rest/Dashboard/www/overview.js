@@ -91,7 +91,13 @@ function replicas(cluster) {
               isThis || !member.api_address ? member.address : h("a", { href: `//${member.api_address}/` }, member.address),
               isThis && h("small", null, " this one"),
             ),
-            h("td", null, member.reachable ? role : badge("no answer", "bad"), member.witness && h("small", null, " witness")),
+            h(
+              "td",
+              null,
+              member.reachable ? role : badge("no answer", "bad"),
+              member.witness && h("small", null, " witness"),
+              member.drained && h("small", null, " drained"),
+            ),
             h("td", null, member.reachable ? progress : "–"),
             h(
               "td",

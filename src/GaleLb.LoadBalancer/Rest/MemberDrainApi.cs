@@ -1,0 +1,126 @@
+using GaleLb.Api;
+using GaleLb.Configuration.Options;
+using GaleLb.DataPlane.Addresses;
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.State;
+using GaleLb.State.Addresses;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+
+namespace GaleLb.LoadBalancer.Rest;
+
+/// <summary>Requests that take a replica out of service and back.</summary>
+internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, Func<FitnessView> fitness, TimeProvider time)
+{
+    private bool IsRouted => parts.File.Started.PublicInterface.Failover == AddressFailover.Bgp;
+
+    private bool IsLeased => parts.File.Started.PublicInterface.Failover == AddressFailover.Arp;
+
+    public void Map(ApiRoutes routes)
+    {
+        routes.Map(ApiEndpoints.DrainMember, (request, id) => RunAsync(request, Uri.UnescapeDataString(id), isDrained: true));
+        routes.Map(ApiEndpoints.UndrainMember, (request, id) => RunAsync(request, Uri.UnescapeDataString(id), isDrained: false));
+    }
+
+    private async Task<IResult> RunAsync(HttpRequest request, string id, bool isDrained)
+    {
+        if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
+            return misplaced;
+        RequestOptions options = ClusterApi.ReadOptions(request);
+        // The guard must know of a drain that another replica has just answered.
+        await runner.CatchUpAsync(request);
+        await runner.RequireVersionAsync(StateVersions.MemberDrains, request);
+        if (AddressApi.FindMember(parts.Replica.Status.Membership, id) is not { Vacant: false } member)
+            return Problem.NotFound("member", id);
+        if (isDrained && FindObstacle(member, options) is { } obstacle)
+            return obstacle;
+
+        SetMemberDrain command = new(member.Id, isDrained);
+        long started = time.GetTimestamp();
+        IResult result = await runner.CarryOutAsync(request, options, _ => command, report: null);
+        if (result is IValueHttpResult<DryRunDocument> { Value: { Detail: null } preview })
+            preview.Detail = isDrained ? DescribeDrain(member) : $"{member.Address} would take clients again";
+        if (result is IValueHttpResult<WriteDocument> { Value: { } written } && options.Wait is { } limit
+            && await WaitAsync(command, started, limit, request.HttpContext.RequestAborted) is { } rest)
+        {
+            written.Detail = $"{member.Address} {rest}";
+            written.AppliedOn = [.. written.AppliedOn!.Where(address => address != member.Address)];
+            written.Missing = [.. written.Missing!.Union([member.Address], StringComparer.Ordinal)];
+        }
+
+        return result;
+    }
+
+    private Problem? FindObstacle(Member member, RequestOptions options)
+    {
+        if (member.Id == parts.Replica.Self ? parts.Identity.IsWitness : parts.Network.Directory.IsWitness(member.Id))
+            return Problem.Invalid("id", $"a replica that serves clients expected; {member.Id} at {member.Address} is a witness");
+        if (options.Force || parts.Machine.State.DrainedMembers.Contains(member.Id) || HasSuccessor(member.Id))
+            return null;
+        return new Problem(
+            StatusCodes.Status409Conflict, "Refused",
+            $"no other replica can serve the clients of {member.Address}; start, repair or undrain one, or set force to do it anyway",
+            "force");
+    }
+
+    private bool HasSuccessor(MemberId member)
+    {
+        FitnessView view = fitness() with { Drained = parts.Machine.State.DrainedMembers };
+        ReplicaFitness leaving = view.Of(member);
+        return parts.Replica.Status.Membership.Members.Where(other => other.Id != member).Select(other => view.Of(other.Id))
+            .Any(other => other.TakesAddresses && !leaving.Replaces(other, leaving.Services.Keys));
+    }
+
+    private string DescribeDrain(Member member)
+    {
+        string text = $"{member.Address} would report that it is not ready";
+        string[] held = AddressesToLeave(member.Id);
+        if (!IsRouted && held.Length == 0)
+            return text;
+        text += IsRouted ? ", and withdraw its routes" : $", and hand over {string.Join(", ", held)}";
+        if (!HasSuccessor(member.Id))
+            text += " once another replica is ready";
+        bool isCopied = parts.Machine.State.Addresses.Values.Any(a => a.Home == member.Id);
+        return isCopied ? text : $"{text}; open L4 connections would end, because it has no source_addresses that move";
+    }
+
+    /// <summary>Returns what is left to do at the end of the time; null if nothing is.</summary>
+    private async Task<string?> WaitAsync(SetMemberDrain command, long started, TimeSpan limit, CancellationToken aborted)
+    {
+        while (FindRest(command) is { } rest)
+        {
+            if (time.GetElapsedTime(started) >= limit)
+                return rest;
+            await Task.Delay(AddressLeases.Interval, time, aborted);
+        }
+
+        if (IsRouted && command.IsDrained)
+            await Task.Delay(RoutedAddresses.Withdrawal, time, aborted);
+        return null;
+    }
+
+    private string? FindRest(SetMemberDrain command)
+    {
+        bool takesClients = fitness().Reported(command.Member).TakesAddresses;
+        if (!command.IsDrained)
+        {
+            bool lacksSource = parts.Machine.State.Addresses.Values.Any(a => a.Home == command.Member && a.Holder != a.Home);
+            return takesClients && !lacksSource ? null : "is not ready for clients yet";
+        }
+
+        if (AddressesToLeave(command.Member) is { Length: > 0 } held)
+            return $"still holds {string.Join(", ", held)}";
+        return IsRouted && takesClients ? "still announces its routes" : null;
+    }
+
+    /// <summary>The log keeps the last holders of service addresses also when these do not move by ARP any more.</summary>
+    private string[] AddressesToLeave(MemberId member)
+    {
+        ClusterState state = parts.Machine.State;
+        if (!IsLeased)
+            return [];
+        bool keepsSources = ServiceAddresses.NeedSourcesAtHome(state);
+        IEnumerable<AddressAssignment> held = state.Addresses.Values.Where(a => a.Holder == member);
+        return [.. held.Where(a => !keepsSources || a.Home != member).Select(a => a.Address.ToString())];
+    }
+}
