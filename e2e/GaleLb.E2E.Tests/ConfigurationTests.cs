@@ -137,14 +137,21 @@ public sealed class ConfigurationTests : BareReplicaTests
     }
 
     [RootFact]
-    public async Task Restart_AllWithOneFileThatIsNotTheLogs_IsNoWayToChangeSettings()
+    public async Task Restart_AllWithOneFileThatIsNotTheLogs_ServesWithTheLogsSettingsUntilTheReload()
     {
         await StartAsync("1s", "1s", "1s");
         await AgreeAsync(1, 2, 3);
 
         await RestartAllAsync("2s", "2s", "2s");
 
-        await StandStillAsync(groups: 1, LongEnoughToElect);
+        await Eventually.HoldsAsync("status asks for the reload", async () =>
+            (await Replicas.Api(1).GetTextAsync("/api/v1/status")).Contains("To apply them: systemctl reload", StringComparison.Ordinal));
+        await AgreeAsync(1, 2, 3);
+        (await ChecksTimeoutAsync(1)).Should().Be("1000", "a restart applies no file");
+        var reload = await Command.InAsync(
+            Topology.Replica(1), Repository.Binary("gale-lb"), "--config", await Replicas.WriteConfigAsync(1, Settings("2s")), "--reload");
+        reload.ExitCode.Should().Be(0, reload.ToString());
+        (await ChecksTimeoutAsync(2)).Should().Be("2000");
     }
 
     [RootFact]

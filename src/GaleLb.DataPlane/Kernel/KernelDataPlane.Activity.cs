@@ -14,7 +14,7 @@ public sealed partial class KernelDataPlane
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
-            rows = [.. (_table?.Nodes ?? []).Where(row => nodes.Contains(row.Name)).Present()];
+            rows = [.. (_table?.Nodes ?? []).Where(row => nodes.Contains(row.Key))];
             activity = [.. rows.Select(row => new NodeActivity
             {
                 Packets = CounterReader.ReadTraffic(_programs.Maps.NodeStats, row.Index.Value).PacketsToNode,
@@ -23,7 +23,7 @@ public sealed partial class KernelDataPlane
 
         if (rows.Length > 0)
             FindFlows(rows, activity);
-        return rows.Zip(activity).ToDictionary(node => node.First.Name, node => node.Second);
+        return rows.Zip(activity).ToDictionary(node => node.First.Key, node => node.Second);
     }
 
     private void FindFlows(NodeRow[] rows, NodeActivity[] activity)

@@ -79,7 +79,8 @@ internal sealed class MachineSharing(
     }
 
     private static bool HasRow(ClusterState state, BalancerMachine balancer) =>
-        balancer.Addresses.Any(address => state.NodesAt(address).Any() || state.Retired.ContainsKey(IpKey.Of(address)));
+        balancer.Addresses.Any(address => state.NodesAt(address).Any() || state.Retired.ContainsKey(IpKey.Of(address)))
+        || state.Lingering.Any(left => balancer.Addresses.Contains(left.Place.Address));
 
     /// <summary>Returns why this replica must use shared machines; null if it must not.</summary>
     private string? FindReason(ClusterState state)

@@ -45,7 +45,10 @@ internal sealed class AddressModule : IAsyncDisposable
         _fitness = new FitnessMonitor(
             () => cluster.Replica.Status, () => plane.Tables.View, cluster.Network,
             () => _reach is null ? ReplicaFitness.Unknown.Services : _reach.Services, TakesClients, time,
-            logging.CreateLogger<FitnessMonitor>());
+            logging.CreateLogger<FitnessMonitor>())
+        {
+            ReadState = () => cluster.Machine.State,
+        };
         cluster.PeerHandshake.Fitness = () => FitnessCodec.Write(Fitness.Own);
         _warnings = new AddressWarnings(
             () => Fitness, () => plane.DataPlane.AddressConflicts, time, logging.CreateLogger<AddressWarnings>());
@@ -62,6 +65,8 @@ internal sealed class AddressModule : IAsyncDisposable
                 logging.CreateLogger<AddressAnnouncer>())
             {
                 Fitness = () => Fitness,
+                Self = cluster.Replica.Self,
+                FlushUntil = WithdrawAsync,
             };
         }
         IDirectCopier? direct = plane.DataPlane.DirectCopier;
@@ -93,6 +98,7 @@ internal sealed class AddressModule : IAsyncDisposable
             OnlySources = options.Failover == AddressFailover.Bgp,
             IsWitness = plane.Options.IsWitness,
             Heartbeats = Heartbeats,
+            Fitness = () => Fitness,
         };
         Heartbeats.Renewed = _holder.RunNow;
         _holder.FollowState();

@@ -33,6 +33,7 @@ public static class RecoveredCluster
         MemberFiles = state.MemberFiles.Clear(),
         MemberFilesLastChange = LogIndex.Zero,
         Addresses = state.Addresses.Clear(),
+        DrainedMembers = [],
     };
 
     /// <summary>
