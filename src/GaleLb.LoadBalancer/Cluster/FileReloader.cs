@@ -244,6 +244,9 @@ internal sealed class FileReloader(
     /// <summary>Returns whether the log now has the file as this replica's.</summary>
     private async Task<bool> AcknowledgeAsync(FileComparison file, ClusterState state, CancellationToken stop)
     {
+        // The change may still be withdrawn. A reload must then find it among the edits of this file.
+        if (state.Services.Values.Any(service => service is { Definition.Group: "", Pending.Former: not null }))
+            return false;
         if (state.StateVersion < StateVersions.AppliedFiles || !replica.Status.LeaderContact
             || file.Acknowledge(members.List()) is not { } command)
         {

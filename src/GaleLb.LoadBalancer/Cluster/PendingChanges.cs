@@ -79,7 +79,7 @@ internal sealed class PendingChanges(
             Command withdrawal = new ChangeWithdrawal(state, group, failed).Build(members.List(), member);
             CommandResult result = await SubmitAsync(new(withdrawal) { Origin = origin, IfMatch = state.LastChangeOfOwner(group) });
             if (result.Answer is { IsOk: true, Items.IsEmpty: true })
-                return $"{reason}. That change is withdrawn; the other changes are in effect";
+                return $"{reason}. That change is withdrawn, and the other changes are in effect; correct the file";
             if (attempt == AttemptsMax)
                 return $"{reason}. That change could not be withdrawn, and stays pending: {result.Failure ?? RefusalOf(result.Answer!)}";
         }

@@ -95,7 +95,7 @@ internal sealed class GroupGuard(
         HashSet<string> wantedServices = [.. content.Settings.Services.Select(service => service.Name)];
         ServiceDefinition[] services =
         [
-            .. content.Settings.Services.Select(service => service with { Group = group }),
+            .. content.Settings.Services.SelectMany(WithFormerTargets),
             .. state.Services.Values.Where(Stays).SelectMany(OwnPorts.InUse),
         ];
         KeepNodes(content, node => Invalid("ip", [FindInNode(node with { Group = group })]));
@@ -104,9 +104,32 @@ internal sealed class GroupGuard(
         NodeDefinition[] atMembers =
         [
             .. state.Nodes.Values.Where(node => node.Place is not null && ownPorts.IsOfMember(node.Place.Address))
-                .Select(OwnPorts.Describe).Where(node => node.Group != group || IsWanted(node)),
+                .SelectMany(node => WithFormerPort(OwnPorts.Describe(node))).Where(node => node.Group != group || IsWanted(node)),
         ];
-        KeepServices(content, service => IsInEffect(service) ? null : FindInService(service with { Group = group }));
+        KeepServices(content, s => IsInEffect(s) ? null : WithFormerTargets(s).Select(FindInService).OfType<Problem>().FirstOrDefault());
+
+        // A changed or renamed service can keep its former port and check, with its new list of nodes.
+        IEnumerable<ServiceDefinition> WithFormerTargets(ServiceDefinition service)
+        {
+            yield return service = service with { Group = group };
+            IEnumerable<ServiceRecord> formers = state.FindService(service.Name) is { } same
+                ? [same]
+                : state.Services.Values.Where(other => !Stays(other) && ServiceCollision.Find(other.Definition, service) is not null);
+            foreach (ServiceDefinition former in formers.Select(record => record.Forwarded).Where(former => former.Group == group))
+            {
+                // Only another list, name or range brings further targets. Otherwise a forbidden port could not be corrected.
+                bool hasSameLists = former.Nodes.Equals(service.Nodes) && former.BackupNodes.SequenceEqual(service.BackupNodes);
+                if (hasSameLists && (former.Name, former.LastPort - former.Port) == (service.Name, service.LastPort - service.Port))
+                    continue;
+                ServiceDefinition held = service with { TargetPort = former.TargetPort, TargetPortSet = former.TargetPortSet };
+                yield return held with { HealthCheck = former.HealthCheck };
+            }
+        }
+
+        // By address, because the node may be renamed.
+        IEnumerable<NodeDefinition> WithFormerPort(NodeDefinition node) => state.NodesAt(node.Address)
+            .Where(present => present.FormerPort is not null && present.Port == node.Port)
+            .Select(present => node with { Port = present.ForwardedPort }).Prepend(node);
 
         string? FindInNode(NodeDefinition node)
         {
@@ -114,7 +137,7 @@ internal sealed class GroupGuard(
             if (node.Equals(former))
                 return null;
             string? beyond = node.Address.Equals(former?.Address) ? null : limits.FindObstacle(node.Address);
-            return beyond ?? ownPorts.FindObstacle(services, node);
+            return beyond ?? WithFormerPort(node).Select(one => ownPorts.FindObstacle(services, one)).OfType<string>().FirstOrDefault();
         }
 
         Problem? FindInService(ServiceDefinition service) =>

@@ -50,7 +50,7 @@ internal sealed class CheckVotes
         Heartbeat combined = new(node.Name, votes[0].Result.Description, ServingStatus.Serving, [], "")
         {
             IsCombined = true,
-            PassedTrials = [.. votes.SelectMany(vote => vote.Result.PassedTrials ?? [])],
+            PassedTrials = PassedTrialsOf(votes),
             ChecksIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1)),
         };
         if (combined.ChecksIndex == checksIndex && votes.All(vote => vote.Result.NotServing.IsEmpty))
@@ -98,6 +98,16 @@ internal sealed class CheckVotes
         if (failsAll && !StaysRoutable(node, services, isAwaited, hasAnswered))
             return combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail };
         return combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
+    }
+
+    /// <summary>Half of the voters are enough for another attempt, as in a tie.</summary>
+    private static ImmutableArray<string> PassedTrialsOf(Vote[] votes)
+    {
+        if (Array.TrueForAll(votes, vote => vote.Result.PassedTrials is not { IsEmpty: false }))
+            return [];
+        Vote[] voters = Prefer(votes, result => !result.ForwardsNothing);
+        return [.. voters.SelectMany(vote => vote.Result.PassedTrials ?? []).CountBy(service => service)
+            .Where(passed => 2 * passed.Value >= voters.Length).Select(passed => passed.Key)];
     }
 
     /// <summary>Whether a node stays routable although it passes the check of none of its services.</summary>

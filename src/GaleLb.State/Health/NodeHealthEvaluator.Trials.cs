@@ -1,5 +1,6 @@
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
+using GaleLb.State.Rules;
 using GaleLb.State.Services;
 
 namespace GaleLb.State.Health;
@@ -22,7 +23,7 @@ public sealed partial class NodeHealthEvaluator
         long delay = Math.Min(RetryDelayMin.Ticks << Math.Min(awaited.Retries, 8), RetryDelayMax.Ticks);
         if ((now - awaited.Since).Ticks < (service.HasUsableNodes ? delay : RetryDelayMin.Ticks))
             return null;
-        return _state.Nodes.Values.Any(node => MayPass(awaited, service, node, now))
+        return HeldChangeRules.Deciding(service, _state).Any(node => MayPass(awaited, service, node, now))
             ? new RetryCheck(service.Name, awaited.Change, Force: false)
             : null;
     }
@@ -30,7 +31,7 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>Whether a node that could get connections passes the trial, or cannot run one.</summary>
     private bool MayPass(AwaitedCheck awaited, ServiceRecord service, NodeRecord node, TimeSpan now)
     {
-        bool isWanted = node is { Draining: false, EffectiveWeight: > 0, Phase: not NodePhase.Blacklisted } && service.Includes(node);
+        bool isWanted = node is { Draining: false, EffectiveWeight: > 0, Phase: not NodePhase.Blacklisted };
         if (!isWanted || service.WeightOf(node) == 0)
             return false;
         if (_trackers[node.Name].Find(node.Instance) is not { Last: { } last, IsLeaving: false } process || IsSilent(process, now))

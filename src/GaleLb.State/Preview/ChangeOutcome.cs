@@ -33,6 +33,8 @@ public static class ChangeOutcome
                 continue;
             if (service.Chosen != renames.OfNode(old.Chosen!))
                 yield return $"service {name}: the writer {verb} from {old.Chosen} to {service.Chosen ?? "no node"}";
+            else if (service.Definition.PortOn(after.Nodes[service.Chosen].Port) != old.Definition.PortOn(before.Nodes[old.Chosen!].Port))
+                yield return $"service {name}: open connections stay at the writer's former port; galectl disconnect ends them";
             if (settled.Services[name].Chosen is { } later && later != service.Chosen)
                 yield return $"service {name}: the writer would change to {later} when that node passes its check";
         }

@@ -40,9 +40,10 @@ internal static class CommandGuard
                 "force");
         }
 
-        foreach (ServiceRecord service in state.Services.Values)
+        Renames renames = state.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, state) : Renames.None;
+        foreach (ServiceRecord former in before.Services.Values)
         {
-            if (before.FindService(service.Name) is not { } former || service.Pending is { IsNew: true })
+            if (state.FindService(renames.OfService(former.Name)) is not { } service || service.Pending is { IsNew: true })
                 continue;
             bool losesAllNodes = former.HasUsableNodes && !service.HasUsableNodes;
             bool losesRegularNodes = former.Regular.Nodes > 0 && service.Regular.Nodes == 0;

@@ -23,8 +23,21 @@ internal static class HeldChangeRules
     }
 
     /// <summary>Whether the results of the new check must not take effect.</summary>
-    public static bool MustHold(ServiceRecord before, ServiceRecord after) => before.Pending?.Former is { } former
-        && !after.HasUsableNodes && (before.HasUsableNodes || former.Stage == ChangeStage.Retrying);
+    /// <param name="after">The state with these results.</param>
+    public static bool MustHold(ServiceRecord service, ClusterState before, ClusterState after, IEnumerable<NodeRecord> passed)
+    {
+        if (service.Pending?.Former is not { } former || (!service.HasUsableNodes && former.Stage == ChangeStage.Checking))
+            return false;
+        return !Deciding(service, before).IntersectBy(passed.Select(node => node.Name), node => node.Name)
+            .Any(node => after.Services[service.Name].CanServe(after.Nodes[node.Name]));
+    }
+
+    /// <summary>Returns the nodes of which one has to pass. If only ports of nodes change, the others prove nothing.</summary>
+    public static IEnumerable<NodeRecord> Deciding(ServiceRecord service, ClusterState state)
+    {
+        IEnumerable<NodeRecord> nodes = state.Nodes.Values.Where(service.Includes), moved = nodes.Where(n => n.FormerPort is not null);
+        return service.Definition.HasTargetOf(service.Forwarded) && moved.Any(service.CanServe) ? moved : nodes;
+    }
 
     public static CommandAnswer Hold(Transition t, ServiceRecord service)
     {
@@ -63,8 +76,11 @@ internal static class HeldChangeRules
         t.Record(EventKind.NodeChanged, node.Name, new(TextCode.PortChanged, node.Port, changed.Port));
         return t.PutNode(node, IsAwaited(t.State, changed) ? changed : changed with { FormerPort = null });
 
-        bool IsAffected(ServiceRecord service) =>
-            service.Definition.EffectiveCheck is not null && Differs(service.Definition, node.Port, changed.Port);
+        bool IsAffected(ServiceRecord service)
+        {
+            bool hasRestarted = service.CheckChange == t.Index && service.Pending is { Former.Stage: ChangeStage.Checking };
+            return !hasRestarted && service.Definition.EffectiveCheck is not null && Differs(service.Definition, node.Port, changed.Port);
+        }
     }
 
     /// <summary>Lets nodes use their new ports once no service waits for the checks of these.</summary>

@@ -17,7 +17,7 @@ internal static class LingeringRules
         if (flows == NodeFlows.Refuse)
             return;
         ServiceDefinition[] own = [.. t.State.ServicesOf(node).Select(service => service.Definition)];
-        LingeringPlace place = new(node.Name, node.Group, node.Place!, node.Port, t.Index)
+        LingeringPlace place = new(node.Name, node.Group, node.Place!, node.ForwardedPort, t.Index)
         {
             Until = EndOfGrace(t.State, node, own),
             MovesDatagrams = flows == NodeFlows.KeepConnections

@@ -57,6 +57,7 @@ internal sealed class RestoredHealth(Transition t, ClusterState present, Renames
         {
             IsDefined = saved.IsDefined,
             Group = saved.Group,
+            FormerPort = saved.Port == node.Port ? node.FormerPort : saved.FormerPort,
             WeightOverride = saved.WeightOverride,
             Draining = saved.Draining,
             NotServing = Merge(observed.NotServing, saved.NotServing),
@@ -88,7 +89,9 @@ internal sealed class RestoredHealth(Transition t, ClusterState present, Renames
     {
         if (_services.GetValueOrDefault(saved.Name) is not { } service)
             return saved;
-        bool isSame = saved.Definition.Equals(service.Definition with { Name = saved.Name });
+        bool holdsPorts = saved.Pending is not null
+            && t.State.Nodes.Values.Any(n => n.FormerPort is not null && saved.Includes(n) && FindPresent(n)?.Port != n.Port);
+        bool isSame = !holdsPorts && saved.Definition.Equals(service.Definition with { Name = saved.Name });
         bool isChosenSaved = service.Chosen is { } chosen && t.State.Nodes.ContainsKey(renames.OfNode(chosen));
         // A service that was new at the time of the backup has had its first checks since.
         ServiceRecord restored = saved.Pending is { IsNew: true } && service.Pending is null ? saved with { Pending = null } : saved;

@@ -86,7 +86,7 @@ internal static class ServiceCheckRules
         foreach (NodeRecord node in nodes[false].Where(n => n.Passes(service.Name) && n.Phase is (NodePhase.Routable or NodePhase.Probing)))
             SetHealth(t, node, node.NotServing.Add(service.Name));
         t.PutService((t.State.Services[service.Name] with { Pending = null }).Count(t.State.Nodes.Values));
-        if (HeldChangeRules.MustHold(service, t.State.Services[service.Name]))
+        if (HeldChangeRules.MustHold(service, before.State, t.State, nodes[true]))
         {
             t.GoBackTo(before);
             return HeldChangeRules.Hold(t, service);

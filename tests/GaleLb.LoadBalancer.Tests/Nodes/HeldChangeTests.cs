@@ -121,13 +121,41 @@ public sealed class HeldChangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Port_OfOneOfTwoNodesIsWrong_RemovesThatNode()
+    public async Task Port_OfOneOfTwoNodesIsWrong_IsHeldWhileThatNodeWorks()
     {
         Put(Web, ports: [81, 0]);
+        await _group.RunAsync(1);
+        await _group.RunAsync(5, () => (Targets, Service.IsHeld).Should().Be(("w1:80 w2:80", true)));
 
-        await _group.RunAsync(1, () => Targets.Should().NotContain(":81"));
+        _open.Remove("w1:80");
+        await _group.RunAsync(4);
 
         (Targets, Service.Pending).Should().Be(("w2:80", null));
+    }
+
+    [Fact]
+    public async Task Change_BesideANodeThatAsksForADrain_IsHeld()
+    {
+        _group.Side.Apply(new NodeDrainRequests("w2", _group.State.Nodes["w2"].LastChange, ["s1"], ["s1"]));
+
+        Put(Moved);
+        await _group.RunAsync(1, () => Targets.Should().StartWith("w1:80"));
+
+        Service.IsHeld.Should().BeTrue();
+    }
+
+    [Fact]
+    public async Task Restore_OfABackupWithHeldPorts_HoldsThemAgain()
+    {
+        Put(Web, ports: [81, 81]);
+        await _group.RunAsync(1);
+        RestoreState restore = RestoreState.Of(_group.State, force: true);
+        Put(Web);
+        await _group.RunAsync(1);
+
+        _group.Side.Apply(restore);
+
+        await _group.RunAsync(4, () => Targets.Should().Be("w1:80 w2:80"));
     }
 
     [Fact]

@@ -140,8 +140,22 @@ public sealed class GroupTargetTests
         await cluster.PutAsync("plain", changed);
 
         (await cluster.PutAsync("plain", changed + Node("n", Witness))).Should().ContainSingle().Which.Should().Contain(":5555");
-        cluster.Api.Replica.Apply(new ServiceChecked("shop", cluster.State.Services["shop"].CheckChange, [])).IsOk.Should().BeTrue();
+        ServiceChecked passed = new("shop", cluster.State.Services["shop"].CheckChange, [cluster.State.Nodes["m"].Place!.Index]);
+        cluster.Api.Replica.Apply(passed).IsOk.Should().BeTrue();
         (await cluster.PutAsync("plain", changed + Node("n", Witness))).Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("shop")]
+    [InlineData("renamed")]
+    public async Task Service_ThatCouldKeepAnOwnPort_GetsNoNodeAtAMember(string name)
+    {
+        await using TenantCluster cluster = await StartAsync();
+        string nodes = Node("m", Ordinary) + Node("n", Witness);
+        (await cluster.PutAsync("plain", Service("shop", 81, $"{OwnPort}\nnodes = ['m']") + nodes)).Should().BeEmpty();
+
+        (await cluster.PutAsync("plain", Service(name, 81, "target_port = 80") + nodes))
+            .Should().ContainSingle().Which.Should().Contain(":5555");
     }
 
     [Theory]
