@@ -72,7 +72,7 @@ public sealed class DirectFailoverTests(DirectFailoverFixture fixture) : Cluster
 
     private Task MoveAsync(int to) => Task.WhenAll(Services.Select(service => Cluster.MoveAsync(service.Address, to)));
 
-    private Task WaitForOpenAsync(int count) => Eventually.HoldsAsync($"the replicas count {count} connections", async () =>
+    private Task<TimeSpan> WaitForOpenAsync(int count) => Eventually.HoldsAsync($"the replicas count {count} connections", async () =>
         (await Cluster.Api(3).GetAsync("/api/v1/nodes?open=true")).GetProperty("nodes").EnumerateArray()
             .Sum(node => node.GetProperty("cluster_open_connections").GetInt32()) == count);
 }

@@ -37,6 +37,9 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
 
     public bool IsShared { get; set; }
 
+    /// <summary>Whether the TCP connection in a word has sent a packet within its timeout, although not lately.</summary>
+    public Func<int, bool> HasSpoken { get; init; } = static _ => true;
+
     public uint Now => Math.Max(1, unchecked((uint)((long)time.GetElapsedTime(_begun).TotalMilliseconds / TickMs)));
 
     private DirectMaps Maps
@@ -188,8 +191,10 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
         {
             ulong own = Volatile.Read(ref words[way]);
             uint changedAt = ChangedAt(set, way, now);
+            // The word of a connection that has ended unseen stays. Its copy must give way to those of living ones.
+            bool isSilent = set < DirectMaps.TcpSets && (own & (State | Spoke)) == Settled && !HasSpoken((set * Ways) + way);
             if ((own & State) == Settled || ((own & State) == Ending && AreWithin(changedAt, now, EndTicks)))
-                found.Add(new DirectFlow(set, CopyOf(own), changedAt));
+                found.Add(new DirectFlow(set, CopyOf(own) - (isSilent ? OneRound : 0), changedAt));
         }
     }
 

@@ -28,6 +28,9 @@ internal sealed class DirectConnections(TimeSpan timeout, TimeProvider time)
 
     public bool IsRoundDue => time.GetElapsedTime(_aged) >= timeout / Rounds;
 
+    /// <summary>Whether an earlier round has found a packet for a word, within the timeout.</summary>
+    public bool HasSpoken(int word) => _roundsLeft?[word] > 0;
+
     /// <summary>Returns true once when an address has not been among the served ones for <see cref="MoveTime"/>.</summary>
     /// <param name="reported">Addresses that are never lost, because their next replica reports each connection that arrives.</param>
     public bool HasLostAddress(IEnumerable<IPAddress> served, params IEnumerable<IPAddress?> reported)

@@ -47,17 +47,13 @@ public sealed partial class KernelDataPlane
     /// <summary>Stops counting the connections whose end this replica will not see. The sweeper calls it after each step.</summary>
     private void FollowDirectConnections()
     {
-        bool isFirst = _directFollowed == 0;
-        if (!isFirst && _time.GetElapsedTime(_directFollowed) < TimeSpan.FromMilliseconds(500))
+        if (_time.GetElapsedTime(_directFollowed) < TimeSpan.FromMilliseconds(500))
             return;
         _directFollowed = _time.GetTimestamp();
         IPAddress?[] addresses = [.. (Volatile.Read(ref _table)?.Services ?? []).Where(IsDirect).Select(row => row.Address)];
         HashSet<IPAddress> held = addresses.Length > 0 ? [.. HeldAddresses] : [];
         bool hasLost = _direct.HasLostAddress(
             addresses.OfType<IPAddress>().Where(one => held.Contains(one) || IsOwnAddress(one)), _directCopier.IsShared ? addresses : []);
-        // The addresses of an earlier process have left with it.
-        if (isFirst && _programs.Former is not null)
-            hasLost = _options.MovesAddresses || _options.RoutesAddresses;
         if (!hasLost && !_direct.IsRoundDue)
             return;
         using BpfMappedArray memory = _programs.Maps.FlowNodes.MapMemory();

@@ -197,7 +197,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _flowSeed = config.FlowSeed;
         DatagramNodes datagrams = new(maps.DatagramNodes, options.Timeouts.Udp, time);
         _direct = new DirectConnections(options.Timeouts.Established, time);
-        _directCopier = new DirectCopier(MapPinned, options.Timeouts.Established, options.Timeouts.Udp, time);
+        _directCopier = new(MapPinned, options.Timeouts.Established, options.Timeouts.Udp, time) { HasSpoken = _direct.HasSpoken };
         rollback.OnFailure(_directCopier.Dispose);
         _directCopier.Use(_image.Services.Values.Any(service => service.Forwarding != ForwardingMode.L4));
         _sweeper = new FlowSweeper(

@@ -4,6 +4,7 @@ using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
+using GaleLb.State.Log;
 using GaleAddress = GaleLb.DataPlane.Layout.GaleAddress;
 
 namespace GaleLb.LoadBalancer.Hosting;
@@ -16,6 +17,9 @@ internal sealed class AddressModule : IAsyncDisposable
 {
     private static readonly TimeSpan ReadinessInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan FlushInterval = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>A replica that stands back needs two rounds of fitness and an introduction to notice that this one stops.</summary>
+    private static readonly TimeSpan StandInTime = TimeSpan.FromSeconds(3);
 
     private readonly ClusterModule _cluster;
     private readonly DataPlaneModule _plane;
@@ -128,7 +132,10 @@ internal sealed class AddressModule : IAsyncDisposable
     /// <summary>Called before this replica stops: others take its addresses over, if they are to.</summary>
     public async Task HandOverAsync(TimeSpan timeout)
     {
+        bool serves = TakesClients();
         _isStopping = true;
+        for (long since = _time.GetTimestamp(); serves && AwaitsStandIn() && _time.GetElapsedTime(since) < StandInTime;)
+            await Task.Delay(ReadinessInterval, _time);
         if (_announcer is not null)
             await WithdrawAsync(_announcer.StopAsync());
         if (_holder is not null)
@@ -158,6 +165,15 @@ internal sealed class AddressModule : IAsyncDisposable
             await Task.WhenAny(withdrawn, Task.Delay(FlushInterval, _time));
         }
         await withdrawn;
+    }
+
+    /// <summary>Whether only replicas can take over that have left their clients to this one.</summary>
+    private bool AwaitsStandIn()
+    {
+        FitnessView view = Fitness;
+        bool Yields(ReplicaFitness other) => other.Services.Any(service => service.Value.IsUnreached && view.Own.Reaches(service.Key));
+        bool StandsBack(MemberId other) => Yields(view.Reported(other)) || (_announcer is not null && view.Drained.Contains(other));
+        return view.Others.Keys.Any(StandsBack) && view.Others.Keys.All(other => StandsBack(other) || !view.Of(other).TakesAddresses);
     }
 
     /// <summary>Before the data plane ends.</summary>

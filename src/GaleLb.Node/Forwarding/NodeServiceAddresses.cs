@@ -160,10 +160,12 @@ internal sealed class NodeServiceAddresses(string device, IHostNetwork network, 
     private void Renew()
     {
         using Lock.Scope scope = _gate.EnterScope();
+        // The keeper of a node with another name restores the settings when it ends.
+        string? loud = _held.Any(IsV4) ? Failure(KeepSilent) : null;
         foreach (IPAddress address in _held)
         {
             KeptAddress found = default;
-            string? failure = Failure(() => found = network.KeepAddress(address, device));
+            string? failure = (IsV4(address) ? loud : null) ?? Failure(() => found = network.KeepAddress(address, device));
             if (found == KeptAddress.Added)
                 log.Write($"service address {address} was missing on {device} and has been added again");
             if (failure is null)
@@ -181,6 +183,7 @@ internal sealed class NodeServiceAddresses(string device, IHostNetwork network, 
             if (before >= least)
                 continue;
             network.WriteSetting(path, least);
+            _changed.RemoveAll(setting => setting.Path == path);
             _changed.Add((path, before, least));
         }
     }

@@ -45,6 +45,7 @@ internal sealed partial class KeeperProcess(string node)
                 new ProcessStartInfo(_program, [.. assembly, Argument, $"{graceMs}", $"{listener.Handle}"])
                 {
                     RedirectStandardInput = true,
+                    UseShellExecute = false,
                 })!;
             keeper.StandardInput.Write(changes.Format());
             keeper.StandardInput.Close();

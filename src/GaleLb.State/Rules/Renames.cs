@@ -81,11 +81,7 @@ internal sealed record Renames(ImmutableSortedDictionary<string, string> Nodes, 
         NotServing = OfHealth(node.NotServing),
         DrainRequests = OfHealth(node.DrainRequests),
         Bypassed = OfHealth(node.Bypassed),
-        Departures = node.Departures.IsEmpty ? node.Departures :
-        [
-            .. node.Departures.Where(d => !Services.ContainsValue(d.Service)).Select(d => d with { Service = OfService(d.Service) })
-                .OrderBy(d => d.Service, StringComparer.Ordinal),
-        ],
+        Departures = OfDepartures(node.Departures),
     };
 
     /// <summary>Returns a service whose choice and slow start have the new names, counted for the nodes of the state.</summary>
@@ -103,6 +99,12 @@ internal sealed record Renames(ImmutableSortedDictionary<string, string> Nodes, 
 
     public ImmutableSortedSet<Ejection> ApplyTo(ImmutableSortedSet<Ejection> ejections) =>
         [.. ejections.Select(ejection => ejection with { Node = OfNode(ejection.Node) })];
+
+    private ImmutableArray<ServiceDeparture> OfDepartures(ImmutableArray<ServiceDeparture> departures) => departures.IsEmpty ? departures :
+    [
+        .. departures.Where(d => !Services.ContainsValue(d.Service)).Select(d => d with { Service = OfService(d.Service) })
+            .OrderBy(d => d.Service, StringComparer.Ordinal),
+    ];
 
     /// <summary>A node can still have results of an earlier service with the new name. They do not count.</summary>
     private ImmutableArray<string> OfHealth(ImmutableArray<string> names) => OfServices(names.RemoveAll(Services.ContainsValue));
