@@ -60,6 +60,26 @@ public sealed class DirectCopyTests : IClassFixture<PacketRig>, IClassFixture<Tc
         _first.Send(client, next).Should().Be(0);
     }
 
+    [RootTheory]
+    [InlineData(1, 1)]
+    [InlineData(5, 0)]
+    public void Copy_InAFullBucket_ReplacesOnlyThatOfAConnectionWhichIsSilentForTheTimeout(int silentRounds, int node)
+    {
+        foreach (IPEndPoint[] clients in OfOneSet[..8].Chunk(4))
+        {
+            _first.Open(clients);
+            _first.RunRounds(silentRounds);
+            _second.Take(_first.Pass());
+            using BpfMappedArray words = _first.Rig.Map("flow_nodes").MapMemory();
+            words.Bytes.Clear();
+        }
+
+        _first.Open(OfOneSet[8]);
+        _second.Take(_first.Pass());
+
+        _second.Send(OfOneSet[8], Ack).Should().Be(node);
+    }
+
     [RootFact]
     public void Connection_MovesAndCloses_CountsOnceWhileItIsOpen()
     {
@@ -221,7 +241,7 @@ public sealed class DirectCopyTests : IClassFixture<PacketRig>, IClassFixture<Tc
             copies.Bytes.Clear();
             changes.Bytes.Clear();
             (Rig, _connections) = (rig, new DirectConnections(Timeout, time));
-            Copier = new DirectCopier(name => rig.Map(name).MapMemory(), Timeout, Timeout, time);
+            Copier = new DirectCopier(name => rig.Map(name).MapMemory(), Timeout, Timeout, time) { HasSpoken = _connections.HasSpoken };
             Copier.Use(true);
         }
 
@@ -266,6 +286,13 @@ public sealed class DirectCopyTests : IClassFixture<PacketRig>, IClassFixture<Tc
         }
 
         public void Take(List<DirectFlow> flows) => Copier.Insert(CollectionsMarshal.AsSpan(flows));
+
+        public void RunRounds(int rounds)
+        {
+            using BpfMappedArray words = Rig.Map("flow_nodes").MapMemory();
+            for (int round = 0; round < rounds; round++)
+                _connections.RunRound(MemoryMarshal.Cast<byte, ulong>(words.Bytes));
+        }
 
         public long Count()
         {

@@ -32,6 +32,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--config=", "--config")]
     [InlineData("--config a frobnicate", "frobnicate")]
     [InlineData("--config a --restore b --detach", "--restore is a step of its own")]
+    [InlineData("--config a --require-checks", "--require-checks is an option of --reload")]
     [InlineData("--config a --restore b --reload", "--restore is a step of its own")]
     public async Task RunAsync_BadUsage_IsTwoAndNamesTheOption(string arguments, string message)
     {

@@ -43,6 +43,16 @@ public sealed class ReloadRequestsTests : IDisposable
     }
 
     [Fact]
+    public async Task Request_RequiringChecks_HasItsOwnListener()
+    {
+        await using ReloadRequests requests = new(_file, _ => Task.FromResult(new ReloadResult(true, ["passed"])), NullLogger.Instance);
+        requests.StartRequiringChecks();
+
+        (await RequestAsync("--require-checks")).Should().Be((0, "passed\n", ""));
+        (await RequestAsync()).Code.Should().Be(1);
+    }
+
+    [Fact]
     public async Task Request_NoProcessRunsWithTheFile_SaysSo()
     {
         (int code, _, string errors) = await RequestAsync();
@@ -64,10 +74,10 @@ public sealed class ReloadRequestsTests : IDisposable
         (await RequestAsync()).Should().Be((1, "", $"the reload of {_file} failed: broken\n"));
     }
 
-    private async Task<(int Code, string Output, string Errors)> RequestAsync()
+    private async Task<(int Code, string Output, string Errors)> RequestAsync(params string[] options)
     {
         await using StringWriter output = new(), errors = new();
-        int code = await CommandLine.RunAsync(["--config", _file, "--reload"], output, errors, new ManualTime());
+        int code = await CommandLine.RunAsync(["--config", _file, "--reload", .. options], output, errors, new ManualTime());
         return (code, output.ToString(), errors.ToString());
     }
 }

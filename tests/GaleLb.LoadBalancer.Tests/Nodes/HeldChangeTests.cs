@@ -189,6 +189,18 @@ public sealed class HeldChangeTests : IAsyncLifetime
     }
 
     [Fact]
+    public void Rename_ThatLeavesNoNode_IsRefused()
+    {
+        ClusterSettings wanted = SettingsInEffect.Of(_group.State, "prod") with
+        {
+            Services = [Web with { Name = "www", Nodes = new NodeList([new("none-*")]) }],
+        };
+
+        _group.Side.Replica.Apply(ChangeGroup.To(wanted, new HashSet<string>(), _group.State, "prod", request: 0, force: false))
+            .Message.Should().StartWith("service 'www' would lose its last routable node");
+    }
+
+    [Fact]
     public async Task Config_OfAHeldChange_GivesNodesBothChecks()
     {
         Put(Moved);

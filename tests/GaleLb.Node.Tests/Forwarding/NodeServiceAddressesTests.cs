@@ -158,6 +158,18 @@ public sealed class NodeServiceAddressesTests
     }
 
     [Fact]
+    public void Hold_AnotherProgramRestoresArp_SilencesItAgain()
+    {
+        using NodeServiceAddresses held = Create();
+        held.Hold([VipOne]);
+        _network.Settings["net/ipv4/conf/all/arp_ignore"] = 0;
+
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        _network.Settings["net/ipv4/conf/all/arp_ignore"].Should().Be(1);
+    }
+
+    [Fact]
     public void Hold_AddressCannotBeAddedAgain_IsLoggedOnceAndRetried()
     {
         using NodeServiceAddresses held = Create();
