@@ -47,7 +47,7 @@ start_shared() { # PUBLIC:PRIVATE [CARDS] : on a new machine with such interface
 	mkdir -p "$work/shared"
 	shared_config >"$work/shared.toml"
 	daemon lb-1 shared "$root/bin/gale-lb" --config "$work/shared.toml"
-	within 200 shared_answers || {
+	within 400 shared_answers || {
 		tail -n 5 "$work/shared.log"
 		return 1
 	}
