@@ -3,6 +3,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;
+using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
 
@@ -29,6 +30,8 @@ public sealed class DifferencesTests : IAsyncLifetime
     [Fact]
     public async Task Refused_BecauseOurFileIsNotTheClusters_IsComparedWithOurFile()
     {
+        // The file of a sole voter would be that of a majority.
+        _api.Replica.Membership = new([.. _api.Replica.Membership.Members, new(new MemberId(0x13), "10.98.2.3:9090", MemberRole.Voter)]);
         _api.Replica.Apply(new StageSettings(new FileSettings(SampleOptions.Of(checksTimeout: "7s")).Cluster)).IsOk.Should().BeTrue();
         _api.Replica.Apply(new SwitchSettings(_api.State.AppliedIndex)).IsOk.Should().BeTrue();
 

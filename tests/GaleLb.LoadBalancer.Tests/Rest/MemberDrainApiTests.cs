@@ -72,7 +72,7 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
         (await _api.SendAsync("POST", $"{Second}/drain")).Being(422)["detail"].Should().Contain("is a witness");
         (await _api.SendAsync("POST", "cluster/members/lb-9/drain")).Being(404);
         (await _api.SendAsync("POST", $"{Own}/drain", ifMatch: "\"4\"")).Being(422);
-        (await _api.SendAsync("POST", $"{Own}/drain", """{"dry_run":true}""")).Being(422);
+        (await _api.SendAsync("POST", $"{Own}/drain", """{"dry_run":true}""")).Being(400);
         _api.State.DrainedMembers.Should().BeEmpty();
     }
 

@@ -158,7 +158,8 @@ public sealed class PendingCheckTests
 
         cluster.Apply(new SwitchSettings(cluster.State.Staged!.Index)).IsOk.Should().BeTrue();
 
-        cluster.State.Services.Values.Select(s => s.Pending).Should().Equal(new PendingCheck(false, 8080, false, false), PendingCheck.New);
+        PendingCheck changed = new(false, 8080, false, false) { Former = new FormerCheck(null, ChangeStage.Checking) };
+        cluster.State.Services.Values.Select(s => s.Pending).Should().Equal(changed, PendingCheck.New);
     }
 
     [Fact]
