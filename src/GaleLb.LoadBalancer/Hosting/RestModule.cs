@@ -5,6 +5,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Traffic;
+using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Hosting;
 
@@ -23,7 +24,10 @@ internal sealed class RestModule : IAsyncDisposable
         {
             UsualTimeout = options.ChecksTimeout,
         };
-        CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, Pending, time);
+        CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, Pending, time)
+        {
+            Endings = new ChangeReport(cluster.Machine, plane.DataPlane, SettingsInEffect.Of),
+        };
         MachineAddresses machines = nodes.Machines;
         SelfPorts selfPorts = new(machines, () => plane.DataPlane.SelfAddresses);
         ServiceRequestParser services = new(

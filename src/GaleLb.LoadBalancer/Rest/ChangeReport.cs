@@ -31,6 +31,10 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
     public ChangesDocument OfDryRun(CommandAnswer answer, ClusterState before, ClusterState after) =>
         Of(answer, before, after, isDryRun: true) with { Ending = CountEnding(before, after) };
 
+    /// <summary>Returns only the connections that would end; null if none would.</summary>
+    public ChangesDocument? OfEnding(ClusterState before, ClusterState after) =>
+        CountEnding(before, after) is { Length: > 0 } ending ? new() { Changes = [], Ending = ending } : null;
+
     public ChangesDocument Of(CommandAnswer answer, ClusterState? before, ClusterState? after, bool isDryRun = false) => new()
     {
         Changes = before is null || after is null ? null : DescribeChanges(before, after),

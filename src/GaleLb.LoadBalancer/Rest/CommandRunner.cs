@@ -31,6 +31,9 @@ internal sealed class CommandRunner(
 
     public LargeBodies Bodies { get; } = new();
 
+    /// <summary>Finds the connections that a request for one node or service would end.</summary>
+    public ChangeReport? Endings { get; init; }
+
     /// <summary>Runs a request without fields. Its body is ignored, unless it contains dry_run, which belongs in the query.</summary>
     public async Task<IResult> RunAsync(HttpRequest request, Func<RequestOptions, Command> build)
     {
@@ -240,7 +243,8 @@ internal sealed class CommandRunner(
                     Outcome = "would_commit",
                     Detail = Text(preview.Answer),
                     Services = [.. preview.Impacts.Select(Describe)],
-                    Report = report?.OfDryRun(preview.Answer, state, preview.After),
+                    Report = report?.OfDryRun(preview.Answer, state, preview.After)
+                        ?? (envelope.Command is NodeCommand or ServiceCommand ? Endings?.OfEnding(state, preview.After) : null),
                 }),
                 RestJson.Answers.DryRunDocument)
             : Refused(preview.Answer, envelope.Command);

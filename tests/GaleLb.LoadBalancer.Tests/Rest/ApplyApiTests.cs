@@ -75,6 +75,20 @@ public sealed class ApplyApiTests : IAsyncLifetime
             .Json.GetProperty("report").GetProperty("needs_restart").EnumerateArray().Select(key => key.GetString());
     }
 
+    [Theory]
+    [InlineData("DELETE", "nodes/web-1", true)]
+    [InlineData("DELETE", "services/web", true)]
+    [InlineData("POST", "nodes/web-1/drain", false)]
+    public async Task DryRun_OfOneNodeOrService_SaysIfConnectionsWouldEnd(string method, string path, bool ends)
+    {
+        (await _api.SendAsync("PUT", "config", Web + "forwarding = 'l3'\naddresses = ['192.0.2.1']\n" + Node)).Being(200);
+        _api.Replica.Apply(new NodeRoutable("web-1", _api.State.Nodes["web-1"].LastChange));
+
+        ApiAnswer preview = (await _api.SendAsync(method, $"{path}?dry_run=true&force=true")).Being(200);
+
+        (preview["report"] ?? "").Contains("web-1", StringComparison.Ordinal).Should().Be(ends);
+    }
+
     [Fact]
     public async Task Put_BeforeAllReplicasAreUpgraded_IsRefused()
     {
