@@ -4,7 +4,7 @@
 # replicas, galelb_trace.bpf.o for replicas that trace packets, galelb_tc.bpf.o and galelb_tc_trace.bpf.o the same with clients' packets in TC,
 # flow_migration.bpf.o for a start that changes the size of the table of flows, flow_copies.bpf.o to copy flows between replicas,
 # redirect_errors.bpf.o to count failed XDP redirects, galenode.bpf.o for nodes. What is up to date is not rebuilt.
-# clang.sh chooses the compiler. limits.awk refuses objects that need more stack or call frames than kernels allow.
+# clang.sh chooses the compiler. limits.awk refuses objects that need more stack, call frames or maps than kernels allow.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 directory=${1:-$here/../.build/bpf}

@@ -6,12 +6,12 @@
 # address below r10 that it uses. Linux 5.10 and 6.1 round that up to a multiple of 32 bytes, and count at least 32. Newer kernels round to
 # 16, so a program that loads on the machine of the build can still be refused elsewhere.
 #
-# It also fails for atomic instructions other than a plain addition, which Linux 5.10 lacks.
+# It also fails for atomic instructions other than a plain addition, which Linux 5.10 lacks, and for a program with more than 64 maps.
 #
 # It reads the ELF file itself, so that a build needs no further tool.
 
 BEGIN {
-	STACK_MAX = 512; FRAMES_MAX = 8; ROUNDING = 32
+	STACK_MAX = 512; FRAMES_MAX = 8; ROUNDING = 32; MAPS_MAX = 64; OPCODE_LOAD_ADDRESS = 24
 	SECTION_SYMBOLS = 2; SECTION_RELOCATIONS = 9; SYMBOL_FUNCTION = 2
 	CLASS_LOAD = 1; OPCODE_ADD = 7; OPCODE_CALL = 133; OPCODE_MOVE = 191; CALL_OF_FUNCTION = 1; FRAME_POINTER = 10
 	OPCODE_ATOMIC_32 = 195; OPCODE_ATOMIC_64 = 219
@@ -91,8 +91,10 @@ function measure(start, at, own, called, largest, longest) {
 	for (at = start + 0; at < ends[start]; at += 8) {
 		if (is_atomic(at) && s32(at + 4)) fail(names[start] " has an atomic instruction that Linux 5.10 lacks; use atomic_add")
 		if (-stack_offset(at, ends[start]) > own) own = -stack_offset(at, ends[start])
+		if (u8(at) == OPCODE_LOAD_ADDRESS && at in relocated) maps[start] = maps[start] "," map_of(relocated[at])
 		if (u8(at) != OPCODE_CALL || source(at) != CALL_OF_FUNCTION) continue
 		measure(called = callee(at))
+		calls[start] = calls[start] " " called
 		if (bytes[called] > bytes[largest]) largest = called
 		if (frames[called] > frames[longest]) longest = called
 	}
@@ -101,6 +103,22 @@ function measure(start, at, own, called, largest, longest) {
 	frames[start] = 1 + frames[longest]
 	bytes_chain[start] = " > " names[start] " " own bytes_chain[largest]
 	frames_chain[start] = " > " names[start] frames_chain[longest]
+}
+
+# All variables of a data section are in one map.
+function map_of(symbol, section) {
+	section = u16(symbols + 24 * symbol + 6)
+	return text(section_start(u16(62)) + s32(section_header(section))) == ".maps" ? "map " symbol : "section " section
+}
+
+# Counts the maps of a function and of those that it calls, as far as the program has not used them yet.
+function count_maps(program, start, items, item, count) {
+	if (seen[program, start]++) return 0
+	split(maps[start], items, ",")
+	for (item in items) count += items[item] != "" && !seen[program, items[item]]++
+	split(calls[start], items, " ")
+	for (item in items) count += count_maps(program, items[item])
+	return count
 }
 
 function fail(message) {
@@ -116,6 +134,7 @@ END {
 	most_bytes = most_frames = "none"
 	for (start in names) {
 		measure(start)
+		if ((used = count_maps(start, start)) > MAPS_MAX) fail(names[start] " uses " used " maps, and Linux 5.10 allows " MAPS_MAX)
 		if (bytes[start] > bytes[most_bytes]) most_bytes = start
 		if (frames[start] > frames[most_frames]) most_frames = start
 	}

@@ -124,25 +124,25 @@ __attribute__((noinline)) int copy_find(__u32 index, __u32 hash)
 	return 0;
 }
 
-/* Sets bits of a bucket in node_changes. Call it after the word is written. */
+/* Sets marks of a bucket in node_copies. Call it after the word is written. */
 __attribute__((noinline)) int known_note_change(__u32 index, __u32 ways)
 {
-	__u32 zero = 0;
-	struct node_changes *changes = bpf_map_lookup_elem(&node_changes, &zero);
+	__u32 entry = MARKS_FIRST + index / MARKS_PER_ENTRY;
+	__u16 *marks = bpf_map_lookup_elem(&node_copies, &entry);
 
-	if (changes)
-		changes->ways[index % (2 * FLOW_NODE_SETS)] |= ways;
+	if (marks)
+		marks[index % MARKS_PER_ENTRY] |= ways;
 	return 0;
 }
 
 /* The copy of this connection may be on its way. Its replica must then learn that it has ended. */
 __attribute__((noinline)) int known_note_unknown_end(__u64 hash)
 {
-	__u32 zero = 0;
-	struct node_changes *changes = bpf_map_lookup_elem(&node_changes, &zero);
+	__u32 entry = ENDS_FIRST + hash % FLOW_NODE_SETS / ENDS_PER_ENTRY;
+	__u32 *ends = bpf_map_lookup_elem(&node_copies, &entry);
 
-	if (changes)
-		changes->unknown_ends[hash % FLOW_NODE_SETS] = hash >> 32;
+	if (ends)
+		ends[hash % ENDS_PER_ENTRY] = hash >> 32;
 	return 0;
 }
 

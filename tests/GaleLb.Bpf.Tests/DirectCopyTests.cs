@@ -237,9 +237,8 @@ public sealed class DirectCopyTests : IClassFixture<PacketRig>, IClassFixture<Tc
         public Replica(PacketRig rig, ushort node, TimeProvider time)
         {
             World.SetUp(rig, 2, _ => node, forwarding: ForwardingMode.L2);
-            using BpfMappedArray copies = rig.Map("node_copies").MapMemory(), changes = rig.Map("node_changes").MapMemory();
+            using BpfMappedArray copies = rig.Map("node_copies").MapMemory();
             copies.Bytes.Clear();
-            changes.Bytes.Clear();
             (Rig, _connections) = (rig, new DirectConnections(Timeout, time));
             Copier = new DirectCopier(name => rig.Map(name).MapMemory(), Timeout, Timeout, time) { HasSpoken = _connections.HasSpoken };
             Copier.Use(true);

@@ -9,13 +9,15 @@ internal sealed class DirectMaps(Func<string, BpfMappedArray> map) : IDisposable
     public const int Ways = 8, TcpSets = DirectFlow.Sets / 2;
 
     private readonly BpfMappedArray _tcp = map("flow_nodes"), _udp = map("datagram_nodes");
-    private readonly BpfMappedArray _copies = map("node_copies"), _changes = map("node_changes");
+    private readonly BpfMappedArray _copies = map("node_copies");
     private readonly uint[] _changedAt = new uint[DirectFlow.Sets * Ways];
 
     /// <summary>For each bucket, a bit for each word that has changed, and then one for each copy that a packet has used.</summary>
-    public Span<ushort> Marks => MemoryMarshal.Cast<byte, ushort>(_changes.Bytes)[..DirectFlow.Sets];
+    public Span<ushort> Marks => MemoryMarshal.Cast<byte, ushort>(Changes)[..DirectFlow.Sets];
 
-    public Span<uint> UnknownEnds => MemoryMarshal.Cast<byte, uint>(_changes.Bytes[(DirectFlow.Sets * sizeof(ushort))..]);
+    public Span<uint> UnknownEnds => MemoryMarshal.Cast<byte, uint>(Changes[(DirectFlow.Sets * sizeof(ushort))..]);
+
+    private Span<byte> Changes => _copies.Bytes[(DirectFlow.Sets * Ways * sizeof(ulong))..];
 
     public Span<ulong> Own(int set) => Words(set < TcpSets ? _tcp : _udp).Slice(set % TcpSets * Ways, Ways);
 
@@ -29,7 +31,6 @@ internal sealed class DirectMaps(Func<string, BpfMappedArray> map) : IDisposable
         _tcp.Dispose();
         _udp.Dispose();
         _copies.Dispose();
-        _changes.Dispose();
     }
 
     private static Span<ulong> Words(BpfMappedArray memory) => MemoryMarshal.Cast<byte, ulong>(memory.Bytes);
