@@ -1,3 +1,4 @@
+using System.Net.Http.Headers;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -56,6 +57,26 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
         (await PutAsync("config?require_checks=true&force=true", 80)).Should().Match("4*only one of the two*");
 
     [Fact]
+    public async Task Put_RequiringChecksAgainWithTheSameKey_FailsAgain()
+    {
+        await HoldAsync("config");
+        (await _api.SendAsync("PUT", "config?require_checks=true", FileWith(81), key: "once")).Being(409);
+        _api.Replica.Apply(new ServiceChecked("web", Web.CheckChange, [_api.State.Nodes["w"].Place!.Index]));
+
+        (await _api.SendAsync("PUT", "config?require_checks=true", FileWith(81), key: "once")).Being(409)["detail"]
+            .Should().Contain("was withdrawn or replaced");
+    }
+
+    [Fact]
+    public async Task Put_RequiringChecksBeforeStateVersion8_IsRefused()
+    {
+        await using ApiHarness old = await ApiHarness.StartAsync();
+        old.Replica.Apply(new RaiseStateVersion(7));
+
+        (await old.SendAsync("PUT", "config?require_checks=true", FileWith(80))).Being(409)["title"].Should().Be("Not yet");
+    }
+
+    [Fact]
     public async Task Put_OneServiceOrNode_NamesItsPendingChange()
     {
         await HoldAsync("config");
@@ -70,15 +91,17 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
         _api.Replica.Apply(new NodeRoutable("w", _api.State.Nodes["w"].LastChange));
         (await PutAsync(path, 81)).Should().Match("200 *keeps its former check and port until a node passes*");
         _api.Replica.Apply(new ServiceChecked("web", Web.CheckChange, []));
+        Web.IsHeld.Should().BeTrue("a request would otherwise wait for the manual clock");
     }
+
+    private static string FileWith(int port) =>
+        $"[[services]]\nname = 'web'\nport = 80\naddresses = ['203.0.113.1']\nslow_start = '{port}s'\n"
+        + $"check = {{ type = 'http', path = '/{port}' }}\n[[nodes]]\nname = 'w'\nip = '10.98.2.50'\nport = {port}\n";
 
     /// <summary>Returns status and body.</summary>
     private async Task<string> PutAsync(string path, int port)
     {
-        using StringContent file = new(
-            $"[[services]]\nname = 'web'\nport = 80\naddresses = ['203.0.113.1']\nslow_start = '{port}s'\n"
-            + $"check = {{ type = 'http', path = '/{port}' }}\n[[nodes]]\nname = 'w'\nip = '10.98.2.50'\nport = {port}\n",
-            new System.Net.Http.Headers.MediaTypeHeaderValue("application/toml"));
+        using StringContent file = new(FileWith(port), new MediaTypeHeaderValue("application/toml"));
         using HttpClient client = new();
         using HttpResponseMessage answer = await client.PutAsync(new Uri(_api.Address, $"/api/v1/{path}"), file);
         return $"{(int)answer.StatusCode} {await answer.Content.ReadAsStringAsync()}";
