@@ -235,6 +235,7 @@ internal sealed class CommandRunner(
 
         State.ClusterState state = states.State;
         CommandPreview preview = CommandPreview.Of(state, envelope);
+        ChangeReport? endings = envelope.Command is NodeCommand or ServiceCommand ? Endings : null;
         return preview.Answer.IsOk
             ? Results.Json(
                 states.Describe(state, new DryRunDocument
@@ -243,8 +244,7 @@ internal sealed class CommandRunner(
                     Outcome = "would_commit",
                     Detail = Text(preview.Answer),
                     Services = [.. preview.Impacts.Select(Describe)],
-                    Report = report?.OfDryRun(preview.Answer, state, preview.After)
-                        ?? (envelope.Command is NodeCommand or ServiceCommand ? Endings?.OfEnding(state, preview.After) : null),
+                    Report = report?.OfDryRun(preview.Answer, state, preview.After) ?? endings?.OfEnding(state, preview.After),
                 }),
                 RestJson.Answers.DryRunDocument)
             : Refused(preview.Answer, envelope.Command);
