@@ -12,7 +12,11 @@ namespace GaleLb.Kube.Planning;
 /// <param name="Unsettled">The Services whose status has got the ipMode VIP so recently that kube-proxy may not know it.</param>
 internal sealed record PlanFacts(
     IReadOnlyList<IPNetwork> Segment, IReadOnlySet<string> Nodes, IReadOnlySet<ObjectKey> Unsettled, Rejections Rejections,
-    KeptState Kept);
+    KeptState Kept)
+{
+    /// <summary>By name, the services that GaleLB has in the group.</summary>
+    public IReadOnlyDictionary<string, ServiceDocument> Present { get; init; } = ImmutableDictionary<string, ServiceDocument>.Empty;
+}
 
 /// <summary>What GaleLB is to have for a cluster. It is a pure function of the cluster and of the answers of GaleLB.</summary>
 internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan> Services)

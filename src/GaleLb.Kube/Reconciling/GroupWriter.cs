@@ -56,7 +56,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         (ulong? seen, IReadOnlySet<string> nodes) = (view.GroupIndex, view.Nodes);
         for (int attempt = 1; ; attempt++)
         {
-            PlanFacts facts = new(segment, nodes, unsettled, _rejections, kept);
+            PlanFacts facts = new(segment, nodes, unsettled, _rejections, kept) { Present = view.Services };
             GroupPlan plan = GroupPlan.Of(options, cluster, admitted, claimed.Answers, facts);
             byte[] body = JsonSerializer.SerializeToUtf8Bytes(plan.Group, BalancerJson.Default.GroupRequest);
             if (_written is { } last && last.GroupIndex == seen && body.AsSpan().SequenceEqual(last.Body))
@@ -87,7 +87,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         KeptState kept = await ReadKeptAsync(cluster, view, cancellation);
         ImmutableArray<DesiredService> admitted = Admit(cluster, view, kept);
         AddressClaims claims = new(await client.ClaimAsync(Serialize(admitted, kept), isDryRun: true, cancellation));
-        PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept);
+        PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services };
         for (int attempt = 1; ; attempt++)
         {
             GroupRequest group = GroupPlan.Of(options, cluster, admitted, claims, facts).Group;
