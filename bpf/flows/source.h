@@ -142,7 +142,7 @@ __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 		return GALE_DROP_UNRESOLVED;
 	if (!source_select(settings, hop, cursor, &args->flow))
 		return -EEXIST;
-	reason = unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&args->flow.source) : 0;
+	reason = unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&args->flow.source, &args->key.destination) : 0;
 	if (reason)
 		return reason;
 	reason = source_claim(args, claim == CLAIM_FREE && args->is_scarce ? CLAIM_TAKEN : claim);

@@ -103,17 +103,20 @@ static __noinline int lease_refuses(const struct packet *packet)
 	return lease && lease_is_over(lease);
 }
 
-/* The reason why no flow may be opened from this NAT source address, or 0. Another replica may have it, and use the same ports. */
-static __noinline int lease_refuses_source(const struct gale_address *source)
+/*
+ * The reason why no flow may be opened from this NAT source address, or 0. Another replica may have it, and use the same ports. The client
+ * of a service address that moves gets no reset: one of the two addresses moves soon, and then its repeated SYN is served.
+ */
+static __noinline int lease_refuses_source(const struct gale_address *source, const struct gale_address *service)
 {
 	struct gale_lease *lease;
 
-	if (!source)
+	if (!source || !service)
 		return 0;
 	lease = bpf_map_lookup_elem(&address_leases, source);
 	if (!lease || !lease_is_over(lease))
 		return 0;
-	return lease->flags & GALE_LEASE_ROUTED ? GALE_DROP_NO_SOURCE : GALE_DROP_DEAD_MAN;
+	return lease->flags & GALE_LEASE_ROUTED || bpf_map_lookup_elem(&address_leases, service) ? GALE_DROP_NO_SOURCE : GALE_DROP_DEAD_MAN;
 }
 
 static __always_inline void lease_note_claim(const struct gale_address *address, const __u16 *mac)

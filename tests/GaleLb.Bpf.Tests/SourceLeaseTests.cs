@@ -86,6 +86,23 @@ public sealed class SourceLeaseTests(PacketRig rig) : IClassFixture<PacketRig>
         ParsedFrame.From(rig.Run(GaleObject.XdpPublic, syn).Frame).Destination.Address.Should().Be(World.Node(ipv4, 0));
     }
 
+    /// <summary>One of the two addresses moves soon, and then the client's next SYN is served.</summary>
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Syn_MovingAddressIsHeldWithoutTheSourceAddress_IsDropped(bool ipv4)
+    {
+        SetUp(Running);
+        GaleAddress source = GaleAddress.From(ipv4 ? World.SourceFour : World.SourceSix);
+        rig.Map("address_leases").Update(source, new GaleLease { UntilNs = Over, Flags = GaleLeaseFlag.Source });
+        rig.Map("address_leases").Update(GaleAddress.From(World.Vip(ipv4).Address), new GaleLease { UntilNs = Running });
+
+        byte[] syn = PacketBuilder.Build(World.Client(ipv4, 1), World.Vip(ipv4), PacketBuilder.Tcp, PacketBuilder.Syn);
+
+        Verdict.Name(GaleObject.XdpPublic, rig.Run(GaleObject.XdpPublic, syn).Verdict).Should().Be("drop");
+        rig.Flows(halfOpen: true).Should().BeEmpty();
+    }
+
     /// <summary>The client repeats the segment, and then its copy may be here.</summary>
     [RootTheory]
     [InlineData(GaleConfigFlag.None, Verdict.Redirect)]
