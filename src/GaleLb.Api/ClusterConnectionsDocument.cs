@@ -55,6 +55,10 @@ public sealed record ReplicaConnectionsDocument
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ulong? KernelIndex { get; set; }
 
+    /// <summary>In counted_by: when the count began. Requests that follow each other closely share one count.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? CountedAt { get; set; }
+
     /// <summary>In counted_by: true if it is known to be a witness, which has no connections. Otherwise absent.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? Witness { get; set; }

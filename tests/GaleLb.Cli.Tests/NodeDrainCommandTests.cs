@@ -41,6 +41,24 @@ public sealed class NodeDrainCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task UntilEmpty_ReplicaRepeatsOneCount_WaitsForAnother()
+    {
+        foreach ((int open, int second) in new[] { (0, 1), (0, 1), (1, 2), (0, 3), (0, 4) })
+            _replica.Answer(Count, Node(open).Replace("44", $"44,\"counted_at\":\"2026-01-01T00:00:0{second}Z\""));
+
+        (await RunAsync("--until-empty")).Error.Should().Be("1 connection left\n");
+    }
+
+    [Fact]
+    public async Task UntilEmpty_BeforeTheNode_SaysWhereTheNameBelongs()
+    {
+        GalectlRun run = await GalectlRun.OfAsync("--api", _replica.Url, "node", "drain", "--until-empty", "a");
+
+        (run.ExitCode, _replica.Received.Count).Should().Be((2, 0));
+        run.Error.Should().Contain("name the node first");
+    }
+
+    [Fact]
     public async Task UntilEmpty_ElectionAndSilentWitness_Succeeds()
     {
         _replica.Refuse(Count, 503, "No leader", "an election is running")

@@ -31,6 +31,11 @@ internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnviron
             Arity = ArgumentArity.ZeroOrOne,
         };
         Command command = new("drain", "Send no new connections to the node; existing ones continue") { id, untilEmpty };
+        untilEmpty.Validators.Add(option =>
+        {
+            if (option.Tokens is [{ Value: var taken }] && option.GetResult(id) is not { Tokens.Count: > 0 })
+                option.AddError($"--until-empty took \"{taken}\" as its time limit; name the node first: node drain ID --until-empty");
+        });
         WriteOptions write = new(globals.Environment);
         write.AddTo(command);
         return globals.Handle(command, (call, parsed, cancellation) =>
@@ -77,9 +82,10 @@ internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnviron
         await environment.Output.FlushAsync(cancellation);
         while (true)
         {
-            string shown = _last.Text;
+            (string shown, DateTimeOffset? counted) = (_last.Text, _last.CountedAt);
             _last = await CountAsync(cancellation);
-            _emptyAnswers = _last is { Connections: 0, WaitingFor: [] } ? _emptyAnswers + 1 : 0;
+            int newCounts = counted is not null && _last.CountedAt == counted ? 0 : 1;
+            _emptyAnswers = _last is { Connections: 0, WaitingFor: [] } ? _emptyAnswers + newCounts : 0;
             if (IsEmpty)
                 return;
             if (_emptyAnswers == 0 && environment.Time.GetElapsedTime(started) >= limit)
@@ -109,7 +115,7 @@ internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnviron
         if (found.State is "routable" or "probing")
             throw new ApiException($"node {node} is no longer drained");
         // The index of a node is that of its last change, so it is not before the drain.
-        return new Remainder(open, [.. replicas.Select(replica => DoubtAbout(replica, found.Index)).OfType<string>()]);
+        return new Remainder(open, [.. replicas.Select(replica => DoubtAbout(replica, found.Index)).OfType<string>()], replicas[0].CountedAt);
     }
 
     private static string? DoubtAbout(ReplicaConnectionsDocument replica, ulong drained) => replica switch
@@ -133,7 +139,7 @@ internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnviron
 
     /// <param name="Connections">Null if there is no count.</param>
     /// <param name="WaitingFor">Why there may be more.</param>
-    private sealed record Remainder(long? Connections, string[] WaitingFor)
+    private sealed record Remainder(long? Connections, string[] WaitingFor, DateTimeOffset? CountedAt = null)
     {
         public string Text => string.Join("; ", WaitingFor.Prepend(Connections switch
         {

@@ -63,12 +63,12 @@ internal sealed class NodeConnections(
         return await counting.WaitAsync(cancellation);
     }
 
-    private static ReplicaConnectionsDocument With(ReplicaConnectionsDocument replica, ReplicaProgress progress) =>
-        replica with { KernelIndex = progress.KernelIndex?.Value, Witness = progress.IsWitness ? true : null };
+    private static ReplicaConnectionsDocument With(ReplicaConnectionsDocument replica, ReplicaProgress progress, DateTimeOffset at) =>
+        replica with { KernelIndex = progress.KernelIndex?.Value, Witness = progress.IsWitness ? true : null, CountedAt = at };
 
     private async Task<NodeCounts> AskAsync()
     {
-        long started = time.GetTimestamp();
+        (long started, DateTimeOffset at) = (time.GetTimestamp(), time.GetUtcNow());
         try
         {
             bool hasDirect = state().Services.Values.Any(IsDirect);
@@ -79,7 +79,7 @@ internal sealed class NodeConnections(
             NodeCounts counts = NodeCounts.Sum(answers, hasDirect);
             return counts with
             {
-                Replicas = [.. counts.Replicas.Zip(answers, (one, answer) => With(one, before.GetValueOrDefault(answer.Replica.Id)))],
+                Replicas = [.. counts.Replicas.Zip(answers, (one, answer) => With(one, before.GetValueOrDefault(answer.Replica.Id), at))],
             };
         }
         finally

@@ -88,7 +88,7 @@ public sealed class NodeConnectionsTests : IAsyncLifetime
         ApiAnswer node = (await _api.GetAsync("nodes/node-1?open=true")).Being(200);
 
         _api.Tables.View.KernelIndex.Value.Should().BeGreaterThan(before);
-        node["counted_by"].Should().Contain($"\"kernel_index\":{before}}}");
+        node["counted_by"].Should().Contain($"\"kernel_index\":{before},\"counted_at\":");
     }
 
     [Fact]
