@@ -1,8 +1,8 @@
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Threading.Channels;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 
 namespace GaleLb.LoadBalancer.Hosting;
@@ -17,14 +17,12 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// </remarks>
 internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<ReloadResult>> reload, ILogger log) : IAsyncDisposable
 {
-    private const int SolSocket = 1, SoPeerCred = 17;
-
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
 
     /// <summary>Returns the user of a caller, or of the listening socket.</summary>
-    internal Func<Socket, uint> UserOf { get; init; } = ReadUser;
+    internal Func<Socket, uint> UserOf { get; init; } = PeerUser.Of;
 
     /// <summary>Asks the process that runs with a file to reload it. Returns the exit code.</summary>
     public static async Task<int> RequestAsync(string file, bool requiresChecks, TextWriter output, TextWriter errors)
@@ -62,14 +60,6 @@ internal sealed class ReloadRequests(string file, Func<CancellationToken, Task<R
     private static UnixDomainSocketEndPoint EndPointOf(string file, bool requiresChecks) => new(
         $"\0gale-lb/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.GetFullPath(file))))}"
         + (requiresChecks ? "/require-checks" : ""));
-
-    /// <summary>Reads the second field of struct ucred. A listening socket has the credentials of its own process.</summary>
-    private static uint ReadUser(Socket socket)
-    {
-        Span<uint> credentials = stackalloc uint[3];
-        socket.GetRawSocketOption(SolSocket, SoPeerCred, MemoryMarshal.AsBytes(credentials));
-        return credentials[1];
-    }
 
     private async Task FollowAsync(ChannelReader<bool> hangups)
     {

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
+using GaleLb.Executable;
 using GaleLb.Node.Forwarding;
 using GaleLb.Node.Hosting;
 
@@ -64,15 +65,7 @@ internal static partial class KeeperSocket
     private static UnixDomainSocketEndPoint EndPointOf(string node) =>
         new($"\0gale-node-keeper-{Encoding.UTF8.GetBytes(node).Aggregate(0UL, (hash, next) => unchecked((hash * 257) + next)):x}");
 
-    private static bool IsTrusted(Socket socket)
-    {
-        const int SocketLevel = 1, PeerCredentials = 17;
-
-        // struct ucred: process, user, group.
-        Span<uint> credentials = stackalloc uint[3];
-        socket.GetRawSocketOption(SocketLevel, PeerCredentials, MemoryMarshal.AsBytes(credentials));
-        return credentials[1] == 0 || credentials[1] == OwnUser();
-    }
+    private static bool IsTrusted(Socket socket) => PeerUser.Of(socket) is var user && (user == 0 || user == OwnUser());
 
     [LibraryImport("libc", EntryPoint = "geteuid")]
     private static partial uint OwnUser();
