@@ -78,8 +78,20 @@ node_config() { # NODE FAMILY : a node's own check may be late as well, and a fa
 	GALE_FAMILY=$2 "${topology[@]}" node-config "$1" | sed 's/^interval = .*/interval = "10s"/; s/^timeout = .*/timeout = "10s"/'
 }
 
+# Shows whether a failure is in the cables.
+show_links() {
+	local machine
+	for machine in lb-1 switch-priv; do
+		in_ns "$machine" ip -details -statistics link
+		in_ns "$machine" ip neighbour
+		in_ns "$machine" tc -statistics qdisc
+	done
+	dmesg | tail -n 40
+}
+
 await_nodes() {
 	within 400 both_routable || {
+		show_links
 		tail -n 5 "$work"/*.log
 		return 1
 	}

@@ -48,6 +48,7 @@ start_shared() { # PUBLIC:PRIVATE [CARDS] : on a new machine with such interface
 	shared_config >"$work/shared.toml"
 	daemon lb-1 shared "$root/bin/gale-lb" --config "$work/shared.toml"
 	within 400 shared_answers || {
+		show_links
 		tail -n 5 "$work/shared.log"
 		return 1
 	}
