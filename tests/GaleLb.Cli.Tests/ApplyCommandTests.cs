@@ -27,6 +27,20 @@ public sealed class ApplyCommandTests : IDisposable
             "a note", "the request would succeed", "connections of service web to node a would end: not counted with L2 and L3");
     }
 
+    [Theory]
+    [InlineData("--require-checks", "config?require_checks=true")]
+    [InlineData("--require-checks --prune", "config?prune=true&require_checks=true")]
+    [InlineData("--require-checks --group team", "groups/team?require_checks=true")]
+    public async Task Apply_RequiringChecksThatNoNodePasses_Fails(string options, string path)
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Refuse($"PUT /api/v1/{path}", 409, "Withdrawn", "no node");
+
+        GalectlRun run = await GalectlRun.OfAsync(["--api", replica.Url, "apply", _file, .. options.Split(' ')]);
+
+        run.ExitCode.Should().Be(1);
+        run.Error.Should().Contain("no node");
+    }
+
     [Fact]
     public async Task Nodes_WeightOfACommand_IsShownBesideThatOfTheFile()
     {

@@ -50,6 +50,28 @@ public sealed class PlaybookTests(HostCluster cluster)
         });
 
     [Fact]
+    public Task Playbook_WithACheckThatNoNodePasses_FailsAndUndoesItsChanges() =>
+        cluster.ObserveAsync(nameof(Playbook_WithACheckThatNoNodePasses_FailsAndUndoesItsChanges), async () =>
+        {
+            const string Slip = """
+                {
+                  "gale_services": [{"name": "default", "port": 8080, "check": {"type": "tcp", "port": 9}}],
+                  "gale_node_health": {"checks_timeout": "2600ms"}
+                }
+                """;
+            var timeout = await ChecksTimeoutAsync();
+            HostCluster.PlayResult play = null!;
+
+            var pages = await Pages.WhileAsync(cluster.Services, async () => play = await cluster.PlayAsync(Replicas, "-e", Slip));
+
+            play.ExitCode.Should().NotBe(0, play.Output);
+            play.Output.Should().Contain("no node passes the new check").And.Contain("The other changes are undone too");
+            pages.Should().NotBeEmpty().And.OnlyContain(page => page.Failure == null);
+            (await ChecksTimeoutAsync()).Should().Be(timeout);
+            (await cluster.PlayAsync(Replicas)).Changed.Should().Be(0);
+        });
+
+    [Fact]
     public Task Playbook_WithAnotherSetting_RestartsReplicasOneByOneAndCostsNobodyAPage() =>
         cluster.ObserveAsync(nameof(Playbook_WithAnotherSetting_RestartsReplicasOneByOneAndCostsNobodyAPage), async () =>
         {

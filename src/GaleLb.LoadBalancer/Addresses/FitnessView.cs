@@ -36,6 +36,15 @@ internal sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableD
     /// <summary>Whether another replica takes clients and is not drained.</summary>
     public bool HasRelief => Others.Keys.Any(other => Of(other).TakesAddresses);
 
+    /// <summary>Whether only replicas can take over that have left their clients to this one.</summary>
+    /// <param name="isRouted">With BGP, a drained replica needs time to announce its routes again.</param>
+    public bool AwaitsStandIn(bool isRouted)
+    {
+        bool Yields(ReplicaFitness other) => other.Services.Any(service => service.Value.IsUnreached && Own.Reaches(service.Key));
+        bool StandsBack(MemberId other) => Yields(Reported(other)) || (isRouted && Drained.Contains(other));
+        return Others.Keys.Any(StandsBack) && Others.Keys.All(other => StandsBack(other) || !Of(other).TakesAddresses);
+    }
+
     /// <summary>What a replica says of itself, whether it is drained or not.</summary>
     public ReplicaFitness Reported(MemberId member) => member == Self ? Own : Others.GetValueOrDefault(member, ReplicaFitness.Unknown);
 

@@ -167,14 +167,7 @@ internal sealed class AddressModule : IAsyncDisposable
         await withdrawn;
     }
 
-    /// <summary>Whether only replicas can take over that have left their clients to this one.</summary>
-    private bool AwaitsStandIn()
-    {
-        FitnessView view = Fitness;
-        bool Yields(ReplicaFitness other) => other.Services.Any(service => service.Value.IsUnreached && view.Own.Reaches(service.Key));
-        bool StandsBack(MemberId other) => Yields(view.Reported(other)) || (_announcer is not null && view.Drained.Contains(other));
-        return view.Others.Keys.Any(StandsBack) && view.Others.Keys.All(other => StandsBack(other) || !view.Of(other).TakesAddresses);
-    }
+    private bool AwaitsStandIn() => Fitness.AwaitsStandIn(isRouted: _announcer is not null);
 
     /// <summary>Before the data plane ends.</summary>
     private async Task StopSendingAsync()

@@ -27,7 +27,7 @@ internal static class ServiceCheckRules
         // A service whose list gives it its first nodes is like a new one.
         if (before is null || !t.State.Nodes.Values.Any(before.Includes))
             return after with { CheckChange = t.Index, Pending = PendingCheck.New };
-        bool hasOtherTarget = HeldChangeRules.AreInForce(t) && !HasSameTarget(before.Definition, after.Definition, nodes);
+        bool hasOtherTarget = HeldChangeRules.AreInForce(t) && !HasSamePortAndHeader(before.Definition, after.Definition, nodes);
         bool isUnchanged = before.Pending is null && !hasOtherTarget && HasSameCheck(before.Definition, after.Definition, nodes);
         return isUnchanged ? after : Restart(t, before, after);
     }
@@ -116,7 +116,7 @@ internal static class ServiceCheckRules
     }
 
     /// <summary>Only L4 has a port and a header that a service can keep.</summary>
-    private static bool HasSameTarget(ServiceDefinition before, ServiceDefinition after, NodeRecord[] nodes)
+    private static bool HasSamePortAndHeader(ServiceDefinition before, ServiceDefinition after, NodeRecord[] nodes)
     {
         if (before.Forwarding != ForwardingMode.L4 || after.Forwarding != ForwardingMode.L4)
             return true;
