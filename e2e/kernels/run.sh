@@ -32,9 +32,10 @@ elif [[ ${1:-} == --interfaces || ${1:-} == --interfaces=?* ]]; then
 	if [[ $1 == *=* ]]; then pairs=${1#*=}; fi
 	shift
 	guest=interfaces.sh seconds=5400 versions=(6.12)
-	# Pairs of network cards, each connected by a hub: eth0 and eth1, eth2 and eth3, and so on.
+	# Pairs of network cards, each connected by a hub: eth0 and eth1, eth2 and eth3, and so on. A bond of 802.3ad uses no card without a speed.
 	for card in {0..7}; do
-		network+=(-netdev "hubport,id=card$card,hubid=$((card / 2))" -device "virtio-net-pci,netdev=card$card,mac=52:54:00:00:00:0$card,romfile=")
+		network+=(-netdev "hubport,id=card$card,hubid=$((card / 2))")
+		network+=(-device "virtio-net-pci,netdev=card$card,mac=52:54:00:00:00:0$card,speed=1000,duplex=full,romfile=")
 	done
 fi
 readonly seconds=${GALE_KERNELS_SECONDS:-$seconds}
