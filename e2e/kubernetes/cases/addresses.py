@@ -52,12 +52,15 @@ def stable_addresses(run: Run) -> None:
 
 @case(6)
 def adoption(run: Run) -> None:
-    """A valid address in the status is adopted, and one outside the pools is replaced."""
+    """A valid address in the status is adopted, and one outside the pools is replaced only on request."""
     with run.controllers.stopped():
         valid, invalid = run.service("valid"), run.service("invalid")
         for service, address in ((valid, "10.98.9.222"), (invalid, "10.98.8.1")):
             run.prod.api.patch(f"{service.path}/status", {"status": {"loadBalancer": {"ingress": [{"ip": address}]}}})
     expect("the adopted address", valid.wait_until_served(), "10.98.9.222")
+    invalid.wait_for_problem("AddressUnavailable")
+    expect("the address outside the pools", (invalid.addresses(), invalid.definitions()), (["10.98.8.1"], {}))
+    run.kubectl("annotate", "service", "invalid", "galelb.io/pool=public")
     require("the other address is of the pool", invalid.wait_until_served().startswith("10.98.9."))
 
 

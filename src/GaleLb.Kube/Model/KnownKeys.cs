@@ -11,6 +11,8 @@ internal sealed class KnownKeys : JsonConverter<IReadOnlyDictionary<string, stri
     public const string SourceRanges = "service.beta.kubernetes.io/load-balancer-source-ranges";
     public const string ServiceName = "kubernetes.io/service-name";
     public const string ExcludeNode = "node.kubernetes.io/exclude-from-external-load-balancers";
+    public const string MetalLb = "metallb.io", FormerMetalLb = "metallb.universe.tf";
+    public const string MetalLbAddresses = "loadBalancerIPs", MetalLbPool = "address-pool", MetalLbSharing = "allow-shared-ip";
 
     public static IReadOnlyDictionary<string, string> None => ReadOnlyDictionary<string, string>.Empty;
 
@@ -24,7 +26,7 @@ internal sealed class KnownKeys : JsonConverter<IReadOnlyDictionary<string, stri
             string key = reader.GetString()!;
             if (!reader.Read() || reader.TokenType is not (JsonTokenType.String or JsonTokenType.Null))
                 throw new JsonException($"The value of {key} must be a text.");
-            if (key is SourceRanges or ServiceName or ExcludeNode || key.StartsWith(Prefix, StringComparison.Ordinal))
+            if (key is SourceRanges or ServiceName or ExcludeNode || key.StartsWith(Prefix, StringComparison.Ordinal) || IsOfMetalLb(key))
                 (known ??= new(StringComparer.Ordinal))[key] = reader.GetString() ?? "";
         }
 
@@ -38,4 +40,7 @@ internal sealed class KnownKeys : JsonConverter<IReadOnlyDictionary<string, stri
             writer.WriteString(key, text);
         writer.WriteEndObject();
     }
+
+    private static bool IsOfMetalLb(string key) => key.StartsWith("metallb.", StringComparison.Ordinal)
+        && key.Split('/') is [MetalLb or FormerMetalLb, MetalLbAddresses or MetalLbPool or MetalLbSharing];
 }

@@ -10,6 +10,10 @@ internal sealed record Service : IKubeObject
 
     [JsonIgnore]
     public string? Fault { get; set; }
+
+    /// <summary>In the copy that a plan has: the message that <see cref="Condition.Requests"/> is to get with the next status.</summary>
+    [JsonIgnore]
+    public string? NextRequests { get; set; }
 }
 
 internal sealed record ServiceSpec
@@ -56,6 +60,9 @@ internal sealed record Condition
 {
     /// <summary>The type of the condition that gale-kube writes.</summary>
     public const string Ready = "galelb.io/Ready";
+
+    /// <summary>The type of the condition in which gale-kube notes the requests for addresses that it has dealt with.</summary>
+    public const string Requests = "galelb.io/AddressRequests";
 
     public string Type { get; set; } = "";
     public string Status { get; set; } = "";

@@ -1,65 +1,88 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Net.Sockets;
 using GaleLb.Api;
-using GaleLb.Configuration.Options;
+using GaleLb.Kube.Model;
 
 namespace GaleLb.Kube.Planning;
 
-/// <summary>The addresses that Services ask GaleLB for, and what they have got.</summary>
+/// <summary>What the claims of the group have got, and what that means for each Service.</summary>
 internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
 {
     private readonly Dictionary<(string Key, string Family), ClaimDocument> _answers = answers.ToDictionary(a => (a.Key, a.Family));
 
     public bool HasRefusals => _answers.Values.Any(answer => answer.Refusal is not null);
 
-    /// <summary>
-    /// A Service that cannot be served keeps the address that it has, but gets no new one. Of Services that share an address, the first
-    /// one chooses it.
-    /// </summary>
-    public static ClaimsRequest Request(IEnumerable<DesiredService> admitted, KeptState kept, KubeOptions options) => new(
-        options.Pools,
-        [
-            .. kept.Claims,
-            .. admitted.Where(desired => !desired.Ports.IsEmpty || !desired.Published.IsEmpty)
-                .SelectMany(desired => desired.Families.Select(family => new ClaimRequest(
-                    desired.ClaimKey, GroupNames.WordOf(family), desired.Annotations.Pool,
-                    desired.Annotations.AddressOf(family)?.ToString(),
-                    desired.Published.FirstOrDefault(address => address.AddressFamily == family)?.ToString())))
-                .ExceptBy(kept.Claims.Select(claim => (claim.Key, claim.Family)), claim => (claim.Key, claim.Family))
-                // An address in a status is adopted before a new Service can get it.
-                .OrderBy(claim => claim.Preferred is null).ThenBy(claim => claim.Address is null),
-        ]);
+    /// <summary>Whether a claim has got its address under its new key.</summary>
+    public bool Confirms(AddressSlot slot) =>
+        slot.NewKey is { } key && _answers.GetValueOrDefault((key, slot.Family)) is { Refusal: null, Address: not null };
 
-    /// <summary>Returns the addresses of a Service, and its desired state with any fault of these addresses.</summary>
+    /// <summary>Returns the addresses at which to serve a Service, and its desired state with any fault of these addresses.</summary>
     public (DesiredService Desired, ImmutableArray<IPAddress> Addresses) Of(DesiredService desired)
     {
-        List<IPAddress> addresses = [];
-        List<(Verdict Fault, bool IsOptional)> faults = [];
-        foreach (AddressFamily family in desired.Families)
+        Outcome[] outcomes = [.. desired.Placements.Select(Resolve)];
+        ImmutableArray<IPAddress> addresses = [.. outcomes.Select(outcome => outcome.Address).OfType<IPAddress>()];
+        Verdict? fault = outcomes.FirstOrDefault(one => one.Fault is not null && (addresses.IsEmpty || !one.IsOptional))?.Fault;
+        SettledRequests settled = desired.Settled;
+        if (desired.CanMove)
+            settled = fault is null ? desired.Asked : settled.Awaiting(desired.Asked);
+        desired = desired with
         {
-            if (_answers.GetValueOrDefault((desired.ClaimKey, GroupNames.WordOf(family))) is not { } answer)
-                continue;
-            IPAddress? address = AddressText.Parse(answer.Address), wanted = desired.Annotations.AddressOf(family);
-            bool isAsWanted = (wanted is null || wanted.Equals(address)) && (desired.Annotations.Pool ?? answer.Pool) == answer.Pool;
-            string? refusal = answer.Refusal;
-            if (!isAsWanted && desired.Annotations.ShareKey is { } shareKey)
-                refusal ??= $"the Services with the key {shareKey} have {address} of the pool {answer.Pool}";
-            bool isGranted = refusal is null || isAsWanted;
-            // A Service keeps the address that it has until it can get the one that it wants.
-            if (address is not null && (isGranted || desired.Published.Contains(address)))
-                addresses.Add(address);
-            if (refusal is not null && !(isAsWanted && address is not null))
-            {
-                string message = $"The Service does not get its {GroupNames.WordOf(family)} address: {refusal.TrimEnd('.')}.";
-                faults.Add((
-                    new(Reason.AddressUnavailable, message),
-                    wanted is null && address is null && desired.Service.Spec.IpFamilyPolicy == "PreferDualStack"));
-            }
+            Service = desired.Service with { NextRequests = settled.Message },
+            Notice = desired.Notice ?? outcomes.Select(outcome => outcome.Notice).FirstOrDefault(notice => notice is not null),
+        };
+        if (addresses.IsEmpty)
+            return ((fault ?? desired.Annotations.AnyFault) is { } why ? desired.Refuse(why) : desired with { Ports = [] }, []);
+        return (fault is null ? desired : desired.Note(fault), addresses);
+    }
+
+    private static string? DescribeDifference(Placement one, ClaimDocument home)
+    {
+        bool ignoresMetalLb = !one.Desired.Annotations.HasOwnWish(one.Family) && !one.Wish.IsMetBy(one.Current, home.Pool);
+        string? difference = ignoresMetalLb ? $"an annotation of MetalLB asks for {one.Wish}" : one.Notice;
+        return difference is null ? null
+            : $"The Service keeps {one.Current}, although {difference}. To move it, set {KnownKeys.Prefix}addresses.";
+    }
+
+    private ClaimDocument? AnswerTo(AddressSlot? slot) => slot is null ? null : _answers.GetValueOrDefault((slot.Key, slot.Family));
+
+    private Outcome Resolve(Placement one)
+    {
+        ClaimDocument? home = AnswerTo(one.Home);
+        bool isAtHome = home is not null && one.Current!.Equals(AddressText.Parse(home.Address));
+        string? pool = home is { Refusal: null } && one.Home!.Wish.Pool == one.Wish.Pool ? one.Wish.Pool : home?.Pool;
+        if (isAtHome && !one.FollowsKey && one.Wish.IsMetBy(one.Current, pool))
+            return new(one.Current, Notice: DescribeDifference(one, home!));
+
+        Verdict? fault = one.Fault;
+        if (AnswerTo(one.Target) is { } target)
+        {
+            IPAddress? address = AddressText.Parse(target.Address);
+            bool isGranted = target.Refusal is null && one.Target!.Wish == one.Wish;
+            // After a refusal, a key can still have an address that belongs to none of its Services.
+            bool isStray = target.Refusal is not null && one.Target!.Address?.Equals(address) == false;
+            bool fits = isGranted || one.Wish.IsMetBy(address, target.Pool);
+            if (address is not null && fits && !isStray)
+                return new(address);
+            string key = ShortText.Of(one.Desired.Annotations.AnyShareKey ?? "", 100);
+            fault = one.Unavailable(target.Refusal ?? $"the Services with the key {key} have {address} of the pool {target.Pool}");
         }
 
-        if (addresses.Count == 0)
-            return (faults.Count > 0 ? desired.Refuse(faults[0].Fault) : desired with { Ports = [] }, []);
-        return (faults.Find(fault => !fault.IsOptional).Fault is { } first ? desired.Note(first) : desired, [.. addresses]);
+        if (isAtHome && fault is null)
+            return new(one.Current, Notice: DescribeDifference(one, home!));
+        // A Service keeps the address that it has published until it can get the one that it wants.
+        if (isAtHome && !one.Desired.Published.IsEmpty)
+            return new(one.Current, fault);
+        if (home is not null)
+        {
+            fault ??= one.Unavailable(
+                $"{home.Refusal?.TrimEnd('.')}. Make {one.Current} available in a pool, or ask for another address with "
+                + $"{KnownKeys.Prefix}pool or {KnownKeys.Prefix}addresses");
+        }
+
+        bool hasNothing = (one.Current ?? one.Wish.Address) is null && AnswerTo(one.Target)?.Address is null;
+        return new(null, fault, IsOptional: hasNothing && one.Desired.Service.Spec.IpFamilyPolicy == "PreferDualStack");
     }
+
+    /// <param name="IsOptional">Whether the fault counts only if no family has an address.</param>
+    private sealed record Outcome(IPAddress? Address, Verdict? Fault = null, string? Notice = null, bool IsOptional = false);
 }

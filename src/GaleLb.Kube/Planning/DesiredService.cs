@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using GaleLb.Api;
 using GaleLb.Configuration.Options;
 using GaleLb.Kube.Model;
 
@@ -21,6 +22,20 @@ internal sealed record DesiredService
     /// <summary>The addresses in the status.</summary>
     public required ImmutableArray<IPAddress> Published { get; init; }
 
+    /// <summary>The addresses of its services in GaleLB.</summary>
+    public ImmutableArray<IPAddress> Served { get; private init; } = [];
+
+    public required SettledRequests Settled { get; init; }
+
+    /// <summary>What <see cref="Settled"/> becomes when all requests are met.</summary>
+    public required SettledRequests Asked { get; init; }
+
+    /// <summary>One for each family, after <see cref="Admission"/>.</summary>
+    public ImmutableArray<Placement> Placements { get; init; } = [];
+
+    /// <summary>Says that the Service keeps an address which differs from its annotations.</summary>
+    public string? Notice { get; init; }
+
     public required ImmutableArray<string> Allow { get; init; }
 
     /// <summary>The ports to serve; empty if the Service cannot be served.</summary>
@@ -39,8 +54,15 @@ internal sealed record DesiredService
     /// <summary>L2 keeps the client's address, which the policy Local promises and affinity needs, and it uses no node port.</summary>
     private bool SpecNeedsL2 => IsLocal || HasAffinity || !HasNodePorts;
 
-    /// <summary>Identifies the Service's addresses in the log of GaleLB.</summary>
+    /// <summary>The usual key of the Service's addresses in the log of GaleLB.</summary>
     public string ClaimKey => Annotations.ShareKey is { } share ? $"{Key.Namespace}{ShareMark}{share}" : Key.ToString();
+
+    public bool HasAddress => !Served.IsEmpty || !Published.IsEmpty;
+
+    /// <summary>A Service that is closed or has a wrong annotation keeps its addresses, and gets no others.</summary>
+    public bool CanMove => !Ports.IsEmpty && Annotations.AnyFault is null;
+
+    public bool HasNewKey => Annotations.ShareKey is { } key && key != Settled.ShareKey;
 
     public static bool HasClass(Service service, KubeOptions options) =>
         service.Spec.LoadBalancerClass is { } named ? named == options.Class : options.WithoutClass;
@@ -53,11 +75,14 @@ internal sealed record DesiredService
         ImmutableArray<AddressFamily> families = service.Spec.IpFamilies.Count == 0 ? [AddressFamily.InterNetwork]
             : [.. service.Spec.IpFamilies.Select(f => f == "IPv6" ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork)];
         (ImmutableArray<string> allow, Verdict? rangesFault) = SourceRanges.Read(service);
+        ServiceAnnotations annotations = new(service, families);
         DesiredService desired = new()
         {
             Service = service,
             Families = families,
-            Annotations = new ServiceAnnotations(service, families),
+            Annotations = annotations,
+            Settled = SettledRequests.Read(service, annotations),
+            Asked = SettledRequests.Of(annotations),
             Published = [.. service.Status.LoadBalancer.Ingress.Select(ingress => AddressText.Parse(ingress.Ip)).OfType<IPAddress>()],
             Allow = allow,
             Ports = [.. service.Spec.Ports],
@@ -66,8 +91,12 @@ internal sealed record DesiredService
             return desired.Refuse(rangesFault);
 
         // A mistake must not end a Service that works, nor give a new one an address that it did not mean.
-        if (desired.Annotations.Fault is { } fault)
-            desired = desired.Published.IsEmpty ? desired.Refuse(fault) : desired.Note(fault);
+        if (annotations.AnyFault is { } fault && desired.Published.IsEmpty)
+            desired = desired.Refuse(fault);
+        else if (annotations.Fault is not null)
+            desired = desired.Note(annotations.Fault);
+        else if (annotations.AnyFault is not null)
+            desired = desired with { Notice = $"{annotations.AnyFault.Message} The Service keeps its address." };
         ServicePort[] others = [.. desired.Ports.Where(port => port.Protocol is not ("TCP" or "UDP"))];
         return others.Length == 0 ? desired : desired.Without(
             others, new(Reason.UnsupportedProtocol, $"GaleLB forwards only TCP and UDP, so it does not serve {Describe(others)}."));
@@ -76,6 +105,34 @@ internal sealed record DesiredService
     public static string Describe(IReadOnlyCollection<ServicePort> ports) =>
         string.Join(", ", ports.Take(DescribedPortsMax).Select(port => $"{port.Port}/{port.Protocol}"))
         + (ports.Count > DescribedPortsMax ? $" and {ports.Count - DescribedPortsMax} more" : "");
+
+    /// <summary>Returns a copy that knows the services which GaleLB has for the Service.</summary>
+    public DesiredService ServedBy(IReadOnlyList<ServiceDocument> present) => this with
+    {
+        Served = [.. present.SelectMany(service => service.Addresses).Distinct().Select(AddressText.Parse).OfType<IPAddress>()],
+        Annotations = Annotations.Keeping(present, Settled, HasNodePorts),
+    };
+
+    /// <summary>Whether the address or the pool that the Service names can take it from the address that it has.</summary>
+    public bool HasOpenWish(AddressFamily family)
+    {
+        if (Annotations.HasOwnWish(family))
+            return Asked.Pool != Settled.Pool || (Annotations.AddressOf(family) is { } named && !Served.Contains(named));
+        return Annotations.MetalLb.AddressOf(family) is null
+            ? Asked.MetalLbPool != Settled.MetalLbPool : Asked.MetalLbAddresses != Settled.MetalLbAddresses;
+    }
+
+    /// <summary>Whether both Services permit that they have one address.</summary>
+    public bool AgreesWith(DesiredService other)
+    {
+        return Annotations.AnyShareKey is { } key && key == other.Annotations.AnyShareKey && BothInvite();
+
+        bool BothInvite() => Key.Namespace == other.Key.Namespace || (Invites(this, other) && Invites(other, this));
+
+        static bool Invites(DesiredService host, DesiredService guest) =>
+            host.Annotations is { ShareKey: null, ShareNamespaces.IsEmpty: true, Fault: null }
+            || host.Annotations.ShareNamespaces.Contains(guest.Key.Namespace);
+    }
 
     /// <summary>Returns a copy with a fault. The first one counts.</summary>
     public DesiredService Note(Verdict fault) => this with { Fault = Fault ?? fault };

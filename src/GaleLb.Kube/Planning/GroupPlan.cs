@@ -35,6 +35,7 @@ internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan>
         {
             if (costs[i] > share)
                 plans[i] = planner.Plan(claimed[i].Desired, claimed[i].Addresses, share / plans[i].Services.Length);
+            plans[i] = AddNotice(KeepPublished(plans[i], claimed[i].Desired), claimed[i].Desired.Notice);
         }
 
         IEnumerable<ServiceRequest> kept = facts.Kept.Services.SelectMany(services => services);
@@ -44,5 +45,26 @@ internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan>
                 [.. plans.SelectMany(plan => plan.Services).Concat(kept).OrderBy(service => service.Name, StringComparer.Ordinal)],
                 [.. workers.All.Select(worker => worker.Request)]),
             [.. plans]);
+    }
+
+    /// <summary>An address stays in the status until another one replaces it, even if GaleLB cannot serve it.</summary>
+    private static ServicePlan KeepPublished(ServicePlan plan, DesiredService desired)
+    {
+        IPAddress[] unserved = [.. desired.Published.Where(address => desired.Families.Contains(address.AddressFamily)
+            && plan.Addresses.All(other => other.AddressFamily != address.AddressFamily))];
+        if (unserved.Length == 0)
+            return plan;
+        return plan with
+        {
+            Addresses = [.. plan.Addresses.Concat(unserved).OrderBy(address => desired.Families.IndexOf(address.AddressFamily))],
+            WantsVip = plan.Addresses.IsEmpty ? plan.Service.Status.LoadBalancer.Ingress[0].IpMode != "Proxy" : plan.WantsVip,
+        };
+    }
+
+    private static ServicePlan AddNotice(ServicePlan plan, string? notice)
+    {
+        Reason reason = plan.Verdict.Reason == Reason.Served ? Reason.AddressKept : plan.Verdict.Reason;
+        return notice is null || reason == Reason.InvalidAnnotation || plan.Verdict.Message.Contains(notice, StringComparison.Ordinal)
+            ? plan : plan with { Verdict = new Verdict(reason, $"{notice} {plan.Verdict.Message}") };
     }
 }

@@ -47,12 +47,11 @@ internal sealed record KeptState(
 
         bool IsKept(AssignmentDocument address)
         {
-            if (address.Key.Split(DesiredService.ShareMark) is not [var space, _])
-                return keys.Contains(address.Key);
             // Only its services show to whom a shared address belongs.
-            return address.Services.Count == 0
-                ? namespaces.Contains(space)
-                : address.Services.Any(name => unreadable.Contains(names.ServiceOf(name) ?? default));
+            if (address.Services.Count > 0)
+                return address.Services.Any(name => unreadable.Contains(names.ServiceOf(name) ?? default));
+            return address.Key.Split(DesiredService.ShareMark) is [var space, _]
+                ? namespaces.Contains(space) : keys.Contains(address.Key.Split('#')[0]);
         }
     }
 

@@ -15,6 +15,8 @@ internal static class ServiceStatusPatch
 
     public static Condition? FindCondition(Service service) => service.Status.Conditions.FirstOrDefault(c => c.Type == ConditionType);
 
+    public static Condition? FindRequests(Service service) => service.Status.Conditions.FirstOrDefault(c => c.Type == Condition.Requests);
+
     /// <summary>Whether the condition of a Service already has the reason and the message of the verdict.</summary>
     public static bool ConditionMatches(Service service, Verdict verdict) =>
         FindCondition(service) is { } present && present.Reason == verdict.Reason.ToString() && present.Message == verdict.Message;
@@ -22,13 +24,21 @@ internal static class ServiceStatusPatch
     /// <returns>Null if the Service has this status, and the finalizer.</returns>
     public static JsonObject? Publish(Service service, IReadOnlyList<Ingress> ingress, Verdict verdict, DateTimeOffset now)
     {
-        if (ConditionMatches(service, verdict) && service.Metadata.Finalizers.Contains(Finalizer)
-            && service.Status.LoadBalancer.Ingress.SequenceEqual(ingress))
-        {
+        Condition? requests = FindRequests(service);
+        bool hasRequests = service.NextRequests is null || service.NextRequests == requests?.Message;
+        bool hasConditions = hasRequests && ConditionMatches(service, verdict);
+        if (hasConditions && service.Metadata.Finalizers.Contains(Finalizer) && service.Status.LoadBalancer.Ingress.SequenceEqual(ingress))
             return null;
-        }
-
-        return Create(service, "finalizers", ingress, ConditionOf(service, verdict, now));
+        if (service.NextRequests is null)
+            return Create(service, "finalizers", ingress, ConditionOf(service, verdict, now));
+        return Create(service, "finalizers", ingress, ConditionOf(service, verdict, now), new JsonObject
+        {
+            ["status"] = "True",
+            ["reason"] = "Noted",
+            ["message"] = service.NextRequests,
+            ["lastTransitionTime"] = requests?.LastTransitionTime ?? Format(now),
+            ["type"] = Condition.Requests,
+        });
     }
 
     /// <summary>Changes only the condition, for a Service whose addresses are unknown.</summary>
@@ -42,7 +52,7 @@ internal static class ServiceStatusPatch
 
     /// <summary>Removes all that gale-kube has written.</summary>
     public static JsonObject Release(Service service) =>
-        Create(service, "$deleteFromPrimitiveList/finalizers", [], new JsonObject { ["$patch"] = "delete", ["type"] = ConditionType });
+        Create(service, "$deleteFromPrimitiveList/finalizers", [], Deletion(ConditionType), Deletion(Condition.Requests));
 
     /// <summary>
     /// Whether a Service that is not to be served still has something of gale-kube. A change of the type clears the class. Another
@@ -60,6 +70,10 @@ internal static class ServiceStatusPatch
         return wasInGroup || !isLoadBalancer || hasOwnClass;
     }
 
+    private static JsonObject Deletion(string type) => new() { ["$patch"] = "delete", ["type"] = type };
+
+    private static string Format(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'");
+
     private static JsonObject ConditionOf(Service service, Verdict verdict, DateTimeOffset now)
     {
         string status = verdict.IsReady ? "True" : "False";
@@ -69,12 +83,12 @@ internal static class ServiceStatusPatch
             ["reason"] = verdict.Reason.ToString(),
             ["message"] = verdict.Message,
             ["lastTransitionTime"] = FindCondition(service) is { LastTransitionTime: { } since } present && present.Status == status
-                ? since : now.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'"),
+                ? since : Format(now),
             ["type"] = ConditionType,
         };
     }
 
-    private static JsonObject Create(Service service, string finalizersKey, IReadOnlyList<Ingress> ingress, JsonObject condition)
+    private static JsonObject Create(Service service, string finalizersKey, IReadOnlyList<Ingress> ingress, params JsonNode[] conditions)
     {
         JsonNode[] addresses = [.. ingress.Select(one => new JsonObject { ["ip"] = one.Ip, ["ipMode"] = one.IpMode })];
         return new JsonObject
@@ -87,7 +101,7 @@ internal static class ServiceStatusPatch
             ["status"] = new JsonObject
             {
                 ["loadBalancer"] = new JsonObject { ["ingress"] = addresses.Length == 0 ? null : new JsonArray(addresses) },
-                ["conditions"] = new JsonArray(condition),
+                ["conditions"] = new JsonArray(conditions),
             },
         };
     }

@@ -19,6 +19,7 @@ internal enum Reason
     LimitReached,
     Rejected,
     Unreadable,
+    AddressKept,
 }
 
 /// <summary>What gale-kube says about a Service.</summary>
@@ -29,7 +30,7 @@ internal sealed record Verdict(Reason Reason, string Message)
 
     public string Message { get; } = ShortText.Of(Message, MessageMax);
 
-    public bool IsReady => Reason is Reason.Served or Reason.ServedWithL4;
+    public bool IsReady => Reason is Reason.Served or Reason.ServedWithL4 or Reason.AddressKept;
 
     /// <summary>Whether somebody should act.</summary>
     public bool IsWarning => Reason is not (Reason.Served or Reason.Pending or Reason.NoPods);

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -47,9 +46,9 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         if (FindSettled(cluster, view, segment, unsettled) is { } settled)
             return settled;
         _settled = null;
-        KeptState kept = await ReadKeptAsync(cluster, view, cancellation);
-        ImmutableArray<DesiredService> admitted = Admit(cluster, view, kept);
-        byte[] claims = Serialize(admitted, kept);
+        (Admitted admitted, KeptState kept) = await AdmitAsync(cluster, view, cancellation);
+        await RenameAsync(admitted.Claims, cancellation);
+        byte[] claims = Serialize(admitted);
         if (_claimed is not { } claimed || claimed.Index != view.Index || !claims.AsSpan().SequenceEqual(claimed.Body))
             _claimed = claimed = (claims, view.Index, new AddressClaims(await client.ClaimAsync(claims, isDryRun: false, cancellation)));
 
@@ -57,7 +56,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         for (int attempt = 1; ; attempt++)
         {
             PlanFacts facts = new(segment, nodes, unsettled, _rejections, kept) { Present = view.Services };
-            GroupPlan plan = GroupPlan.Of(options, cluster, admitted, claimed.Answers, facts);
+            GroupPlan plan = GroupPlan.Of(options, cluster, admitted.Services, claimed.Answers, facts);
             byte[] body = JsonSerializer.SerializeToUtf8Bytes(plan.Group, BalancerJson.Default.GroupRequest);
             if (_written is { } last && last.GroupIndex == seen && body.AsSpan().SequenceEqual(last.Body))
                 _settled = (cluster, view, facts, plan);
@@ -84,21 +83,45 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     public async Task<bool> WouldChangeAsync(
         ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, CancellationToken cancellation)
     {
-        KeptState kept = await ReadKeptAsync(cluster, view, cancellation);
-        ImmutableArray<DesiredService> admitted = Admit(cluster, view, kept);
-        AddressClaims claims = new(await client.ClaimAsync(Serialize(admitted, kept), isDryRun: true, cancellation));
+        (Admitted admitted, KeptState kept) = await AdmitAsync(cluster, view, cancellation);
+        AddressClaims claims = new(await client.ClaimAsync(Serialize(admitted), isDryRun: true, cancellation));
         PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services };
         for (int attempt = 1; ; attempt++)
         {
-            GroupRequest group = GroupPlan.Of(options, cluster, admitted, claims, facts).Group;
-            WriteDocument answer = await client.ReplaceAsync(
-                JsonSerializer.SerializeToUtf8Bytes(group, BalancerJson.Default.GroupRequest), view.GroupIndex, wait: null, isDryRun: true,
-                cancellation);
+            GroupRequest group = GroupPlan.Of(options, cluster, admitted.Services, claims, facts).Group;
+            WriteDocument answer = await TryAsync(group, view, cancellation);
             if (attempt == AttemptsMax || answer.Report?.Rejected is not { Count: > 0 } rejected)
                 return answer.Report?.Changes is { Count: > 0 };
             facts = facts with { Rejections = facts.Rejections.With(group, rejected) };
         }
     }
+
+    /// <summary>Returns the plan that <see cref="WriteAsync"/> would end with. Changes nothing, and needs no group.</summary>
+    public async Task<GroupPlan> PlanAsync(
+        ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, CancellationToken cancellation)
+    {
+        (Admitted admitted, KeptState kept) = await AdmitAsync(cluster, view, cancellation);
+        AddressClaims claims = new(await client.ClaimAsync(Serialize(admitted), isDryRun: true, cancellation));
+        PlanFacts facts = new(segment, view.Nodes, new HashSet<ObjectKey>(), Rejections.None, kept) { Present = view.Services };
+        facts = facts with { Nodes = GroupPlan.Of(options, cluster, [], claims, facts).Group.Nodes!.Select(n => n.Name!).ToHashSet() };
+        for (int attempt = 1; ; attempt++)
+        {
+            GroupPlan plan = GroupPlan.Of(options, cluster, admitted.Services, claims, facts);
+            WriteDocument answer = await TryAsync(plan.Group, view, cancellation);
+            RejectionDocument[] rejected = [.. (answer.Report?.Rejected ?? []).Where(rejection => !LacksAssignment(rejection))];
+            if (attempt > AttemptsMax || rejected.Length == 0)
+                return plan;
+            facts = facts with { Rejections = facts.Rejections.With(plan.Group, rejected) };
+        }
+    }
+
+    /// <summary>A token that names pools admits only assigned addresses, and a dry run of the claims has assigned none.</summary>
+    private static bool LacksAssignment(RejectionDocument rejection) =>
+        rejection.Detail.Contains("addresses expected that are assigned to the group", StringComparison.Ordinal);
+
+    private Task<WriteDocument> TryAsync(GroupRequest group, BalancerView view, CancellationToken cancellation) => client.ReplaceAsync(
+        JsonSerializer.SerializeToUtf8Bytes(group, BalancerJson.Default.GroupRequest), view.GroupIndex, wait: null, isDryRun: true,
+        cancellation);
 
     private GroupPlan? FindSettled(
         ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, IReadOnlySet<ObjectKey> unsettled)
@@ -110,7 +133,8 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         return hasSameStates && hasSameFacts ? last.Plan : null;
     }
 
-    private async Task<KeptState> ReadKeptAsync(ClusterSnapshot cluster, BalancerView view, CancellationToken cancellation)
+    private async Task<KeptState> ReadKeptAsync(
+        ClusterSnapshot cluster, BalancerView view, IReadOnlyList<AssignmentDocument> addresses, CancellationToken cancellation)
     {
         if (view.GroupIndex is null || !KeptState.IsNeeded(cluster))
             return KeptState.None;
@@ -123,14 +147,36 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
                 nodes.Add((node, await client.ReadNodeAsync(name, cancellation)));
         }
 
-        return KeptState.Of(cluster, names, view.Services.Values, await client.ReadAddressesAsync(cancellation), nodes);
+        return KeptState.Of(cluster, names, view.Services.Values, addresses, nodes);
     }
 
-    private ImmutableArray<DesiredService> Admit(ClusterSnapshot cluster, BalancerView view, KeptState kept) =>
-        _admission.Of(cluster.Services.Values, view.Services.Keys.ToHashSet(), view.Room - kept.Services.Sum(services => services.Count()));
+    private async Task<(Admitted Admitted, KeptState Kept)> AdmitAsync(
+        ClusterSnapshot cluster, BalancerView view, CancellationToken cancellation)
+    {
+        IReadOnlyList<AssignmentDocument> addresses = view.GroupIndex is null ? [] : await client.ReadAddressesAsync(cancellation);
+        KeptState kept = await ReadKeptAsync(cluster, view, addresses, cancellation);
+        int room = view.Room - kept.Services.Sum(services => services.Count());
+        return (_admission.Of(cluster, new GroupHoldings(view.Services, addresses, kept), room), kept);
+    }
 
-    private byte[] Serialize(IEnumerable<DesiredService> admitted, KeptState kept) =>
-        JsonSerializer.SerializeToUtf8Bytes(AddressClaims.Request(admitted, kept, options), BalancerJson.Default.ClaimsRequest);
+    /// <summary>
+    /// Gives claims their new keys if a dry run shows that they keep their addresses. A Service that is created again finds its former
+    /// address under that key.
+    /// </summary>
+    private async Task RenameAsync(IReadOnlyList<AddressSlot> claims, CancellationToken cancellation)
+    {
+        if (claims.All(claim => claim.NewKey is null))
+            return;
+        byte[] renamed = Serialize(claims.Select(claim => claim.Request with { Key = claim.NewKey ?? claim.Key }));
+        AddressClaims answers = new(await client.ClaimAsync(renamed, isDryRun: true, cancellation));
+        foreach (AddressSlot claim in claims.Where(answers.Confirms))
+            claim.Key = claim.NewKey!;
+    }
+
+    private byte[] Serialize(Admitted admitted) => Serialize(admitted.Claims.Select(claim => claim.Request));
+
+    private byte[] Serialize(IEnumerable<ClaimRequest> claims) =>
+        JsonSerializer.SerializeToUtf8Bytes(new ClaimsRequest(options.Pools, [.. claims]), BalancerJson.Default.ClaimsRequest);
 
     private void Log(WriteDocument answer)
     {

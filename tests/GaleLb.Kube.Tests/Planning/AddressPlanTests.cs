@@ -17,7 +17,7 @@ public sealed class AddressPlanTests
         _cluster.Publish("adopted", "203.0.113.9");
 
         _cluster.Claims.Should().Equal(
-            new ClaimRequest("default/adopted", "ipv4", Preferred: "203.0.113.9"),
+            new ClaimRequest("default/adopted", "ipv4", Address: "203.0.113.9", Preferred: "203.0.113.9"),
             new ClaimRequest("default/field", "ipv4", Address: "203.0.113.7"),
             new ClaimRequest("default/any", "ipv4", Pool: "internal"));
     }
@@ -49,7 +49,7 @@ public sealed class AddressPlanTests
     {
         _cluster.Add("web", null, "addresses=203.0.113.7");
         _cluster.Publish("web", "203.0.113.9");
-        _cluster.Refuse("web", "it is taken", kept: "203.0.113.9");
+        _cluster.Refuse("web#2", "it is taken");
 
         ServicePlan plan = _cluster.Plan("web");
 

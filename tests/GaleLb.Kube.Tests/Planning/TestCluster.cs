@@ -32,12 +32,17 @@ internal sealed class TestCluster
     /// <summary>Claims without an entry get one with the address that they ask for, or with a new one.</summary>
     public Dictionary<(string Key, string Family), ClaimDocument> Answers { get; } = [];
 
-    public ImmutableArray<DesiredService> Admitted => new Admission(Options).Of(Snapshot.Services.Values, Present, Room);
-    public IReadOnlyList<ClaimRequest> Claims => AddressClaims.Request(Admitted, KeptState.None, Options).Claims!;
+    public ImmutableArray<DesiredService> Admitted => Admit().Services;
+    public IReadOnlyList<ClaimRequest> Claims => [.. Admit().Claims.Select(claim => claim.Request)];
 
     public Service this[string name] => Snapshot.Services[KeyOf(name)];
 
-    public static ObjectKey KeyOf(string name) => new("default", name);
+    /// <param name="name">As "web" or "shop/web".</param>
+    public static ObjectKey KeyOf(string name) => name.Split('/') is [var space, var own] ? new(space, own) : new("default", name);
+
+    /// <param name="annotations">As "pool=public". A name without a prefix gets that of GaleLB.</param>
+    public static Dictionary<string, string> AnnotationsOf(IEnumerable<string> annotations) => annotations
+        .Select(text => text.Split('=', 2)).ToDictionary(pair => (pair[0].Contains('/') ? "" : KnownKeys.Prefix) + pair[0], p => p[1]);
 
     public static ServicePort Port(int port, string protocol = "TCP") =>
         new() { Port = port, Protocol = protocol, Name = $"{protocol}-{port}", NodePort = 30000 + port };
@@ -61,11 +66,7 @@ internal sealed class TestCluster
     {
         Service service = new()
         {
-            Metadata = NewMeta(name) with
-            {
-                Annotations = annotations.Select(text => text.Split('=', 2))
-                    .ToDictionary(pair => KnownKeys.Prefix + pair[0], pair => pair[1]),
-            },
+            Metadata = NewMeta(name) with { Annotations = AnnotationsOf(annotations) },
             Spec = new() { Type = "LoadBalancer", LoadBalancerClass = "galelb.io/lb", IpFamilies = ["IPv4"], Ports = [Port(80)] },
         };
         change?.Invoke(service.Spec);
@@ -99,6 +100,10 @@ internal sealed class TestCluster
             return kind.IsKey(item.Metadata.Key) ? objects.SetItem(item.Metadata.Key, item) : objects;
         }
     }
+
+    /// <summary>Replaces all annotations of a Service.</summary>
+    public void Annotate(string name, params string[] annotations) =>
+        Put(this[name] with { Metadata = this[name].Metadata with { Annotations = AnnotationsOf(annotations) } });
 
     public void Remove(string name) => Snapshot = Snapshot with { Services = Snapshot.Services.Remove(KeyOf(name)) };
 
@@ -167,16 +172,19 @@ internal sealed class TestCluster
 
     public ServicePlan Plan(string name) => Plan().Services.Single(plan => plan.Service.Metadata.Name == name);
 
+    private Admitted Admit() => new Admission(Options).Of(
+        Snapshot, new(Present.ToDictionary(name => name, name => new ServiceDocument { Name = name }), [], KeptState.None), Room);
+
     private void PutSlice(string service, string name, EndpointSlice slice)
     {
-        slice.Metadata = NewMeta(name) with { Labels = new Dictionary<string, string> { [KnownKeys.ServiceName] = service } };
+        slice.Metadata = NewMeta(name) with { Labels = new Dictionary<string, string> { [KnownKeys.ServiceName] = KeyOf(service).Name } };
         Snapshot = Snapshot with { Slices = Snapshot.Slices.SetItem(slice.Metadata.Key, slice) };
     }
 
     private ObjectMeta NewMeta(string name) => new()
     {
-        Name = name,
-        Namespace = "default",
+        Name = KeyOf(name).Name,
+        Namespace = KeyOf(name).Namespace,
         Uid = $"uid-{++_version}",
         CreationTimestamp = DateTimeOffset.UnixEpoch.AddSeconds(_version),
     };

@@ -43,15 +43,19 @@ internal sealed class FakeKubernetes(TestCluster cluster, List<string> writes) :
             return new TaskCompletionSource<Service?>().Task;
         }
 
-        Service present = cluster[service.Name];
+        Service present = cluster.Snapshot.Services[service];
         if ((string?)patch["metadata"]!["resourceVersion"] != present.Metadata.ResourceVersion)
             return Task.FromResult<Service?>(null);
-        JsonNode condition = patch["status"]!["conditions"]![0]!;
+        JsonArray conditions = patch["status"]!["conditions"]!.AsArray();
         JsonNode? addresses = patch["status"]!["loadBalancer"]?["ingress"];
         ServiceStatus status = new()
         {
             LoadBalancer = new() { Ingress = addresses?.Deserialize(KubeJson.Default.IReadOnlyListIngress) ?? [] },
-            Conditions = condition["$patch"] is null ? [condition.Deserialize(KubeJson.Default.Condition)!] : [],
+            Conditions =
+            [
+                .. conditions.Where(one => one!["$patch"] is null).Select(one => one.Deserialize(KubeJson.Default.Condition)!),
+                .. present.Status.Conditions.ExceptBy(conditions.Select(one => (string?)one!["type"]), one => one.Type),
+            ],
         };
         IReadOnlyList<string> finalizers = patch["metadata"]!["finalizers"]?.Deserialize(KubeJson.Default.IReadOnlyListString) ?? [];
         Service patched = cluster.Put(present with { Metadata = present.Metadata with { Finalizers = finalizers }, Status = status });

@@ -1,0 +1,100 @@
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.Api;
+using GaleLb.Kube.Model;
+
+namespace GaleLb.Kube.Planning;
+
+/// <summary>The address and the pool that a Service names for one family. The default value accepts every address.</summary>
+internal readonly record struct AddressWish(IPAddress? Address, string? Pool)
+{
+    public bool IsMetBy(IPAddress? address, string? pool) => (Address is null || Address.Equals(address)) && (Pool ?? pool) == pool;
+
+    public bool LeadsToSame(AddressWish other) => Address is null ? this == other : Address.Equals(other.Address);
+
+    public override string ToString() => Address?.ToString() ?? $"an address of the pool {Pool}";
+}
+
+/// <summary>One claim of the group, with the Services that have its address or are to get it.</summary>
+/// <param name="name">The key that the claim gets if it has none, and if no other claim has it.</param>
+internal sealed class AddressSlot(AddressFamily family, string name)
+{
+    private readonly List<DesiredService> _users = [];
+    private readonly Dictionary<(int Port, string Protocol), ObjectKey> _ports = [];
+
+    public string Family { get; } = GroupNames.WordOf(family);
+    public string Key { get; set; } = name;
+
+    /// <summary>The key that fits its Services better. It replaces <see cref="Key"/> only if the address would stay.</summary>
+    public string? NewKey { get; set; }
+
+    /// <summary>The address that is in use; null for a new claim.</summary>
+    public IPAddress? Address { get; init; }
+
+    /// <summary>Null unless the group has <see cref="Address"/>.</summary>
+    public AssignmentDocument? Held { get; init; }
+
+    /// <summary>Whether a Service that cannot be read may have the address.</summary>
+    public bool IsKept { get; init; }
+
+    /// <summary>What the claim asks for. That includes <see cref="Address"/> if there is one, so a claim in use never moves.</summary>
+    public AddressWish Wish { get; set; }
+
+    public IReadOnlyList<DesiredService> Users => _users;
+
+    /// <summary>Only an address that is in use is preferred, because GaleLB adopts that from reserved pools too.</summary>
+    public ClaimRequest Request => new(Key, Family, Wish.Pool, Wish.Address?.ToString(), Address?.ToString());
+
+    public void Add(DesiredService desired)
+    {
+        _users.Add(desired);
+        foreach (ServicePort port in desired.Ports)
+            _ports.TryAdd((port.Port, port.Protocol), desired.Key);
+    }
+
+    /// <summary>Whether a Service agrees with a user of its own namespace, or else with one of each namespace at the address.</summary>
+    public bool Admits(DesiredService desired)
+    {
+        if (_users.Any(user => user.Key.Namespace == desired.Key.Namespace && user.AgreesWith(desired)))
+            return true;
+        return _users.Count > 0 && _users.GroupBy(user => user.Key.Namespace).All(users => users.Any(desired.AgreesWith));
+    }
+
+    public (ObjectKey Owner, ServicePort Port)? FindTakenPort(DesiredService desired) =>
+        desired.Ports.FirstOrDefault(port => _ports.ContainsKey((port.Port, port.Protocol))) is { } taken
+            ? (_ports[(taken.Port, taken.Protocol)], taken) : null;
+}
+
+/// <summary>Where a Service is, and where it is to go, in one family.</summary>
+internal sealed class Placement(DesiredService desired, AddressFamily family)
+{
+    public DesiredService Desired => desired;
+    public AddressFamily Family => family;
+    public AddressWish Wish { get; } = desired.Annotations.WishOf(family);
+
+    /// <summary>The address at which GaleLB serves the Service, or else the one in its status.</summary>
+    public IPAddress? Current { get; } = desired.Served.Concat(desired.Published).FirstOrDefault(one => one.AddressFamily == family);
+
+    /// <summary>The claim of <see cref="Current"/>; null if there is none, or if the Service may not use it.</summary>
+    public AddressSlot? Home { get; set; }
+
+    /// <summary>The claim that is to meet a request. The Service keeps <see cref="Home"/> until it is served there.</summary>
+    public AddressSlot? Target { get; set; }
+
+    /// <summary>Whether a new key of the Service leads it to the address of other Services.</summary>
+    public bool FollowsKey { get; set; }
+
+    /// <summary>Why the Service cannot have the claim that it needs.</summary>
+    public Verdict? Fault { get; set; }
+
+    /// <summary>Says how the sharing of the address differs from the keys.</summary>
+    public string? Notice { get; set; }
+
+    public IEnumerable<AddressSlot> Slots => new[] { Home, Target }.OfType<AddressSlot>().Distinct();
+
+    /// <summary>Whether the owner has asked for an address or a pool that the Service is not known to have.</summary>
+    public bool AsksToMove => desired.CanMove && desired.HasOpenWish(family) && !Wish.IsMetBy(Current, Home?.Held?.Pool);
+
+    public Verdict Unavailable(string why) =>
+        new(Reason.AddressUnavailable, $"The Service does not get its {GroupNames.WordOf(family)} address: {why.TrimEnd('.')}.");
+}

@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.Kube.Model;
+using GaleLb.State.Pools;
+
+namespace GaleLb.Kube.Planning;
+
+/// <summary>The annotations of MetalLB on a Service. As in MetalLB, the newer prefix wins, and an empty value means nothing.</summary>
+internal sealed class MetalLbAnnotations
+{
+    public MetalLbAnnotations(Service service, ImmutableArray<AddressFamily> families)
+    {
+        ShareKey = Find(service, KnownKeys.MetalLbSharing)?.Text;
+        if (Find(service, KnownKeys.MetalLbPool) is var (poolKey, pool))
+        {
+            if (AddressPool.CheckName(pool) is null)
+                Pool = pool;
+            else
+                Fault = ServiceAnnotations.Invalid($"The annotation {poolKey}", pool, "the name of a pool");
+        }
+
+        if (Find(service, KnownKeys.MetalLbAddresses) is var (key, text))
+        {
+            (Addresses, string? expected) = ServiceAnnotations.ReadAddresses(text, families);
+            if (expected is not null)
+                Fault = ServiceAnnotations.Invalid($"The annotation {key}", text, expected);
+        }
+    }
+
+    public ImmutableArray<IPAddress> Addresses { get; } = [];
+
+    public string? Pool { get; }
+
+    /// <summary>Any text. It permits sharing with Services of all namespaces, and does not demand it.</summary>
+    public string? ShareKey { get; }
+
+    public Verdict? Fault { get; }
+
+    public IPAddress? AddressOf(AddressFamily family) => Addresses.FirstOrDefault(address => address.AddressFamily == family);
+
+    private static (string Key, string Text)? Find(Service service, string name)
+    {
+        foreach (string key in (string[])[$"{KnownKeys.MetalLb}/{name}", $"{KnownKeys.FormerMetalLb}/{name}"])
+        {
+            if (service.Metadata.Annotations.TryGetValue(key, out string? text))
+                return text.Length == 0 ? null : (key, text);
+        }
+
+        return null;
+    }
+}
