@@ -16,6 +16,12 @@ public sealed record PoolDocument : AnswerDocument
     /// <summary>Its addresses, ranges and prefixes. Empty if it was removed.</summary>
     public IReadOnlyList<string> Addresses { get; set; } = [];
 
+    /// <summary>False if only claims that name the pool or one of its addresses get a new address.</summary>
+    public bool AutoAssign { get; set; } = true;
+
+    /// <summary>The only namespaces whose claims get a new address. Empty for all.</summary>
+    public IReadOnlyList<string> Namespaces { get; set; } = [];
+
     /// <summary>One item for each family of which it has addresses.</summary>
     public IReadOnlyList<PoolFamilyDocument> Families { get; set; } = [];
 
@@ -39,6 +45,9 @@ public sealed record PoolFamilyDocument
 
     /// <summary>Includes addresses that were assigned from the pool and are in no pool now.</summary>
     public int Assigned { get; set; }
+
+    /// <summary>The assigned addresses that are in no pool now.</summary>
+    public int Outside { get; set; }
 
     /// <summary>The addresses that no group, service or machine has.</summary>
     public double Free { get; set; }
@@ -68,4 +77,7 @@ public sealed record AssignmentDocument
 
     /// <summary>The services at the address.</summary>
     public IReadOnlyList<string> Services { get; set; } = [];
+
+    /// <summary>Whether the address is in no pool now, because its pool was changed or removed.</summary>
+    public bool Outside { get; set; }
 }

@@ -98,6 +98,9 @@ public static class StateVersions
     /// <summary>A source of nodes stores where its nodes may be.</summary>
     public const uint TargetLimits = 8;
 
+    /// <summary>A pool can be reserved for claims that name it, or for some namespaces.</summary>
+    public const uint ReservedPools = 8;
+
     /// <summary>All replicas can have nodes on their own machines.</summary>
     public const uint SharedMachines = 8;
 
@@ -123,6 +126,7 @@ public static class StateVersions
         (DnsOptions, "hold, family and the default name_servers of nodes from DNS"),
         (HeldChanges, "services that keep their check and port while no node passes the new ones"),
         (MemberDrains, "galectl cluster drain"),
+        (ReservedPools, "auto_assign and namespaces of pools"),
         (SourceOwners, "sources of nodes whose commands name their owner"),
         (GracefulChanges, "removals, renames and restores that keep connections"),
         (SizeLimits, "changes and restores above 6 MiB, and limits that keep exports and backups usable"),

@@ -38,6 +38,21 @@ public sealed class PoolsCommandTests
     }
 
     [Fact]
+    public async Task Pools_ReservedAndChanged_SaysBoth()
+    {
+        await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/pools/p", """
+            {"name":"p","auto_assign":false,"namespaces":["a","b"],"families":[{"family":"ipv4","assigned":1,"outside":1}],
+            "assignments":[{"address":"203.0.113.10","group":"prod","key":"a/web","outside":true}]}
+            """);
+
+        (await GalectlRun.OfAsync("--api", replica.Url, "pools", "p")).Lines.Should().ContainInOrder(
+            "p: only for Services that name it or one of its addresses",
+            "p: only for Services in a, b",
+            "p: 1 assigned address is outside the pool; see docs/operations/pools.md#change-a-range",
+            "203.0.113.10 (outside) prod a/web -");
+    }
+
+    [Fact]
     public async Task Completion_OfTheName_AsksTheCluster()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer("GET /api/v1/pools?consistency=local", All);

@@ -35,8 +35,15 @@ public sealed class PoolSectionsTests
     [InlineData("name = 'b'\naddresses = ['10.9.0.9', '10.9.0.0/24']", "*[1]: 10.9.0.0/24 overlaps 10.9.0.9 of pool 'b'*")]
     [InlineData("name = 'b'\naddresses = ['10.0.1.0/24']", "*[0]: 10.0.1.1 is a replica's own address (load_balancer_quorum.addresses)*")]
     [InlineData("name = 'b'\naddresses = ['10.0.2.0/24']", "*[0]: 10.0.2.1 is a source address (data_plane.source_addresses)*")]
+    [InlineData("name = 'b'\naddresses = ['10.9.0.1']\nnamespaces = ['team-*']", "f:18:15: pools[1].namespaces[0]: *expected a namespace*")]
+    [InlineData("name = 'b'\naddresses = ['10.9.0.1']\nauto_assign = 'no'", "f:18:15: pools[1].auto_assign: *true or false*")]
     public void Read_AWrongPool_GivesOneError(string pool, string error) =>
         Read(pool).Errors.Should().ContainSingle().Which.ToString().Should().Match(error);
+
+    [Fact]
+    public void Read_TooManyNamespaces_GivesOneError() =>
+        Read($"name = 'b'\naddresses = ['10.9.0.1']\nnamespaces = ['{string.Join("', '", Enumerable.Range(0, 257))}']").Errors.Should()
+            .ContainSingle().Which.Detail.Should().Be("has 257 items; expected at most 256");
 
     [Fact]
     public void Read_APoolWithANode_IsValidWithAWarning()

@@ -138,6 +138,8 @@ public sealed class SettingsWriterTests
         file = "/etc/gale-lb/nodes"
 
         [[pools]]
+        auto_assign = false
+        namespaces = ["ingress", "mail"]
         name = "public"
         addresses = ["203.0.113.10-203.0.113.50", "2001:db8::100/120", "198.51.100.7"]
         """;

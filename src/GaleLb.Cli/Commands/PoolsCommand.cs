@@ -54,7 +54,31 @@ internal static class PoolsCommand
         }
 
         table.Write(call.Output);
-        foreach (PoolDocument pool in pools.Where(pool => pool.Warning is not null))
+        foreach (PoolDocument pool in pools)
+        {
+            WriteRemarks(pool, call);
+        }
+    }
+
+    private static void WriteRemarks(PoolDocument pool, ApiCall call)
+    {
+        if (!pool.AutoAssign)
+        {
+            call.Output.WriteLine($"{pool.Name}: only for Services that name it or one of its addresses");
+        }
+
+        if (pool.Namespaces.Count > 0)
+        {
+            call.Output.WriteLine($"{pool.Name}: only for Services in {string.Join(", ", pool.Namespaces)}");
+        }
+
+        if (pool.Families.Sum(family => family.Outside) is > 0 and int outside)
+        {
+            string subject = outside == 1 ? "1 assigned address is" : $"{outside} assigned addresses are";
+            call.Output.WriteLine($"{pool.Name}: {subject} outside the pool; see docs/operations/pools.md#change-a-range", Tone.Attention);
+        }
+
+        if (pool.Warning is not null)
         {
             call.Output.WriteLine($"{pool.Name}: {pool.Warning}", Tone.Attention);
         }
@@ -73,7 +97,8 @@ internal static class PoolsCommand
         TextTable table = new("ADDRESS", "GROUP", "KEY", "SERVICES");
         foreach (AssignmentDocument assigned in pool.Assignments)
         {
-            table.Add(assigned.Address, assigned.Group, assigned.Key, Quantity.OrDash(string.Join(", ", assigned.Services)));
+            Cell address = assigned.Outside ? new($"{assigned.Address} (outside)", Tone.Attention) : new(assigned.Address, Tone.Plain);
+            table.Add(address, assigned.Group, assigned.Key, Quantity.OrDash(string.Join(", ", assigned.Services)));
         }
 
         table.Write(call.Output);

@@ -15,7 +15,7 @@ internal static class PoolSections
         IEnumerable<SectionValues> all, ImmutableArray<NodeDefinition> nodes, SectionValues quorum, SectionValues dataPlane)
     {
         SectionValues[] sections = [.. all.Where(section => section.IsGiven(Keys.Name) && section.IsGiven(Keys.Addresses))];
-        ImmutableArray<AddressPool> pools = [.. sections.Select(s => new AddressPool(s.Get(Keys.Name), s.Get(Keys.Addresses)))];
+        ImmutableArray<AddressPool> pools = [.. sections.Select(ReadPool)];
         if (pools.Length > AddressPool.PoolsMax)
         {
             sections[AddressPool.PoolsMax].Error(Keys.Name, $"there are {pools.Length} pools; expected at most {AddressPool.PoolsMax}");
@@ -29,6 +29,11 @@ internal static class PoolSections
             {
                 int line = names[pool.Name].PositionOf(Keys.Name).Line;
                 section.Error(Keys.Name, $"\"{pool.Name}\" is already the name of the pool on line {line}; expected every name once");
+            }
+
+            if (pool.Namespaces.Length > AddressPool.NamespacesMax)
+            {
+                section.Error(Keys.Namespaces, $"has {pool.Namespaces.Length} items; expected at most {AddressPool.NamespacesMax}");
             }
 
             if (pool.Ranges.Length > AddressPool.RangesMax)
@@ -50,6 +55,12 @@ internal static class PoolSections
 
         return pools;
     }
+
+    private static AddressPool ReadPool(SectionValues section) => new(section.Get(Keys.Name), section.Get(Keys.Addresses))
+    {
+        AutoAssign = section.Get(Keys.AutoAssign),
+        Namespaces = section.Get(Keys.Namespaces),
+    };
 
     private static void CheckMachines(
         SectionValues section, int item, ImmutableArray<NodeDefinition> nodes, SectionValues quorum, SectionValues dataPlane)

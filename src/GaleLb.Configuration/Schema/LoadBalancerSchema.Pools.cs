@@ -28,6 +28,14 @@ internal static partial class LoadBalancerSchema
             "Addresses of the pool, which are assigned in this order. No two items of any pools may overlap. A prefix with more than two "
             + "addresses leaves out its first one, and with IPv4 also its last one.");
 
+        public static readonly ConfigurationKey<bool> AutoAssign = Section.Key("auto_assign", ValueKinds.Boolean, "true",
+            "With false, only Services that name the pool or one of its addresses get an address of it. Assigned addresses stay.");
+
+        public static readonly ConfigurationKey<ImmutableArray<string>> Namespaces = Section.Key("namespaces",
+            ValueKinds.ListOf(
+                TextKinds.Text(AddressPool.NamespaceExpected, AddressPool.IsNamespace), "a list of namespaces such as [\"ingress\"]"),
+            "[]", "Only Services of these Kubernetes namespaces get an address of the pool; empty for all. Assigned addresses stay.");
+
         private static bool ReadRange(
             TomlValue value, string path, ConfigurationReport report, [MaybeNullWhen(false)] out AddressRange result)
         {

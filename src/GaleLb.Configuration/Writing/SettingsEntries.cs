@@ -21,8 +21,10 @@ public static class SettingsEntries
         .. settings.Pools.Select(Of),
     ];
 
-    public static FileEntry Of(AddressPool pool) =>
-        new(FileEntry.Pools, pool.Name, new KeyList().Texts(Keys.Pools.Addresses, pool.Ranges).Keys);
+    public static FileEntry Of(AddressPool pool) => new(FileEntry.Pools, pool.Name, new KeyList()
+        .Texts(Keys.Pools.Addresses, pool.Ranges)
+        .Value(Keys.Pools.AutoAssign, pool.AutoAssign ? null : "false")
+        .Texts(Keys.Pools.Namespaces, pool.Namespaces).Keys);
 
     public static FileEntry Of(NodeHealthSettings health) => new(FileEntry.Health, "", new KeyList(withDefaults: true)
         .Number(Keys.NodeHealth.ChecksBeforeRouting, health.ChecksBeforeRouting)

@@ -23,11 +23,15 @@ internal sealed class PoolApi(StateReader states, MachineAddresses machines)
     {
         Name = use.Pool.Name,
         Addresses = [.. use.Pool.Ranges.Select(range => range.ToString())],
-        Families = [.. use.Families.Select(
-            f => new PoolFamilyDocument { Family = Family(f.V6), Size = (double)f.Size, Assigned = f.Assigned, Free = (double)f.Free })],
+        AutoAssign = use.Pool.AutoAssign,
+        Namespaces = use.Pool.Namespaces,
+        Families = [.. use.Families.Select(Describe)],
         Total = use.Assignments.Count,
         Warning = MachineAddresses.WarningOf(state, users, use.Pool),
     };
+
+    private static PoolFamilyDocument Describe(FamilyUse use) =>
+        new() { Family = Family(use.V6), Size = (double)use.Size, Assigned = use.Assigned, Outside = use.Outside, Free = (double)use.Free };
 
     private static AssignmentDocument[] Describe(IEnumerable<PoolAssignment> assignments, ClusterState state)
     {
@@ -42,6 +46,7 @@ internal sealed class PoolApi(StateReader states, MachineAddresses machines)
                 Group = assigned.Group,
                 Key = assigned.Key,
                 Services = [.. services[assigned.Address]],
+                Outside = state.Pools.FindContaining(assigned.Address) is null,
             }),
         ];
     }

@@ -1,15 +1,19 @@
 using System.Collections.Immutable;
 using GaleLb.State.Commands;
+using GaleLb.State.Keys;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
 using GaleLb.State.Settings;
+using GaleLb.State.Texts;
 
 namespace GaleLb.State.Formats;
 
 /// <summary>Encodes pools and claims, and the end of a snapshot of format version 3.</summary>
 internal static class PoolFormat
 {
+    private static readonly KeyTable<AddressPool> Fields = CreateFields();
+
     /// <summary>Whether the snapshot of a state needs this part.</summary>
     public static bool IsNeeded(ClusterState state) =>
         state.Pools is not { Defined.IsEmpty: true, Assigned.IsEmpty: true, Freed.IsEmpty: true }
@@ -18,8 +22,17 @@ internal static class PoolFormat
     public static ImmutableArray<AddressPool> Pools(this scoped ref FieldCodec codec, ImmutableArray<AddressPool>? value) =>
         codec.List(value, AddressPool.PoolsMax, 6, Pool);
 
-    public static AddressPool Pool(scoped ref FieldCodec codec, AddressPool? value) =>
-        new(codec.Text(value?.Name), codec.List(value?.Ranges, AddressPool.RangesMax, 11, Range));
+    /// <summary>An empty text in place of the name says that the pool follows as tagged fields.</summary>
+    public static AddressPool Pool(scoped ref FieldCodec codec, AddressPool? value)
+    {
+        string name = codec.Text(codec.IsTagged && NeedsTags(value) ? "" : value?.Name);
+        if (name.Length > 0 || !codec.IsTagged)
+            return new(name, codec.List(value?.Ranges, AddressPool.RangesMax, 11, Range));
+        AddressPool pool = codec.Tagged(Fields, value);
+        return NeedsTags(pool) ? pool : throw codec.Bad(TextCode.RedundantFlags);
+
+        static bool NeedsTags(AddressPool? pool) => pool is { IsReserved: true } or { Name: "" };
+    }
 
     public static ChangeClaims Claims(this scoped ref FieldCodec codec, ChangeClaims? value) => new(
         codec.Text(value?.Group), codec.Index(value?.Seen), codec.U64(value?.Request),
@@ -43,6 +56,24 @@ internal static class PoolFormat
             groups = groups.SetItem(group.Name, group with { AddressesChange = codec.Index(group.AddressesChange) });
         state = state with { Pools = pools, Groups = groups };
         return codec.IsWriting || FindFault(state) is not { } fault ? state : throw codec.Bad(fault);
+    }
+
+    private static KeyTable<AddressPool> CreateFields()
+    {
+        ListKind<AddressRange> ranges = new(new(Range), AddressPool.RangesMax);
+        ListKind<string> namespaces = new(KeyKinds.Text, AddressPool.NamespacesMax);
+        KeyTable<AddressPool> fields = new KeyTable<AddressPool>(new("", []))
+            .Field(tag: 1, KeyKinds.Text, p => p.Name, (p, v) => p with { Name = v })
+            .Field(tag: 2, ranges, p => p.Ranges, (p, v) => p with { Ranges = v });
+        fields.Add<bool>(new(tag: 3, "auto_assign", KeyKinds.Flag, p => p.AutoAssign, (p, v) => p with { AutoAssign = v })
+        {
+            Since = StateVersions.ReservedPools,
+        });
+        fields.Add<ImmutableArray<string>>(new(tag: 4, "namespaces", namespaces, p => p.Namespaces, (p, v) => p with { Namespaces = v })
+        {
+            Since = StateVersions.ReservedPools,
+        });
+        return fields;
     }
 
     private static string? FindFault(ClusterState state)

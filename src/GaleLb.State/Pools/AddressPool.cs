@@ -9,6 +9,23 @@ public sealed record AddressPool(string Name, ImmutableArray<AddressRange> Range
     public const int PoolsMax = 64;
     public const int RangesMax = 64;
     public const int NameMax = 63;
+    public const int NamespacesMax = 256;
+    public const string NamespaceExpected = "a namespace of 1 to 63 lowercase letters, digits and inner '-'";
+
+    /// <summary>Whether claims get its addresses without naming the pool or an address.</summary>
+    public bool AutoAssign { get; init; } = true;
+
+    /// <summary>The only namespaces whose claims get new addresses; empty for all.</summary>
+    public ImmutableArray<string> Namespaces { get; init; } = [];
+
+    public bool IsReserved => !AutoAssign || !Namespaces.IsEmpty;
+
+    public uint StateVersionMin => IsReserved ? StateVersions.ReservedPools : StateVersions.Pools;
+
+    /// <summary>Whether Kubernetes allows this name for a namespace.</summary>
+    public static bool IsNamespace(string name) =>
+        name is { Length: > 0 and <= NameMax } and not (['-', ..] or [.., '-'])
+        && name.All(c => c is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '-');
 
     /// <summary>Returns why a text cannot be the name of a pool; null if it can.</summary>
     public static string? CheckName(string name) =>
@@ -30,6 +47,10 @@ public sealed record AddressPool(string Name, ImmutableArray<AddressRange> Range
                 return ($"pools.{pool.Name}.addresses", $"1 to {RangesMax} items expected, not {pool.Ranges.Length}");
             if (pool.Ranges.FirstOrDefault(range => range.Check() is not null) is { } unusable)
                 return ($"pools.{pool.Name}.addresses", $"{unusable} {unusable.Check()}");
+            if (pool.Namespaces.Length > NamespacesMax)
+                return ($"pools.{pool.Name}.namespaces", $"at most {NamespacesMax} items expected, not {pool.Namespaces.Length}");
+            if (!pool.Namespaces.All(IsNamespace))
+                return ($"pools.{pool.Name}.namespaces", $"{NamespaceExpected} expected in each item");
         }
 
         return FindOverlap(pools) is { } overlap
@@ -65,7 +86,9 @@ public sealed record AddressPool(string Name, ImmutableArray<AddressRange> Range
     /// <summary>Returns the number of addresses of one family.</summary>
     public UInt128 Count(bool v6) => Ranges.Where(range => range.Low.V6 == v6).Aggregate(UInt128.Zero, (sum, range) => sum + range.Size);
 
-    public bool Equals(AddressPool? other) => other is not null && Name == other.Name && Ranges.SequenceEqual(other.Ranges);
+    public bool Equals(AddressPool? other) =>
+        (Name, AutoAssign) == (other?.Name, other?.AutoAssign)
+        && Ranges.SequenceEqual(other!.Ranges) && Namespaces.SequenceEqual(other.Namespaces);
 
     public override int GetHashCode() => HashCode.Combine(Name, Ranges.Length);
 }

@@ -21,6 +21,9 @@ public sealed record AddressClaim(string Key, bool V6)
     public string? Fault { get; init; }
 
     public (string Key, bool V6) Id => (Key, V6);
+
+    /// <summary>The part of the key before its first '/'; empty if it has none.</summary>
+    public string Namespace => Key[..Math.Max(0, Key.IndexOf('/', StringComparison.Ordinal))];
 }
 
 /// <summary>What a claim gets. It can have both: a refusal of its request, and the address that it had before.</summary>
@@ -138,7 +141,7 @@ public sealed class ClaimPlanner
                 return address;
         }
 
-        foreach (AddressPool pool in pools)
+        foreach (AddressPool pool in pools.Where(pool => FindReservation(claim, pool) is null))
         {
             if (!_searches.TryGetValue((pool.Name, claim.V6), out IEnumerator<IpKey>? search))
                 _searches[(pool.Name, claim.V6)] = search = Candidates(pool, claim.V6).Where(IsUnused).GetEnumerator();
@@ -151,11 +154,27 @@ public sealed class ClaimPlanner
 
     private static string DescribeShortage(AddressClaim claim, IReadOnlyList<string> names, AddressPool[] pools)
     {
-        string missing = names.Except(pools.Select(pool => pool.Name)).ToArray() is { Length: > 0 } unknown
-            ? $"; no pool is named {Join(unknown)}" : "";
-        return pools.Any(pool => pool.Count(claim.V6) > 0)
-            ? $"no {Family(claim.V6)} address is free in {Describe(pools)}{missing}"
-            : $"there are no {Family(claim.V6)} addresses in {Describe(pools)}{missing}";
+        List<string> reasons = [];
+        if (Array.FindAll(pools, pool => FindReservation(claim, pool) is null) is { Length: > 0 } open)
+        {
+            reasons.Add(open.Any(pool => pool.Count(claim.V6) > 0)
+                ? $"no {Family(claim.V6)} address is free in {Describe(open)}"
+                : $"there are no {Family(claim.V6)} addresses in {Describe(open)}");
+        }
+
+        reasons.AddRange(pools.Select(pool => FindReservation(claim, pool)).OfType<string>());
+        if (names.Except(pools.Select(pool => pool.Name)).ToArray() is { Length: > 0 } unknown)
+            reasons.Add($"no pool is named {Join(unknown)}");
+        return string.Join("; ", reasons);
+    }
+
+    /// <summary>Returns why a pool gives a claim no new address; null if it does.</summary>
+    private static string? FindReservation(AddressClaim claim, AddressPool pool)
+    {
+        if (!pool.Namespaces.IsEmpty && !pool.Namespaces.Contains(claim.Namespace))
+            return $"pool '{pool.Name}' is reserved for other namespaces";
+        return !pool.AutoAssign && claim is { Pool: null, Address: null }
+            ? $"pool '{pool.Name}' is used only if it or one of its addresses is named" : null;
     }
 
     private static string Join(IEnumerable<string> names) => string.Join(" or ", names.Select(name => $"'{name}'"));
@@ -166,8 +185,12 @@ public sealed class ClaimPlanner
     {
         if (address.V6 != claim.V6)
             return $"{address.ToAddress()} is no {Family(claim.V6)} address";
-        if (!pools.Any(pool => pool.Contains(address)))
+        if (Array.Find(pools, pool => pool.Contains(address)) is not { } containing)
             return $"{address.ToAddress()} is not in {Describe(pools)}";
+        // Clients already use an address that is adopted, so it stays like one that was assigned before the reservation.
+        bool isAdopted = address == claim.Preferred && !_held.ContainsKey(claim.Id);
+        if (!isAdopted && FindReservation(claim, containing) is { } reservation)
+            return reservation;
         if (_assigned.GetValueOrDefault(address) is not { } taken)
             return _users.FindObstacle(address, _group);
         string owner = taken.Group == _group ? taken.Key : $"group '{taken.Group}'";

@@ -23,7 +23,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
 
     /// <summary>The first state version that can store these settings.</summary>
     public uint StateVersionMin =>
-        Math.Max(Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1), Pools.IsEmpty ? 1 : StateVersions.Pools);
+        Math.Max(Math.Max(ServicesVersionMin, HasNodes ? NodesVersionMin : 1), Pools.IsEmpty ? 1 : Pools.Max(p => p.StateVersionMin));
 
     private uint NodesVersionMin => Nodes.Select(n => n.StateVersionMin).Concat(Sources.Select(s => s.StateVersionMin)).Max();
 
@@ -46,7 +46,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
                 .TakeWhile(s => (rows += s.Rows) <= ForwardingTable.AddressesMaxIn(stateVersion))],
             Nodes = [.. Nodes.Where(n => stateVersion >= n.StateVersionMin)],
             Sources = [.. Sources.Where(s => stateVersion >= s.StateVersionMin)],
-            Pools = stateVersion >= StateVersions.Pools ? Pools : [],
+            Pools = [.. Pools.Where(p => stateVersion >= p.StateVersionMin)],
         };
     }
 

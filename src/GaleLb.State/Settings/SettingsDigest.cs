@@ -43,7 +43,13 @@ public static class SettingsDigest
         foreach (NodeSource source in settings.Sources)
             AddAll($"nodes.{source.Name}.", NodeKeys.Source.DigestOf(source).Concat(NodeKeys.Parameters.DigestOf(source)));
         foreach (AddressPool pool in settings.Pools)
+        {
             Add($"pools.{pool.Name}.addresses", string.Join(',', pool.Ranges));
+            if (!pool.AutoAssign)
+                Add($"pools.{pool.Name}.auto_assign", "false");
+            if (!pool.Namespaces.IsEmpty)
+                Add($"pools.{pool.Name}.namespaces", string.Join(',', pool.Namespaces));
+        }
 
         list.Sort((a, b) => string.CompareOrdinal(a.Key, b.Key));
         return [.. list];

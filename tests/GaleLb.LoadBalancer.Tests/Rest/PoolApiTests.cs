@@ -37,7 +37,7 @@ public sealed class PoolApiTests : IAsyncLifetime
     {
         const string claimed = """[{"key":"default/web","family":"ipv4","address":"10.98.0.1","pool":"public","refusal":null}]""";
         const string assigned = """
-            [{"address":"10.98.0.1","family":"ipv4","pool":"public","group":"prod","key":"default/web","services":["shop"]}]
+            [{"address":"10.98.0.1","family":"ipv4","pool":"public","group":"prod","key":"default/web","services":["shop"],"outside":false}]
             """;
         (await _api.SendAsync("PUT", "groups/prod/addresses?dry_run=true", Web)).Being(200)["addresses"].Should().Be(claimed);
         (await _api.GetAsync("groups/prod/addresses")).Being(404);
@@ -51,7 +51,8 @@ public sealed class PoolApiTests : IAsyncLifetime
         ApiAnswer own = (await _api.GetAsync("groups/prod/addresses")).Being(200);
         (own["addresses"], own.ETag).Should().Be((assigned, $"\"{first["index"]}\""));
         (await _api.GetAsync("pools/public")).Being(200)["assignments"].Should().Be(assigned);
-        (await _api.GetAsync("pools")).Being(200)["pools"].Should().Contain("""{"family":"ipv4","size":3,"assigned":1,"free":2}""");
+        (await _api.GetAsync("pools")).Being(200)["pools"].Should()
+            .Contain("""{"family":"ipv4","size":3,"assigned":1,"outside":0,"free":2}""");
         (await _api.GetAsync("pools/Public")).Being(404)["detail"].Should().Contain("\"public\" exists");
         (await _api.GetAsync("events")).Being(200)["events"].Should().Contain("pool_address_assigned");
         (await _api.GetMetricsAsync()).Should().Contain("galelb_pool_addresses_free{pool=\"public\",family=\"ipv4\"} 2\n")
@@ -68,7 +69,8 @@ public sealed class PoolApiTests : IAsyncLifetime
         ApplyApiTests.Changes((await _api.SendAsync("PUT", "config", "services = []")).Being(200)).Should()
             .Contain("removed pool secret, addresses 10.98.9.1");
 
-        (await _api.GetAsync("pools/public")).Being(200)["families"].Should().Be("""[{"family":"ipv4","size":0,"assigned":1,"free":0}]""");
+        (await _api.GetAsync("pools/public")).Being(200)["families"].Should()
+            .Be("""[{"family":"ipv4","size":0,"assigned":1,"outside":1,"free":0}]""");
         (await _api.SendAsync("DELETE", "groups/prod")).Being(200);
         (await _api.GetAsync("pools")).Being(200)["pools"].Should().Be("[]");
     }
@@ -284,6 +286,23 @@ public sealed class PoolApiTests : IAsyncLifetime
 
         (again["outcome"], again["addresses"]).Should().Be(("committed", first["addresses"]));
         (await _api.SendAsync("PUT", "groups/prod/addresses?dry_run=true", Web))["outcome"].Should().Be("would_commit");
+    }
+
+    [Fact]
+    public async Task Apply_ReservationAndAnotherRange_AreShownAndKeepTheAddress()
+    {
+        const string keys = "auto_assign = false\nnamespaces = [\"shop\"]\n";
+        (await _api.SendAsync("PUT", "groups/prod/addresses", Web)).Being(200);
+
+        (await _api.SendAsync("PUT", "config", $"services = []\n[[pools]]\nname = 'public'\naddresses = ['10.98.0.9']\n{keys}")).Being(200);
+
+        Field(await _api.SendAsync("PUT", "groups/prod/addresses", Web), "address").Should().Equal("10.98.0.1");
+        ApiAnswer pool = await _api.GetAsync("pools/public");
+        (pool.Json.GetProperty("auto_assign").GetBoolean(), pool["namespaces"]).Should().Be((false, """["shop"]"""));
+        pool["families"].Should().Be("""[{"family":"ipv4","size":1,"assigned":1,"outside":1,"free":1}]""");
+        pool["assignments"].Should().Contain("\"outside\":true");
+        using HttpResponseMessage export = await _api.SendRawAsync("GET", "/api/v1/config/export");
+        (await export.Content.ReadAsStringAsync()).Should().Contain(keys);
     }
 
     /// <summary>Sends a request about a group, and returns the status and the body of the answer.</summary>

@@ -36,7 +36,7 @@ export function poolsView(name) {
       "section",
       { key: "pools" },
       table(
-        ["Pool", "Family", "Addresses", "#Size", "#Assigned", "#Free"],
+        ["Pool", "Family", "Addresses", "For", "#Size", "#Assigned", "#Free"],
         pools.map((pool) => pool.families.map((family) => familyRow(pool, family))),
       ),
     ),
@@ -48,7 +48,7 @@ export function poolsView(name) {
 const amount = (value) => (value < 1e12 ? count(value) : value.toExponential(1).replace("+", ""));
 
 /** @param {Schemas["Pool"]} pool @param {Schemas["PoolFamily"]} use */
-function familyRow({ name, addresses }, { family, size, assigned, free }) {
+function familyRow({ name, addresses, auto_assign, namespaces }, { family, size, assigned, outside, free }) {
   const isV6 = family === "ipv6";
   const shortageTone = free === 0 ? "bad" : "warn";
   return h(
@@ -57,19 +57,20 @@ function familyRow({ name, addresses }, { family, size, assigned, free }) {
     h("td", null, h("a", { href: `#pools/${name}` }, name)),
     h("td", null, isV6 ? "IPv6" : "IPv4"),
     h("td", null, addresses.filter((item) => item.includes(":") === isV6).join(", ") || badge("removed", "warn")),
+    h("td", null, namespaces.join(", ") || "all namespaces", !auto_assign && ", only if named"),
     h("td.number", null, amount(size)),
-    h("td.number", null, count(assigned)),
+    h("td.number", null, outside > 0 && [badge(`${count(outside)} outside`, "warn"), " "], count(assigned)),
     h("td.number", null, free < size * freeMin ? badge(amount(free), shortageTone) : amount(free)),
   );
 }
 
 /** @param {Schemas["Assignment"][]} list */
 function assignments(list) {
-  const row = (/** @type {Schemas["Assignment"]} */ { address, group, key, services }) =>
+  const row = (/** @type {Schemas["Assignment"]} */ { address, group, key, services, outside }) =>
     h(
       "tr",
       { key: address },
-      h("td", null, address),
+      h("td", null, address, outside && [" ", badge("outside", "warn")]),
       h("td", null, group),
       h("td", null, key),
       h(
