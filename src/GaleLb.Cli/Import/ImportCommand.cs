@@ -7,15 +7,18 @@ namespace GaleLb.Cli.Import;
 /// <summary><c>galectl import FILE...</c>: converts the configuration of other load balancers. Does not contact a replica.</summary>
 internal static class ImportCommand
 {
+    private const string Formats = "keepalived.conf, haproxy.cfg, nginx.conf or the output of ipvsadm -S -n, or the objects of MetalLB";
+
     public static Command Create(GlobalOptions globals)
     {
         Argument<string[]> files = new("FILE")
         {
-            Description = "keepalived.conf, haproxy.cfg, nginx.conf or the output of ipvsadm -S -n; several if they work together",
+            Description = $"{Formats}; several if they work together",
             Arity = ArgumentArity.OneOrMore,
         };
         Option<bool> strict = new("--strict") { Description = "Fail if the result is not usable as it is" };
-        Command command = new("import", "Convert the configuration of keepalived, ipvsadm, HAProxy or nginx to lb.toml") { files, strict };
+        Command command =
+            new("import", "Convert the configuration of keepalived, ipvsadm, HAProxy, nginx or MetalLB to lb.toml") { files, strict };
         return globals.HandleLocally(command, (display, parsed) => Run(display, parsed.GetRequiredValue(files), parsed.GetValue(strict)));
     }
 
@@ -29,7 +32,7 @@ internal static class ImportCommand
             display.Output.WriteLine(line);
         foreach (ImportNote note in notes)
             display.Error.WriteLine(note.ToString());
-        string verdict = text is null ? "has no service that GaleLB can balance" : Summarize(notes.Length, blocking);
+        string verdict = text is null ? "has no service that GaleLB can balance, and no pool" : Summarize(notes.Length, blocking);
         display.Error.WriteLine($"galectl: {string.Join(", ", files)}: {verdict}");
         return text is null || (isStrict && blocking > 0) ? ExitCode.Failed : ExitCode.Fine;
     }
@@ -49,12 +52,15 @@ internal static class ImportCommand
         ImportSource source = new(setup);
         // HAProxy reads several files as one.
         List<HaproxySection> sections = [];
+        List<Statement> manifests = [];
         foreach (string file in files)
         {
             string[] lines = source.ReadLines(file);
             string[][] words = [.. lines.Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
                 .Where(line => line.Length > 0 && line[0][0] is not ('#' or '!'))];
-            if (words.Any(line => line[0] is "-A" or "--add-service" || (Path.GetFileName(line[0]) == "ipvsadm" && line.Length > 1)))
+            if (ManifestReader.Recognizes(words))
+                manifests.AddRange(ManifestReader.Read(file, lines));
+            else if (words.Any(line => line[0] is "-A" or "--add-service" || (Path.GetFileName(line[0]) == "ipvsadm" && line.Length > 1)))
                 IpvsadmImport.Read(file, lines, setup);
             else if (words.Any(line => line[0].TrimEnd('{') is "stream" or "upstream" or "proxy_pass" or "events" or "worker_processes"))
                 NginxImport.Read(NginxReader.Read(file, lines, source, setup), setup);
@@ -67,10 +73,11 @@ internal static class ImportCommand
         }
 
         HaproxyImport.Read(sections, setup);
+        new MetalLbImport(setup).Read(manifests);
         return setup;
     }
 
     private static UsageException Unknown(string file, string[][] words) => new(
-        $"{file}: expected keepalived.conf, haproxy.cfg, nginx.conf or the output of ipvsadm -S -n"
+        $"{file}: expected {Formats}"
         + (words is [["IP", "Virtual", "Server", ..], ..] ? "; this is the output of ipvsadm -L, run ipvsadm -S -n instead" : ""));
 }

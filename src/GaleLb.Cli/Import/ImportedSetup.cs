@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Pools;
 using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Import;
@@ -84,6 +85,9 @@ internal sealed record ImportedService(SourceLine At, ServiceDefinition Definiti
 /// <param name="Interface">Its name and the line that has it; null if there is none.</param>
 internal sealed record MovingAddress(IPAddress Address, SourceLine At, (string Name, SourceLine At)? Interface);
 
+/// <summary>A pool of addresses. Those with a lower rank are used first.</summary>
+internal sealed record ImportedPool(SourceLine At, AddressPool Definition, long Rank);
+
 /// <summary>What the files of other load balancers contain, as far as GaleLB can express it.</summary>
 internal sealed class ImportedSetup
 {
@@ -94,6 +98,8 @@ internal sealed class ImportedSetup
     private int _servers;
 
     public List<ImportedService> Services { get; } = [];
+
+    public List<ImportedPool> Pools { get; } = [];
 
     /// <summary>In the order of files and lines. Each consequence occurs once for a file.</summary>
     public IEnumerable<ImportNote> Notes => _notes.OrderBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number)

@@ -4,17 +4,26 @@ using System.Net.Sockets;
 using System.Text;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Writing;
+using GaleLb.State.Nodes;
 using GaleLb.State.Settings;
 
 namespace GaleLb.Cli.Import;
 
-/// <summary>Writes lb.toml for imported services and their servers.</summary>
+/// <summary>Writes lb.toml for imported services, their servers, and pools.</summary>
 internal static class LbTomlWriter
 {
     private const int ReplicasMin = 3, NetworksMax = 32, AttemptsMax = 4, NotesMax = 100;
 
+    private const string Health = """
+        # As in the original, any number of servers can fail at once, and each returns as soon as it passes its check.
+        [node_health]
+        max_eject_share = 1.0
+        black_list_after_fails = -1
+
+        """;
+
     /// <summary>
-    /// Returns a file that gale-lb accepts; null if there is no service. Services and servers that it rejects are left out and noted.
+    /// Returns a file that gale-lb accepts; null without a service or pool. Services and servers that it rejects are left out and noted.
     /// </summary>
     /// <exception cref="UsageException">gale-lb rejects the file for another reason, such as its size.</exception>
     public static string? Write(string[] files, ImportedSetup setup)
@@ -23,15 +32,18 @@ internal static class LbTomlWriter
         BalancerMachines.ReplaceLoopback(setup);
         ServiceConversion.AssignMovingAddresses(setup);
         BalancerMachines.KeepOwnAddresses(setup);
-        for (int attempt = 1; setup.Services.Count > 0; attempt++)
+        for (int attempt = 1; setup.Services.Count + setup.Pools.Count > 0; attempt++)
         {
             ImportedNodes nodes = new(setup);
             ClusterSettings settings = new(new(), [.. setup.Services.Select(service => ServiceConversion.Of(service, nodes, setup))])
             {
                 Nodes = [.. nodes.Defined.Select(node => node.Definition)],
                 Sources = [.. nodes.Sources.Select(node => node.Source)],
+                Pools = [.. setup.Pools.OrderBy(pool => pool.Rank).Select(pool => pool.Definition)],
             };
-            string text = $"{OwnSections(settings, setup)}\n{SettingsWriter.WriteDefinitions(settings)}";
+            string own = OwnSections(settings, setup), definitions = SettingsWriter.WriteDefinitions(settings);
+            // Definitions without services begin with "services = []", which must precede all sections.
+            string text = settings.Services.IsEmpty ? $"{definitions}\n{own}" : $"{own}\n{Health}\n{definitions}";
             string whole = Head(files, settings, setup) + text;
             if (Encoding.UTF8.GetByteCount(whole) > ConfigurationFile.BytesMax)
             {
@@ -96,6 +108,8 @@ internal static class LbTomlWriter
             $"Converted from {string.Join(" and ", files.Select(file => ServiceNames.Clean(Path.GetFileName(file))))}.",
             "Before you use this file, set both interfaces and the addresses of the replicas.",
         ];
+        if (!settings.Pools.IsEmpty)
+            lines.Add($"The file of gale-kube needs this order: pools = {TomlLine.List(settings.Pools.Select(pool => pool.Name))}");
         if (!settings.Sources.IsEmpty)
         {
             lines.Add("If servers are behind a router, list the networks of all servers in allowed_nodes of [security].");
@@ -115,7 +129,7 @@ internal static class LbTomlWriter
     private static string OwnSections(ClusterSettings settings, ImportedSetup setup)
     {
         string link = TomlLine.Text(setup.PublicInterface ?? "eth0");
-        string failover = settings.Services.Any(service => !service.Addresses.IsEmpty)
+        string failover = !settings.Pools.IsEmpty || settings.Services.Any(service => !service.Addresses.IsEmpty)
             ? "# The replicas answer for the addresses of the services. No machine may have them as its own.\nfailover = \"arp\"\n" : "";
         string security = settings.Sources.IsEmpty && !settings.Nodes.IsEmpty
             ? $"\n[security]\nallowed_nodes = {TomlLine.List(Networks(settings))}\n" : "";
@@ -134,11 +148,6 @@ internal static class LbTomlWriter
             [load_balancer_quorum]
             addresses = {TomlLine.Endpoints(Replicas(settings, setup), FreePort(9090))}
             {shared}{security}
-            # As in the original, any number of servers can fail at once, and each returns as soon as it passes its check.
-            [node_health]
-            max_eject_share = 1.0
-            black_list_after_fails = -1
-
             """;
 
         ushort FreePort(ushort port)
@@ -155,9 +164,10 @@ internal static class LbTomlWriter
         HashSet<IPAddress> services = [.. settings.Services.SelectMany(service => service.Addresses)];
         IPAddress[] known = [.. setup.Replicas.Where(address => !services.Contains(address))];
         HashSet<IPAddress> taken = [.. services, .. known, .. settings.Nodes.Select(node => node.Address)];
-        IEnumerable<IPAddress> examples = Enumerable.Range(1, 254)
-            .Select(
-                i => IPAddress.Parse(known is [{ AddressFamily: AddressFamily.InterNetworkV6 }, ..] ? $"2001:db8::{i}" : $"192.0.2.{i}"));
+        string[] networks = known is [{ AddressFamily: AddressFamily.InterNetworkV6 }, ..]
+            ? ["2001:db8::"] : ["192.0.2.", "198.51.100.", "203.0.113."];
+        IEnumerable<IPAddress> examples = networks.SelectMany(net => Enumerable.Range(1, 254).Select(i => IPAddress.Parse($"{net}{i}")))
+            .Where(address => !settings.Pools.Any(pool => pool.Contains(IpKey.Of(address))));
         return [.. known, .. examples.Where(address => !taken.Contains(address)).Take(Math.Max(0, ReplicasMin - known.Length))];
     }
 

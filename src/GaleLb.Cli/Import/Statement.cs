@@ -1,6 +1,6 @@
 namespace GaleLb.Cli.Import;
 
-/// <summary>A statement of keepalived.conf or nginx.conf with the statements in its braces.</summary>
+/// <summary>A statement of keepalived.conf or nginx.conf with the statements in its braces, or a value of YAML.</summary>
 internal sealed record Statement(SourceLine At, string[] Words)
 {
     public List<Statement> Children { get; } = [];
