@@ -2,7 +2,7 @@
 _gale_service() {
 	local words='--config --check-config --version --help'
 	[[ ${COMP_WORDS[0]##*/} != gale-lb ]] || words+=' --detach --reload --require-checks'
-	[[ ${COMP_WORDS[0]##*/} != gale-kube ]] || words+=' --check'
+	[[ ${COMP_WORDS[0]##*/} != gale-kube ]] || words+=' --check --plan'
 	if [[ ${COMP_WORDS[COMP_CWORD - 1]} == --config ]]; then
 		mapfile -t COMPREPLY < <(compgen -f -- "${COMP_WORDS[COMP_CWORD]}")
 	else

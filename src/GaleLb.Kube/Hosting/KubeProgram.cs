@@ -23,7 +23,8 @@ internal static class KubeProgram
     public static Task<int> RunAsync(IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, TimeProvider time)
     {
         Option<bool> check = new("--check") { Description = "Like --check-config, and also check the files that the file names" };
-        return new ServiceCommand<KubeOptions>("gale-kube", Description, ConfigurationFile.LoadKube, check).RunAsync(
+        Option<bool> plan = PlanCommand.CreateOption();
+        return new ServiceCommand<KubeOptions>("gale-kube", Description, ConfigurationFile.LoadKube, check, plan).RunAsync(
             arguments, output, errors, async (parsed, file, options) =>
             {
                 ServerAccess cluster, replica;
@@ -42,6 +43,8 @@ internal static class KubeProgram
                     await errors.WriteLineAsync("warning: with insecure-skip-tls-verify, anybody on the path can pose as the API server");
                 if (parsed.GetValue(check))
                     await output.WriteLineAsync($"{file}: ok");
+                else if (parsed.GetValue(plan))
+                    return await new PlanCommand(options, output, errors, time).RunAsync(cluster, replica);
                 else
                     await ServeAsync(options, cluster, replica, new LineLog(output, time), time);
                 return 0;
