@@ -38,7 +38,6 @@ internal static class ReferenceRules
         ["Grpc.Net.Client"] = "GaleLb.Rpc",
         ["Grpc.Tools"] = "GaleLb.Rpc",
         ["Tomlyn"] = "GaleLb.Configuration",
-        ["YamlDotNet"] = "GaleLb.Kube",
         ["Microsoft.AspNetCore.OpenApi"] = "GaleLb.OpenApi",
     };
 
