@@ -1,0 +1,53 @@
+# Only replicas and pool are required. docs/guides/kubernetes.md has the steps, and docs/operations/helm.md the details.
+
+# The addresses of the three or five nodes that run GaleLB, on one network segment. One is enough for a trial.
+replicas: []
+
+# Unused addresses for Services: a range such as 10.0.0.100-10.0.0.150, a prefix, or a list of them. This pool has the name "default".
+pool: ""
+# Further pools, with the keys of [[pools]] in lb.toml: [{name: internet, addresses: [203.0.113.0/28]}]
+pools: []
+
+# An unused address in the nodes' subnet for each replica, in their order. With them, connections survive when a replica stops.
+# For IPv6 Services, append an IPv6 address for each. When left out, the installation takes the last addresses of the first IPv4 range of
+# the pools, and upgrades keep them.
+sourceAddresses: []
+
+image: localhost/gale-lb:latest
+# When left out: Never for an image of localhost/, otherwise IfNotPresent.
+imagePullPolicy: ""
+imagePullSecrets: []
+
+# Keys of gale-kube's file, such as without_class: true.
+kube:
+  group: kubernetes
+  # Control planes often have the label that excludes them, and small clusters have no other nodes.
+  ignore_exclude_label: true
+
+# Sections and keys of lb.toml, such as public_interface: {net_interface_public: eth1}.
+# Both interfaces default to the one that has the replica's address.
+lb:
+  # These ports must be free on the nodes. They differ from those of the packages, because Prometheus and Cockpit use 9090.
+  private_interface:
+    api_port: 7561
+    load_balancer_port: 7562
+    node_port: 7563
+
+# Labels that select the replicas' nodes. When left out, Helm finds the nodes by their addresses.
+nodeSelector: {}
+# A Secret that secret.sh has printed. When left out, Helm creates certificates and tokens.
+existingSecret: ""
+# Where gale-kube reaches the API server, as {host: 10.0.0.10, port: 6443}. When left out: at the Service "kubernetes".
+apiServer: {}
+
+# The filter of system calls for gale-lb. Set Unconfined if your container runtime does not allow bpf() with the capability BPF.
+seccompProfile: RuntimeDefault
+priorityClassName: system-node-critical
+tolerations:
+  - operator: Exists
+# Set no limit of CPU for gale-lb: a throttled replica loses its addresses.
+resources:
+  lb:
+    requests: {cpu: 500m, memory: 256Mi}
+  kube:
+    requests: {cpu: 50m, memory: 64Mi}
