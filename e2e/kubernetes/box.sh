@@ -2,6 +2,7 @@
 # box.sh - keeps a kubelet and its containers away from this machine.
 #
 #   box.sh run CGROUP STATE COMMAND...   runs a command as process 1 of new mount, pid, uts, ipc and cgroup namespaces
+#   box.sh prefer CGROUP                 gives a box the share of the processors that gale-lb takes outside a box
 #   box.sh remove PREFIX                 removes the cgroups of ended boxes whose names begin with PREFIX
 #
 # Inside, the machine's files, /sys and all kernel settings outside net.* are read-only. /var is STATE/var, and /run is empty.
@@ -84,6 +85,14 @@ mount_files() { # STATE
 	mount --make-rshared /
 }
 
+prefer() { # CGROUP
+	if has_unified_cgroups; then
+		echo 1000 >"$cgroups/$1/cpu.weight"
+	else
+		echo 10240 >"$cgroups/cpu$(awk -F: '$2 ~ /(^|,)cpu(,|$)/ { print $3 }' /proc/self/cgroup)/$1/cpu.shares"
+	fi
+}
+
 remove() { # PREFIX
 	local _
 	for _ in {1..100}; do
@@ -113,6 +122,7 @@ enter)
 	mount_files "$2"
 	HOME=/var/tmp TMPDIR=/var/tmp exec "${@:3}"
 	;;
+prefer) prefer "${2:?a cgroup is missing}" ;;
 remove) remove "${2:?a prefix is missing}" ;;
 *)
 	sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p}' "$0" >&2

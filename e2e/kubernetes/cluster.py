@@ -145,6 +145,7 @@ class Cluster:
     def write_credentials(self) -> None:
         files = self.files
         addresses = [API_SERVICE_ADDRESS, KEEPALIVED_ADDRESS, *(network.private_addresses(machine)[0] for machine in self.controls)]
+        addresses.append("10.98.16.1")  # the Service "kubernetes"
         request = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", 2)
         call(*request, "-subj", f"/CN={self.name}", "-keyout", files / "ca.key", "-out", files / "ca.crt",
              "-addext", "keyUsage=critical,keyCertSign")

@@ -10,7 +10,8 @@ import tomllib
 import network
 from cluster import API_SERVICE_ADDRESS, Cluster
 from galelb import Controllers, Replicas
-from guides.lab import ROOT
+from guides.lab import ROOT, call
+from release import Release
 
 FILES = ROOT / ".build/kubernetes" / network.PREFIX[:-1]
 
@@ -22,12 +23,14 @@ class Layout:
     kubelets: bool = False
     api_behind_galelb: bool = False
     shared: bool = False  # the machines of the replicas are the control machines and the workers
+    chart: bool = False  # GaleLB runs in pods on the workers
 
 
 PLAIN = Layout("plain")
 API_SERVERS = Layout("api-servers", api_behind_galelb=True)
 SHARED = Layout("shared", workers=3, api_behind_galelb=True, shared=True)
 KUBELETS = Layout("kubelets", kubelets=True)
+CHART = Layout("chart", workers=5, kubelets=True, chart=True)
 LARGE = Layout("large", workers=20)
 
 
@@ -48,12 +51,17 @@ class Lab:
             for n, node in enumerate(example["nodes"], 1):
                 node["ip"] = self.prod.control_address(n)
         self.gale = Replicas(self.files, example if layout.api_behind_galelb else {}, one_file=layout.shared)
+        if layout.chart:
+            self.gale = Release(self.files, self.prod)
 
     def start(self, with_galelb: bool = True) -> None:
         network.up(0 if self.layout.shared else self.prod.workers[-1].number)
         if self.files.exists():
             shutil.rmtree(self.files)
         self.files.mkdir(parents=True, mode=0o700)
+        if isinstance(self.gale, Release):
+            self.start_with_chart(self.gale)
+            return
         self.gale.write_files()
         if with_galelb:
             self.gale.start()
@@ -67,13 +75,22 @@ class Lab:
             self.controllers.start()
             self.controllers.wait_for_first_write()
 
+    def start_with_chart(self, release: Release) -> None:
+        self.prod.start_control_plane()
+        self.prod.start_workers(kubelets=True)
+        self.controllers = Controllers("prod", self.files, self.prod.create_account())  # they stay stopped
+        release.import_image()
+        for worker in self.prod.workers:
+            call(network.HERE / "box.sh", "prefer", worker.cgroup)
+        release.install()
+
     def save_state(self, name: str) -> None:
         """Writes what GaleLB and the cluster have now, as far as they answer."""
         state = {}
         for path in ("status", "nodes", "services", "addresses", "events"):
             with contextlib.suppress(OSError):
                 state[f"galelb {path}"] = self.gale.get(path)
-        for path in ("services", "nodes", "events"):
+        for path in ("services", "nodes", "pods", "events"):
             with contextlib.suppress(OSError):
                 state[f"prod {path}"] = self.prod.api.get(f"/api/v1/{path}")["items"]
         (self.files / f"{name}.json").write_text(json.dumps(state, indent=1))

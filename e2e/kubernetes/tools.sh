@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # tools.sh DIRECTORY - links the programs of the test clusters into DIRECTORY/bin, and builds the image of their pods.
 #
-# A program comes from KUBE_TOOLS (at any depth), otherwise from PATH. If it is in neither, Kubernetes comes from conda-forge
+# A program comes from KUBE_TOOLS (at any depth), otherwise from PATH. If it is in neither, Kubernetes and Helm come from conda-forge
 # by micromamba, and the others from packages of the distribution, which are only unpacked. Nothing is installed outside .build.
 # Kubernetes comes from PATH only if kube-apiserver does: a kubectl alone can have any version.
 set -euo pipefail
@@ -10,7 +10,7 @@ root=${here%/e2e/kubernetes}
 source "$root/bench/packages.sh"
 
 tools=${1:?usage: tools.sh DIRECTORY}
-readonly version=1.34.3
+readonly version=1.34.3 helm_version=4.2.0
 readonly from_conda=(kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubectl)
 readonly from_packages=(etcd containerd containerd-shim-runc-v2 ctr runc ptp host-local loopback)
 readonly packages=(etcd-server containerd runc containernetworking-plugins iptables)
@@ -36,6 +36,17 @@ find_in_kubernetes() { # PROGRAM
 			die "micromamba could not install Kubernetes; see $tools/conda.log"
 	fi
 	echo "$tools/conda/bin/$1"
+}
+
+find_helm() {
+	find_in_path helm && return
+	if [[ ! -x $tools/helm/bin/helm ]]; then
+		command -v micromamba >/dev/null || die "helm is missing. Put it into PATH or into the directory KUBE_TOOLS, or install micromamba"
+		echo "kubernetes: getting Helm $helm_version from conda-forge" >&2
+		micromamba create --yes --quiet --prefix "$tools/helm" --override-channels --channel conda-forge \
+			kubernetes-helm="$helm_version" >"$tools/helm.log" 2>&1 || die "micromamba could not install Helm; see $tools/helm.log"
+	fi
+	echo "$tools/helm/bin/helm"
 }
 
 unpacked() { unpack_packages kubernetes "${packages[@]}"; }
@@ -114,6 +125,7 @@ done
 for program in "${from_packages[@]}"; do
 	link "$program" find_in_system
 done
+link helm find_helm
 wrap_iptables
 wrap_balancers
 build_image

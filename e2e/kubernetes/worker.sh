@@ -3,6 +3,11 @@
 set -euo pipefail
 state=$1 image=$2
 
+# For the pods of GaleLB. Their log is in memory, because a disk that compilers use may take seconds for a sync.
+mount -t bpf -o mode=700 bpf /sys/fs/bpf
+mkdir -p /var/lib/gale-lb-pods
+mount -t tmpfs -o mode=755 tmpfs /var/lib/gale-lb-pods
+
 containerd --config "$state/containerd.toml" --log-level warn &
 until [[ -S /run/containerd/containerd.sock ]]; do
 	kill -0 $!

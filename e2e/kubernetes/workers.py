@@ -70,6 +70,8 @@ class Pod:
 
 
 class Worker:
+    box: subprocess.Popen[bytes]
+
     def __init__(self, index: int, number: int, files: pathlib.Path, proxy_mode: str, kind: str) -> None:
         self.name = f"worker-{index}"
         self.low_priority = index > PROMPT_WORKERS
@@ -77,6 +79,7 @@ class Worker:
         self.files = files
         self.proxy_mode = proxy_mode
         self.machine = f"{kind}-{number}"
+        self.cgroup = f"{PREFIX}box-{number}"
         self.addresses = network.private_addresses(self.machine)
         self.pod_networks = (f"10.100.{number}.0/24", f"fd98:100:{number}::/64")
         self.pods: dict[int, Pod] = {}
@@ -126,10 +129,17 @@ class Worker:
         (state / "cni/pods.conflist").write_text(json.dumps(plugins))
         (state / "containerd.toml").write_text(CONTAINERD.format(image=IMAGE, tools=TOOLS, state=state))
         (state / "kubelet.json").write_text(json.dumps(KUBELET))
-        network.start(
-            self.machine, self.files / f"kubelet-{self.name}.log", HERE / "box.sh", "run", f"{PREFIX}box-{self.number}", state,
+        self.box = network.start(
+            self.machine, self.files / f"kubelet-{self.name}.log", HERE / "box.sh", "run", self.cgroup, state,
             HERE / "worker.sh", state, TOOLS / "answer.tar",
             f"--kubeconfig={kubeconfig}", f"--hostname-override={self.name}", f"--node-ip={','.join(self.addresses)}")
+
+    def run(self, *command: object) -> str:
+        """Runs a command with the files and the processes that the kubelet sees."""
+        return call("nsenter", f"--target={self.box.pid}", "--mount", "--net", f"--pid=/proc/{self.box.pid}/ns/pid_for_children", *command)
+
+    def ctr(self, *arguments: object) -> str:
+        return self.run("ctr", "--namespace=k8s.io", *arguments)
 
     def pod(self, n: int = 1) -> Pod:
         """Returns a plain pod, which starts when it is first asked for."""
