@@ -48,7 +48,6 @@ public sealed class KubeConfigurationTests
             compared => compared.WithStrictOrdering());
 
     [Theory]
-    [InlineData("pools = [\"a\"]", "1:1: kubeconfig: is missing; expected a path to a file")]
     [InlineData("kubeconfig = \"k\"\npools = []", "2:9: pools: *expected a list of pools*")]
     [InlineData("kubeconfig = \"k\"\npools = [\"-a\"]", "2:*: pools*expected the name of a pool*")]
     [InlineData(Least + "pool = 1", "3:1: pool: unknown key; did you mean pools?")]
@@ -78,8 +77,8 @@ public sealed class KubeConfigurationTests
     {
         string text = File.ReadAllText(Path.Combine(TestFiles.RepositoryRoot, "configs", "kube.toml"));
 
-        Read(text).Options.Should().NotBeNull();
-        foreach (ConfigurationKey key in KubeSchema.Section.Keys)
+        (Read(text).Options?.Kubeconfig).Should().NotBeNull("the sample is not for pods");
+        foreach (ConfigurationKey key in KubeSchema.Section.Keys.Where(key => key.Name != "kubeconfig"))
             text.Should().Contain($"\n{(key.Required ? "" : "# ")}{key.Name} = {(key.HasLiteralDefault ? key.DefaultText + "\n" : "")}");
     }
 

@@ -30,7 +30,7 @@ internal static class KubeReader
         string directory = Path.GetDirectoryName(Path.GetFullPath(path)) ?? "/";
         return options with
         {
-            Kubeconfig = Path.Combine(directory, options.Kubeconfig),
+            Kubeconfig = options.Kubeconfig is null ? null : Path.Combine(directory, options.Kubeconfig),
             TokenFile = options.TokenFile is null ? null : Path.Combine(directory, options.TokenFile),
             CaFile = options.CaFile is null ? null : Path.Combine(directory, options.CaFile),
         };

@@ -5,7 +5,8 @@ namespace GaleLb.Configuration.Options;
 /// <summary>A valid configuration of gale-kube, with defaults for missing keys.</summary>
 public sealed record KubeOptions
 {
-    public string Kubeconfig { get; init; } = "";
+    /// <summary>Null for the pod's service account.</summary>
+    public string? Kubeconfig { get; init; }
 
     /// <summary>Null for the kubeconfig's current context.</summary>
     public string? Context { get; init; }

@@ -12,8 +12,9 @@ internal static class KubeSchema
     public static readonly ConfigurationSection<KubeOptions> Section = new("",
         "One file describes one Kubernetes cluster, and has no sections. Relative paths start at the directory of the file.");
 
-    public static readonly ConfigurationKey<string> Kubeconfig = Section.Key("kubeconfig", TextKinds.FilePath, null,
-        (o, v) => o with { Kubeconfig = v }, "File with the address of the API server and the credentials for it.");
+    public static readonly ConfigurationKey<string?> Kubeconfig = Section.Key("kubeconfig", TextKinds.OptionalFilePath,
+        "the pod's service account", (o, v) => o with { Kubeconfig = v },
+        "File with the address of the API server and the credentials for it. It is required outside a pod.");
 
     public static readonly ConfigurationKey<string?> Context = Section.Key("context",
         TextKinds.Optional(TextKinds.Text("the name of a context", t => t.Length > 0)), "the current context",

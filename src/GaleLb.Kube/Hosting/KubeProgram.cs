@@ -24,13 +24,18 @@ internal static class KubeProgram
     {
         Option<bool> check = new("--check") { Description = "Like --check-config, and also check the files that the file names" };
         Option<bool> plan = PlanCommand.CreateOption();
-        return new ServiceCommand<KubeOptions>("gale-kube", Description, ConfigurationFile.LoadKube, check, plan).RunAsync(
+        Option<string[]> prepare = ReplicaFile.CreateOption();
+        return new ServiceCommand<KubeOptions>("gale-kube", Description, ConfigurationFile.LoadKube, check, plan, prepare).RunAsync(
             arguments, output, errors, async (parsed, file, options) =>
             {
+                if (parsed.GetValue(prepare) is [var template, var written])
+                    return ReplicaFile.Write(template, written, Environment.GetEnvironmentVariable, errors);
                 ServerAccess cluster, replica;
                 try
                 {
-                    cluster = Kubeconfig.Load(options.Kubeconfig, options.Context);
+                    cluster = options.Kubeconfig is null
+                        ? ServiceAccount.Load(Environment.GetEnvironmentVariable)
+                        : Kubeconfig.Load(options.Kubeconfig, options.Context);
                     replica = ServerAccess.OfReplica(options);
                 }
                 catch (InvalidDataException e)

@@ -15,7 +15,7 @@ public sealed class KubeProgramTests : IDisposable
     [InlineData("--check", "kubeconfig = 'config'\ncontext = 'y'", 2, "gale-kube: */config:2:11: contexts: no context is named \"y\"*")]
     [InlineData("--check", "kubeconfig = 'config'\ntoken_file = 'gone'", 2, "gale-kube: token_file: */gone cannot be read*")]
     [InlineData("--check", "kubeconfig = 'config'\napi = 'https://lb'\nca_file = 'config'", 2, "gale-kube: ca_file: *no certificate\n")]
-    [InlineData("--check", "", 2, "*/prod.toml:1:1: kubeconfig: is missing*")]
+    [InlineData("--check-config", "", 0, "*/prod.toml: ok\n")]
     [InlineData("--version", "", 0, "gale-kube 0.*")]
     public async Task RunAsync_OptionThatDoesNotServe_PrintsItsResult(string option, string keys, int exitCode, string printed)
     {
