@@ -247,6 +247,24 @@ public sealed partial record CheckFields
     /// <summary>File with the private key of cert_file (PEM). The name of a file in secrets_directory. Default: none.</summary>
     [KeyField("key_file"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? KeyFile { get; set; }
+
+    /// <summary>
+    /// TCP port whose handshake keeps a healthy defined node while port refuses connections, for tcp and http. Never use it for a check
+    /// that finds a primary (docs/operations/checks.md). From 1 to 65535. Default: none.
+    /// </summary>
+    [KeyField("fallback_port"), JsonPropertyOrder(24), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? FallbackPort { get; set; }
+
+    /// <summary>
+    /// Time for which a healthy defined node stays while port refuses connections, in place of fallback_port. A duration such as "30s".
+    /// Default: none.
+    /// </summary>
+    [KeyField("refusal_grace"), JsonPropertyOrder(25), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? RefusalGrace { get; set; }
+
+    /// <summary>Whether nodes can pass although port has never answered. Needs fallback_port or refusal_grace. Default: false.</summary>
+    [KeyField("port_optional"), JsonPropertyOrder(26), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? PortOptional { get; set; }
 }
 
 public sealed partial record ClientLimitsFields

@@ -21,6 +21,9 @@ public readonly record struct CheckResult(CheckOutcome Outcome, string Detail)
 {
     public static CheckResult Passed { get; } = new(CheckOutcome.Passed, "");
 
+    /// <summary>Whether the node has refused the TCP connection, so that no server has seen the check.</summary>
+    public bool IsRefusal { get; init; }
+
     internal static CheckResult Failed(string detail) => new(CheckOutcome.Failed, detail);
 
     /// <summary>The server has sent nothing until the timeout. Without a connection, nothing shows that its machine is alive.</summary>

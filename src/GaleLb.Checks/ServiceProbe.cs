@@ -136,7 +136,7 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         }
         catch (SocketException error)
         {
-            return Failure($"connecting to {target}", error);
+            return Failure($"connecting to {target}", error) with { IsRefusal = error.SocketErrorCode == SocketError.ConnectionRefused };
         }
         catch (OperationCanceledException)
         {

@@ -84,6 +84,9 @@ public static class StateVersions
     /// <summary>A service keeps its former check and ports while no node passes the new ones.</summary>
     public const uint HeldChanges = 8;
 
+    /// <summary>A check can keep a node whose health port refuses connections.</summary>
+    public const uint CheckFallbacks = 8;
+
     /// <summary>Services, nodes and settings are encoded with tags.</summary>
     public const uint TaggedFields = 8;
 
@@ -125,6 +128,7 @@ public static class StateVersions
         (ExtendedChecks, "checks of type tls, udp, dns and mysql, and those with steps, headers or files"),
         (DnsOptions, "hold, family and the default name_servers of nodes from DNS"),
         (HeldChanges, "services that keep their check and port while no node passes the new ones"),
+        (CheckFallbacks, "fallback_port, refusal_grace and port_optional of checks"),
         (MemberDrains, "galectl cluster drain"),
         (ReservedPools, "auto_assign and namespaces of pools"),
         (SourceOwners, "sources of nodes whose commands name their owner"),

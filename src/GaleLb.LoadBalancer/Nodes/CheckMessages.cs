@@ -8,6 +8,8 @@ internal static class CheckMessages
 {
     public static void AddTo(ServiceConfig service, ServiceCheck check)
     {
+        // Only replicas use fallbacks.
+        check = check.WithoutFallback();
         if (!check.IsExtended)
         {
             service.Check = Basic(check);

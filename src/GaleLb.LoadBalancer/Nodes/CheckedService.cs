@@ -11,13 +11,16 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>The number of results in a row like the last one.</summary>
     private int _inRow;
 
-    private readonly ServiceCheck _asked = check with { IntervalMs = 0, Rise = 0, Fall = 0 };
+    private readonly ServiceCheck _asked = check.WithoutFallback() with { IntervalMs = 0, Rise = 0, Fall = 0 };
 
     public string Service { get; } = service;
 
     public ServiceCheck Check { get; } = check;
 
     public IPEndPoint Target { get; } = target;
+
+    /// <summary>Null if each refusal is a failure.</summary>
+    public CheckFallback? Fallback { get; } = check.HasFallback ? new(check) : null;
 
     /// <summary>Passed, failed or draining; null without enough results.</summary>
     public CheckOutcome? State { get; private set; } = state;
@@ -75,6 +78,8 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         int needed = outcome switch
         {
             CheckOutcome.Passed => Check.Rise,
+            // The node has not asked for this drain: its fallback port has failed.
+            CheckOutcome.Draining when result.IsRefusal && State == CheckOutcome.Passed => Check.Fall,
             // A node that has failed may answer so while it starts.
             CheckOutcome.Draining => State == CheckOutcome.Failed && !isStarting ? int.MaxValue : 1,
             // The port of the new check may open later. Until then, the service forwards as before.
@@ -83,6 +88,8 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         };
         if (_inRow >= needed)
             State = outcome;
+        if (!result.IsRefusal)
+            Fallback?.Note(result, State);
     }
 
     private static CheckOutcome Counted(CheckResult result) =>

@@ -41,6 +41,9 @@ internal sealed class NodeChecker(
     private readonly CheckSecrets _secrets = probe.Secrets;
     private readonly long _startedAt = time.GetTimestamp();
     private readonly Dictionary<string, CheckedNode> _nodes = new(StringComparer.Ordinal);
+
+    /// <summary>By service with an optional health port: until when its last success on any node shows that the port is in use.</summary>
+    private readonly Dictionary<string, TimeSpan> _portInUseUntil = new(StringComparer.Ordinal);
     private ClusterState _followed = ClusterState.Empty;
     private ulong _checksIndex;
 
@@ -129,6 +132,7 @@ internal sealed class NodeChecker(
                 CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
             if (isAllowed(target.EndPoint.Address))
                 result = await RunAsync(target);
+            bool isRefused = result.IsRefusal;
             if (result.Outcome == CheckOutcome.Passed && services[0].NewPortProbe is { } newPort)
             {
                 // Silence proves nothing: a firewall may admit only the source addresses there.
@@ -137,19 +141,11 @@ internal sealed class NodeChecker(
                 else
                     Array.ForEach(services, service => service.NewPortProbe = null);
             }
-            lock (_gate)
-            {
-                Array.ForEach(services, service => service.IsRunning = false);
-                // A failure during a delay of this process may be its own.
-                if (stop.IsCancellationRequested || (result.Outcome != CheckOutcome.Passed && lag() > PauseTolerantClock.LagMax))
-                    return;
-                _reached = null;
-                CheckedService[] changed = Array.FindAll(services, service => Take(service, result));
-                foreach (IGrouping<CheckOutcome?, CheckedService> equal in changed.Where(s => !s.IsTrial).GroupBy(s => s.State))
-                    LogChange(node.Record.Name, [.. equal], result);
-                if (changed.Length > 0)
-                    Report(node);
-            }
+
+            if (isRefused)
+                await Task.WhenAll(services.GroupBy(s => s.Check.FallbackPort).Select(same => FallBackAsync(same.Key, [.. same], result)));
+            else
+                Finish(node, services, result with { IsRefusal = false }, handshake: null, stop);
         }
         catch (Exception error)
         {
@@ -158,6 +154,49 @@ internal sealed class NodeChecker(
             lock (_gate)
                 Array.ForEach(services, service => service.IsRunning = false);
         }
+
+        async Task FallBackAsync(ushort port, CheckedService[] same, CheckResult refusal)
+        {
+            CheckResult? handshake = port == 0 ? null : await RunAsync(
+                new ProbeTarget(new ServiceCheck { TimeoutMs = target.Check.TimeoutMs }, new IPEndPoint(target.EndPoint.Address, port)));
+            Finish(node, same, refusal, handshake, stop);
+        }
+    }
+
+    /// <param name="handshake">The result at the fallback port of these services; null if none was tried.</param>
+    private void Finish(CheckedNode node, CheckedService[] services, CheckResult result, CheckResult? handshake, CancellationToken stop)
+    {
+        lock (_gate)
+        {
+            Array.ForEach(services, service => service.IsRunning = false);
+            // A failure during a delay of this process may be its own.
+            if (stop.IsCancellationRequested || ((handshake ?? result).Outcome != CheckOutcome.Passed && lag() > PauseTolerantClock.LagMax))
+                return;
+            _reached = null;
+            CheckedService[] changed = Array.FindAll(services, service => Take(service, Judge(node.Record, service, result, handshake)));
+            foreach (IGrouping<CheckOutcome?, CheckedService> equal in changed.Where(s => !s.IsTrial).GroupBy(s => s.State))
+                LogChange(node.Record.Name, [.. equal], equal.First().Last!.Value);
+            if (changed.Length > 0)
+                Report(node);
+        }
+    }
+
+    /// <summary>Returns the result that counts for a service. Only a fallback changes it.</summary>
+    private CheckResult Judge(NodeRecord node, CheckedService service, CheckResult result, CheckResult? handshake)
+    {
+        ServiceCheck check = service.Check;
+        TimeSpan memory = TimeSpan.FromMilliseconds((check.Fall * check.IntervalMs) + check.TimeoutMs);
+        if (check.PortOptional && result.Outcome == CheckOutcome.Passed)
+            _portInUseUntil[service.Service] = Now + memory;
+        if (!result.IsRefusal || service.Fallback is not { } fallback)
+            return result;
+        // The log has no results of a new or changed check yet.
+        bool isPending = service.IsTrial || _followed.FindService(service.Service) is { Pending: not null, IsHeld: false };
+        CheckOutcome? agreed = isPending ? null : StateOf(node, service.Service);
+        // A drain ends only after the other nodes have had the time to answer this process.
+        if (check.PortOptional && agreed == CheckOutcome.Draining && service.Last is null)
+            return result with { Outcome = CheckOutcome.Draining };
+        return fallback.Judge(result, handshake, agreed, Now < _portInUseUntil.GetValueOrDefault(service.Service), Now);
     }
 
     private async Task<CheckResult> RunAsync(ProbeTarget target)
@@ -272,6 +311,8 @@ internal sealed class NodeChecker(
                 _nodes.Remove(name);
         }
 
+        foreach (string name in _portInUseUntil.Keys.Where(name => !served.Contains(name)).ToArray())
+            _portInUseUntil.Remove(name);
         ServiceDefinition[] definitions = [.. state.Services.Values.Select(s => s.Definition).Where(s => served.Contains(s.Name))];
         foreach (string warning in CheckWarnings.Find(definitions.Except(_served), _secrets))
             Log.LogWarning("{Warning}", warning);
@@ -312,7 +353,7 @@ internal sealed class NodeChecker(
                 };
                 // Services that share the port of their check need not wait for a node that is known to work, or to be dead.
                 byTarget ??= running.Where(s => s is { Check.Port: not 0, State: not null, Last: not null }).ToLookup(s => s.Target);
-                if (check.Type != CheckType.Dns && byTarget[target].FirstOrDefault(planned.Continues) is { } equal)
+                if (check.Type != CheckType.Dns && byTarget[target].FirstOrDefault(planned.CanJoin) is { } equal)
                     one.Join(equal);
             }
 

@@ -38,6 +38,15 @@ internal sealed record PlannedCheck(
     public bool Continues(CheckedService running) => (IsTrial || !running.IsTrial)
         && (Check, Target, ExpectsHeader, NewPort).Equals((running.Check, running.Target, running.ExpectsHeader, running.NewPort));
 
+    /// <summary>Whether the results of another service count for this one. Their fallbacks can differ while these are not in use.</summary>
+    public bool CanJoin(CheckedService other)
+    {
+        if (!Check.HasFallback || !other.Check.HasFallback)
+            return Continues(other);
+        return other.Last is { IsRefusal: false } && Check.WithoutFallback() == other.Check.WithoutFallback()
+            && (this with { Check = other.Check }).Continues(other);
+    }
+
     private static IPEndPoint? FindNewPort(ServiceRecord service, NodeRecord node, IPEndPoint checkedPort)
     {
         bool hasOneTcpPort = service.Definition is { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4, IsRange: false };

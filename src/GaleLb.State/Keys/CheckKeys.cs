@@ -193,5 +193,35 @@ public static class CheckKeys
         Help = "Number of failed checks in a row after which a node gets no connections.",
     });
 
+    public static readonly Key<ServiceCheck> FallbackPort = All.Add<long>(new(
+        tag: 24, "fallback_port", KeyKinds.Port, c => c.FallbackPort, (c, v) => c with { FallbackPort = (ushort)v })
+    {
+        Help = "TCP port whose handshake keeps a healthy defined node while port refuses connections, for tcp and http. Never use it "
+            + "for a check that finds a primary (docs/operations/checks.md).",
+        Since = StateVersions.CheckFallbacks,
+        WhenOmitted = "none",
+        AppliesTo = CanFallBack,
+    });
+
+    public static readonly Key<ServiceCheck> RefusalGrace = All.Add<long>(new(
+        tag: 25, "refusal_grace", new DurationKind(DurationKind.Second, DurationKind.Day), c => c.RefusalGraceMs,
+        (c, v) => c with { RefusalGraceMs = v })
+    {
+        Help = "Time for which a healthy defined node stays while port refuses connections, in place of fallback_port.",
+        Since = StateVersions.CheckFallbacks,
+        WhenOmitted = "none",
+        AppliesTo = CanFallBack,
+    });
+
+    public static readonly Key<ServiceCheck> PortOptional = All.Add<bool>(new(
+        tag: 26, "port_optional", KeyKinds.Flag, c => c.PortOptional, (c, v) => c with { PortOptional = v })
+    {
+        Help = "Whether nodes can pass although port has never answered. Needs fallback_port or refusal_grace.",
+        Since = StateVersions.CheckFallbacks,
+        AppliesTo = CanFallBack,
+    });
+
+    private static bool CanFallBack(ServiceCheck check) => check.Type is CheckType.Tcp or CheckType.Http;
+
     private static uint SinceOf(CheckType type) => type <= CheckType.Https ? StateVersions.Checks : StateVersions.ExtendedChecks;
 }

@@ -131,7 +131,7 @@ internal static class ServiceCheckRules
             return false;
         ServiceCheck formerWithNewTiming =
             former with { IntervalMs = check.IntervalMs, TimeoutMs = check.TimeoutMs, Rise = check.Rise, Fall = check.Fall };
-        if (check != formerWithNewTiming)
+        if (check.WithoutFallback() != formerWithNewTiming.WithoutFallback())
             return false;
         return check.Port != 0 || nodes.All(node => before.PortOn(node.Port) == after.PortOn(node.Port));
     }

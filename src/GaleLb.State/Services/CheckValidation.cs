@@ -17,7 +17,16 @@ internal static class CheckValidation
     /// <summary>Stored answers have the field of the first fault, so the order of released rules never changes.</summary>
     public static Fault? FindFault(ServiceCheck check) =>
         InValues(check) ?? InTexts(check) ?? InType(check) ?? InSteps(check) ?? InRequest(check) ?? InQuery(check)
-        ?? InFileNames(check) ?? InFiles(check) ?? CheckKeys.Interval.Check(check) ?? InTimes(check) ?? CheckKeys.All.FindFault(check);
+        ?? InFileNames(check) ?? InFiles(check) ?? CheckKeys.Interval.Check(check) ?? InTimes(check) ?? CheckKeys.All.FindFault(check)
+        ?? InFallback(check);
+
+    private static Fault? InFallback(ServiceCheck check) => check switch
+    {
+        { FallbackPort: not 0, RefusalGraceMs: not 0 } => ("refusal_grace", "either fallback_port or refusal_grace expected; not both"),
+        { PortOptional: true, HasFallback: false } => ("port_optional", "fallback_port or refusal_grace is expected with it"),
+        { HasFallback: true, Port: 0 } => ("port", "a port is expected with fallback_port and refusal_grace"),
+        _ => null,
+    };
 
     private static Fault? InValues(ServiceCheck check)
     {

@@ -136,6 +136,18 @@ public sealed record ServiceCheck
     /// <summary>The number of failed checks in a row after which it gets none.</summary>
     public byte Fall { get; init; } = 3;
 
+    /// <summary>The TCP port whose handshake keeps a node while <see cref="Port"/> refuses connections; 0 for none.</summary>
+    public ushort FallbackPort { get; init; }
+
+    /// <summary>How long a node stays while <see cref="Port"/> refuses connections, in place of a fallback port; 0 for none.</summary>
+    public long RefusalGraceMs { get; init; }
+
+    /// <summary>Whether nodes can pass although <see cref="Port"/> has never answered.</summary>
+    public bool PortOptional { get; init; }
+
+    /// <summary>Whether a node can pass while <see cref="Port"/> refuses connections.</summary>
+    public bool HasFallback => FallbackPort != 0 || RefusalGraceMs != 0;
+
     /// <summary>The files that the check reads, each with its key.</summary>
     public IEnumerable<(string Field, string Name)> Files =>
         CheckKeys.All.Keys.Where(key => key.Kind is TextKind { Form: TextForm.SecretFile } && key.IsSetIn(this))
@@ -146,6 +158,9 @@ public sealed record ServiceCheck
 
     /// <summary>The first state version that can store this check.</summary>
     public uint StateVersionMin => Math.Max(StateVersions.Checks, CheckKeys.All.StateVersionMinOf(this));
+
+    /// <summary>Returns the check for which each refused connection is a failure.</summary>
+    public ServiceCheck WithoutFallback() => HasFallback ? this with { FallbackPort = 0, RefusalGraceMs = 0, PortOptional = false } : this;
 
     /// <summary>Returns the invalid field and the reason; null if the check is valid.</summary>
     public (string Field, string Message)? Check() => CheckValidation.FindFault(this);

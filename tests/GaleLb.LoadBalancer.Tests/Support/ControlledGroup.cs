@@ -1,11 +1,13 @@
 using System.Net;
 using GaleLb.Checks;
+using GaleLb.LoadBalancer.Nodes;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GaleLb.LoadBalancer.Tests.Support;
 
@@ -17,12 +19,14 @@ internal sealed class ControlledGroup : IAsyncDisposable
 {
     public const ushort ProxyPort = 10256;
 
-    public static readonly CheckResult Refused = new(CheckOutcome.Failed, "refused"), NoPod = new(CheckOutcome.Draining, "503");
+    public static readonly CheckResult Refused = new(CheckOutcome.Failed, "refused") { IsRefusal = true };
+    public static readonly CheckResult NoPod = new(CheckOutcome.Draining, "503");
     public static readonly CheckResult NoAnswer = new(CheckOutcome.Unreached, "no answer");
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(50);
 
     private readonly NodeDefinition[] _workers;
+    private NodeChecker? _restarted;
 
     public ControlledGroup(int workers)
     {
@@ -72,13 +76,26 @@ internal sealed class ControlledGroup : IAsyncDisposable
         for (int round = 0; round < seconds * 1000 / Round.TotalMilliseconds; round++)
         {
             Side.Time.Advance(Round);
-            await Side.Checker.RunOnceAsync(CancellationToken.None);
+            await (_restarted ?? Side.Checker).RunOnceAsync(CancellationToken.None);
             await Side.RoundAsync();
             invariant?.Invoke();
         }
     }
 
-    public ValueTask DisposeAsync() => Side.DisposeAsync();
+    /// <summary>Continues with a checker that knows only the log. A test can do that once.</summary>
+    public void RestartChecker() => _restarted = new NodeChecker(
+        Side.Machine, Side.Observations, new ServiceProbe(new CheckSecrets("/nonexistent"), Side.Time), _ => true, () => 0,
+        () => TimeSpan.Zero, Side.Time, NullLogger<NodeChecker>.Instance)
+    {
+        Probe = Side.Checker.Probe,
+    };
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_restarted is not null)
+            await _restarted.DisposeAsync();
+        await Side.DisposeAsync();
+    }
 
     private static ServiceDefinition Service(int number, ushort checkPort, IEnumerable<ListedNode> nodes) => new(
         $"s{number}", [new IPAddress([203, 0, 113, (byte)number])], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple,

@@ -66,7 +66,10 @@ public sealed class KeyTableTests
         new(20, "interval", "2000", 5_000L),
         new(21, "timeout", "1000", 500L),
         new(22, "rise", "2", 100L),
-        new(23, "fall", "3", 100L));
+        new(23, "fall", "3", 100L),
+        new(24, "fallback_port", "0", 30_080L),
+        new(25, "refusal_grace", "0", 300_000L),
+        new(26, "port_optional", "false", true));
 
     [Fact]
     public void ClientLimits_EachKey_IsPinnedStoredAndCompared() => Verify(

@@ -35,6 +35,17 @@ public sealed class CheckValidationTests
         Refuses(Http with { StatusFirst = first, StatusLast = last, DrainStatus = drain }, fault);
 
     [Fact]
+    public void Check_Fallback_NeedsAPortAndOneKind()
+    {
+        ServiceCheck check = Http with { Port = 10256, FallbackPort = 30080, PortOptional = true };
+        Accepts(check);
+        check.StateVersionMin.Should().Be(StateVersions.CheckFallbacks);
+        Refuses(check with { RefusalGraceMs = 1000 }, "refusal_grace: either *");
+        Refuses(check with { FallbackPort = 0 }, "port_optional: *");
+        Refuses(check with { Port = 0 }, "port: *");
+    }
+
+    [Fact]
     public void Check_Headers_AcceptsOnlyThoseThatLeaveTheRequestIntact()
     {
         Accepts(Http with { Headers = [new("X-Check", Longest), new("Authorization", "Bearer a")] });
