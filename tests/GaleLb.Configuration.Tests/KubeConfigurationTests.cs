@@ -24,6 +24,7 @@ public sealed class KubeConfigurationTests
             class = "example.com/other"
             without_class = true
             ignore_exclude_label = true
+            forwarding = "l4"
             node_check_port = 4240
             node_check_path = ""
             api = "https://lb-0:5556"
@@ -39,6 +40,7 @@ public sealed class KubeConfigurationTests
                 Class = "example.com/other",
                 WithoutClass = true,
                 IgnoreExcludeLabel = true,
+                Forwarding = KubeForwarding.L4,
                 NodeCheckPort = 4240,
                 NodeCheckPath = "",
                 Api = new Uri("https://lb-0:5556"),

@@ -5,6 +5,8 @@ namespace GaleLb.Configuration.Options;
 /// <summary>A valid configuration of gale-kube, with defaults for missing keys.</summary>
 public sealed record KubeOptions
 {
+    public const ushort KubeProxyPort = 10256;
+
     /// <summary>Null for the pod's service account.</summary>
     public string? Kubeconfig { get; init; }
 
@@ -20,7 +22,11 @@ public sealed record KubeOptions
     public string Class { get; init; } = "galelb.io/lb";
     public bool WithoutClass { get; init; }
     public bool IgnoreExcludeLabel { get; init; }
-    public ushort NodeCheckPort { get; init; } = 10256;
+
+    /// <summary>For Services without an annotation for it.</summary>
+    public KubeForwarding Forwarding { get; init; }
+
+    public ushort NodeCheckPort { get; init; } = KubeProxyPort;
 
     /// <summary>Empty if the check only connects.</summary>
     public string NodeCheckPath { get; init; } = "/healthz";
@@ -28,4 +34,12 @@ public sealed record KubeOptions
     public Uri Api { get; init; } = new("http://127.0.0.1:5555");
     public string? TokenFile { get; init; }
     public string? CaFile { get; init; }
+}
+
+public enum KubeForwarding
+{
+    /// <summary>The fields of each Service decide.</summary>
+    Auto,
+    L4,
+    L2,
 }

@@ -39,6 +39,12 @@ internal static class KubeSchema
         (o, v) => o with { WithoutClass = v },
         "Whether Services without a class are served too. No other load balancer of the cluster may serve them.");
 
+    public static readonly ConfigurationKey<KubeForwarding> Forwarding = Section.Key("forwarding",
+        ValueKinds.Choice(("auto", KubeForwarding.Auto), ("l4", KubeForwarding.L4), ("l2", KubeForwarding.L2)), "\"auto\"",
+        (o, v) => o with { Forwarding = v },
+        "Forwarding of Services without the annotation `galelb.io/forwarding`. With \"auto\", their fields decide. A change ends the "
+        + "connections of the Services that it affects.");
+
     public static readonly ConfigurationKey<bool> IgnoreExcludeLabel = Section.Key("ignore_exclude_label", ValueKinds.Boolean, "false",
         (o, v) => o with { IgnoreExcludeLabel = v },
         "Whether nodes with the label `node.kubernetes.io/exclude-from-external-load-balancers` get connections. In small clusters, "

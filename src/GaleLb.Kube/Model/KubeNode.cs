@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace GaleLb.Kube.Model;
 
-/// <summary>A Node of Kubernetes. Its conditions are left out, because health checks decide whether it works.</summary>
+/// <summary>A Node of Kubernetes.</summary>
 internal sealed record KubeNode : IKubeObject
 {
     public ObjectMeta Metadata { get; set; } = new();
@@ -23,6 +23,15 @@ internal sealed record Taint(string? Key = null);
 internal sealed record NodeStatus
 {
     public IReadOnlyList<NodeAddress> Addresses { get; set; } = [];
+
+    /// <summary>Only those that report a broken pod network. Health checks decide about everything else.</summary>
+    public IReadOnlyList<NodeCondition?>? Conditions
+    {
+        get;
+        set => field = [.. (value ?? []).Where(condition => condition is { Type: "NetworkUnavailable", Status: "True" })];
+    } = [];
 }
+
+internal sealed record NodeCondition(string? Type = null, string? Status = null);
 
 internal sealed record NodeAddress(string? Type = null, string? Address = null);

@@ -24,5 +24,20 @@ internal sealed record ServicePlan(Service Service, ImmutableArray<IPAddress> Ad
     /// <summary>Node ports at which connections show whether kube-proxy knows the Service. Empty without TCP, pods or L4.</summary>
     public ImmutableArray<IPEndPoint> NodePorts { get; init; } = [];
 
-    public IReadOnlyList<Ingress> Ingress => [.. Addresses.Select(address => new Ingress(address.ToString(), WantsVip ? "VIP" : "Proxy"))];
+    /// <summary>The end of each message while the Service has L4 in place of L2. <see cref="ForwardingChoice"/> reads it again.</summary>
+    public string? Advice { get; init; }
+
+    public IReadOnlyList<Ingress> Ingress => IngressOf(Service, Addresses, WantsVip);
+
+    /// <summary>Before Kubernetes 1.30, the API server drops ipMode, and kube-proxy treats each address as with "VIP".</summary>
+    public static IReadOnlyList<Ingress> IngressOf(Service service, IEnumerable<IPAddress> addresses, bool isVip)
+    {
+        bool isDropped = ServiceStatusPatch.FindCondition(service) is not null
+            && service.Status.LoadBalancer.Ingress.Any(ingress => ingress is { Ip: not null, IpMode: null });
+        string mode = isVip ? "VIP" : "Proxy";
+        return [.. addresses.Select(address => new Ingress(address.ToString(), isDropped ? null : mode))];
+    }
+
+    public Verdict WithAdvice(Verdict verdict) =>
+        Advice is null ? verdict : new(verdict.Reason, $"{ShortText.Of(verdict.Message, Verdict.MessageMax - Advice.Length - 1)} {Advice}");
 }

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
 using GaleLb.Kube.Model;
+using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
@@ -15,18 +16,35 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     /// <summary>Each node port that is tried opens a connection to a pod.</summary>
     private const int NodePortsMax = 32;
 
+    /// <summary>How long a node stays without kube-proxy if no TCP node port can show that its rules still work.</summary>
+    private const string RefusalGrace = "5m";
+
     private static readonly ListedNodeFields[] NoNodes = [new(ListedNode.NoNode)];
 
     private readonly GroupNames _names = new(options.Group);
+    private readonly ILookup<ObjectKey?, ServiceDocument> _present =
+        facts.Present.Values.ToLookup(service => new GroupNames(options.Group).ServiceOf(service.Name));
 
     /// <param name="listCostMax">What the list of nodes of each port may cost in the <see cref="ListBudget"/>.</param>
     public ServicePlan Plan(DesiredService desired, ImmutableArray<IPAddress> addresses, long listCostMax)
     {
         AddressFamily[] families = [.. addresses.Select(address => address.AddressFamily)];
-        Worker? distant = desired.WantsL2
-            ? families.SelectMany(workers.Usable).FirstOrDefault(worker => !facts.Segment.Any(network => network.Contains(worker.Address)))
-            : null;
-        bool wantsVip = desired.WantsL2 && distant is null;
+        Pods pods = new(slices[desired.Key], families);
+        ServiceDocument? present = _present[desired.Key].FirstOrDefault();
+        bool wantsL2 = ForwardingChoice.WantsL2(desired, options);
+        Worker? distant = wantsL2 ? FindDistant(desired, pods, families) : null;
+        // Without node ports, the other nodes are all that a served Service can keep.
+        bool skipsDistant = distant is not null && !desired.HasNodePorts && present?.Forwarding == "l2";
+        bool canUseL2 = distant is null ? !ForwardingChoice.KeepsL4(desired, present) : skipsDistant;
+        bool wantsVip = wantsL2 && canUseL2, fallsBack = wantsL2 && !canUseL2;
+        if (skipsDistant)
+        {
+            desired = desired.Note(new(
+                Reason.NoNodePorts,
+                $"The node {distant!.Node} ({distant.Address}) gets no connections, because it is not on the private segment of the "
+                + "replicas. It needs L4, and L4 needs allocateLoadBalancerNodePorts: true."));
+        }
+
         if (!wantsVip && !desired.HasNodePorts)
         {
             desired = desired.Refuse(new(
@@ -40,14 +58,12 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         // Until kube-proxy knows the address, a node would route the packets back to the replica.
         IReadOnlyList<Ingress> ingress = desired.Service.Status.LoadBalancer.Ingress;
         bool awaitsStatus = wantsVip
-            && (facts.Unsettled.Contains(desired.Key)
-                || !addresses.All(address => ingress.Contains(new Ingress(address.ToString(), "VIP"))));
+            && (facts.Unsettled.Contains(desired.Key) || !ServicePlan.IngressOf(desired.Service, addresses, true).All(ingress.Contains));
         bool bridgesWithL4 = awaitsStatus && desired.HasNodePorts && ServiceStatusPatch.FindCondition(desired.Service)?.Status == "True";
         bool isL2 = wantsVip && !bridgesWithL4;
         List<ServiceRequest> services = [], withNodes = [];
         ImmutableArray<IPEndPoint> nodePorts = [];
         Verdict? nodesFault = null;
-        Pods pods = new(slices[desired.Key], families);
         Dictionary<Pod[], Choice> choices = [];
         foreach (ServicePort port in desired.Ports)
         {
@@ -73,10 +89,16 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
                 nodePorts = [.. choice.Usable.Take(NodePortsMax).Select(worker => new IPEndPoint(worker.Address, port.NodePort))];
         }
 
+        // Instances of two releases must not replace each other's message all the time.
+        Verdict? fault = desired.Fault ?? nodesFault;
+        Verdict? said = fallsBack && fault is null && families.SelectMany(workers.Usable).Any(IsDistant)
+            ? ForwardingChoice.FindVerdictWithoutAdvice(desired.Service)
+            : null;
         return new ServicePlan(
             desired.Service, services.Count > 0 ? addresses : [.. addresses.Intersect(desired.Published)],
-            desired.Fault ?? nodesFault ?? Served(desired, isL2, distant))
+            fault ?? said ?? (fallsBack ? ServedWithL4(desired, distant) : Served(desired, isL2)))
         {
+            Advice = fallsBack && said is null ? ForwardingChoice.AdviceFor(desired) : null,
             Services = [.. services],
             WithNodes = [.. withNodes],
             WantsVip = wantsVip,
@@ -88,14 +110,33 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
     private static string WhyNoL2(Worker distant) =>
         $"L2 is not possible, because the node {distant.Node} ({distant.Address}) is not on the private segment of the replicas";
 
-    private Verdict Served(DesiredService desired, bool isL2, Worker? distant)
-    {
-        if (distant is not null)
-        {
-            string affinity = desired.HasAffinity ? ", and all clients of a node reach the same pod" : "";
-            return new(Reason.ServedWithL4, $"{WhyNoL2(distant)}. With L4, pods do not see the addresses of clients{affinity}.");
-        }
+    private bool IsDistant(Worker worker) => !facts.Segment.Any(network => network.Contains(worker.Address));
 
+    /// <summary>Returns a node on another segment that would get connections of the Service.</summary>
+    private Worker? FindDistant(DesiredService desired, Pods pods, AddressFamily[] families)
+    {
+        Worker[] distant = [.. families.SelectMany(workers.Usable).Where(IsDistant)];
+        if (!desired.IsLocal || distant.Length == 0)
+            return distant.FirstOrDefault();
+        HashSet<string?> used =
+        [
+            .. desired.Ports.Select(pods.Of).Distinct().SelectMany(found => found)
+                .Select(pod => workers.Find(pod.Node ?? "", pod.Family)?.Name),
+            .. desired.Ports.Select(port => KeepList(desired, port)).OfType<Choice>()
+                .SelectMany(kept => kept.Nodes.Select(node => node.Name).Concat(kept.Backups)),
+        ];
+        return distant.FirstOrDefault(worker => used.Contains(worker.Name));
+    }
+
+    private static Verdict ServedWithL4(DesiredService desired, Worker? distant)
+    {
+        string why = distant is null ? "The Service keeps L4, because a change to L2 would end its connections" : WhyNoL2(distant);
+        string affinity = desired.HasAffinity ? ", and all clients of a node reach the same pod" : "";
+        return new(Reason.ServedWithL4, $"{why}. With L4, pods do not see the addresses of clients{affinity}.");
+    }
+
+    private Verdict Served(DesiredService desired, bool isL2)
+    {
         string header = desired.Annotations.ProxyProtocol ? " TCP connections begin with a PROXY protocol header." : "";
         return new(Reason.Served, $"GaleLB serves the Service in the group {options.Group}, with {(isL2 ? "L2" : "L4")}.{header}");
     }
@@ -111,7 +152,7 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         Hash = desired.HasAffinity ? "source" : "five_tuple",
         TargetPort = isL2 ? null : port.NodePort,
         ProxyProtocol = desired.Annotations.ProxyProtocol && port.Protocol == "TCP",
-        Check = CheckOf(desired),
+        Check = WithFallback(CheckOf(desired), desired, port),
         Allow = desired.Allow,
         Nodes = NoNodes,
         // Datagrams have no end of their own. They must leave a node that has no pod anymore.
@@ -135,6 +176,17 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         return options.NodeCheckPath.Length > 0 ? check : check with { Type = "tcp", Path = null, DrainStatus = null };
     }
 
+    /// <summary>The rules of kube-proxy work while it restarts. k3s has its health port only on loopback.</summary>
+    private CheckFields WithFallback(CheckFields check, DesiredService desired, ServicePort port)
+    {
+        if (facts.StateVersion < StateVersions.CheckFallbacks)
+            return check;
+        ServicePort? tcp = port.Protocol == "TCP" ? port
+            : desired.Ports.Where(other => other.Protocol == "TCP").MinBy(other => other.Port != port.Port);
+        check = check with { PortOptional = check.Port == KubeOptions.KubeProxyPort };
+        return tcp is { NodePort: > 0 } ? check with { FallbackPort = tcp.NodePort } : check with { RefusalGrace = RefusalGrace };
+    }
+
     private static Choice WithoutPods(ServicePort port) =>
         new(NoNodes, [], [], new(Reason.NoPods, $"No pod is ready for port {DesiredService.Describe([port])}, so clients are refused."));
 
@@ -153,8 +205,7 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
 
     private Choice Choose(DesiredService desired, Pod[] found, AddressFamily[] families, bool isL2, long listCostMax)
     {
-        Choice choice = desired.IsLocal ? ChooseLocal(found, listCostMax) : new Choice(
-            [.. families.Select(family => new ListedNodeFields(_names.AllNodes(family)))], [], [.. families.SelectMany(workers.Usable)]);
+        Choice choice = desired.IsLocal ? ChooseLocal(found, isL2, listCostMax) : ChooseAll(families, isL2, listCostMax);
         // L4 keeps the family of a packet. L2 needs an address only to find the node's MAC address.
         AddressFamily[] missing = [.. families.Except(choice.Usable.Select(worker => worker.Address.AddressFamily))];
         if (missing.Length == 0 || (isL2 && choice.Usable.Length > 0))
@@ -163,18 +214,38 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
         return choice with { Fault = workers.Explain($"{subject} can get connections over {GroupNames.WordOf(missing[0])}.") };
     }
 
+    /// <summary>Nodes with a broken pod network are backup nodes. If there are too many for that, the others are listed by name.</summary>
+    private Choice ChooseAll(AddressFamily[] families, bool isL2, long costMax)
+    {
+        Worker[] usable = [.. families.SelectMany(workers.Usable)];
+        Worker[] broken = usable.All(worker => worker.LacksNetwork) ? [] : [.. usable.Where(worker => worker.LacksNetwork)];
+        if (broken.Length > ServiceDefinition.BackupNodesMax || (isL2 && usable.Any(IsDistant)))
+        {
+            Pod[] everywhere = [.. usable.Select(worker => new Pod(worker.Node, worker.Address.AddressFamily, IsReady: true))];
+            return ChooseLocal(everywhere, isL2, costMax) with { Fault = null };
+        }
+
+        return new Choice(
+            [.. families.Select(family => new ListedNodeFields(_names.AllNodes(family)))], [.. broken.Select(worker => worker.Name)],
+            usable);
+    }
+
     /// <summary>
     /// The weight of a node is the number of its ready pods. A node with only terminating pods is a backup node: it keeps its flows, and
-    /// gets new ones while no other node can, such as before the first check of the node with the new pod.
+    /// gets new ones while no other node can, such as before the first check of the node with the new pod. So is a node with a broken
+    /// pod network.
     /// </summary>
-    private Choice ChooseLocal(Pod[] found, long costMax)
+    private Choice ChooseLocal(Pod[] found, bool isL2, long costMax)
     {
         (Worker Worker, int Ready)[] nodes =
         [
             .. found.GroupBy(pod => workers.Find(pod.Node ?? "", pod.Family)).Where(node => node.Key is not null)
+                .Where(node => !isL2 || node.Key!.IsExcluded || !IsDistant(node.Key))
                 .Select(node => (Worker: node.Key!, Ready: Math.Min(node.Count(pod => pod.IsReady), NodeDescription.WeightMax)))
                 .OrderBy(node => node.Worker.Name, StringComparer.Ordinal),
         ];
+        if (nodes.Any(node => node is { Ready: > 0, Worker: { LacksNetwork: false, IsExcluded: false } }))
+            nodes = [.. nodes.Select(node => node.Worker.LacksNetwork ? (node.Worker, 0) : node)];
         (Worker Worker, int Ready)[] affordable = TakeWithin(nodes, costMax);
         Worker[] backups =
             [.. affordable.Where(node => node.Ready == 0).Select(node => node.Worker).Take(ServiceDefinition.BackupNodesMax)];

@@ -12,6 +12,9 @@ namespace GaleLb.Kube.Planning;
 /// <param name="IsExcluded">Whether it gets no new connections.</param>
 internal sealed record Worker(string Name, string Node, IPAddress Address, bool IsExcluded)
 {
+    /// <summary>Whether its pod network is reported broken.</summary>
+    public bool LacksNetwork { get; init; }
+
     public NodeRequest Request => new(Name, Address.ToString()) { Weight = IsExcluded ? 0 : null };
 }
 
@@ -35,7 +38,10 @@ internal sealed class Workers
             .ThenBy(node => node.Metadata.Name, StringComparer.Ordinal)];
         Worker[] all = [.. newestFirst
             .SelectMany(node => AddressesOf(node).Select(address => new Worker(
-                names.Of(node.Metadata.Name, address.AddressFamily), node.Metadata.Name, address, IsExcluded(node, options))))
+                names.Of(node.Metadata.Name, address.AddressFamily), node.Metadata.Name, address, IsExcluded(node, options))
+            {
+                LacksNetwork = node.Status.Conditions is { Count: > 0 },
+            }))
             .Concat(facts.Kept.Nodes).DistinctBy(worker => worker.Address).OrderBy(worker => worker.Name, StringComparer.Ordinal)];
         All = [.. all.Where(worker => rejections.Of(worker.Request) is null)];
         _byNode = All.Where(worker => defined.Contains(worker.Name)).ToDictionary(worker => (worker.Node, worker.Address.AddressFamily));

@@ -47,7 +47,13 @@ internal sealed class Readiness(Func<IReadOnlyList<IPEndPoint>, CancellationToke
             .ToDictionary(key => key, key => _unpublishedSince.GetValueOrDefault(key, time.GetTimestamp()));
         foreach (ObjectKey key in _unpublishedSince.Keys)
             _vipSince[key] = time.GetTimestamp();
-        return [.. plans.Select(plan => Of(plan, view, former.GetValueOrDefault(plan.Service.Metadata.Key), cancellation))];
+        return [.. plans.Select(Publish)];
+
+        Publication Publish(ServicePlan plan)
+        {
+            Publication publication = Of(plan, view, former.GetValueOrDefault(plan.Service.Metadata.Key), cancellation);
+            return publication with { Verdict = plan.WithAdvice(publication.Verdict) };
+        }
     }
 
     private static bool LacksVip(ServicePlan plan) =>

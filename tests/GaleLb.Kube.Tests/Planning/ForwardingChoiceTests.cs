@@ -1,0 +1,130 @@
+using GaleLb.Api;
+using GaleLb.Configuration.Options;
+using GaleLb.Kube.Model;
+using GaleLb.Kube.Planning;
+using GaleLb.Kube.Tests.Reconciling;
+
+namespace GaleLb.Kube.Tests.Planning;
+
+/// <summary>The cluster has the node "far" on another segment.</summary>
+public sealed class ForwardingChoiceTests : IDisposable
+{
+    private readonly ReconcilerFixture _test = new();
+
+    public ForwardingChoiceTests() => Cluster.AddNode("far", "10.9.0.1");
+
+    private TestCluster Cluster => _test.Cluster;
+    private ServiceRequest Defined => _test.Balancer.Group.Services!.Single();
+    private Condition Said => ServiceStatusPatch.FindCondition(Cluster["web"])!;
+
+    public void Dispose() => _test.Dispose();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Round_PodVisitsADistantNode_KeepsL4UntilTheOwnerAsks(bool isAnnotated)
+    {
+        Cluster.Add("web", Local, isAnnotated ? ["forwarding=l2"] : []);
+        (await WithPodsAsync("w1", "far starting")).Should().Be("l2 Served");
+        (await WithPodsAsync("w1", "far")).Should().Be("l4 ServedWithL4");
+        (await WithPodsAsync()).Should().Be("l4 NoPods");
+        _test.Balancer.Passes = false;
+        (await WithPodsAsync("w1")).Should().Be("l4 NoNodes");
+        _test.Balancer.Passes = true;
+        _test.Restart();
+        (await WithPodsAsync("w1")).Should().Be("l4 ServedWithL4");
+        Said.Message.Should().Match("The Service keeps L4*To ask for L2 again*");
+
+        if (isAnnotated)
+            (await AnnotateAsync("l4")).Should().Be("l4 Served");
+        (await AnnotateAsync("l2")).Should().Be("l2 Served");
+    }
+
+    [Theory]
+    [InlineData("ServedWithL4")]
+    [InlineData("NoNodes")]
+    public async Task Round_FallbackOfAnEarlierRelease_KeepsL4(string reason)
+    {
+        Cluster.Add("web", Local);
+        await WithPodsAsync("far");
+        (Said.Reason, Said.Message) = (reason, "an earlier text");
+
+        (await WithPodsAsync("w1")).Should().Be("l4 ServedWithL4");
+
+        (Said.Message == "an earlier text").Should().Be(reason == "ServedWithL4");
+    }
+
+    [Theory]
+    [InlineData("w1", "l2 Served")]
+    [InlineData("w1 starting", "l2 NoPods")]
+    public async Task Round_OwnerChangesThePolicyToLocal_ChangesToL2(string pod, string expected)
+    {
+        Cluster.Add("web");
+        await WithPodsAsync(pod);
+        ServiceSpec spec = Cluster["web"].Spec with { };
+        Local(spec);
+
+        Cluster.Put(Cluster["web"] with { Spec = spec });
+
+        (await WithPodsAsync(pod)).Should().Be(expected);
+    }
+
+    [Fact]
+    public async Task Round_PodOnADistantNodeWithoutNodePorts_KeepsTheOtherPodsInService()
+    {
+        Cluster.Add("web", Local).Spec.Ports[0].NodePort = 0;
+        (await WithPodsAsync("w1")).Should().Be("l2 Served");
+
+        (await WithPodsAsync("w1", "far")).Should().Be("l2 NoNodePorts");
+
+        Defined.Nodes!.Select(node => node.Name).Should().Equal("prod.ipv4.w1");
+    }
+
+    [Theory]
+    [InlineData(KubeForwarding.L4, "Local", 30080, "pool=public", false)]
+    [InlineData(KubeForwarding.L4, "Local", 30080, "forwarding=l2", true)]
+    [InlineData(KubeForwarding.L4, "Local", 0, "pool=public", true)]
+    [InlineData(KubeForwarding.L2, "Cluster", 30080, "pool=public", true)]
+    [InlineData(KubeForwarding.L2, "Cluster", 30080, "forwarding=l4", false)]
+    [InlineData(KubeForwarding.L2, "Cluster", 30080, "proxy-protocol=true", false)]
+    public void Plan_DefaultForwarding_YieldsToWhatTheServiceNeeds(
+        KubeForwarding mode, string policy, int nodePort, string annotation, bool isL2)
+    {
+        TestCluster cluster = new();
+        cluster.Options = cluster.Options with { Forwarding = mode };
+        cluster.Add("web", spec => (spec.ExternalTrafficPolicy, spec.Ports[0].NodePort) = (policy, nodePort), annotation);
+
+        (cluster.Plan("web").WantsVip, cluster.Plan("web").Verdict.Reason).Should().Be((isL2, Reason.Served));
+    }
+
+    [Theory]
+    [InlineData("l2")]
+    [InlineData("l4")]
+    public void Plan_ApiServerDropsIpMode_ServesWithoutAnotherPatch(string forwarding)
+    {
+        Cluster.Add("web", Local, $"forwarding={forwarding}");
+        Cluster.Publish("web", "203.0.113.9", mode: null!);
+
+        ServicePlan plan = Cluster.Plan("web");
+
+        plan.WithNodes.Single().Forwarding.Should().Be(forwarding);
+        plan.Ingress.Should().Equal(Cluster["web"].Status.LoadBalancer.Ingress);
+    }
+
+    private static void Local(ServiceSpec spec) => (spec.ExternalTrafficPolicy, spec.HealthCheckNodePort) = ("Local", 32000);
+
+    private Task<string> AnnotateAsync(string forwarding)
+    {
+        Dictionary<string, string> annotations = new() { ["galelb.io/forwarding"] = forwarding };
+        Cluster.Put(Cluster["web"] with { Metadata = Cluster["web"].Metadata with { Annotations = annotations } });
+        return WithPodsAsync("w1");
+    }
+
+    private async Task<string> WithPodsAsync(params string[] pods)
+    {
+        Cluster.SetPods("web", pods);
+        await _test.RunAsync(8);
+        (await _test.RunAsync(2)).Should().BeEmpty();
+        return $"{Defined.Forwarding} {Said.Reason}";
+    }
+}

@@ -1,0 +1,60 @@
+using GaleLb.Api;
+using GaleLb.Kube.Planning;
+using static GaleLb.Kube.Tests.Planning.TestCluster;
+
+namespace GaleLb.Kube.Tests.Planning;
+
+public sealed class NodeHealthPlanTests
+{
+    private readonly TestCluster _cluster = new();
+
+    [Theory]
+    [InlineData(8, "Cluster", "TCP", "30080 True, 30053 True, 30053 True")]
+    [InlineData(8, "Local", "TCP", "30080 False, 30053 False, 30053 False")]
+    [InlineData(8, "Cluster", "SCTP", "5m True")]
+    [InlineData(7, "Cluster", "TCP", " ,  ,  ")]
+    public void Plan_Checks_FallBackToATcpNodePortOrATime(uint version, string policy, string protocol, string expected)
+    {
+        _cluster.Add("web", spec => (spec.ExternalTrafficPolicy, spec.HealthCheckNodePort, spec.Ports) =
+            (policy, 32000, [Port(80, protocol), Port(53, protocol), Port(53, "UDP")]));
+        PlanFacts facts = new(_cluster.Segment, new HashSet<string>(), _cluster.Unsettled, Rejections.None, KeptState.None);
+
+        GroupPlan plan = GroupPlan.Of(
+            _cluster.Options, _cluster.Snapshot, _cluster.Admitted, new([.. _cluster.Claims.Select(_cluster.Answer)]),
+            facts with { StateVersion = version });
+
+        string.Join(", ", plan.Services[0].Services.Select(s => $"{s.Check!.FallbackPort}{s.Check.RefusalGrace} {s.Check.PortOptional}"))
+            .Should().Be(expected);
+    }
+
+    [Theory]
+    [InlineData("Cluster", "w1", "* | w1")]
+    [InlineData("Cluster", "w1 w2 w3 w4", "* | ")]
+    [InlineData("Local", "w1", "w2 | w1")]
+    [InlineData("Local", "w1 w2", "w1 w2 | ")]
+    public void Plan_BrokenPodNetwork_MakesABackupNodeWhileOthersCanServe(string policy, string broken, string expected)
+    {
+        _cluster.Add("web", spec => spec.ExternalTrafficPolicy = policy, "forwarding=l4");
+        _cluster.SetPods("web", "w1", "w2");
+        _cluster.Node("w2").Status.Conditions = [new("NetworkUnavailable", "False"), new("Ready", "True"), null];
+        foreach (string node in broken.Split(' '))
+            _cluster.Node(node).Status.Conditions = [new("NetworkUnavailable", "True")];
+
+        ServiceRequest service = _cluster.Plan("web").Services.Single();
+
+        $"{string.Join(' ', service.Nodes!.Select(node => node.Name))} | {string.Join(' ', service.BackupNodes!)}".Replace("prod.ipv4.", "")
+            .Should().Be(expected);
+    }
+
+    [Fact]
+    public void Plan_MoreBrokenNodesThanBackupNodes_GivesWeightOnlyToTheOthers()
+    {
+        _cluster.Add("web");
+        for (int i = 10; i < 80; i++)
+            _cluster.AddNode($"b{i}", $"10.0.0.{i}").Status.Conditions = [new("NetworkUnavailable", "True")];
+
+        ServiceRequest service = _cluster.Plan("web").Services.Single();
+
+        (service.Nodes!.Count(node => node.Weight > 0), service.BackupNodes!.Count).Should().Be((4, 64));
+    }
+}
