@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable
 
 import clients
-from checks import becomes, expect, require
+from checks import becomes, expect, require, stays
 from network import CLIENT_IPV6, CLIENTS
 from services import DUAL_STACK, KINDS, LOCAL, ports
 from suite import Run, case
@@ -58,8 +58,10 @@ def other_segment(run: Run) -> None:
         expect("ipMode", service.ip_modes(), {"Proxy"})
     finally:
         run.prod.api.send("DELETE", "/api/v1/nodes/remote")
-    expect("the address without that node", service.wait_until_served(), address)
-    expect("ipMode without that node", service.ip_modes(), {"VIP"})
+    stays("ipMode without that node", service.ip_modes, {"Proxy"}, seconds=2)
+    run.prod.api.patch(service.path, {"metadata": {"annotations": {"galelb.io/forwarding": "l2"}}})
+    expect("the address after the owner has asked for L2", service.wait_until_served(), address)
+    expect("ipMode then", service.ip_modes(), {"VIP"})
 
 
 @case(13)
