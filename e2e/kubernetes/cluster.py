@@ -61,7 +61,7 @@ class Cluster:
         for n in self.etcd_members:
             self.start_api_server(n)
 
-    def start_api_server(self, n: int) -> None:
+    def start_api_server(self, n: int, *options: str) -> None:
         files = self.files
         etcd = self.control_address(n if n in self.etcd_members else 1)
         self.api_servers[n] = self.start(
@@ -70,7 +70,7 @@ class Cluster:
             f"--token-auth-file={files}/tokens.csv", "--authorization-mode=RBAC", f"--service-account-issuer=https://{self.name}.test",
             f"--service-account-key-file={files}/accounts.key", f"--service-account-signing-key-file={files}/accounts.key",
             "--service-cluster-ip-range=10.98.16.0/20,fd98:16::/112", "--disable-admission-plugins=ServiceAccount",
-            f"--watch-cache={supports_watch_cache()}")
+            f"--watch-cache={supports_watch_cache()}", *options)
         api = self.api_at(self.control_address(n))
         becomes(f"/readyz of API server {n} of {self.name}", lambda: api.status_of("GET", "/readyz"), 200, seconds=180, pause=0.3)
 

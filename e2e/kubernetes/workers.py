@@ -97,19 +97,22 @@ class Worker:
         network.ip(self.machine, *(f"route add {pods} via {address}" for pods, address in routes))
         network.on(self.machine, "nft", "-f", "-", text=MASQUERADE)
 
-    def start_proxy(self, kubeconfig: pathlib.Path) -> None:
+    def start_proxy(self, kubeconfig: pathlib.Path, health_address: str = "[::]") -> None:
         # The zeros keep kube-proxy from changing this machine's limits of connection tracking.
         self.proxy = network.start(
             self.machine, self.files / f"kube-proxy-{self.name}.log", "kube-proxy", f"--kubeconfig={kubeconfig}",
             f"--hostname-override={self.name}", f"--proxy-mode={self.proxy_mode}", "--cluster-cidr=10.100.0.0/16,fd98:100::/32",
-            "--healthz-bind-address=[::]:10256", "--nodeport-addresses=primary", "--oom-score-adj=0",
+            f"--healthz-bind-address={health_address}:10256", "--nodeport-addresses=primary", "--oom-score-adj=0",
             "--conntrack-max-per-core=0", "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0",
             low_priority=self.low_priority)
 
-    def restart_proxy(self) -> None:
+    def stop_proxy(self) -> None:
         if self.proxy:
             self.proxy.kill()
             self.proxy.wait()
+
+    def restart_proxy(self) -> None:
+        self.stop_proxy()
         self.start_proxy(self.files / "worker.kubeconfig")
         self.wait_for_proxy()
 

@@ -32,6 +32,9 @@ public sealed record ReplicaDocument
 
     /// <summary>An operator has taken the replica out of service. It keeps its vote.</summary>
     public bool Drained { get; set; }
+
+    /// <summary>The state version that is in force. Replicas that support only version 7 or less leave it out.</summary>
+    public uint? StateVersion { get; set; }
 }
 
 public sealed record RaftDocument

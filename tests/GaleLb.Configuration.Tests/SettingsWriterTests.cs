@@ -82,6 +82,16 @@ public sealed class SettingsWriterTests
         fall = 4
 
         [[services]]
+        name = "proxied"
+        port = 7001
+        check = { port = 10256, fallback_port = 30080, port_optional = true }
+
+        [[services]]
+        name = "patient"
+        port = 7002
+        check = { port = 10256, refusal_grace = "5m" }
+
+        [[services]]
         name = "media"
         addresses = ["203.0.113.11"]
         port = "10000-10999"

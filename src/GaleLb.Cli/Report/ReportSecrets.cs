@@ -20,7 +20,10 @@ internal static partial class ReportSecrets
 
     /// <summary>The fields of a check that stay. Those of a later release are removed like the others.</summary>
     private static readonly string[] Harmless =
-        ["type", "port", "host", "verify", "status", "drain_status", "interval", "timeout", "rise", "fall", "method", "query_type"];
+    [
+        "type", "port", "host", "verify", "status", "drain_status", "interval", "timeout", "rise", "fall", "method", "query_type",
+        "fallback_port", "refusal_grace", "port_optional",
+    ];
 
     /// <summary>Events whose cause can describe a check.</summary>
     private static readonly string[] Describing = ["cluster_founded", "settings_changed", "service_added", "service_changed"];

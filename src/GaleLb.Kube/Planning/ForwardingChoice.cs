@@ -27,7 +27,8 @@ internal static class ForwardingChoice
     public static bool KeepsL4(DesiredService desired, ServiceDocument? present)
     {
         bool canKeep = present?.Forwarding == "l4" && desired.HasNodePorts && !desired.Published.IsEmpty;
-        if (!canKeep || ServiceStatusPatch.FindCondition(desired.Service) is not { Reason: not nameof(Reason.Served) } condition)
+        Condition? condition = ServiceStatusPatch.FindCondition(desired.Service);
+        if (!canKeep || condition is null or { Reason: nameof(Reason.Served) or nameof(Reason.AddressKept) })
             return false;
         if (condition.Message.Contains(Advice, StringComparison.Ordinal))
             return desired.Annotations.WantsL2 != true || condition.Message.Contains(AdviceWithAnnotation, StringComparison.Ordinal);

@@ -31,6 +31,9 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
     /// <summary>The ETag that the group had after the last write; null before the first one.</summary>
     public ulong? GroupIndex => _written?.GroupIndex;
 
+    /// <summary>As in <see cref="PlanFacts"/>. Dry runs leave it out: a missing fallback of a check is no reason to take over.</summary>
+    public uint StateVersion { get; set; }
+
     public async Task<GroupPlan> WriteAsync(
         ClusterSnapshot cluster, BalancerView view, IReadOnlyList<IPNetwork> segment, IReadOnlySet<ObjectKey> unsettled,
         CancellationToken cancellation)
@@ -55,7 +58,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
         (ulong? seen, IReadOnlySet<string> nodes) = (view.GroupIndex, view.Nodes);
         for (int attempt = 1; ; attempt++)
         {
-            PlanFacts facts = new(segment, nodes, unsettled, _rejections, kept) { Present = view.Services };
+            PlanFacts facts = new(segment, nodes, unsettled, _rejections, kept) { Present = view.Services, StateVersion = StateVersion };
             GroupPlan plan = GroupPlan.Of(options, cluster, admitted.Services, claimed.Answers, facts);
             byte[] body = JsonSerializer.SerializeToUtf8Bytes(plan.Group, BalancerJson.Default.GroupRequest);
             if (_written is { } last && last.GroupIndex == seen && body.AsSpan().SequenceEqual(last.Body))

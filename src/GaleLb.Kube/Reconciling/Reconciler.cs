@@ -116,6 +116,7 @@ internal sealed class Reconciler
         if (_mirror.Current is null)
             return IdleInterval;
         StatusDocument status = await _client.ReadStatusAsync(cancellation);
+        _group.StateVersion = status.Replica.StateVersion ?? 0;
         IPNetwork[] segment =
             [.. status.DataPlane.Interfaces.Where(i => i.Side != "public").SelectMany(i => i.Networks).Select(IPNetwork.Parse)];
         // Without it, this instance would take all nodes for distant ones, and change all Services to L4.

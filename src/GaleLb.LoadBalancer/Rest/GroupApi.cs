@@ -61,7 +61,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         // The addresses of the services may just have been assigned through another replica.
         if (ApiAccess.GroupOf(request)?.Pools is not null)
             await runner.CatchUpAsync(request);
-        GroupContent Read(byte[] body) => requests.Read(name, body, request.ContentType, ApiAccess.GroupOf(request), states.State.Pools);
+        GroupContent Read(byte[] body) => requests.Read(name, body, request.ContentType, ApiAccess.GroupOf(request), states.State);
         int bytesMax = GroupRequestParser.IsToml(request.ContentType) ? ConfigurationFile.AppliedBytesMax : BodyBytesMax;
         (GroupContent wanted, ulong hash) =
             await runner.Bodies.ReadAsync(request, bytesMax, body => (Read(body), XxHash64.HashToUInt64(body)));

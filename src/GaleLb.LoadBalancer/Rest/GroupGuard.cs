@@ -142,7 +142,9 @@ internal sealed class GroupGuard(
 
         Problem? FindInService(ServiceDefinition service) =>
             Invalid("target_port", atMembers.Select(node => ownPorts.FindObstacle([service with { HealthCheck = null }], node)))
-            ?? Invalid("check.port", atMembers.Select(node => ownPorts.FindObstacle([service], node)));
+            ?? Invalid("check.port", atMembers.Select(
+                node => ownPorts.FindObstacle([service with { HealthCheck = service.HealthCheck?.WithoutFallback() }], node)))
+            ?? Invalid("check.fallback_port", atMembers.Select(node => ownPorts.FindObstacle([service], node)));
 
         bool IsInEffect(ServiceDefinition service) => state.FindService(service.Name) is { } now && service.Describes(now.Definition);
 

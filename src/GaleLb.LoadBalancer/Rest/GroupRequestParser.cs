@@ -5,6 +5,7 @@ using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Writing;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.State;
 using GaleLb.State.Nodes;
 using GaleLb.State.Pools;
 using GaleLb.State.Services;
@@ -17,13 +18,14 @@ internal sealed class GroupRequestParser(
     ServiceRequestParser services, NodeRequestParser nodes, DefinitionObstacles obstacles, FileSettings own)
 {
     /// <param name="scope">The limits of the caller's token; null if it has none.</param>
-    public GroupContent Read(string group, byte[] body, string? contentType, GroupScope? scope, PoolState pools)
+    public GroupContent Read(string group, byte[] body, string? contentType, GroupScope? scope, ClusterState state)
     {
+        PoolState pools = state.Pools;
         GroupContent content = new();
         if (IsToml(contentType))
             ReadToml(body, content);
         else
-            ReadJson(RequestFields.Read(body, contentType, RestJson.Default.GroupRequest), content);
+            ReadJson(RequestFields.Read(body, contentType, RestJson.Default.GroupRequest), content, state);
         ClusterSettings read = content.Settings;
         content.Settings = read with
         {
@@ -101,14 +103,28 @@ internal sealed class GroupRequestParser(
         content.Warnings = [.. file.Warnings.Select(warning => warning.ToString())];
     }
 
-    private void ReadJson(GroupRequest request, GroupContent content)
+    /// <summary>A controller that does not know fallbacks of checks must not undo the work of an instance that does.</summary>
+    private ServiceDefinition Define(ServiceRequest request, ClusterState state)
+    {
+        ServiceDefinition wanted = services.Define(request.Name!, request);
+        if (request.Check is not { FallbackPort: null, RefusalGrace: null, PortOptional: null }
+            || state.FindService(wanted.Name)?.Definition is not { HealthCheck: { HasFallback: true } check } present)
+        {
+            return wanted;
+        }
+
+        bool isSame = check.WithoutFallback() == wanted.HealthCheck && present.TargetPort == wanted.TargetPort;
+        return isSame ? wanted with { HealthCheck = check } : wanted;
+    }
+
+    private void ReadJson(GroupRequest request, GroupContent content, ClusterState state)
     {
         // A body without it is more likely a mistake than the wish to remove all services.
         if (request.Services is null)
             throw Problem.Invalid("services", "the services of the group expected; [] for none");
         content.Settings = content.Settings with
         {
-            Services = Take(content, FileEntry.Services, request.Services, s => s.Name, s => services.Define(s.Name!, s)),
+            Services = Take(content, FileEntry.Services, request.Services, s => s.Name, s => Define(s, state)),
             Nodes = Take(content, FileEntry.Nodes, request.Nodes ?? [], n => n.Name, n => nodes.Read(n.Name!, n, isOfOperator: false)),
         };
     }

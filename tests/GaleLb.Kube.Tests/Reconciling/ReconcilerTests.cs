@@ -170,7 +170,7 @@ public sealed class ReconcilerTests : IDisposable
     [Fact]
     public async Task Round_DistantNodeThatGaleLbRefuses_NeverChangesAServiceToL4()
     {
-        Cluster.Add("web", spec => spec.ExternalTrafficPolicy = "Local");
+        Cluster.Add("web", spec => spec.SessionAffinity = "ClientIP");
         await _test.RunAsync(2);
         _test.Balancer.Rejects = "prod.ipv4.far";
 

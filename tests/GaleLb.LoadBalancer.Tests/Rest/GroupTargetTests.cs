@@ -47,6 +47,7 @@ public sealed class GroupTargetTests
     [Theory]
     [InlineData(OwnPort, "target_port")]
     [InlineData("check = { port = 5555 }", "check.port")]
+    [InlineData("check = { port = 80, fallback_port = 5555 }", "check.fallback_port")]
     public async Task Service_ChangedToAnOwnPortOfItsNode_KeepsItsDefinitionUnlessTheNodeLeaves(string keys, string field)
     {
         await using TenantCluster cluster = await StartAsync();
