@@ -23,7 +23,8 @@ internal sealed class ArpSettings(Link publicLink, Link privateLink, bool movesA
     private TimeSpan? _probedAt;
 
     /// <summary>Returns a warning with the command that helps; null if the settings are right. Called repeatedly.</summary>
-    public string? Check(TimeSpan now)
+    /// <param name="isMachineShared">Moving addresses are on no interface, so the kernel never names them.</param>
+    public string? Check(TimeSpan now, bool isMachineShared = false)
     {
         bool answersForAll = _hasTwoSides && (Read("arp_ignore", publicLink) == 0 || Read("arp_ignore", privateLink) == 0);
         bool namesAny = Read("arp_announce", publicLink) != 2 || (_hasTwoSides && Read("arp_announce", privateLink) != 2);
@@ -35,7 +36,7 @@ internal sealed class ArpSettings(Link publicLink, Link privateLink, bool movesA
                 + "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2";
         }
 
-        return movesAddresses && Read("arp_announce", publicLink) != 2
+        return movesAddresses && !isMachineShared && Read("arp_announce", publicLink) != 2
             ? "after losing a service address, this replica may still draw packets for it (failover = \"arp\"); to fix it: sysctl -w "
             + "net.ipv4.conf.all.arp_announce=2"
             : null;

@@ -21,7 +21,7 @@ public sealed partial class KernelDataPlane
             if (_stopping)
                 return;
             _arpSettings ??= new ArpSettings(_publicLink, _privateLink, _options.MovesAddresses && !_options.RoutesAddresses);
-            _hostWarnings = [.. new[] { RestorePrograms(BootClock.Now), _arpSettings.Check(BootClock.Now) }.OfType<string>()];
+            _hostWarnings = [.. new[] { RestorePrograms(BootClock.Now), _arpSettings.Check(BootClock.Now, _isShared) }.OfType<string>()];
             // Another process may have removed all programs with their pins (--detach).
             if (PinDirectory.Has(_pins.TcPrivateProgram))
                 PrepareMachine();

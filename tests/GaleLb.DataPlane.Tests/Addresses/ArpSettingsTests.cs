@@ -37,6 +37,14 @@ public sealed class ArpSettingsTests : IDisposable
         Check(settings).Should().BeNull();
     }
 
+    [RootFact]
+    public void Check_MovingAddressesOfASharedMachine_NeedNoSetting()
+    {
+        using ArpSettings settings = Open(moves: true);
+
+        _lab.Balancer.Do(() => settings.Check(_now, isMachineShared: true)).Should().BeNull();
+    }
+
     /// <summary>Each call is a minute later, so that a frame that takes long to arrive is sent again.</summary>
     private string? Check(ArpSettings settings) => _lab.Balancer.Do(() => settings.Check(_now += TimeSpan.FromMinutes(1)));
 
