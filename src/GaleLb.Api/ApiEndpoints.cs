@@ -285,8 +285,16 @@ public static class ApiEndpoints
         "PUT", "/api/v1/groups/{name}", "Create a group or replace all its services and nodes, with one log entry.",
         typeof(GroupRequest)) with
     {
-        Parameters = [IfMatch, IfNoneMatch, IdempotencyKey, .. WriteTerms, RequireChecks],
+        Parameters = [IfMatch, IfNoneMatch, IdempotencyKey, Controller, .. WriteTerms, RequireChecks],
     };
+
+    private static ApiParameter Controller =>
+        new(BindingRequest.Header, "The identity of the calling controller. It cannot change a group that is bound to another one.")
+        {
+            IsHeader = true,
+        };
+
+    private static ApiParameter[] ControllerTerms => [IfMatch, IfNoneMatch, IdempotencyKey, Controller, .. WriteTerms];
 
     private static ApiParameter RequireChecks =>
         new("require_checks", "true: withdraw a changed check or port that no node passes, and answer 409.", ParameterType.Flag)
@@ -295,14 +303,23 @@ public static class ApiEndpoints
         };
 
     public static ApiEndpoint RemoveGroup { get; } = Write(
-        "DELETE", "/api/v1/groups/{name}", "Remove a group with its services and nodes, and release its addresses.");
+        "DELETE", "/api/v1/groups/{name}", "Remove a group with its services and nodes, and release its addresses.") with
+    { Parameters = ControllerTerms };
 
     public static ApiEndpoint GroupAddresses { get; } = Read<AssignmentsDocument>(
         "/api/v1/groups/{name}/addresses", "The addresses of pools that a group has, with their ETag.", Consistency, IfNoneMatch);
 
     public static ApiEndpoint ClaimAddresses { get; } = Write(
         "PUT", "/api/v1/groups/{name}/addresses", "Replace all claims of a group to addresses of pools, with at most one log entry.",
-        typeof(ClaimsRequest));
+        typeof(ClaimsRequest)) with
+    { Parameters = ControllerTerms };
+
+    public static ApiEndpoint GroupBinding { get; } = Read<BindingDocument>(
+        "/api/v1/groups/{name}/binding", "The controller that a group is bound to. 404 before state version 8.", Consistency);
+
+    public static ApiEndpoint BindGroup { get; } = Write(
+        "PUT", "/api/v1/groups/{name}/binding", "Bind a group to a controller.", typeof(BindingRequest)) with
+    { Parameters = ControllerTerms };
 
     public static ApiEndpoint GroupController { get; } = Read<ControllerDocument>(
         "/api/v1/groups/{name}/controller", "Whether the controller of a group follows its cluster.");
@@ -312,6 +329,7 @@ public static class ApiEndpoints
     {
         Answers = [typeof(ControllerDocument)],
         Body = typeof(ControllerRequest),
+        Parameters = [Controller],
     };
 
     public static ApiEndpoint Pools { get; } = Read<PoolsDocument>("/api/v1/pools", "The pools of addresses and their use.", Consistency);

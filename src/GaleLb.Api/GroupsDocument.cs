@@ -18,6 +18,9 @@ public sealed record GroupDocument : AnswerDocument
     /// <summary>Its entries of nodes with dns or file.</summary>
     public IReadOnlyList<string> Sources { get; set; } = [];
 
+    /// <summary>The identity of the controller that it is bound to; null if there is none.</summary>
+    public string? Controller { get; set; }
+
     /// <summary>The log index of the last change of its definitions.</summary>
     public ulong Index { get; set; }
 }

@@ -58,6 +58,10 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<string, GroupRecord> Groups { get; init; } =
         ImmutableSortedDictionary.Create<string, GroupRecord>(StringComparer.Ordinal);
 
+    /// <summary>By the name of the group.</summary>
+    public ImmutableSortedDictionary<string, GroupBinding> Bindings { get; init; } =
+        ImmutableSortedDictionary.Create<string, GroupBinding>(StringComparer.Ordinal);
+
     public PoolState Pools { get; init; } = PoolState.Empty;
 
     /// <summary>The sources of nodes: those of the files, and those of groups.</summary>
@@ -188,6 +192,9 @@ public sealed record ClusterState
             Groups.GetValueOrDefault(node.Group) is { } group && !group.Sources.AnyOwns(node) ? group : null,
         _ => null,
     };
+
+    /// <summary>Returns the controller that a group is bound to; null if there is none.</summary>
+    public string? ControllerOf(string group) => Bindings.GetValueOrDefault(group)?.Controller;
 
     public ServiceRecord? FindService(string name) => Services.GetValueOrDefault(name);
 

@@ -93,6 +93,9 @@ public static class StateVersions
     /// <summary>No rule concludes the owner of a node from its name.</summary>
     public const uint SourceOwners = 8;
 
+    /// <summary>A group can be bound to one controller.</summary>
+    public const uint GroupBindings = 8;
+
     /// <summary>
     /// Removed and renamed nodes keep their connections, an edited weight replaces that of a command, and a restore keeps the health.
     /// </summary>
@@ -132,6 +135,7 @@ public static class StateVersions
         (MemberDrains, "galectl cluster drain"),
         (ReservedPools, "auto_assign and namespaces of pools"),
         (SourceOwners, "sources of nodes whose commands name their owner"),
+        (GroupBindings, "groups that are bound to their Kubernetes cluster"),
         (GracefulChanges, "removals, renames and restores that keep connections"),
         (SizeLimits, "changes and restores above 6 MiB, and limits that keep exports and backups usable"),
         (TargetLimits, "nodes from DNS for tokens with nodes: or allow:local"),

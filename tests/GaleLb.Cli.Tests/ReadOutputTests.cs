@@ -76,6 +76,11 @@ public sealed class ReadOutputTests
         (await LinesAsync(command, command == "nodes" ? "nodes?open=true" : command, $$"""{"{{command}}":[{{item}}]}"""))
             .Skip(1).Should().Equal(row);
 
+    [Fact]
+    public async Task Groups_OneIsBound_NamesItsController() =>
+        (await LinesAsync("groups", "groups", """{"groups":[{"name":"a","controller":"u:c"},{"name":"b"}]}"""))[^1]
+            .Should().Be("a is bound to u:c");
+
     [Theory]
     [InlineData("""{"name":"a","addresses":["A","B"],"port":1,"last_port":2}""", "a A,B 1-2 *red(0) *")]
     [InlineData("""{"proxy_protocol":true,"allow":["10.0.0.0/8"]}""", "* on 10.0.0.0/8 0")]

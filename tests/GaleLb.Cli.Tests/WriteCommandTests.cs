@@ -67,6 +67,7 @@ public sealed class WriteCommandTests
         """{"replica":"0000000000000012"}""")]
     [InlineData("unblock 203.0.113.0/24", "DELETE", "/api/v1/blocks/203.0.113.0%2F24", "")]
     [InlineData("block 2001:db8::7", "POST", "/api/v1/blocks", """{"cidr":"2001:db8::7/128"}""")]
+    [InlineData("groups bind shop u:a/b", "PUT", "/api/v1/groups/shop/binding", """{"controller":"u:a/b"}""")]
     [InlineData("groups remove shop", "DELETE", "/api/v1/groups/shop", "")]
     public async Task Write_OnTheCommandLine_BecomesItsRequest(string line, string method, string pathAndQuery, string body)
     {

@@ -17,6 +17,7 @@ namespace GaleLb.Cli.Api;
 [JsonSerializable(typeof(ServicesDocument))]
 [JsonSerializable(typeof(ConfigDocument))]
 [JsonSerializable(typeof(GroupsDocument))]
+[JsonSerializable(typeof(BindingRequest))]
 [JsonSerializable(typeof(PoolsDocument))]
 [JsonSerializable(typeof(PoolDocument))]
 [JsonSerializable(typeof(RingDocument))]

@@ -5,16 +5,23 @@ using GaleLb.Cli.Output;
 
 namespace GaleLb.Cli.Commands;
 
-/// <summary><c>galectl groups</c>: lists and removes the owners of services and nodes.</summary>
+/// <summary><c>galectl groups</c>: lists, binds and removes the owners of services and nodes.</summary>
 internal static class GroupsCommand
 {
     public static Command Create(GlobalOptions globals)
     {
-        Command command = globals.Show("groups", "Show or remove groups of services and nodes", CliJson.Default.GroupsDocument, Write);
+        Command command = globals.Show(
+            "groups", "Show, bind or remove groups of services and nodes", CliJson.Default.GroupsDocument, Write);
         Argument<string> name = new("NAME") { Description = "The name of the group" };
         command.Subcommands.Add(globals.HandleWrite(
             new Command("remove", "Remove a group with its services and nodes, and release its addresses") { name },
             parsed => new ApiRequest(HttpMethod.Delete, PathOf(parsed.GetRequiredValue(name)))));
+        Argument<string> controller = new("CONTROLLER") { Description = "The cluster and class, as gale-kube logs them" };
+        command.Subcommands.Add(globals.HandleWrite(
+            new Command("bind", "Hand a group over to another cluster or class, which then replaces its services") { name, controller },
+            parsed => ApiRequest.Of(
+                HttpMethod.Put, $"{PathOf(parsed.GetRequiredValue(name))}/binding", new BindingRequest(parsed.GetRequiredValue(controller)),
+                CliJson.Default.BindingRequest)));
         return command;
     }
 
@@ -31,5 +38,7 @@ internal static class GroupsCommand
         }
 
         table.Write(call.Output);
+        foreach (GroupDocument group in document.Groups.Where(group => group.Controller is not null))
+            call.Output.WriteLine($"{group.Name} is bound to {group.Controller}");
     }
 }

@@ -27,6 +27,7 @@ internal static class WriteSummary
             ("DELETE", ["blocks", var network]) => $"unblocked {network}",
             ("POST", ["cluster", "members", var name, "drain"]) => $"replica {name} leaves its clients to the others",
             ("POST", ["cluster", "members", var name, "undrain"]) => $"ended the drain of replica {name}",
+            ("PUT", ["groups", var name, "binding"]) => $"bound group {name}",
             ("DELETE", ["groups", var name]) => $"removed group {name}",
             ("PUT", ["config", "staged"]) => "staged the file",
             ("DELETE", ["config", "staged"]) => "withdrew the staged file",

@@ -65,6 +65,7 @@ internal sealed class RestModule : IAsyncDisposable
                 new TrafficApi(cluster.Traffic).Map,
                 new ConfigApi(parts, states, cluster.Files, Obstacles, runner).Map,
                 new GroupApi(parts, states, new GroupRequestParser(services, definitions, Obstacles, cluster.File), guard, runner).Map,
+                new GroupBindingApi(states, cluster.Controllers, runner).Map,
                 new GroupControllerApi(states, cluster.Controllers, cluster.Identity.IsWitness).Map,
                 new PoolApi(states, machines).Map,
                 new ClaimApi(states, machines, runner).Map,

@@ -38,7 +38,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         {
             request.HttpContext.Items[GroupKey] = group;
             string own = $"/api/v1/groups/{group.Name}";
-            string[] allowed = [own, $"{own}/addresses", $"{own}/controller"];
+            string[] allowed = [own, $"{own}/addresses", $"{own}/controller", $"{own}/binding"];
             return allowed.Contains(request.Path.Value) ? null : Refuse(
                 caller, RefusalReason.Role, StatusCodes.Status403Forbidden,
                 ("This caller may change only a group",

@@ -31,6 +31,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         Services = [.. state.Services.Values.Where(service => service.Definition.Group == group.Name).Select(service => service.Name)],
         Nodes = [.. state.Nodes.Values.Where(node => node.Group == group.Name).Select(node => node.Name)],
         Sources = [.. group.Sources.Select(source => source.Name)],
+        Controller = state.ControllerOf(group.Name),
         Index = group.LastChange.Value,
     };
 
@@ -69,6 +70,8 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         {
             await runner.CatchUpAsync(request);
             ClusterState state = states.State;
+            if (GroupBindingApi.FindRefusal(request, name, state) is { } refusal)
+                return refusal;
             GroupContent content =
                 await guard.AdmitAsync(wanted, name, ApiAccess.GroupOf(request), state, request.HttpContext.RequestAborted);
             ChangeReport report = Report(name, content);
@@ -97,7 +100,9 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
         if (RequestFields.FindMisplaced(await RequestBody.ReadBytesAsync(request, RequestBody.BytesMax)) is { } misplaced)
             return misplaced;
         await runner.RequireVersionAsync(StateVersions.Groups, request);
-        return await runner.CarryOutAsync(
+        if (request.Headers.ContainsKey(BindingRequest.Header))
+            await runner.CatchUpAsync(request);
+        return GroupBindingApi.FindRefusal(request, name, states.State) ?? await runner.CarryOutAsync(
             request, RequestOptions.Read(request), options => new RemoveGroup(name, options.Force), Report(name));
     }
 

@@ -22,8 +22,10 @@ internal sealed class GroupControllerApi(StateReader states, ControllerReports r
         if (problem is { Length: 0 or > ControllerRequest.ProblemLengthMax })
             return Problem.Invalid("problem", $"expected 1 to {ControllerRequest.ProblemLengthMax} characters");
         GroupRecord group = Find(name);
+        // Another controller does not keep the group up to date, but its problem can explain why nobody does.
+        bool counts = GroupBindingApi.FindRefusal(request, name, states.State) is null || problem is not null;
         // An instance of gale-kube beside a witness writes nothing, so it cannot stand in for the others.
-        if (!isWitness)
+        if (counts && !isWitness)
             reports.Add(group, problem is null ? null : PrintableText.Of(problem));
         return Describe(group);
     }

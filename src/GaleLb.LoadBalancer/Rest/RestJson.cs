@@ -45,6 +45,8 @@ namespace GaleLb.LoadBalancer.Rest;
 [JsonSerializable(typeof(ConfigDocument))]
 [JsonSerializable(typeof(GroupsDocument))]
 [JsonSerializable(typeof(GroupDocument))]
+[JsonSerializable(typeof(BindingDocument))]
+[JsonSerializable(typeof(BindingRequest))]
 [JsonSerializable(typeof(GroupRequest))]
 [JsonSerializable(typeof(ControllerDocument))]
 [JsonSerializable(typeof(ControllerRequest))]

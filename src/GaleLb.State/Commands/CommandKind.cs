@@ -100,6 +100,9 @@ public enum CommandKind : byte
     RemoveGroup = 73,
 
     /// <summary>Requires state version 8.</summary>
+    BindGroup = 74,
+
+    /// <summary>Requires state version 8.</summary>
     PlaceEmptied = 75,
 
     /// <summary>Requires state version 7.</summary>

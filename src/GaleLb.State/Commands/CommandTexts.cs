@@ -67,6 +67,7 @@ public static class CommandTexts
         ChangeClaims claims =>
             [Service("name", claims.Group), .. claims.Assigned.Select(item => ("claims.key", item.Key, Pools.PoolAssignment.KeyMax))],
         RemoveGroup remove => [Service("name", remove.Group)],
+        BindGroup bind => [Service("name", bind.Group), Controller(bind.Controller), Controller(bind.Former)],
         ApplySettings apply => apply.Settings.Services.SelectMany(Definition),
         _ => [],
     };
@@ -80,6 +81,9 @@ public static class CommandTexts
     ];
 
     private static (string Field, string Text, int LengthMax) Node(string name) => ("node", name, NameRules.NodeNameMax);
+
+    private static (string Field, string Text, int LengthMax) Controller(string text) =>
+        ("controller", text, Settings.GroupBinding.ControllerLengthMax);
 
     private static (string Field, string Text, int LengthMax) Reason(string text) => ("reason", text, NameRules.TextMax);
 

@@ -68,6 +68,7 @@ public static class CommandRules
             BaselineChange change => BaselineRules.Apply(transition, change),
             NodeRegister register => RegistrationRules.Register(transition, register),
             NodeDecision decision => HealthRules.Apply(transition, decision),
+            BindGroup bind => BindingRules.Apply(transition, bind),
             GroupCommand requested => GroupRules.Apply(transition, requested),
             NodeCommand requested => GroupRules.Follow(transition, requested, () => NodeCommandRules.Apply(transition, requested)),
             ChangeSourceNode change => SourceRules.Apply(transition, change),

@@ -123,7 +123,7 @@ internal static class GroupRules
         DefinitionChange change = new(
             [], [], [.. t.State.Services.Values.Where(s => s.Definition.Group == command.Group).Select(s => s.Name)],
             [.. t.State.Nodes.Values.Where(n => n.Group == command.Group).Select(n => n.Name)]);
-        t.State = t.State with { Groups = t.State.Groups.Remove(command.Group) };
+        t.State = t.State with { Groups = t.State.Groups.Remove(command.Group), Bindings = t.State.Bindings.Remove(command.Group) };
         t.Record(EventKind.SettingsChanged, $"group {command.Group}", TextCode.Withdrawn);
         PoolRules.Release(t, t.State.Pools.Of(command.Group));
         CommandAnswer? refusal = change.CarryOut(t, command.Force);

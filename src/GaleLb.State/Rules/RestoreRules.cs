@@ -93,6 +93,7 @@ internal static class RestoreRules
             HashSeed = next.HashSeed,
             Services = next.Services,
             Groups = next.Groups,
+            Bindings = next.Bindings,
             Pools = next.Pools,
             Rings = next.Rings,
             Nodes = next.Nodes,

@@ -62,6 +62,7 @@ internal static class CurrentTexts
         TextCode.Restored => "the state of cluster {0} at index {1}; services: {2}, nodes: {3}",
         TextCode.RestoredUnlikeFiles => "{0}. The backup lacks or overrides this in the replicas' files: {1}",
 
+        TextCode.GroupBound => "bound to the controller {0}",
         TextCode.PoolAddress => "{0} of group {1}, pool {2}",
 
         TextCode.BadTime => "a replicated time of 0 or more expected, {0} found",

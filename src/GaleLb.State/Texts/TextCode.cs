@@ -162,6 +162,9 @@ public enum TextCode : byte
     Restored = 200,
     RestoredUnlikeFiles = 201,
 
+    // Groups.
+    GroupBound = 205,
+
     // Pools.
     PoolAddress = 210,
 

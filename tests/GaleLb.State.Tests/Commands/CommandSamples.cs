@@ -35,6 +35,7 @@ internal static class CommandSamples
         }),
         new UnstageSettings(),
         new ChangeGroup("prod", Force: true, Seen, 9, Settings, ["old"], ["old-1"]),
+        new BindGroup("prod", "second:galelb.io/lb", "first:galelb.io/lb"),
         new RemoveGroup("prod", Force: false),
         new ChangeClaims("prod", Seen, 9, [IpKey.Of(IPAddress.Parse("192.0.2.1"))], [new("a/b", IpKey.Of(IPAddress.Parse("2001:db8::1")))]),
         new StageSettings(Settings with { Pools = [new("p", [AddressRange.Parse("192.0.2.0/24"), AddressRange.Parse("2001:db8::1")])] }),

@@ -60,6 +60,8 @@ internal sealed class TextHistory
         AddressRange range = AddressRange.Parse("198.51.100.7");
         Do(new ApplySettings(_cluster.State.Baseline with { Pools = [new("public", [range])] }, [], Prune: false, Force: true));
         Do(new ChangeClaims("prod", LogIndex.Zero, 0, [], [new KeyAddress("default/web", range.First)]));
+        if (_cluster.State.StateVersion >= StateVersions.GroupBindings)
+            Do(new BindGroup("prod", "first:galelb.io/lb", ""));
     }
 
     private void ChangeNodes()

@@ -23,7 +23,7 @@ internal sealed class ControllerFindings(ControllerReports reports, Func<TimeSpa
     {
         string cause = problem.Length == 0
             ? "No instance reports: start gale-kube, and check its token_file"
-            : $"It reports: {problem.TrimEnd('.')}. Repair the API server, or replace the kubeconfig and restart gale-kube";
+            : $"It reports: {problem.TrimEnd('.')}. Check the API server and the kubeconfig";
         return new Finding(
             FindingCode.ControllerSilent, $"No gale-kube follows the cluster of group {group}, so its services miss changes. {cause}.")
         {
