@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Net;
 using System.Text;
@@ -22,13 +23,35 @@ internal sealed class KubeApi(HttpClient http, TimeProvider time)
     /// <summary>The API server stores objects of 3 MB at most, and JSON has up to six bytes for each of theirs.</summary>
     private const int LineBytesMax = 32 * 1024 * 1024;
 
+    /// <summary>The last refusal with Retry-After. Events can have a limit of their own, which must not delay patches.</summary>
+    private readonly ConcurrentDictionary<HttpMethod, (long At, KubeApiException Error)> _refusals = new();
+
     /// <summary>Reads a page while it arrives.</summary>
     public Task<T> GetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellation) =>
         ExchangeAsync(HttpMethod.Get, path, null, PageLimit, (body, limit) => ReadAsync(body, type, limit.Token), cancellation);
 
-    public Task<T> SendAsync<T>(
-        HttpMethod method, string path, HttpContent content, JsonTypeInfo<T> type, CancellationToken cancellation) =>
-        ExchangeAsync(method, path, content, RequestLimit, (body, limit) => ReadAsync(body, type, limit.Token), cancellation);
+    /// <summary>Writes. Until a Retry-After has passed, all requests with that method fail in the same way, and are not sent.</summary>
+    public async Task<T> SendAsync<T>(
+        HttpMethod method, string path, HttpContent content, JsonTypeInfo<T> type, CancellationToken cancellation)
+    {
+        if (_refusals.TryGetValue(method, out (long At, KubeApiException Error) last)
+            && time.GetElapsedTime(last.At) < last.Error.RetryAfter)
+        {
+            content.Dispose();
+            throw new KubeApiException(last.Error.Status);
+        }
+
+        try
+        {
+            return await ExchangeAsync(
+                method, path, content, RequestLimit, (body, limit) => ReadAsync(body, type, limit.Token), cancellation);
+        }
+        catch (KubeApiException e) when (e.RetryAfter > TimeSpan.Zero && e.Status.Code is 429 or >= 500)
+        {
+            _refusals[method] = (time.GetTimestamp(), e);
+            throw;
+        }
+    }
 
     /// <summary>Passes on the lines of a stream. Returns false if <paramref name="duration"/> passed before the server ended it.</summary>
     public Task<bool> WatchAsync(
@@ -61,7 +84,7 @@ internal sealed class KubeApi(HttpClient http, TimeProvider time)
             await using Stream body = await response.Content.ReadAsStreamAsync(limit.Token);
             return response.IsSuccessStatusCode
                 ? await read(body, limit)
-                : throw new KubeApiException(await ReadRefusalAsync(response, body, limit.Token));
+                : throw new KubeApiException(await ReadRefusalAsync(response, body, limit.Token), RetryAfterOf(response));
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
@@ -76,6 +99,9 @@ internal sealed class KubeApi(HttpClient http, TimeProvider time)
             throw new HttpRequestException($"{http.BaseAddress?.Authority}: the answer is not that of an API server: {e.Message}", e);
         }
     }
+
+    private TimeSpan? RetryAfterOf(HttpResponseMessage response) =>
+        response.Headers.RetryAfter?.Delta ?? (response.Headers.RetryAfter?.Date - time.GetUtcNow());
 
     private static async Task<T> ReadAsync<T>(Stream body, JsonTypeInfo<T> type, CancellationToken cancellation) =>
         await JsonSerializer.DeserializeAsync(body, type, cancellation) ?? throw new JsonException("It is null.");

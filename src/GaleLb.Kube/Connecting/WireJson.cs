@@ -6,7 +6,7 @@ namespace GaleLb.Kube.Connecting;
 /// <summary>The API server's description of an error.</summary>
 internal sealed record ApiStatus(string? Kind = null, int Code = 0, string? Message = null, StatusDetails? Details = null);
 
-internal sealed record StatusDetails(IReadOnlyList<StatusCause>? Causes = null);
+internal sealed record StatusDetails(IReadOnlyList<StatusCause>? Causes = null, int? RetryAfterSeconds = null);
 
 internal sealed record StatusCause(string? Reason = null);
 

@@ -11,7 +11,7 @@ namespace GaleLb.Kube.Mirroring;
 /// <summary>Lists and watches the objects of one kind.</summary>
 /// <remarks>
 /// A watch that ends in order is resumed. After a failure the objects are listed again: a resumed watch would pass through outdated
-/// states, and would stay silent if etcd was restored to an earlier version.
+/// states, and would stay silent if etcd was restored to an earlier version. Only an overloaded server gets the same request again.
 /// </remarks>
 /// <param name="changed">Called after <see cref="Current"/> may have changed, with the object's key if only one has.</param>
 internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<ObjectKey?> changed, LineLog log, TimeProvider time)
@@ -22,6 +22,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<Ob
     private const int WatchSeconds = 300;
     private const int LogLineMax = 1024;
     private readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(250), _pauseMax = TimeSpan.FromSeconds(4);
+    private readonly TimeSpan _overloadPauseMax = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
     private CancellationTokenSource _round = new();
@@ -34,6 +35,9 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<Ob
     private string _version = "";
     private string? _logged;
     private TimeSpan _pause;
+
+    /// <summary>The time that the server gets before the next request, also after a refresh.</summary>
+    private (long From, TimeSpan Length) _respite;
 
     /// <summary>Null unless the objects are listed and watched.</summary>
     public ImmutableDictionary<ObjectKey, T>? Current => _current;
@@ -92,17 +96,15 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<Ob
             await ListAsync(round);
             step = "watch";
             while (true)
-                await WatchAsync(round);
+                await RepeatAsync(step, () => WatchAsync(round), round);
         }
         catch (HttpRequestException e)
         {
             round.ThrowIfCancellationRequested();
             // It is normal that a version expires, because the server keeps only some minutes of history.
             if (e.StatusCode != HttpStatusCode.Gone || _pause >= _pauseMax)
-            {
-                _problem = $"cannot {step} {kind.Name}s: {e.Message}";
-                LogOnce($"cannot {step} {kind.Name}s, so nothing changes: {e.Message}");
-            }
+                Fail(step, e);
+            _respite = (time.GetTimestamp(), (e as KubeApiException)?.RetryAfter ?? TimeSpan.Zero);
         }
         finally
         {
@@ -111,17 +113,47 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<Ob
         }
     }
 
+    /// <summary>Sends a request, and repeats it while the server is overloaded.</summary>
+    private async Task RepeatAsync(string step, Func<Task> request, CancellationToken round)
+    {
+        for (TimeSpan pause = _pauseMin; ; pause = TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, _overloadPauseMax.Ticks)))
+        {
+            TimeSpan left = _respite.Length - time.GetElapsedTime(_respite.From);
+            if (left > TimeSpan.Zero)
+                await Task.Delay(left, time, round);
+            try
+            {
+                await request();
+                return;
+            }
+            catch (KubeApiException e) when (e.IsOverload)
+            {
+                _respite = (time.GetTimestamp(), e.RetryAfter > pause ? e.RetryAfter : pause);
+                Fail(step, e);
+                _current = null;
+                changed(null);
+            }
+        }
+    }
+
+    private void Fail(string step, HttpRequestException error)
+    {
+        _problem = $"cannot {step} {kind.Name}s: {error.Message}";
+        LogOnce($"cannot {step} {kind.Name}s, so nothing changes: {error.Message}");
+    }
+
     private async Task ListAsync(CancellationToken round)
     {
         // Unchanged objects keep their instance, so that an unchanged list is the same dictionary.
         ImmutableDictionary<ObjectKey, T>.Builder objects = _objects.ToBuilder();
         HashSet<ObjectKey> missing = [.. _objects.Keys, .. _reported];
-        ListPage<T> page;
+        ListPage<T> page = new();
         string next = "";
         do
         {
             // Without a resourceVersion, every API server answers with the newest state.
-            page = await api.GetAsync($"{kind.Path}limit={PageSize}{next}", kind.Page, round);
+            string path = $"{kind.Path}limit={PageSize}{next}";
+            await RepeatAsync("list", async () => page = await api.GetAsync(path, kind.Page, round), round);
             if (page.Kind != $"{kind.Name}List" || page.Metadata?.ResourceVersion is not { Length: > 0 })
                 throw new HttpRequestException($"the answer is no {kind.Name}List");
             foreach (T item in (page.Items ?? []).Select(received => received.Object))

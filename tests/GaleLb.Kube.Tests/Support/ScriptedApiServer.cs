@@ -85,6 +85,12 @@ internal sealed class ApiExchange(HttpContext context, string body)
         End();
     }
 
+    public void Refuse(int status, string retryAfter)
+    {
+        _steps.Writer.TryWrite(() => Task.FromResult(context.Response.Headers.RetryAfter = retryAfter));
+        Answer(status, Status(status, "busy"));
+    }
+
     /// <summary>Sends the headers, if they are not sent yet, and a part of the body.</summary>
     public ApiExchange Send(string text = "")
     {
