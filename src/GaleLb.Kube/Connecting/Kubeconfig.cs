@@ -17,6 +17,12 @@ internal static class Kubeconfig
     /// <exception cref="InvalidDataException">The file, or a file that it names, cannot be used.</exception>
     public static ServerAccess Load(string path, string? context)
     {
+        ServerAccess access = Read(path, context);
+        return access with { Reload = () => Read(path, context) };
+    }
+
+    private static ServerAccess Read(string path, string? context)
+    {
         KubeconfigSection root = KubeconfigSection.Load(path);
         context ??= root.Text("current-context")
             ?? throw root.Error("current-context", "is missing; expected the name of a context here, or in gale-kube's key context");
@@ -37,6 +43,7 @@ internal static class Kubeconfig
             TlsName = cluster.Text("tls-server-name"),
             IsUnverified = cluster.Flag(Insecure),
             Token = Token(user),
+            Files = [.. new[] { path, FileOf(cluster, Authority), FileOf(user, Certificate), FileOf(user, Key) }.OfType<string>()],
         };
         if (access.TlsName is { } name && Uri.CheckHostName(name) == UriHostNameType.Unknown)
             throw cluster.Error("tls-server-name", "expected a host name or an IP address");
@@ -44,6 +51,8 @@ internal static class Kubeconfig
         RefuseUnsupported(user, hasCredentials: access.Token is not null || access.Tls.ClientCertificateContext is not null);
         return access;
     }
+
+    private static string? FileOf(KubeconfigSection section, string key) => section.Has($"{key}-data") ? null : section.FilePath(key);
 
     private static string Required(KubeconfigSection context, string key) =>
         context.Text(key) ?? throw context.Error(key, $"is missing; expected the name of a {key}");

@@ -25,6 +25,12 @@ internal sealed record ServerAccess(Uri Address, SslClientAuthenticationOptions 
     public bool IsUnverified { get; init; }
     public Uri? Proxy { get; init; }
 
+    /// <summary>A client calls <see cref="Reload"/> when one of these files has changed.</summary>
+    public IReadOnlyList<string> Files { get; init; } = [];
+
+    /// <summary>Returns what the files say now, or throws an <see cref="InvalidDataException"/>.</summary>
+    public Func<ServerAccess>? Reload { get; init; }
+
     /// <exception cref="InvalidDataException">A file that the options name cannot be used.</exception>
     public static ServerAccess OfReplica(KubeOptions options)
     {
@@ -52,6 +58,18 @@ internal sealed record ServerAccess(Uri Address, SslClientAuthenticationOptions 
     /// <summary>Creates a client without a time limit for requests. The message of its exceptions names the cause.</summary>
     public HttpClient CreateClient()
     {
+        HttpMessageHandler handler = Reload is null || Files.Count == 0 ? CreateHandler() : new RenewingHandler(this, Reload);
+        HttpClient client = new(handler) { BaseAddress = Address, Timeout = Timeout.InfiniteTimeSpan };
+        client.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue("gale-kube", ProgramCommandLine.Version));
+        // .NET takes the name for TLS from this header.
+        if (TlsName is not null)
+            client.DefaultRequestHeaders.Host = TlsName.Contains(':', StringComparison.Ordinal) ? $"[{TlsName}]" : TlsName;
+        return client;
+    }
+
+    /// <summary>Creates a handler with connections of its own.</summary>
+    public HttpMessageHandler CreateHandler()
+    {
         SocketsHttpHandler sockets = new()
         {
             // The environment's proxy is usually for the internet, and cannot reach these servers.
@@ -65,12 +83,7 @@ internal sealed record ServerAccess(Uri Address, SslClientAuthenticationOptions 
             KeepAlivePingDelay = TimeSpan.FromSeconds(SilenceSeconds),
             KeepAlivePingTimeout = TimeSpan.FromSeconds(SilenceSeconds),
         };
-        HttpClient client = new(new AccessHandler(this, sockets)) { BaseAddress = Address, Timeout = Timeout.InfiniteTimeSpan };
-        client.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue("gale-kube", ProgramCommandLine.Version));
-        // .NET takes the name for TLS from this header.
-        if (TlsName is not null)
-            client.DefaultRequestHeaders.Host = TlsName.Contains(':', StringComparison.Ordinal) ? $"[{TlsName}]" : TlsName;
-        return client;
+        return new AccessHandler(this, sockets);
     }
 
     /// <summary>Describes why a connection failed or broke.</summary>

@@ -95,6 +95,41 @@ public sealed class KubeconfigTests : IDisposable
     }
 
     [Fact]
+    public async Task Client_CertificateAndThenItsKeyAreRenewed_ShowsItOnceBothFit()
+    {
+        await using ScriptedApiServer server = await ScriptedApiServer.StartAsync();
+        using X509Certificate2 old = TestAuthority.Issue("old", TestAuthority.Root), next = TestAuthority.Issue("new", TestAuthority.Root);
+        Write("own.crt", old.ExportCertificatePem());
+        Write("own.key", old.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
+        using HttpClient http = Load(
+            $"server: '{server.Address}', certificate-authority: ca.crt", "client-certificate: own.crt, client-key: own.key")
+            .CreateClient();
+        await RequestAsync(server, http);
+
+        Write("own.crt", next.ExportCertificatePem());
+        (await RequestAsync(server, http)).Client.Should().Be("CN=old");
+        Write("own.key", next.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
+        (await RequestAsync(server, http)).Client.Should().Be("CN=new");
+    }
+
+    [Fact]
+    public async Task Client_KubeconfigIsReplaced_TakesOnlyATokenForTheSameServer()
+    {
+        await using ScriptedApiServer server = await ScriptedApiServer.StartAsync();
+        string cluster = $"server: '{server.Address}', certificate-authority: ca.crt";
+        using HttpClient http = Load(cluster, "token: first").CreateClient();
+        await RequestAsync(server, http);
+
+        Load(cluster, "token: second");
+        (await RequestAsync(server, http)).Authorization.Should().Be("Bearer second");
+        File.Delete(Path.Combine(_folder, "config"));
+        (await RequestAsync(server, http)).Authorization.Should().Be("Bearer second");
+        Load($"server: '{server.Address}other', certificate-authority: ca.crt", "token: third");
+        (await RequestAsync(server, http)).Authorization.Should().Be("Bearer second");
+        (await Assert.ThrowsAsync<HttpRequestException>(() => RequestAsync(server, http, 401))).Message.Should().Contain("needs a restart");
+    }
+
+    [Fact]
     public async Task Load_IntermediateAuthorityWithoutItsRoot_TrustsOnlyWhatItSigned()
     {
         using X509Certificate2 trusted = TestAuthority.Issue("kubernetes", TestAuthority.Root, isAuthority: true);
@@ -282,10 +317,15 @@ public sealed class KubeconfigTests : IDisposable
     private static async Task<ApiExchange> RequestAsync(ScriptedApiServer server, ServerAccess access)
     {
         using HttpClient http = access.CreateClient();
+        return await RequestAsync(server, http);
+    }
+
+    private static async Task<ApiExchange> RequestAsync(ScriptedApiServer server, HttpClient http, int status = 200)
+    {
         Task<string> answer = http.GetStringAsync("version");
         Task<ApiExchange> request = server.NextAsync("version");
         await await Task.WhenAny(answer, request);
-        (await request).Answer(200, "");
+        (await request).Answer(status, "");
         await answer;
         return await request;
     }
