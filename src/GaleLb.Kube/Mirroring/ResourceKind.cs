@@ -38,6 +38,9 @@ internal sealed record ResourceKind<T>(
 
 internal static class ResourceKinds
 {
+    /// <summary>The Service that API servers create for themselves. Its UID identifies the cluster.</summary>
+    public static ObjectKey ApiService { get; } = new("default", "kubernetes");
+
     /// <summary>
     /// Each new version of a Service matters, because patches must name it. One of another type matters only until it is released.
     /// </summary>
@@ -46,7 +49,8 @@ internal static class ResourceKinds
     {
         IsKey = ObjectRules.IsServiceKey,
         Matters = service => service is { Spec.Type: "LoadBalancer" } or { Spec.Type: "", Fault: not null }
-            || service.Status.Conditions.Any(condition => condition.Type == Condition.Ready),
+            || service.Status.Conditions.Any(condition => condition.Type == Condition.Ready)
+            || service.Metadata.Key == ApiService,
         KeepsFormer = false,
     };
 

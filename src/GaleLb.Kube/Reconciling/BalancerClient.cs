@@ -14,7 +14,11 @@ namespace GaleLb.Kube.Reconciling;
 /// <param name="Nodes">The names of those of the group.</param>
 /// <param name="Room">How many services the group can have beside those of others.</param>
 internal sealed record BalancerView(
-    ulong Index, ulong? GroupIndex, IReadOnlyDictionary<string, ServiceDocument> Services, IReadOnlySet<string> Nodes, int Room);
+    ulong Index, ulong? GroupIndex, IReadOnlyDictionary<string, ServiceDocument> Services, IReadOnlySet<string> Nodes, int Room)
+{
+    /// <summary>The controller that the group is bound to; null if there is none.</summary>
+    public string? Controller { get; init; }
+}
 
 /// <summary>The requests of gale-kube to the REST API of GaleLB. All failures are <see cref="HttpRequestException"/>s.</summary>
 internal sealed class BalancerClient(HttpClient http, string group, TimeProvider time)
@@ -22,28 +26,45 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
     /// <summary>More than a replica waits for a leader.</summary>
     private static readonly TimeSpan RequestLimit = TimeSpan.FromSeconds(10);
 
+    /// <summary>The ETag of the addresses that the next claims replace; null for any.</summary>
+    private ulong? _claimsIndex;
+
+    /// <summary>The identity that requests name. Without one, no binding applies to them.</summary>
+    public string? Controller { get; set; }
+
     public Task<StatusDocument> ReadStatusAsync(CancellationToken cancellation) =>
         SendAsync(new(HttpMethod.Get, "status"), BalancerJson.Default.StatusDocument, cancellation);
 
     /// <param name="index">An index that the replica had applied before this call.</param>
     public async Task<BalancerView> ReadAsync(ulong index, CancellationToken cancellation)
     {
-        GroupDocument? own = null;
-        try
-        {
-            own = await SendAsync(new(HttpMethod.Get, $"groups/{group}"), BalancerJson.Default.GroupDocument, cancellation);
-        }
-        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.NotFound)
-        {
-            // The first write creates it.
-        }
-
+        GroupDocument? own = await FindAsync($"groups/{group}", BalancerJson.Default.GroupDocument, cancellation);
         HashSet<string> names = [.. own?.Services ?? []];
         ServicesDocument all = await SendAsync(new(HttpMethod.Get, "services"), BalancerJson.Default.ServicesDocument, cancellation);
         Dictionary<string, ServiceDocument> services = all.Services.Where(s => names.Contains(s.Name)).ToDictionary(s => s.Name);
         return new BalancerView(
-            index, own?.Index, services, (own?.Nodes ?? []).ToHashSet(), ForwardingTable.ServicesMax - (all.Total - services.Count));
+            index, own?.Index, services, (own?.Nodes ?? []).ToHashSet(), ForwardingTable.ServicesMax - (all.Total - services.Count))
+        {
+            Controller = own?.Controller,
+        };
     }
+
+    /// <summary>False while a replica runs a release without bindings. It would count an attempt as a refused caller.</summary>
+    public async Task<bool> CanBindAsync(CancellationToken cancellation) =>
+        await FindAsync($"groups/{group}/binding", BalancerJson.Default.BindingDocument, cancellation) is not null;
+
+    /// <summary>Binds the group to <see cref="Controller"/>. Status 412 says that it has changed, or that its controller works.</summary>
+    public Task BindAsync(ulong? seen, bool isDryRun, CancellationToken cancellation)
+    {
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new BindingRequest(Controller), BalancerJson.Default.BindingRequest);
+        HttpRequestMessage request = Put($"groups/{group}/binding?dry_run={Word(isDryRun)}", body);
+        Expect(request, seen);
+        return SendAsync(request, BalancerJson.Default.WriteDocument, cancellation);
+    }
+
+    /// <summary>From now on, claims fail with status 412 once somebody else has changed the addresses of the group.</summary>
+    public async Task GuardClaimsAsync(CancellationToken cancellation) =>
+        _claimsIndex = (await FindAsync($"groups/{group}/addresses", BalancerJson.Default.AssignmentsDocument, cancellation))?.Index ?? 0;
 
     /// <summary>Returns the addresses that are assigned to the group.</summary>
     public async Task<IReadOnlyList<AssignmentDocument>> ReadAddressesAsync(CancellationToken cancellation) =>
@@ -56,7 +77,13 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
     public async Task<IReadOnlyList<ClaimDocument>> ClaimAsync(byte[] claims, bool isDryRun, CancellationToken cancellation)
     {
         HttpRequestMessage request = Put($"groups/{group}/addresses?dry_run={Word(isDryRun)}", claims);
-        return (await SendAsync(request, BalancerJson.Default.WriteDocument, cancellation)).Addresses ?? [];
+        bool isGuarded = !isDryRun && _claimsIndex is not null;
+        if (isGuarded)
+            Expect(request, _claimsIndex);
+        WriteDocument answer = await SendAsync(request, BalancerJson.Default.WriteDocument, cancellation);
+        if (isGuarded)
+            _claimsIndex = answer.Index;
+        return answer.Addresses ?? [];
     }
 
     /// <summary>Replaces the group, unless it has changed since it was read (status 412).</summary>
@@ -66,10 +93,7 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
         // Without force, GaleLB would refuse to take the last node from a service.
         HttpRequestMessage request = Put(
             $"groups/{group}?force=true&dry_run={Word(isDryRun)}{(wait is null ? "" : $"&wait=applied&timeout={wait}")}", body);
-        if (seen is null)
-            request.Headers.IfNoneMatch.Add(EntityTagHeaderValue.Any);
-        else
-            request.Headers.IfMatch.Add(new EntityTagHeaderValue($"\"{seen}\""));
+        Expect(request, seen);
         return SendAsync(request, BalancerJson.Default.WriteDocument, cancellation);
     }
 
@@ -87,11 +111,35 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
     private static HttpRequestMessage Put(string path, byte[] body) =>
         new(HttpMethod.Put, path) { Content = new ByteArrayContent(body) { Headers = { ContentType = new("application/json") } } };
 
+    private static void Expect(HttpRequestMessage request, ulong? seen)
+    {
+        if (seen is null)
+            request.Headers.IfNoneMatch.Add(EntityTagHeaderValue.Any);
+        else
+            request.Headers.IfMatch.Add(new EntityTagHeaderValue($"\"{seen}\""));
+    }
+
+    /// <returns>Null for status 404.</returns>
+    private async Task<T?> FindAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellation)
+        where T : class
+    {
+        try
+        {
+            return await SendAsync(new(HttpMethod.Get, path), type, cancellation);
+        }
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.NotFound)
+        {
+            return null;
+        }
+    }
+
     private async Task<T> SendAsync<T>(HttpRequestMessage request, JsonTypeInfo<T> type, CancellationToken cancellation)
     {
         string what = $"{request.Method} {request.RequestUri!.OriginalString.Split('?')[0]}";
         using TimeLimit limit = new(RequestLimit, time, cancellation);
         HttpStatusCode? status = null;
+        if (Controller is { } controller)
+            request.Headers.Add(BindingRequest.Header, controller);
         try
         {
             using (request)
@@ -102,7 +150,10 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
                     return JsonSerializer.Deserialize(body, type) ?? throw new JsonException("The answer is null.");
                 status = response.StatusCode;
                 ProblemDocument? problem = JsonSerializer.Deserialize(body, BalancerJson.Default.ProblemDocument);
-                throw new HttpRequestException($"GaleLB answers {what} with {(int)status}: {problem?.Detail}", null, status);
+                // The binding is a condition like an ETag: the caller has to look at the group again.
+                if (status == HttpStatusCode.Conflict && problem?.Field == BindingRequest.Header)
+                    status = HttpStatusCode.PreconditionFailed;
+                throw new HttpRequestException($"GaleLB answers {what} with {(int)response.StatusCode}: {problem?.Detail}", null, status);
             }
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)

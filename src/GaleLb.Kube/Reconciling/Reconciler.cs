@@ -28,6 +28,8 @@ internal sealed class Reconciler
     private readonly StatusWriter _statuses;
     private readonly Readiness _readiness;
     private readonly Standby _standby;
+    private readonly Binding _binding;
+    private readonly RefusalNotice _notice;
     private readonly LineLog _log;
     private readonly TimeProvider _time;
 
@@ -37,17 +39,23 @@ internal sealed class Reconciler
     private Role? _role;
     private string? _failure;
 
+    /// <summary>The view before the last new list. Null after a write has failed because somebody else has written.</summary>
+    private BalancerView? _listedAfter;
+    private long _listedAt;
+
     /// <param name="probe">As <see cref="NodePortProbe.AnswersAsync"/>.</param>
     public Reconciler(
         KubeOptions options, IClusterMirror mirror, IServiceWriter writer, HttpClient balancer, LineLog log, TimeProvider time,
         Func<IReadOnlyList<IPEndPoint>, CancellationToken, Task<bool>> probe)
     {
         (_options, _mirror, _log, _time) = (options, mirror, log, time);
-        _client = new BalancerClient(balancer, options.Group, time);
+        _client = new BalancerClient(balancer, options.Group, time) { Controller = Binding.IdentityOf(null, options) };
         _group = new GroupWriter(options, _client, log, time);
         _statuses = new StatusWriter(writer, log, time);
         _readiness = new Readiness(probe, time);
         _standby = new Standby(time);
+        _binding = new Binding(options, _client, log, time);
+        _notice = new RefusalNotice(options, writer, log, time);
     }
 
     private enum Role
@@ -59,6 +67,10 @@ internal sealed class Reconciler
     }
 
     private bool IsWriter => _role is Role.BesideLeader or Role.Substitute;
+
+    /// <summary>Returns a reporter with the identity of this instance, which also reports that the group is that of another one.</summary>
+    /// <param name="problem">Returns why the cluster cannot be followed; null if it can.</param>
+    public Reporter CreateReporter(Func<string?> problem) => new(_client, () => problem() ?? _binding.Refusal, _log, _time);
 
     /// <summary>Returns when it is cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellation)
@@ -96,7 +108,7 @@ internal sealed class Reconciler
         }
         catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.PreconditionFailed)
         {
-            _view = null;
+            (_view, _listedAfter) = (null, null);
             return WaitingInterval;
         }
         catch (HttpRequestException e)
@@ -104,17 +116,28 @@ internal sealed class Reconciler
             if (_failure != e.Message)
                 _log.Write(e.Message);
             (_failure, _view) = (e.Message, null);
+            _binding.Interrupt();
             // A refusal lasts, such as one of the token. If the replica is only away, another instance has the task.
-            if (e.StatusCode < HttpStatusCode.InternalServerError && IsWriter && _mirror.Current is { } cluster)
-                await ExplainAsync(cluster, e.Message, cancellation);
+            if (e.StatusCode < HttpStatusCode.InternalServerError && _mirror.Current is { } cluster)
+            {
+                // With a wrong token, an instance cannot even see whether it still has the task.
+                _role = e.StatusCode == HttpStatusCode.Unauthorized ? null : _role;
+                await (IsWriter ? ExplainAsync(cluster, e.Message, cancellation) : _notice.TellAsync(cluster, e.Message, cancellation));
+            }
+
             return IdleInterval;
         }
     }
 
     private async Task<TimeSpan> ReconcileAsync(CancellationToken cancellation)
     {
-        if (_mirror.Current is null)
+        if (_mirror.Current is not { } first)
+        {
+            _binding.Interrupt();
             return IdleInterval;
+        }
+
+        _client.Controller = Binding.IdentityOf(first, _options);
         StatusDocument status = await _client.ReadStatusAsync(cancellation);
         _group.StateVersion = status.Replica.StateVersion ?? 0;
         IPNetwork[] segment =
@@ -127,8 +150,20 @@ internal sealed class Reconciler
         }
 
         BalancerView view = await ObserveAsync(status.Raft.AppliedIndex, cancellation);
+        if (!await _binding.AllowsAsync(first, view, cancellation))
+        {
+            _role = null;
+            if (_binding.Refusal is not { } refusal)
+                return TimeSpan.Zero;
+            await _notice.TellAsync(first, refusal, cancellation);
+            return IdleInterval;
+        }
+
         if (!await TakeTurnAsync(status.Raft.Role == "leader", view, segment, cancellation) || _mirror.Current is not { } cluster)
             return IdleInterval;
+        // A new list can be that of another cluster.
+        if (Binding.IdentityOf(cluster, _options) != _client.Controller)
+            return TimeSpan.Zero;
 
         GroupPlan plan = await _group.WriteAsync(cluster, view, segment, _readiness.Unsettled, cancellation);
         // What the view says of nodes is not about the services that were just written.
@@ -155,8 +190,8 @@ internal sealed class Reconciler
     private async Task<bool> TakeTurnAsync(bool isBesideLeader, BalancerView view, IPNetwork[] segment, CancellationToken cancellation)
     {
         if (isBesideLeader)
-            return (IsWriter || await RefreshAsync(cancellation)) && Become(Role.BesideLeader);
-        if (_role == Role.Substitute && _group.GroupIndex == view.GroupIndex)
+            return await CatchUpAsync(view, cancellation) && Become(Role.BesideLeader);
+        if (_role == Role.Substitute && _listedAfter is not null && _group.GroupIndex == view.GroupIndex)
             return true;
         if (_role == Role.Substitute)
             _standby.Yield();
@@ -164,7 +199,7 @@ internal sealed class Reconciler
         if (_mirror.Current is not { } cluster || !_standby.IsDue(cluster, view))
             return false;
         // The work may be only that of a mirror that is behind.
-        if (await HasWorkAsync(view, segment, cancellation) && await RefreshAsync(cancellation)
+        if (await HasWorkAsync(view, segment, cancellation) && await RefreshAsync(view, cancellation)
             && await HasWorkAsync(view, segment, cancellation))
         {
             return Become(Role.Substitute);
@@ -192,13 +227,27 @@ internal sealed class Reconciler
         return IsWriter;
     }
 
-    /// <summary>A dead watch goes unnoticed for some seconds. Writing from it would undo the work of another instance.</summary>
-    private async Task<bool> RefreshAsync(CancellationToken cancellation)
+    /// <summary>Lists the cluster again, unless only this instance has written since the last list.</summary>
+    private async Task<bool> CatchUpAsync(BalancerView view, CancellationToken cancellation)
     {
+        if (!IsWriter)
+            return await RefreshAsync(view, cancellation);
+        if (_listedAfter is { } listed && (view.GroupIndex == listed.GroupIndex || view.GroupIndex == _group.GroupIndex))
+            return true;
+        // Two writers that contradict each other must not flood the API server.
+        return _time.GetElapsedTime(_listedAt) >= IdleInterval && await RefreshAsync(view, cancellation);
+    }
+
+    /// <summary>A dead watch goes unnoticed for some seconds. Writing from it would undo the work of another instance.</summary>
+    private async Task<bool> RefreshAsync(BalancerView view, CancellationToken cancellation)
+    {
+        _listedAfter = null;
+        await _client.GuardClaimsAsync(cancellation);
         using TimeLimit limit = new(RefreshLimit, _time, cancellation);
         try
         {
             await _mirror.RefreshAsync(limit.Token);
+            (_listedAfter, _listedAt) = (view, _time.GetTimestamp());
             return true;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)

@@ -102,6 +102,16 @@ public sealed class ClusterMirrorTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Service_OfTheApiServers_IsKeptForItsUid()
+    {
+        ClusterSnapshot first = await StartAsync();
+
+        _services.Event("ADDED", Service("kubernetes", 11, "ClusterIP"));
+
+        Names(await NextAsync(first)).Should().Contain("kubernetes");
+    }
+
+    [Fact]
     public async Task Service_WithOnlyANewVersion_HasItForPatches()
     {
         ClusterSnapshot first = await StartAsync();

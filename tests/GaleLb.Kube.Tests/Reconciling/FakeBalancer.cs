@@ -13,6 +13,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
 {
     private ulong _index = 1;
     private ulong? _groupIndex;
+    private ulong _claimsIndex;
     private bool _passes = true;
 
     public GroupRequest Group { get; private set; } = new([], []);
@@ -26,6 +27,16 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
     public string? Rejects { get; set; }
 
     public IReadOnlyList<ClaimDocument> Claims { get; private set; } = [];
+
+    /// <summary>False for a release without bindings.</summary>
+    public bool CanBind { get; private set; }
+
+    public string? Controller { get; private set; }
+    public bool IsControllerAtWork { get; set; }
+    public bool KnowsToken { get; set; } = true;
+
+    /// <summary>The identity and the body of the last report.</summary>
+    public string? Report { get; private set; }
 
     public int Requests { get; private set; }
 
@@ -44,14 +55,23 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
     /// <summary>Changes the group as somebody else would.</summary>
     public void Replace(GroupRequest group) => (Group, _groupIndex) = (group, ++_index);
 
+    /// <summary>Changes the addresses as somebody else would.</summary>
+    public void Claim(IReadOnlyList<ClaimDocument> claims) => (Claims, _claimsIndex) = (claims, _claimsIndex + 1);
+
+    public void Upgrade() => (CanBind, _index) = (true, _index + 1);
+
+    public void Bind(string? controller) => (Controller, _groupIndex, _claimsIndex) = (controller, ++_index, _claimsIndex + 1);
+
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
         Requests++;
         Waits += request.RequestUri!.Query.Contains("wait=applied") ? 1 : 0;
         Puts += request.Method == HttpMethod.Put ? 1 : 0;
+        string? caller = request.Headers.TryGetValues(BindingRequest.Header, out IEnumerable<string>? values) ? values.Single() : null;
         return $"{request.Method} {request.RequestUri.AbsolutePath}" switch
         {
+            _ when !KnowsToken => Problem(HttpStatusCode.Unauthorized),
             ['P', ..] when Failure is { } failure => Problem(failure),
             "GET /status" => Ok(new StatusDocument
             {
@@ -65,17 +85,18 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
                 ? Ok(new GroupDocument
                 {
                     Index = index,
+                    Controller = Controller,
                     Services = [.. Group.Services!.Select(service => service.Name!)],
                     Nodes = [.. Group.Nodes!.Select(node => node.Name!)],
                 })
                 : Problem(HttpStatusCode.NotFound),
             "GET /services" => Ok(new ServicesDocument { Total = Group.Services!.Count, Services = [.. Group.Services.Select(Describe)] }),
-            "GET /groups/prod/addresses" => Ok(new AssignmentsDocument { Addresses = [.. Claims.Select(Describe)] }),
-            "PUT /groups/prod/addresses" => Ok(new WriteDocument
-            {
-                Addresses = Claims =
-                    [.. JsonSerializer.Deserialize(body, BalancerJson.Default.ClaimsRequest)!.Claims!.Select(cluster.Answer)],
-            }),
+            "GET /groups/prod/addresses" => Ok(new AssignmentsDocument { Addresses = [.. Claims.Select(Describe)], Index = _claimsIndex }),
+            "PUT /groups/prod/addresses" => Put(request, JsonSerializer.Deserialize(body, BalancerJson.Default.ClaimsRequest)!),
+            "GET /groups/prod/binding" => CanBind ? Ok(new BindingDocument()) : Problem(HttpStatusCode.NotFound),
+            "PUT /groups/prod/binding" when CanBind => Bind(request, caller),
+            "GET /groups/prod/controller" => Ok(new ControllerDocument()),
+            "PUT /groups/prod/controller" => Ok(new ControllerDocument { Problem = Report = $"{caller} {body}" }),
             "PUT /groups/prod" => Put(request, JsonSerializer.Deserialize(body, BalancerJson.Default.GroupRequest)!),
             var other => Group.Nodes!.SingleOrDefault(node => other == $"GET /nodes/{node.Name}") is { } node
                 ? Ok(new NodeDocument { Id = node.Name!, Address = node.Address!, Weight = node.Weight ?? 1 })
@@ -86,8 +107,10 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
     private static HttpResponseMessage Ok<T>(T document) =>
         new(HttpStatusCode.OK) { Content = JsonContent.Create(document, options: BalancerJson.Default.Options) };
 
-    private static HttpResponseMessage Problem(HttpStatusCode status) =>
-        new(status) { Content = JsonContent.Create(new ProblemDocument { Detail = "no" }, options: BalancerJson.Default.Options) };
+    private static HttpResponseMessage Problem(HttpStatusCode status, string? field = null) => new(status)
+    {
+        Content = JsonContent.Create(new ProblemDocument { Detail = "no", Field = field }, options: BalancerJson.Default.Options),
+    };
 
     private static string Text<T>(T value) => JsonSerializer.Serialize(value, BalancerJson.Default.Options);
 
@@ -112,9 +135,33 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
     private AssignmentDocument Describe(ClaimDocument claim) => new()
     {
         Key = claim.Key,
+        Address = claim.Address ?? "",
         Family = claim.Family,
         Services = [.. Group.Services!.Where(service => service.Addresses!.Contains(claim.Address)).Select(service => service.Name!)],
     };
+
+    private HttpResponseMessage Bind(HttpRequestMessage request, string? caller)
+    {
+        if (IsControllerAtWork)
+            return Problem(HttpStatusCode.Conflict, BindingRequest.Header);
+        if (!request.RequestUri!.Query.Contains("dry_run=true"))
+        {
+            Bind(caller);
+            writes.Add($"bind {caller}");
+        }
+
+        return Ok(new WriteDocument());
+    }
+
+    private HttpResponseMessage Put(HttpRequestMessage request, ClaimsRequest wanted)
+    {
+        if (request.Headers.IfMatch.Any(expected => expected.Tag != $"\"{_claimsIndex}\""))
+            return Problem(HttpStatusCode.PreconditionFailed);
+        ClaimDocument[] answers = [.. wanted.Claims!.Select(cluster.Answer)];
+        if (!request.RequestUri!.Query.Contains("dry_run=true") && !answers.SequenceEqual(Claims))
+            Claim(answers);
+        return Ok(new WriteDocument { Addresses = answers, Index = _claimsIndex });
+    }
 
     private HttpResponseMessage Put(HttpRequestMessage request, GroupRequest wanted)
     {

@@ -30,6 +30,8 @@ internal sealed class ReconcilerFixture : IDisposable
 
     public void Restart() => _reconciler = Create();
 
+    public Task ReportAsync() => _reconciler.CreateReporter(() => null).RoundAsync(CancellationToken.None);
+
     /// <summary>Runs rounds at the intervals that they ask for, and returns what they have written.</summary>
     public async Task<string[]> RunAsync(double seconds)
     {

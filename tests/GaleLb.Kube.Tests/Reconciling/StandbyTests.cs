@@ -38,6 +38,29 @@ public sealed class StandbyTests : IDisposable
         _test.Log.Should().NotContain(line => line.Contains("no other one does"));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Round_DeadWatchOfTheWriterAndAnotherHasWritten_UndoesNothing(bool hasWrittenGroup)
+    {
+        using ReconcilerFixture substitute = new();
+        await substitute.ServeAsync();
+        await _test.RunAsync(2);
+        _test.Kubernetes.Outdated = _test.Cluster.Snapshot;
+        _test.Cluster.Snapshot = substitute.Cluster.Snapshot;
+
+        if (hasWrittenGroup)
+            _test.Balancer.Replace(substitute.Balancer.Group);
+        else
+            _test.Balancer.Claim(substitute.Balancer.Claims);
+        _test.Balancer.Passes = true;
+
+        (await _test.RunAsync(0.05)).Should().BeEmpty();
+        _test.Balancer.Claims.Should().ContainSingle();
+        await _test.RunAsync(2);
+        _test.Balancer.Group.Services.Should().ContainSingle();
+    }
+
     [Fact]
     public async Task Round_AnotherInstanceWithOtherSettings_IsContradictedLessAndLess()
     {
