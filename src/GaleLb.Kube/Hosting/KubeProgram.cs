@@ -73,7 +73,7 @@ internal static class KubeProgram
         ServiceWriter writer = new(api, Environment.MachineName, time);
         using NodePortProbe probe = new(time);
         Reconciler reconciler = new(options, mirror, writer, replicaClient, log, time, probe.AnswersAsync);
-        Reporter reporter = new(new BalancerClient(replicaClient, options.Group, time), () => mirror.Problem, log, time);
+        Reporter reporter = reconciler.CreateReporter(() => mirror.Problem);
 
         string purpose = $"group {options.Group}, API server {cluster.Address.Authority}";
         log.Write($"gale-kube {ProgramCommandLine.Version} starting; {purpose}, replica {replica.Address.Authority}");

@@ -79,7 +79,8 @@ internal sealed class PlanCommand(KubeOptions options, TextWriter output, TextWr
         GroupPlan plan = await writer.PlanAsync(cluster, view, segment, cancellation);
 
         // A second plan, because Services that stay with another load balancer must take nothing from the first.
-        Dictionary<ObjectKey, Service> moved = cluster.Services.Where(one => !DesiredService.HasClass(one.Value, options))
+        Dictionary<ObjectKey, Service> moved = cluster.Services
+            .Where(one => one.Value.Spec.Type == "LoadBalancer" && !DesiredService.HasClass(one.Value, options))
             .ToDictionary(one => one.Key, one => one.Value with { Spec = one.Value.Spec with { LoadBalancerClass = options.Class } });
         GroupPlan afterMove = moved.Count == 0 ? plan
             : await writer.PlanAsync(cluster with { Services = cluster.Services.SetItems(moved) }, view, segment, cancellation);

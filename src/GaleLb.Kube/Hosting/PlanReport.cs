@@ -31,6 +31,7 @@ internal sealed class PlanReport(KubeOptions options, ClusterSnapshot cluster, B
             .. DescribeUnreadable("EndpointSlice", cluster.Slices.Values.Where(slice => cluster.Services.ContainsKey(slice.Owner))),
             .. DescribeUnreadable("Node", cluster.Nodes.Values),
             .. DescribeNodes([.. plan.Group.Nodes!.Select(node => node.Name!)]),
+            .. DescribeBinding(),
             $"Services: {all.Length + unreadable.Length}; losing an address: {all.Count(LosesAddress)}; "
             + $"with a warning: {all.Count(one => one.Verdict.IsWarning) + unreadable.Length}; removed: {removed.Length}. "
             + "Nothing was changed.",
@@ -126,6 +127,15 @@ internal sealed class PlanReport(KubeOptions options, ClusterSnapshot cluster, B
             yield return $"Nodes to add: {Join(added)}";
         if (view.Nodes.Except(planned).ToArray() is { Length: > 0 } removed)
             yield return $"Nodes to remove: {Join(removed)}";
+    }
+
+    private IEnumerable<string> DescribeBinding()
+    {
+        string identity = Binding.IdentityOf(cluster, options);
+        if (view.Controller is not { } bound || bound == identity)
+            yield break;
+        yield return $"warning: the group {options.Group} belongs to another cluster or class, {bound}. This plan applies only after a "
+            + $"takeover, or after \"galectl groups bind {options.Group} {identity}\".";
     }
 
     private sealed record Comparison(string What, string Now, string Then);

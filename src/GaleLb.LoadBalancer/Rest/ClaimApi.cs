@@ -37,6 +37,8 @@ internal sealed class ClaimApi(StateReader states, MachineAddresses machines, Co
         {
             await runner.CatchUpAsync(request);
             ClusterState state = states.State;
+            if (GroupBindingApi.FindRefusal(request, group, state) is { } refusal)
+                return refusal;
             if (state.IsBootstrapIncomplete)
                 return Problem.NoLeader("The cluster is still being created, and may not have its pools yet.");
             (ChangeClaims command, ImmutableArray<ClaimResult> results) =

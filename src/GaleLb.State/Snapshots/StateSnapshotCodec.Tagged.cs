@@ -27,7 +27,8 @@ public static partial class StateSnapshotCodec
 
     private static readonly KeyTable<ClusterState> ClusterFields = new KeyTable<ClusterState>(ClusterState.Empty)
         .Field(tag: 1, Members, s => s.DrainedMembers, (s, v) => s with { DrainedMembers = v })
-        .Field(tag: 2, new LingeringKind(), s => s.Lingering, (s, v) => s with { Lingering = v });
+        .Field(tag: 2, new LingeringKind(), s => s.Lingering, (s, v) => s with { Lingering = v })
+        .Field(tag: 3, Settings.GroupBinding.ByGroup, s => s.Bindings, (s, v) => s with { Bindings = v });
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
 

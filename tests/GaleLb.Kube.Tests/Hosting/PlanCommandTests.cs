@@ -67,6 +67,16 @@ public sealed class PlanCommandTests : IDisposable
     }
 
     [Theory]
+    [InlineData("unknown:galelb.io/lb", false)]
+    [InlineData("other:galelb.io/lb", true)]
+    public async Task RunAsync_BoundGroup_WarnsOfAnotherCluster(string controller, bool warns)
+    {
+        _balancer.Bind(controller);
+
+        (await RunAsync()).Contains("galectl groups bind prod unknown:galelb.io/lb", StringComparison.Ordinal).Should().Be(warns);
+    }
+
+    [Theory]
     [InlineData(HttpStatusCode.Unauthorized, 1)]
     [InlineData(HttpStatusCode.PreconditionFailed, 5)]
     public async Task RunAsync_GaleLbRefuses_Fails(HttpStatusCode status, int attempts)
