@@ -115,7 +115,8 @@ internal sealed class NodeDrainCommand(ApiCall call, string node, GalectlEnviron
         if (found.State is "routable" or "probing")
             throw new ApiException($"node {node} is no longer drained");
         // The index of a node is that of its last change, so it is not before the drain.
-        return new Remainder(open, [.. replicas.Select(replica => DoubtAbout(replica, found.Index)).OfType<string>()], replicas[0].CountedAt);
+        string[] doubts = [.. replicas.Select(replica => DoubtAbout(replica, found.Index)).OfType<string>()];
+        return new Remainder(open, doubts, replicas[0].CountedAt);
     }
 
     private static string? DoubtAbout(ReplicaConnectionsDocument replica, ulong drained) => replica switch
