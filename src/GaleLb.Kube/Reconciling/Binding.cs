@@ -81,7 +81,7 @@ internal sealed class Binding(KubeOptions options, BalancerClient client, LineLo
     private async Task<string?> FindObstacleAsync(
         ClusterSnapshot cluster, BalancerView view, string identity, CancellationToken cancellation)
     {
-        ILookup<ObjectKey, string> members = await ReadMembersAsync(view, cancellation);
+        ILookup<ObjectKey, string> members = await ReadMembersAsync(cluster, view, cancellation);
         // A status with an address of the group shows whose group it has been so far.
         bool isKnown = members.Any(member => PublishedBy(Find(cluster, member.Key)).Intersect(member).Any());
         if (view.Controller is null && (members.Count == 0 || isKnown))
@@ -91,6 +91,9 @@ internal sealed class Binding(KubeOptions options, BalancerClient client, LineLo
         _candidacy = null;
         if (members.FirstOrDefault(member => !Has(cluster, member)) is { } missing)
             return $"The group has the Service {missing.Key}, which is missing here, or has another class or address.";
+        // Instances that bind no group do not report either, so their silence cannot be seen.
+        if (view.Controller is null)
+            return "The group has no binding, and no Service of this cluster has one of its addresses.";
         if (!await IsSilentAsync(view, cancellation))
             return $"The instances of {view.Controller} are at work.";
         bool continues = (former?.Identity, former?.GroupIndex) == (identity, view.GroupIndex);
@@ -107,14 +110,15 @@ internal sealed class Binding(KubeOptions options, BalancerClient client, LineLo
             await client.BindAsync(view.GroupIndex, isDryRun: true, cancellation);
             return true;
         }
-        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.PreconditionFailed && view.Controller is not null)
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.PreconditionFailed)
         {
             return false;
         }
     }
 
     /// <summary>Returns the Services of the group with their addresses. One that cannot be served has only a claim.</summary>
-    private async Task<ILookup<ObjectKey, string>> ReadMembersAsync(BalancerView view, CancellationToken cancellation)
+    private async Task<ILookup<ObjectKey, string>> ReadMembersAsync(
+        ClusterSnapshot cluster, BalancerView view, CancellationToken cancellation)
     {
         List<(ObjectKey Key, string Address)> members = [];
         GroupNames names = new(options.Group);
@@ -127,23 +131,35 @@ internal sealed class Binding(KubeOptions options, BalancerClient client, LineLo
 
         foreach (AssignmentDocument claim in view.GroupIndex is null ? [] : await client.ReadAddressesAsync(cancellation))
         {
-            if (claim.Services.Count == 0 && claim.Key.Split('/') is [var space, var name] && ObjectRules.IsServiceKey(new(space, name)))
-                members.Add((new(space, name), claim.Address));
+            if (claim.Services.Count > 0 || claim.Key.Split('/') is not [var space, var name])
+                continue;
+            ObjectKey key = new(space, name);
+            if (ObjectRules.IsServiceKey(key) && !IsOfAnotherBalancer(cluster.Services.GetValueOrDefault(key)))
+                members.Add((key, claim.Address));
         }
 
         return members.ToLookup(member => member.Key, member => member.Address);
     }
 
-    /// <summary>A namesake that has got other addresses is served by another group.</summary>
+    /// <summary>The group only keeps the address of such a Service from others.</summary>
+    private bool IsOfAnotherBalancer(Service? service) =>
+        service is not null && !DesiredService.HasClass(service, options) && ServiceStatusPatch.FindCondition(service) is null;
+
+    /// <summary>A namesake that has got other addresses is served by another group, or by another load balancer.</summary>
     private bool Has(ClusterSnapshot cluster, IGrouping<ObjectKey, string> member)
     {
-        Service? service = Find(cluster, member.Key);
-        string[] published = PublishedBy(service);
-        return service is not null && (published.Length == 0 || published.Intersect(member).Any());
+        IReadOnlyList<Ingress>? published = Find(cluster, member.Key)?.Status.LoadBalancer.Ingress;
+        return published is not null && (published.Count == 0 || published.Any(ingress => member.Contains(ingress.Ip)));
     }
 
     /// <summary>A Service that has got another type has lost its class, and waits for its release.</summary>
-    private Service? Find(ClusterSnapshot cluster, ObjectKey key) =>
-        cluster.Services.GetValueOrDefault(key) is { } service
-        && (service.Spec.Type != "LoadBalancer" || DesiredService.HasClass(service, options)) ? service : null;
+    private Service? Find(ClusterSnapshot cluster, ObjectKey key)
+    {
+        if (cluster.Services.GetValueOrDefault(key) is not { } service)
+            return null;
+        bool isOwn = service.Spec.Type == "LoadBalancer"
+            ? DesiredService.HasClass(service, options)
+            : ServiceStatusPatch.FindCondition(service) is not null;
+        return isOwn ? service : null;
+    }
 }

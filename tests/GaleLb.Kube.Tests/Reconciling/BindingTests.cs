@@ -57,6 +57,32 @@ public sealed class BindingTests : IDisposable
         _test.Balancer.Report.Should().Contain(Command);
     }
 
+    [Theory]
+    [InlineData(false, "LoadBalancer", null)]
+    [InlineData(true, "LoadBalancer", "198.51.100.1")]
+    [InlineData(true, "ClusterIP", null)]
+    public async Task Round_NamesakeDoesNotShowARebuiltCluster_TakesNothingOver(bool isBound, string type, string? address)
+    {
+        await ServeAsync(isBound);
+        SetUid("second");
+        Cluster.Add("web", spec => spec.Type = type).Status.LoadBalancer.Ingress = address is null ? [] : [new(address, "VIP")];
+        _test.Restart();
+
+        await _test.RunAsync(120);
+
+        _test.Balancer.Controller.Should().Be(isBound ? First : null);
+    }
+
+    [Fact]
+    public async Task Round_GroupReservesTheAddressOfAnotherBalancer_IsTakenOverAllTheSame()
+    {
+        Cluster.Add("foreign", spec => spec.LoadBalancerClass = "other").Status.LoadBalancer.Ingress = [new("203.0.113.7", "VIP")];
+        await ServeAsync();
+        SetUid("second");
+
+        (await _test.RunAsync(20)).Should().StartWith($"bind {Second}");
+    }
+
     [Fact]
     public async Task Round_RefusedUntilHandedOver_TellsNewServicesAndThenServesThem()
     {
