@@ -11,6 +11,7 @@ namespace GaleLb.Kube.Planning;
 internal static class ForwardingChoice
 {
     private const string Advice = "To ask for L2 again, set the annotation galelb.io/forwarding to ";
+    private const string PlainAdvice = Advice + "\"l2\".";
 
     /// <summary>In a condition, this text records that the annotation was "l2" already. It must stay the same in all releases.</summary>
     private const string AdviceWithAnnotation = Advice + "\"l4\", wait for the reason Served, and set it to \"l2\".";
@@ -27,9 +28,11 @@ internal static class ForwardingChoice
     public static bool KeepsL4(DesiredService desired, ServiceDocument? present)
     {
         bool canKeep = present?.Forwarding == "l4" && desired.HasNodePorts && !desired.Published.IsEmpty;
-        Condition? condition = ServiceStatusPatch.FindCondition(desired.Service);
-        if (!canKeep || condition is null or { Reason: nameof(Reason.Served) or nameof(Reason.AddressKept) })
+        if (!canKeep || ServiceStatusPatch.FindCondition(desired.Service) is not { } condition)
             return false;
+        // The group is written before the status, which may not tell of the fallback yet.
+        if (condition.Reason is nameof(Reason.Served) or nameof(Reason.AddressKept))
+            return condition.Message.EndsWith(", with L2.", StringComparison.Ordinal);
         if (condition.Message.Contains(Advice, StringComparison.Ordinal))
             return desired.Annotations.WantsL2 != true || condition.Message.Contains(AdviceWithAnnotation, StringComparison.Ordinal);
         if (condition.Reason is nameof(Reason.ServedWithL4) or nameof(Reason.Unreadable))
@@ -40,8 +43,15 @@ internal static class ForwardingChoice
         return hadFields && !isChanging && desired.Annotations.WantsL2 != true;
     }
 
-    public static string AdviceFor(DesiredService desired) =>
-        desired.Annotations.WantsL2 == true ? AdviceWithAnnotation : Advice + "\"l2\".";
+    public static string AdviceFor(DesiredService desired) => desired.Annotations.WantsL2 == true ? AdviceWithAnnotation : PlainAdvice;
+
+    /// <summary>Returns the advice in the condition while a wrong annotation may hide that the Service wants L2; otherwise null.</summary>
+    public static string? FindKeptAdvice(DesiredService desired, bool wantsL2)
+    {
+        string message = ServiceStatusPatch.FindCondition(desired.Service)?.Message ?? "";
+        return wantsL2 || desired.Annotations.Fault is null ? null
+            : Array.Find([AdviceWithAnnotation, PlainAdvice], advice => message.EndsWith(advice, StringComparison.Ordinal));
+    }
 
     /// <summary>Returns what an instance that gives no advice has said of the fallback; otherwise null.</summary>
     public static Verdict? FindVerdictWithoutAdvice(Service service) =>

@@ -98,7 +98,7 @@ internal sealed class ServicePlanner(KubeOptions options, Workers workers, ILook
             desired.Service, services.Count > 0 ? addresses : [.. addresses.Intersect(desired.Published)],
             fault ?? said ?? (fallsBack ? ServedWithL4(desired, distant) : Served(desired, isL2)))
         {
-            Advice = fallsBack && said is null ? ForwardingChoice.AdviceFor(desired) : null,
+            Advice = fallsBack && said is null ? ForwardingChoice.AdviceFor(desired) : ForwardingChoice.FindKeptAdvice(desired, wantsL2),
             Services = [.. services],
             WithNodes = [.. withNodes],
             WantsVip = wantsVip,

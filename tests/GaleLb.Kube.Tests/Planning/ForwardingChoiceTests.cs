@@ -40,6 +40,29 @@ public sealed class ForwardingChoiceTests : IDisposable
         (await AnnotateAsync("l2")).Should().Be("l2 Served");
     }
 
+    [Fact]
+    public async Task Round_AnnotationIsWrongForAWhile_KeepsL4()
+    {
+        Cluster.Add("web", Local, "forwarding=l2");
+        await WithPodsAsync("far");
+
+        (await AnnotateAsync("l3")).Should().Be("l4 InvalidAnnotation");
+        (await AnnotateAsync("l2")).Should().Be("l4 ServedWithL4");
+    }
+
+    [Fact]
+    public async Task Round_FallbackHasNotReachedTheStatus_KeepsL4()
+    {
+        Cluster.Add("web", Local);
+        await WithPodsAsync("w1");
+        Service before = Cluster["web"];
+        await WithPodsAsync("far");
+
+        Cluster.Put(Cluster["web"] with { Status = before.Status });
+
+        (await WithPodsAsync("w1")).Should().Be("l4 ServedWithL4");
+    }
+
     [Theory]
     [InlineData("ServedWithL4")]
     [InlineData("NoNodes")]
