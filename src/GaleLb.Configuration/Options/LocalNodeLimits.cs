@@ -53,7 +53,7 @@ public sealed record LocalNodeLimits(bool UsesBgp, bool SourceNat)
     /// <summary>Says that a service at the node's address would take the packets or checks that another one sends to the node.</summary>
     private static string? FindOverlap(NodeDefinition node, ServiceDefinition sender, ServiceDefinition taker)
     {
-        int first = sender.PortOn(node.Port), last = first + sender.LastPort - sender.Port, checkPort = sender.HealthCheck?.Port ?? 0;
+        int first = sender.PortOn(node.Port), last = first + sender.LastPort - sender.Port;
         bool overlaps = first <= taker.LastPort && taker.Port <= last;
         if (overlaps && sender.Forwarding == ForwardingMode.L4 && sender.Protocol == taker.Protocol)
         {
@@ -62,7 +62,8 @@ public sealed record LocalNodeLimits(bool UsesBgp, bool SourceNat)
                 + $"{effect}; expected another port for the server (target_port), or a service address that no machine has";
         }
 
-        return taker.Port <= checkPort && checkPort <= taker.LastPort
+        int[] checkPorts = sender.HealthCheck is { } check ? [check.Port, check.FallbackPort] : [];
+        return Array.Find(checkPorts, port => taker.Port <= port && port <= taker.LastPort) is > 0 and int checkPort
             ? $"where service '{taker.Name}' has the same address and port {checkPort}, so it could take the checks of service "
             + $"'{sender.Name}'; expected another port, or a service address that no machine has"
             : null;

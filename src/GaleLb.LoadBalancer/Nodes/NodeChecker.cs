@@ -185,18 +185,23 @@ internal sealed class NodeChecker(
     private CheckResult Judge(NodeRecord node, CheckedService service, CheckResult result, CheckResult? handshake)
     {
         ServiceCheck check = service.Check;
-        TimeSpan memory = TimeSpan.FromMilliseconds((check.Fall * check.IntervalMs) + check.TimeoutMs);
-        if (check.PortOptional && result.Outcome == CheckOutcome.Passed)
-            _portInUseUntil[service.Service] = Now + memory;
+        NoteUseOfPort(service, result);
         if (!result.IsRefusal || service.Fallback is not { } fallback)
             return result;
         // The log has no results of a new or changed check yet.
         bool isPending = service.IsTrial || _followed.FindService(service.Service) is { Pending: not null, IsHeld: false };
         CheckOutcome? agreed = isPending ? null : StateOf(node, service.Service);
-        // A drain ends only after the other nodes have had the time to answer this process.
-        if (check.PortOptional && agreed == CheckOutcome.Draining && service.Last is null)
+        // Whether the port is unused shows only after the other nodes have had the time to answer this process.
+        bool passesOnlyIfUnused = agreed == CheckOutcome.Draining || (agreed is null && handshake is null);
+        if (check.PortOptional && passesOnlyIfUnused && service.Last is null)
             return result with { Outcome = CheckOutcome.Draining };
         return fallback.Judge(result, handshake, agreed, Now < _portInUseUntil.GetValueOrDefault(service.Service), Now);
+    }
+
+    private void NoteUseOfPort(CheckedService service, CheckResult? result)
+    {
+        if (service.Check is { PortOptional: true } check && result is { Outcome: CheckOutcome.Passed, IsRefusal: false })
+            _portInUseUntil[service.Service] = Now + TimeSpan.FromMilliseconds((check.Fall * check.IntervalMs) + check.TimeoutMs);
     }
 
     private async Task<CheckResult> RunAsync(ProbeTarget target)
@@ -355,6 +360,7 @@ internal sealed class NodeChecker(
                 byTarget ??= running.Where(s => s is { Check.Port: not 0, State: not null, Last: not null }).ToLookup(s => s.Target);
                 if (check.Type != CheckType.Dns && byTarget[target].FirstOrDefault(planned.CanJoin) is { } equal)
                     one.Join(equal);
+                NoteUseOfPort(one, one.Last);
             }
 
             ushort weight = defined.BackupIndexOf(record.Name) < 0 ? service.WeightOf(record) : (ushort)0;

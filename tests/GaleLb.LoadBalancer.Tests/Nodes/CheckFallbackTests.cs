@@ -111,10 +111,12 @@ public sealed class CheckFallbackTests : IAsyncLifetime
     {
         _health["w1"] = Refused;
 
-        await PutAsync(Of("cluster udp"));
-        await _group.RunAsync(3);
+        _group.Put(Of("cluster udp"));
+        await _group.RunAsync(6, () => _group.Ring(1).Should().NotContain("w1"));
+        _group.Put(Of("cluster udp"), Of("cluster udp", number: 2));
+        await _group.RunAsync(6, () => _group.Ring(2).Should().NotContain("w1"));
 
-        _group.Ring(1).Should().Be("w2 w3");
+        (_group.Ring(1), _group.Ring(2)).Should().Be(("w2 w3", "w2 w3"));
     }
 
     [Fact]

@@ -113,10 +113,11 @@ public sealed class LocalNodesTests
     [Theory]
     [InlineData(81, "take the clients of service 'shop'")]
     [InlineData(82, "take the checks of service 'shop'")]
+    [InlineData(84, "take the checks of service 'shop'")]
     public async Task Service_AtTheAddressAndPortOfAnotherOnesNode_IsRefused(int port, string cause)
     {
         await using TenantCluster cluster = await CreateAsync();
-        string shop = Service("shop", 81, "addresses = ['10.98.1.50']\ncheck = { type = 'tcp', port = 82 }");
+        string shop = Service("shop", 81, "addresses = ['10.98.1.50']\ncheck = { type = 'tcp', port = 82, fallback_port = 84 }");
         (await ApplyAsync(cluster, shop + Node("a", Balancer, "services = ['shop']"))).Being(200);
 
         (await cluster.PutAsync("plain", Service("s", port, $"addresses = ['{Balancer}']")))
