@@ -58,7 +58,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: galelb, app.kubernetes.io/instance: galelb}
-      # The files are part of the pod. So a change reaches one replica after the other, and a wrong one stops at the first.
+      # The files are part of the pod. So a change restarts one replica after the other, and an invalid one stops at the first.
       # Each pod fills in _INTERFACE_, which has the replica's address, and _INSTALLATION_ from the Secret.
       annotations:
         kubectl.kubernetes.io/default-container: gale-lb

@@ -211,11 +211,13 @@ def chart_mistakes(run: Run) -> None:
             "sourceAddresses: has 2 addresses": {"sourceAddresses": SOURCES[:2]},
             "from the Service chart-mistakes/web-local;": {"pool": f"10.98.2.90-{addresses['web-local']}", "replicas": gale.addresses([1])},
             "colour": {"colour": "red"},
+            "runs the installation kube-system/galelb already": {},
         }
         for words, values in mistakes.items():
             said = refusal(values)
             require(f"one error with {words!r} in {said!r}", words in said and said.count("Error:") == 1)
         require("an upgrade keeps a majority", "at most one address" in refusal({"replicas": gale.addresses([1, 4, 5])}, "galelb"))
+        require("an upgrade keeps the Secret", "existingSecret: " in refusal({"existingSecret": "galelb"}, "galelb"))
         require("an upgrade keeps the group", "kube.group: " in refusal({"kube": {"group": "other"}}, "galelb"))
         mistakes = {
             "is in use by another process": {"lb": {"private_interface": {"node_port": 10256}}},

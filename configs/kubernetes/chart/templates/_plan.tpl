@@ -7,10 +7,29 @@
   {{- if ne $group .Values.kube.group -}}
     {{- fail (printf "kube.group: the Services have their addresses in the group %s; expected this name" $group) -}}
   {{- end -}}
+  {{- /* Helm would delete the Secret that it has created, and pods with another one could not join the others. */ -}}
+  {{- $secret := dig "galelb.io/existing-secret" .Values.existingSecret $plan.installed -}}
+  {{- if ne $secret .Values.existingSecret -}}
+    {{- fail (printf "existingSecret: the installation has %q; expected the same, or a new installation" $secret) -}}
+  {{- end -}}
   {{- range list "checkReplicas" "listPools" "findNodes" "chooseSources" "reducePools" -}}
     {{- include (print "galelb." .) $plan -}}
   {{- end -}}
+  {{- include "galelb.checkOtherReleases" . -}}
   {{- pick $plan "pools" "sources" "nodes" | toJson -}}
+{{- end -}}
+
+{{/* Two replicas on one node would remove each other's packet programs. */}}
+{{- define "galelb.checkOtherReleases" -}}
+  {{- range (lookup "apps/v1" "DaemonSet" "" "").items -}}
+    {{- $name := printf "%s/%s" .metadata.namespace .metadata.name -}}
+    {{- $isOther := ne $name (printf "%s/%s" $.Release.Namespace $.Release.Name) -}}
+    {{- range dig "annotations" "galelb.io/replicas" "" .metadata | splitList "," -}}
+      {{- if and $isOther (has . $.Values.replicas) -}}
+        {{- fail (printf "replicas: %s runs the installation %s already; expected other nodes, or an upgrade of that one" . $name) -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
 {{- end -}}
 
 {{- define "galelb.checkReplicas" -}}
