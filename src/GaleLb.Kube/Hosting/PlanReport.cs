@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using GaleLb.Api;
 using GaleLb.Configuration.Options;
 using GaleLb.Kube.Model;
@@ -32,6 +33,7 @@ internal sealed class PlanReport(KubeOptions options, ClusterSnapshot cluster, B
             .. DescribeUnreadable("Node", cluster.Nodes.Values),
             .. DescribeNodes([.. plan.Group.Nodes!.Select(node => node.Name!)]),
             .. DescribeBinding(),
+            .. Admission.Families.SelectMany(DescribeForeignLimit),
             $"Services: {all.Length + unreadable.Length}; losing an address: {all.Count(LosesAddress)}; "
             + $"with a warning: {all.Count(one => one.Verdict.IsWarning) + unreadable.Length}; removed: {removed.Length}. "
             + "Nothing was changed.",
@@ -80,7 +82,11 @@ internal sealed class PlanReport(KubeOptions options, ClusterSnapshot cluster, B
         plan.Service.Status.LoadBalancer.Ingress.Select(ingress => AddressText.Parse(ingress.Ip)?.ToString() ?? "a host name")
             .Concat(_present[NameOf(plan)].SelectMany(service => service.Addresses));
 
-    private bool LosesAddress(ServicePlan plan) => PresentAddresses(plan).Except(PlannedAddresses(plan)).Any();
+    /// <summary>Whether GaleLB serves a Service that its settings no longer select.</summary>
+    private bool IsDropped(ServicePlan plan) =>
+        _present.Contains(NameOf(plan)) && !DesiredService.HasClass(cluster.Services[plan.Service.Metadata.Key], options);
+
+    private bool LosesAddress(ServicePlan plan) => IsDropped(plan) || PresentAddresses(plan).Except(PlannedAddresses(plan)).Any();
 
     private IEnumerable<string> Describe(ServicePlan plan)
     {
@@ -97,8 +103,11 @@ internal sealed class PlanReport(KubeOptions options, ClusterSnapshot cluster, B
     private string Summarize(ServicePlan plan, bool differs)
     {
         Service service = cluster.Services[plan.Service.Metadata.Key];
+        string className = service.Spec.LoadBalancerClass ?? "none";
+        if (IsDropped(plan))
+            return $"would lose its addresses, because its class ({className}) is not served; if it were:";
         if (!DesiredService.HasClass(service, options))
-            return $"left to another load balancer (class: {service.Spec.LoadBalancerClass ?? "none"}); after a move to GaleLB:";
+            return $"left to another load balancer (class: {className}); after a move to GaleLB:";
         if (_present.Contains(NameOf(plan)))
             return differs ? "would change" : "no change";
         if (plan.Services.IsEmpty)
@@ -119,6 +128,16 @@ internal sealed class PlanReport(KubeOptions options, ClusterSnapshot cluster, B
             new("ports", Join(ports), PlannedPorts(plan)),
             .. plan.Services.SelectMany(then => view.Services.GetValueOrDefault(then.Name!) is { } now ? Compare(now, then, plan) : []),
         ];
+    }
+
+    private IEnumerable<string> DescribeForeignLimit(AddressFamily family)
+    {
+        int count = new ForeignServices(cluster, options).Published(family).DistinctBy(one => one.Address).Count();
+        if (count > ForeignServices.AddressesMax)
+        {
+            yield return $"Other load balancers have {count} {GroupNames.WordOf(family)} addresses. GaleLB reserves at most "
+                + $"{ForeignServices.AddressesMax}, and can give the others to its own Services if its pools have them.";
+        }
     }
 
     private IEnumerable<string> DescribeNodes(string[] planned)

@@ -42,15 +42,14 @@ internal static class ResourceKinds
     public static ObjectKey ApiService { get; } = new("default", "kubernetes");
 
     /// <summary>
-    /// Each new version of a Service matters, because patches must name it. One of another type matters only until it is released.
+    /// Each new version of a Service matters, because patches must name it. One of another type matters only until it is released,
+    /// or while it moves between load balancers.
     /// </summary>
     public static ResourceKind<Service> Services { get; } = new(
         "Service", "api/v1/services?", WireJson.Default.ReceivedService, WireJson.Default.ListPageService, service => service)
     {
         IsKey = ObjectRules.IsServiceKey,
-        Matters = service => service is { Spec.Type: "LoadBalancer" } or { Spec.Type: "", Fault: not null }
-            || service.Status.Conditions.Any(condition => condition.Type == Condition.Ready)
-            || service.Metadata.Key == ApiService,
+        Matters = service => CanHaveAddress(service) || service.Metadata.Key == ApiService,
         KeepsFormer = false,
     };
 
@@ -69,6 +68,9 @@ internal static class ResourceKinds
     {
         IsKey = key => key is { Namespace: "", Name.Length: > 0 },
     };
+
+    private static bool CanHaveAddress(Service service) => service is { Spec.Type: "LoadBalancer" } or { Spec.Type: "", Fault: not null }
+        || service.Status.Conditions.Any(condition => condition.Type == Condition.Ready) || service.IsNodePortWithAddresses();
 
     private static ObjectMeta Unversioned(ObjectMeta meta) => meta with { ResourceVersion = "", Generation = null };
 }

@@ -14,6 +14,11 @@ internal sealed record Service : IKubeObject
     /// <summary>In the copy that a plan has: the message that <see cref="Condition.Requests"/> is to get with the next status.</summary>
     [JsonIgnore]
     public string? NextRequests { get; set; }
+
+    /// <summary>Whether this is a NodePort with MetalLB's annotation for addresses, as during a move between load balancers.</summary>
+    public bool IsNodePortWithAddresses() => Spec.Type == "NodePort"
+        && (Metadata.Annotations.ContainsKey($"{KnownKeys.MetalLb}/{KnownKeys.MetalLbAddresses}")
+            || Metadata.Annotations.ContainsKey($"{KnownKeys.FormerMetalLb}/{KnownKeys.MetalLbAddresses}"));
 }
 
 internal sealed record ServiceSpec

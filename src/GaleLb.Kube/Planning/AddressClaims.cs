@@ -25,6 +25,7 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
         SettledRequests settled = desired.Settled;
         if (desired.CanMove)
             settled = fault is null ? desired.Asked : settled.Awaiting(desired.Asked);
+        settled = settled with { Assigned = string.Join(',', desired.Placements.Zip(outcomes, FindAssigned).OfType<IPAddress>()) };
         desired = desired with
         {
             Service = desired.Service with { NextRequests = settled.Message },
@@ -35,6 +36,9 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
         return (fault is null ? desired : desired.Note(fault), addresses);
     }
 
+    private static IPAddress? FindAssigned(Placement one, Outcome outcome) =>
+        one.Returns ? one.Assigned : outcome.Address ?? one.Home?.Address;
+
     private static string? DescribeDifference(Placement one, ClaimDocument home)
     {
         bool ignoresMetalLb = !one.Desired.Annotations.HasOwnWish(one.Family) && !one.Wish.IsMetBy(one.Current, home.Pool);
@@ -43,12 +47,23 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
             : $"The Service keeps {one.Current}, although {difference}. To move it, set {KnownKeys.Prefix}addresses.";
     }
 
-    private ClaimDocument? AnswerTo(AddressSlot? slot) => slot is null ? null : _answers.GetValueOrDefault((slot.Key, slot.Family));
+    private ClaimDocument? AnswerTo(AddressSlot? slot) => slot?.Alternatives.Prepend(slot)
+        .Select(claim => _answers.GetValueOrDefault((claim.Key, claim.Family))).MinBy(answer => answer is not { Refusal: null });
 
     private Outcome Resolve(Placement one)
     {
         ClaimDocument? home = AnswerTo(one.Home);
         bool isAtHome = home is not null && one.Current!.Equals(AddressText.Parse(home.Address));
+        if (one.Returns && AnswerTo(one.Target) is { } former)
+        {
+            if (one.Assigned!.Equals(AddressText.Parse(former.Address)))
+                return new(one.Assigned);
+            string notice = $"The Service has lost {one.Assigned}, and returns when it can: {former.Refusal?.TrimEnd('.')}. "
+                + $"To stay at {one.Current}, set {KnownKeys.Prefix}addresses.";
+            if (isAtHome)
+                return new(one.Current, Notice: notice);
+        }
+
         string? pool = home is { Refusal: null } && one.Home!.Wish.Pool == one.Wish.Pool ? one.Wish.Pool : home?.Pool;
         if (isAtHome && !one.FollowsKey && one.Wish.IsMetBy(one.Current, pool))
             return new(one.Current, Notice: DescribeDifference(one, home!));
@@ -69,8 +84,8 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
 
         if (isAtHome && fault is null)
             return new(one.Current, Notice: DescribeDifference(one, home!));
-        // A Service keeps the address that it has published until it can get the one that it wants.
-        if (isAtHome && !one.Desired.Published.IsEmpty)
+        // A Service keeps the address that it has until it can get the one that it wants.
+        if (isAtHome)
             return new(one.Current, fault);
         if (home is not null)
         {

@@ -11,9 +11,6 @@ namespace GaleLb.Kube.Planning;
 /// </summary>
 internal sealed class AddressLayout
 {
-    /// <summary>Leaves half of the addresses that a group can have to its own Services.</summary>
-    private const int ForeignMax = 512;
-
     private readonly AddressFamily _family;
     private readonly Dictionary<string, AssignmentDocument> _heldByKey;
     private readonly ILookup<IPAddress?, AssignmentDocument> _heldByAddress;
@@ -23,12 +20,10 @@ internal sealed class AddressLayout
     /// <summary>By <see cref="DesiredService.ClaimKey"/>, the claim that a Service with galelb.io/share-address joins.</summary>
     private readonly Dictionary<string, AddressSlot> _byOwnKey = [];
 
-    /// <summary>The claims of the Services with a sharing key of either kind, in all namespaces.</summary>
-    private readonly Dictionary<string, List<AddressSlot>> _byAnyKey = [];
+    private readonly SharingIndex _byAnyKey = new();
 
     /// <param name="services">In the order of their precedence.</param>
-    /// <param name="foreign">The Services of other load balancers.</param>
-    public AddressLayout(AddressFamily family, IEnumerable<DesiredService> services, IEnumerable<Service> foreign, GroupHoldings holdings)
+    public AddressLayout(AddressFamily family, IEnumerable<DesiredService> services, ForeignServices foreign, GroupHoldings holdings)
     {
         _family = family;
         _heldByKey = holdings.Addresses.Where(held => held.Family == GroupNames.WordOf(family)).ToDictionary(held => held.Key);
@@ -36,9 +31,12 @@ internal sealed class AddressLayout
         Placement[] all = [.. services.Where(one => one.Families.Contains(family)).Select(one => new Placement(one, family))];
         Placements = all.ToDictionary(one => one.Desired.Key);
 
+        Placement[] displaced = FindDisplaced(all);
+        foreach (Placement one in displaced.Where(one => one.Desired.Published.Contains(one.Assigned!)))
+            one.Current = one.Assigned;
         foreach (ClaimRequest kept in holdings.Kept.Claims.Where(claim => claim.Family == GroupNames.WordOf(family)))
             Keep(_heldByKey[kept.Key!]);
-        foreach (Placement one in all.Where(one => one.Current is not null).OrderBy(one => !IsServed(one)).ThenBy(one => !IsHolder(one)))
+        foreach (Placement one in all.Where(one => one.Current is not null).OrderBy(one => !IsOwner(one)).ThenBy(one => !IsHolder(one)))
             FindHome(one, one.Current!);
         Placement[] housed = [.. all.Where(one => one.Home is not null)];
         foreach (Placement one in housed.OrderBy(one => one.Desired.HasNewKey).ThenBy(one => one.Wish.Address is null))
@@ -49,8 +47,13 @@ internal sealed class AddressLayout
         // Only GaleLB knows whether an address was assigned from a pool that no longer has it. A refusal leaves the claim as it is.
         foreach (Placement one in housed.Where(one => one.AsksToMove && one.Home!.Held is not null))
             one.Home!.Wish = new(one.Current, one.Home.Wish.Pool ?? one.Wish.Pool);
-        foreach (Placement one in all.Where(one => one.Desired.CanMove).OrderBy(TakesAnyAddress))
+        foreach (Placement one in displaced.Where(one => !one.Assigned!.Equals(one.Current) && !one.AsksToMove))
+            Return(one);
+        foreach (Placement one in all.Where(one => one.Current is null))
+            Arrive(one);
+        foreach (Placement one in all.Where(one => one.Desired.CanMove && one.Target is null).OrderBy(TakesAnyAddress))
             FindTarget(one);
+        AddAlternatives();
         ChooseKeys();
     }
 
@@ -59,7 +62,9 @@ internal sealed class AddressLayout
     /// <summary>The claims of addresses that are in use.</summary>
     public IEnumerable<AddressSlot> InUse => _slots.Where(slot => slot.IsKept || slot.Address is not null);
 
-    private static bool IsServed(Placement one) => one.Desired.Served.Contains(one.Current!);
+    private static bool IsOwner(Placement one) => one.Desired.Served.Contains(one.Current!) || one.Current!.Equals(one.Assigned);
+
+    private static string WithoutNumber(string key) => key.Split('#')[0];
 
     private static bool TakesAnyAddress(Placement one) => one.Wish.Address is null && one.Desired.Annotations.ShareKey is null;
 
@@ -99,40 +104,90 @@ internal sealed class AddressLayout
     {
         DesiredService desired = one.Desired;
         AddressSlot slot = SlotAt(address, desired.ClaimKey);
-        bool isOwn = IsServed(one) || IsHolder(one) || slot is { Users.Count: 0, IsKept: false };
+        bool isOwn = IsOwner(one) || IsHolder(one) || slot is { Users.Count: 0, IsKept: false };
         if (isOwn || slot.Users.Any(user => user.Key.Namespace == desired.Key.Namespace) || slot.Admits(desired))
             (one.Home = slot).Add(desired);
         else
             one.Fault = one.Unavailable($"{address} is assigned to {slot.Key}");
     }
 
-    /// <summary>Claims the addresses that another load balancer has published, so that no Service of GaleLB gets them too.</summary>
-    private void Reserve(IEnumerable<Service> foreign)
+    /// <summary>Returns the Services that a restored backup or an older release serves at an address that nobody has asked for.</summary>
+    private Placement[] FindDisplaced(Placement[] all)
     {
-        IEnumerable<(string Name, IPAddress? Address)> published = foreign.SelectMany(service => service.Status.LoadBalancer.Ingress
-            .Select(ingress => (service.Metadata.Key.ToString(), AddressText.Parse(ingress.Ip))));
-        foreach ((string name, IPAddress? address) in published.Where(one => one.Address?.AddressFamily == _family)
-            .OrderBy(one => one.Name, StringComparer.Ordinal).DistinctBy(one => one.Address).Take(ForeignMax))
+        Placement[] changed =
+            [.. all.Where(one => one.Assigned?.Equals(one.Current) == false && one.Desired.Served.Contains(one.Current!))];
+        // An older release moves all Services with one key if the first one asks, and moves a Service whose key is removed.
+        HashSet<string> asked = [.. changed.Where(HasAsked).Select(one => one.Desired.ClaimKey)];
+        return [.. changed.Where(one => !asked.Contains(one.Desired.ClaimKey))];
+
+        bool HasAsked(Placement one)
         {
-            SlotAt(address!, name);
+            DesiredService desired = one.Desired;
+            if ((desired.Annotations.ShareKey ?? "") != desired.Settled.ShareKey || desired.Annotations.Addresses.Contains(one.Current!))
+                return true;
+            return desired.HasOpenWish(_family) && one.Wish.IsMetBy(one.Current, _heldByAddress[one.Current].FirstOrDefault()?.Pool);
         }
+    }
+
+    /// <summary>Leads a displaced Service back, unless another Service has got its address or a port there.</summary>
+    private void Return(Placement one)
+    {
+        AddressSlot slot = SlotAt(one.Assigned!, one.Desired.ClaimKey);
+        bool hasOnlyPartners = slot is { IsKept: false, Foreign.Count: 0 }
+            && slot.Users.All(user => one.Assigned!.Equals(Placements[user.Key].Assigned));
+        one.Returns = hasOnlyPartners && slot.FindTakenPort(one.Desired) is null;
+        if (one.Returns)
+            (one.Target = slot).Add(one.Desired);
+    }
+
+    /// <summary>Returns the address that a Service names for MetalLB, if the group has it under a key of that Service.</summary>
+    private IPAddress? FindReserved(ObjectKey service, ServiceAnnotations annotations)
+    {
+        if (annotations.MetalLb.AddressOf(_family) is not { } named)
+            return null;
+        string[] keys = [service.ToString(), $"{service.Namespace}{DesiredService.ShareMark}{annotations.ShareKey}"];
+        return _heldByAddress[named].Any(held => keys.Contains(WithoutNumber(held.Key))) ? named : null;
+    }
+
+    /// <summary>Claims the addresses of Services that GaleLB is not to serve, so that no Service of GaleLB gets them too.</summary>
+    private void Reserve(ForeignServices foreign)
+    {
+        List<(ObjectKey Service, IPAddress Address)> wanted = [.. foreign.Published(_family)];
+        foreach ((ObjectKey service, ServiceAnnotations annotations) in foreign.Moving)
+        {
+            if (FindReserved(service, annotations) is { } address)
+                wanted.Add((service, address));
+        }
+
+        foreach (IGrouping<IPAddress, ObjectKey> owners in wanted.OrderBy(one => !_heldByAddress.Contains(one.Address))
+            .ThenBy(one => one.Service.ToString(), StringComparer.Ordinal).GroupBy(one => one.Address, one => one.Service)
+            .Take(ForeignServices.AddressesMax))
+        {
+            SlotAt(owners.Key, owners.First().ToString()).Foreign.AddRange(owners);
+        }
+    }
+
+    /// <summary>Gives a Service the claim that was reserved during its move. A pool might refuse a new claim.</summary>
+    private void Arrive(Placement one)
+    {
+        DesiredService desired = one.Desired;
+        if (FindReserved(desired.Key, desired.Annotations) is not { } address || !address.Equals(one.Wish.Address))
+            return;
+        if (SlotAt(address, desired.ClaimKey) is { Users.Count: 0, Foreign.Count: 0, IsKept: false } slot && desired.CanMove)
+            Join(one, slot);
     }
 
     private void Register(DesiredService desired, AddressSlot slot)
     {
         if (desired.Annotations.ShareKey is not null)
             _byOwnKey.TryAdd(desired.ClaimKey, slot);
-        if (desired.Annotations.AnyShareKey is { } key && !_byAnyKey.TryAdd(key, [slot]) && _byAnyKey[key][^1] != slot)
-            _byAnyKey[key].Add(slot);
+        _byAnyKey.Add(desired, slot);
     }
-
-    private List<AddressSlot> SlotsWithKeyOf(DesiredService desired) =>
-        _byAnyKey.GetValueOrDefault(desired.Annotations.AnyShareKey ?? "") ?? [];
 
     private string? DescribeSharing(DesiredService desired, AddressSlot home)
     {
-        if (desired.Annotations.ShareKey is { } key && SlotsWithKeyOf(desired).First(slot => slot.Admits(desired)) is var first
-            && first != home)
+        if (desired.Annotations.ShareKey is { } key
+            && _byAnyKey.Find(desired).First(slot => slot == home || slot.Admits(desired)) is var first && first != home)
         {
             return $"other Services with the key {key} have {first.Address}";
         }
@@ -155,7 +210,7 @@ internal sealed class AddressLayout
     {
         if (one.Wish.Address is { } named)
             return _byAddress.GetValueOrDefault(named) is { } there && CanJoin(there) ? there : null;
-        return SlotsWithKeyOf(one.Desired).Find(slot => Suits(slot, one) && CanJoin(slot));
+        return _byAnyKey.Find(one.Desired).FirstOrDefault(slot => Suits(slot, one) && CanJoin(slot));
 
         bool CanJoin(AddressSlot slot) => slot != one.Home && slot.Admits(one.Desired);
     }
@@ -195,6 +250,13 @@ internal sealed class AddressLayout
     private void Join(Placement one, AddressSlot? slot)
     {
         DesiredService desired = one.Desired;
+        if (slot?.FindUninviting(desired) is { } space)
+        {
+            one.Fault = one.Unavailable(
+                $"Services of the namespace {space} share it, and none has {desired.Key.Namespace} in {KnownKeys.Prefix}share-namespaces");
+            return;
+        }
+
         // A Service that works must neither lose a port by a move, nor take one from a Service that is there.
         if (desired.HasAddress && slot?.FindTakenPort(desired) is var (owner, port))
         {
@@ -208,6 +270,15 @@ internal sealed class AddressLayout
         Register(desired, slot);
     }
 
+    private void AddAlternatives()
+    {
+        foreach (AddressSlot slot in _slots.FindAll(slot => slot is { Address: null, IsKept: false }))
+        {
+            foreach (DesiredService user in slot.Users.DistinctBy(user => user.Key.Namespace).Skip(1))
+                slot.Alternatives.Add(Add(new(_family, user.ClaimKey) { Wish = slot.Wish }));
+        }
+    }
+
     /// <summary>An assigned address keeps its key, because GaleLB does not assign it again after it has left its pool.</summary>
     private void ChooseKeys()
     {
@@ -215,7 +286,9 @@ internal sealed class AddressLayout
         foreach (AddressSlot slot in _slots.OrderBy(slot => slot.Held is null))
         {
             string name = slot.Key = slot.Held?.Key ?? slot.Key;
-            for (int number = 2; !used.Add(slot.Key); number++)
+            // GaleLB adopts an address only for a key that has no other one.
+            bool adopts = slot is { Held: null, Address: not null };
+            for (int number = 2; (adopts && _heldByKey.ContainsKey(slot.Key)) || !used.Add(slot.Key); number++)
                 slot.Key = $"{name}#{number}";
         }
 
@@ -225,6 +298,13 @@ internal sealed class AddressLayout
             bool isAtRest = slot.Users.All(user => user.CanMove && Placements[user.Key] is { Target: null, Fault: null });
             if (isAtRest && slot.Users.All(user => user.ClaimKey != slot.Key) && used.Add(slot.Users[0].ClaimKey))
                 slot.NewKey = slot.Users[0].ClaimKey;
+        }
+
+        // Only the Service that a key names can keep the address during a move.
+        foreach (AddressSlot slot in _slots.Where(slot => slot is { Held: not null, IsKept: false, Users.Count: 0, Foreign.Count: > 0 }))
+        {
+            if (slot.Foreign.All(owner => owner.ToString() != WithoutNumber(slot.Key)) && used.Add(slot.Foreign[0].ToString()))
+                slot.NewKey = slot.Foreign[0].ToString();
         }
     }
 }

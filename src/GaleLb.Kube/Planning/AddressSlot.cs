@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Api;
 using GaleLb.Kube.Model;
+using GaleLb.State.Forwarding;
 
 namespace GaleLb.Kube.Planning;
 
@@ -20,6 +21,7 @@ internal readonly record struct AddressWish(IPAddress? Address, string? Pool)
 internal sealed class AddressSlot(AddressFamily family, string name)
 {
     private readonly List<DesiredService> _users = [];
+    private readonly Dictionary<string, List<DesiredService>> _byNamespace = [];
     private readonly Dictionary<(int Port, string Protocol), ObjectKey> _ports = [];
 
     public string Family { get; } = GroupNames.WordOf(family);
@@ -42,22 +44,41 @@ internal sealed class AddressSlot(AddressFamily family, string name)
 
     public IReadOnlyList<DesiredService> Users => _users;
 
+    /// <summary>The Services that have or keep the address, and that GaleLB is not to serve.</summary>
+    public List<ObjectKey> Foreign { get; } = [];
+
+    /// <summary>A new claim is repeated for the other namespaces of its users, because a pool can be reserved for one of them.</summary>
+    public List<AddressSlot> Alternatives { get; } = [];
+
     /// <summary>Only an address that is in use is preferred, because GaleLB adopts that from reserved pools too.</summary>
     public ClaimRequest Request => new(Key, Family, Wish.Pool, Wish.Address?.ToString(), Address?.ToString());
 
     public void Add(DesiredService desired)
     {
+        // GaleLB cannot serve more, and each new Service is compared with all users.
+        if (_users.Count >= ForwardingTable.ServicesMax && !desired.HasAddress)
+            return;
         _users.Add(desired);
+        if (!_byNamespace.TryAdd(desired.Key.Namespace, [desired]))
+            _byNamespace[desired.Key.Namespace].Add(desired);
         foreach (ServicePort port in desired.Ports)
             _ports.TryAdd((port.Port, port.Protocol), desired.Key);
     }
 
-    /// <summary>Whether a Service agrees with a user of its own namespace, or else with one of each namespace at the address.</summary>
+    /// <summary>Whether a Service is invited, and agrees with a user of its own namespace, or else with one of each namespace.</summary>
     public bool Admits(DesiredService desired)
     {
-        if (_users.Any(user => user.Key.Namespace == desired.Key.Namespace && user.AgreesWith(desired)))
-            return true;
-        return _users.Count > 0 && _users.GroupBy(user => user.Key.Namespace).All(users => users.Any(desired.AgreesWith));
+        Predicate<DesiredService> agrees = desired.AgreesWith;
+        if (_byNamespace.TryGetValue(desired.Key.Namespace, out List<DesiredService>? own))
+            return own.Exists(agrees) && FindUninviting(desired) is null;
+        return _users.Count > 0 && _byNamespace.Values.All(users => users.Exists(agrees));
+    }
+
+    /// <summary>Returns another namespace at the address in which no Service invites the namespace of this one.</summary>
+    public string? FindUninviting(DesiredService desired)
+    {
+        Predicate<DesiredService> invites = user => user.Invites(desired);
+        return _byNamespace.FirstOrDefault(users => users.Key != desired.Key.Namespace && !users.Value.Exists(invites)).Key;
     }
 
     public (ObjectKey Owner, ServicePort Port)? FindTakenPort(DesiredService desired) =>
@@ -72,8 +93,14 @@ internal sealed class Placement(DesiredService desired, AddressFamily family)
     public AddressFamily Family => family;
     public AddressWish Wish { get; } = desired.Annotations.WishOf(family);
 
-    /// <summary>The address at which GaleLB serves the Service, or else the one in its status.</summary>
-    public IPAddress? Current { get; } = desired.Served.Concat(desired.Published).FirstOrDefault(one => one.AddressFamily == family);
+    /// <summary>The address at which GaleLB serves the Service, or the one in its status if GaleLB has lost that.</summary>
+    public IPAddress? Current { get; set; } = desired.Served.Concat(desired.Published).FirstOrDefault(one => one.AddressFamily == family);
+
+    /// <summary>The address in <see cref="SettledRequests.Assigned"/>.</summary>
+    public IPAddress? Assigned { get; } = desired.Settled.AssignedOf(family);
+
+    /// <summary>Whether <see cref="Target"/> is the claim of <see cref="Assigned"/>, which the Service has left unasked.</summary>
+    public bool Returns { get; set; }
 
     /// <summary>The claim of <see cref="Current"/>; null if there is none, or if the Service may not use it.</summary>
     public AddressSlot? Home { get; set; }

@@ -20,7 +20,7 @@ internal sealed record Admitted(ImmutableArray<DesiredService> Services, Immutab
 /// <summary>Decides which ports are served if Services compete. What is served stays; after that, older Services come first.</summary>
 internal sealed class Admission(KubeOptions options)
 {
-    private static readonly AddressFamily[] Families = [AddressFamily.InterNetwork, AddressFamily.InterNetworkV6];
+    public static readonly ImmutableArray<AddressFamily> Families = [AddressFamily.InterNetwork, AddressFamily.InterNetworkV6];
 
     private readonly GroupNames _names = new(options.Group);
 
@@ -44,7 +44,7 @@ internal sealed class Admission(KubeOptions options)
                 .ThenBy(one => one.Desired.Key.ToString(), StringComparer.Ordinal),
         ];
         Dictionary<AddressFamily, AddressLayout> layouts = Families.ToDictionary(family => family, family => new AddressLayout(
-            family, ordered.Select(one => one.Desired), cluster.Services.Values.Where(IsForeign), holdings));
+            family, ordered.Select(one => one.Desired), new ForeignServices(cluster, options), holdings));
         for (int i = 0; i < ordered.Length; i++)
         {
             DesiredService desired = ordered[i].Desired;
@@ -63,7 +63,8 @@ internal sealed class Admission(KubeOptions options)
             .OrderBy(one => one.Wish.Address is null).ThenBy(one => one.Home is { Held: null }).Select(one => one.Target)
             .OfType<AddressSlot>();
         IEnumerable<AddressSlot> inUse = Families.SelectMany(family => layouts[family].InUse);
-        return new Admitted([.. ordered.Select(one => one.Desired)], [.. inUse.Union(targets)]);
+        AddressSlot[] slots = [.. inUse.Union(targets)];
+        return new Admitted([.. ordered.Select(one => one.Desired)], [.. slots, .. slots.SelectMany(slot => slot.Alternatives)]);
 
         bool IsPresent(DesiredService desired, ServicePort port) =>
             served.Contains(desired.Key) && holdings.Services.ContainsKey(_names.Of(desired.Key, port));
@@ -93,9 +94,4 @@ internal sealed class Admission(KubeOptions options)
 
         IEnumerable<(AddressSlot, int, string)> PlacesOf(ServicePort port) => claims.Select(claim => (claim, port.Port, port.Protocol));
     }
-
-    /// <summary>Whether a Service is one of another load balancer. Another instance of gale-kube claims its addresses itself.</summary>
-    private bool IsForeign(Service service) =>
-        service.Spec.Type == "LoadBalancer" && !DesiredService.HasClass(service, options)
-        && ServiceStatusPatch.FindCondition(service) is null;
 }

@@ -90,10 +90,7 @@ internal sealed record DesiredService
         if (rangesFault is not null)
             return desired.Refuse(rangesFault);
 
-        // A mistake must not end a Service that works, nor give a new one an address that it did not mean.
-        if (annotations.AnyFault is { } fault && desired.Published.IsEmpty)
-            desired = desired.Refuse(fault);
-        else if (annotations.Fault is not null)
+        if (annotations.Fault is not null)
             desired = desired.Note(annotations.Fault);
         else if (annotations.AnyFault is not null)
             desired = desired with { Notice = $"{annotations.AnyFault.Message} The Service keeps its address." };
@@ -107,19 +104,24 @@ internal sealed record DesiredService
         + (ports.Count > DescribedPortsMax ? $" and {ports.Count - DescribedPortsMax} more" : "");
 
     /// <summary>Returns a copy that knows the services which GaleLB has for the Service.</summary>
-    public DesiredService ServedBy(IReadOnlyList<ServiceDocument> present) => this with
+    public DesiredService ServedBy(IReadOnlyList<ServiceDocument> present)
     {
-        Served = [.. present.SelectMany(service => service.Addresses).Distinct().Select(AddressText.Parse).OfType<IPAddress>()],
-        Annotations = Annotations.Keeping(present, Settled, HasNodePorts),
-    };
+        DesiredService known = this with
+        {
+            Served = [.. present.SelectMany(service => service.Addresses).Distinct().Select(AddressText.Parse).OfType<IPAddress>()],
+            Annotations = Annotations.Keeping(present, Settled, HasNodePorts),
+        };
+        // A mistake must not end a Service that works, nor give a new one an address that it did not mean.
+        return Annotations.AnyFault is { } fault && !known.HasAddress ? known.Refuse(fault) with { Notice = null } : known;
+    }
 
     /// <summary>Whether the address or the pool that the Service names can take it from the address that it has.</summary>
     public bool HasOpenWish(AddressFamily family)
     {
         if (Annotations.HasOwnWish(family))
             return Asked.Pool != Settled.Pool || (Annotations.AddressOf(family) is { } named && !Served.Contains(named));
-        return Annotations.MetalLb.AddressOf(family) is null
-            ? Asked.MetalLbPool != Settled.MetalLbPool : Asked.MetalLbAddresses != Settled.MetalLbAddresses;
+        return Annotations.MetalLb.AddressOf(family) is { } listed
+            ? !Settled.HasMetalLbAddress(listed.ToString()) : Asked.MetalLbPool != Settled.MetalLbPool;
     }
 
     /// <summary>Whether both Services permit that they have one address.</summary>
@@ -127,12 +129,13 @@ internal sealed record DesiredService
     {
         return Annotations.AnyShareKey is { } key && key == other.Annotations.AnyShareKey && BothInvite();
 
-        bool BothInvite() => Key.Namespace == other.Key.Namespace || (Invites(this, other) && Invites(other, this));
-
-        static bool Invites(DesiredService host, DesiredService guest) =>
-            host.Annotations is { ShareKey: null, ShareNamespaces.IsEmpty: true, Fault: null }
-            || host.Annotations.ShareNamespaces.Contains(guest.Key.Namespace);
+        bool BothInvite() => Key.Namespace == other.Key.Namespace || (Invites(other) && other.Invites(this));
     }
+
+    /// <summary>Whether the Service permits Services of the guest's namespace at its address.</summary>
+    public bool Invites(DesiredService guest) =>
+        Annotations is { ShareKey: null, AnyShareKey: not null, ShareNamespaces.IsEmpty: true, Fault: null }
+        || Annotations.ShareNamespaces.Contains(guest.Key.Namespace);
 
     /// <summary>Returns a copy with a fault. The first one counts.</summary>
     public DesiredService Note(Verdict fault) => this with { Fault = Fault ?? fault };

@@ -53,6 +53,9 @@ internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan>
     /// <summary>An address stays in the status until another one replaces it, even if GaleLB cannot serve it.</summary>
     private static ServicePlan KeepPublished(ServicePlan plan, DesiredService desired)
     {
+        bool hasNoFreePort = desired is { Ports.IsEmpty: true, Fault.Reason: Reason.PortInUse };
+        IEnumerable<Placement> taken = desired.Placements.Where(one => one.Home is null || hasNoFreePort);
+        plan = plan with { Taken = [.. taken.Select(one => one.Current).OfType<IPAddress>()] };
         IPAddress[] unserved = [.. desired.Published.Where(address => desired.Families.Contains(address.AddressFamily)
             && plan.Addresses.All(other => other.AddressFamily != address.AddressFamily))];
         if (unserved.Length == 0)
@@ -60,7 +63,7 @@ internal sealed record GroupPlan(GroupRequest Group, ImmutableArray<ServicePlan>
         return plan with
         {
             Addresses = [.. plan.Addresses.Concat(unserved).OrderBy(address => desired.Families.IndexOf(address.AddressFamily))],
-            WantsVip = plan.Addresses.IsEmpty ? plan.Service.Status.LoadBalancer.Ingress[0].IpMode != "Proxy" : plan.WantsVip,
+            WantsVip = plan.Addresses.IsEmpty ? plan.Service.Status.LoadBalancer.Ingress.Any(one => one.IpMode != "Proxy") : plan.WantsVip,
         };
     }
 

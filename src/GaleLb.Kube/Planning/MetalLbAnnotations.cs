@@ -17,14 +17,14 @@ internal sealed class MetalLbAnnotations
             if (AddressPool.CheckName(pool) is null)
                 Pool = pool;
             else
-                Fault = ServiceAnnotations.Invalid($"The annotation {poolKey}", pool, "the name of a pool");
+                PoolFault = ServiceAnnotations.Invalid($"The annotation {poolKey}", pool, "the name of a pool");
         }
 
         if (Find(service, KnownKeys.MetalLbAddresses) is var (key, text))
         {
             (Addresses, string? expected) = ServiceAnnotations.ReadAddresses(text, families);
             if (expected is not null)
-                Fault = ServiceAnnotations.Invalid($"The annotation {key}", text, expected);
+                AddressesFault = ServiceAnnotations.Invalid($"The annotation {key}", text, expected);
         }
     }
 
@@ -35,7 +35,11 @@ internal sealed class MetalLbAnnotations
     /// <summary>Any text. It permits sharing with Services of all namespaces, and does not demand it.</summary>
     public string? ShareKey { get; }
 
-    public Verdict? Fault { get; }
+    private Verdict? AddressesFault { get; }
+    private Verdict? PoolFault { get; }
+
+    /// <summary>A wrong pool does not matter for a family that has an address.</summary>
+    public Verdict? FaultOf(AddressFamily family) => AddressOf(family) is null ? AddressesFault ?? PoolFault : null;
 
     public IPAddress? AddressOf(AddressFamily family) => Addresses.FirstOrDefault(address => address.AddressFamily == family);
 

@@ -42,6 +42,8 @@ internal sealed record ServiceAnnotations
             _unclear.UnionWith(["forwarding", "proxy-protocol"]);
             Refuse($"The annotation {KnownKeys.Prefix}forwarding", "l2", "\"l4\", because only that can send a PROXY protocol header");
         }
+
+        AnyFault = Fault ?? families.Where(family => !HasOwnWish(family)).Select(MetalLb.FaultOf).FirstOrDefault(one => one is not null);
     }
 
     public string? Pool { get; private set; }
@@ -66,8 +68,8 @@ internal sealed record ServiceAnnotations
     public string? AnyPool => Pool ?? MetalLb.Pool;
     public string? AnyShareKey => ShareKey ?? MetalLb.ShareKey;
 
-    /// <summary>Includes a wrong annotation of MetalLB, unless one of GaleLB overrides it.</summary>
-    public Verdict? AnyFault => Fault ?? (Pool is null && Addresses.IsEmpty ? MetalLb.Fault : null);
+    /// <summary>Includes a wrong annotation of MetalLB, unless one of GaleLB overrides it for all families.</summary>
+    public Verdict? AnyFault { get; }
 
     public static Verdict Invalid(string where, string text, string expected) =>
         new(Reason.InvalidAnnotation, $"{where} is {ShortText.Quote(text)}; expected {expected}.");

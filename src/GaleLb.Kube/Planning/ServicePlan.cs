@@ -27,7 +27,11 @@ internal sealed record ServicePlan(Service Service, ImmutableArray<IPAddress> Ad
     /// <summary>The end of each message while the Service has L4 in place of L2. <see cref="ForwardingChoice"/> reads it again.</summary>
     public string? Advice { get; init; }
 
-    public IReadOnlyList<Ingress> Ingress => IngressOf(Service, Addresses, WantsVip);
+    /// <summary>Those of the addresses that belong to another Service. With the ipMode VIP, kube-proxy would divert its traffic.</summary>
+    public ImmutableArray<IPAddress> Taken { get; init; } = [];
+
+    public IReadOnlyList<Ingress> Ingress =>
+        [.. Addresses.SelectMany(address => IngressOf(Service, [address], WantsVip && !Taken.Contains(address)))];
 
     /// <summary>Before Kubernetes 1.30, the API server drops ipMode, and kube-proxy treats each address as with "VIP".</summary>
     public static IReadOnlyList<Ingress> IngressOf(Service service, IEnumerable<IPAddress> addresses, bool isVip)

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using GaleLb.Kube.Model;
 
 namespace GaleLb.Kube.Planning;
@@ -11,7 +13,10 @@ internal sealed record SettledRequests(string Pool, string ShareKey, string Meta
     /// <summary>Marks a request that is not met yet. It differs from every valid value.</summary>
     public const string Open = "?";
 
-    private const string PoolName = "pool", ShareKeyName = "share-address";
+    private const string PoolName = "pool", ShareKeyName = "share-address", AssignedName = "assigned";
+
+    /// <summary>The addresses that these values have led to, separated by commas. They outlast the restore of a backup.</summary>
+    public string Assigned { get; init; } = "";
 
     /// <summary>The message of the condition. Other releases read its words of the form name=value.</summary>
     public string Message
@@ -20,11 +25,11 @@ internal sealed record SettledRequests(string Pool, string ShareKey, string Meta
         {
             (string Name, string Value)[] all =
             [
-                (PoolName, Pool), (ShareKeyName, ShareKey),
+                (AssignedName, Assigned), (PoolName, Pool), (ShareKeyName, ShareKey),
                 (KnownKeys.MetalLbAddresses, MetalLbAddresses), (KnownKeys.MetalLbPool, MetalLbPool),
             ];
             IEnumerable<string> words = all.Where(one => one.Value.Length > 0).Select(one => $"{one.Name}={one.Value}");
-            return $"Annotations that cause no further change of the address: {string.Join(' ', words.DefaultIfEmpty("none"))}";
+            return $"The addresses, and annotations that cause no further change: {string.Join(' ', words.DefaultIfEmpty("none"))}";
         }
     }
 
@@ -38,18 +43,25 @@ internal sealed record SettledRequests(string Pool, string ShareKey, string Meta
         if (ServiceStatusPatch.FindCondition(service) is null || ServiceStatusPatch.FindRequests(service) is not { } condition)
             return service.Status.LoadBalancer.Ingress.Count == 0 ? new("", "", "", "") : Of(annotations) with { Pool = "" };
         string[] words = condition.Message.Split(' ');
-        return new(ValueOf(PoolName), ValueOf(ShareKeyName), ValueOf(KnownKeys.MetalLbAddresses), ValueOf(KnownKeys.MetalLbPool));
+        return new(ValueOf(PoolName), ValueOf(ShareKeyName), ValueOf(KnownKeys.MetalLbAddresses), ValueOf(KnownKeys.MetalLbPool))
+        {
+            Assigned = ValueOf(AssignedName),
+        };
 
         string ValueOf(string name) =>
             words.FirstOrDefault(word => word.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..] ?? "";
     }
 
+    public IPAddress? AssignedOf(AddressFamily family) =>
+        Assigned.Split(',').Select(AddressText.Parse).FirstOrDefault(address => address?.AddressFamily == family);
+
+    public bool HasMetalLbAddress(string address) => MetalLbAddresses.Split(',').Contains(address);
+
     /// <summary>Marks the values that differ as open, so that a return to the former value is a request too.</summary>
     public SettledRequests Awaiting(SettledRequests asked)
     {
-        return new(
-            Compare(Pool, asked.Pool), Compare(ShareKey, asked.ShareKey), Compare(MetalLbAddresses, asked.MetalLbAddresses),
-            Compare(MetalLbPool, asked.MetalLbPool));
+        string addresses = string.Join(',', asked.MetalLbAddresses.Split(',').Select(one => HasMetalLbAddress(one) ? one : Open));
+        return new(Compare(Pool, asked.Pool), Compare(ShareKey, asked.ShareKey), addresses, Compare(MetalLbPool, asked.MetalLbPool));
 
         static string Compare(string settled, string now) => settled == now ? settled : Open;
     }

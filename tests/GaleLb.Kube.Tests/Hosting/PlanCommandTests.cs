@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Kube.Hosting;
+using GaleLb.Kube.Model;
 using GaleLb.Kube.Tests.Planning;
 using GaleLb.Kube.Tests.Reconciling;
 using GaleLb.Kube.Tests.Support;
@@ -64,6 +65,26 @@ public sealed class PlanCommandTests : IDisposable
 
         (await RunAsync()).Should().Match(
             "default/web: would not be served\n  gets nothing\n  addresses: 192.0.2.1 -> none*in no pool*losing an address: 1;*");
+    }
+
+    [Fact]
+    public async Task RunAsync_ServedServiceLacksTheClass_CountsAsLost()
+    {
+        _cluster.Add("web");
+        _balancer.Replace(_cluster.Plan().Group);
+        _cluster.Publish("web", "203.0.113.1");
+        _cluster["web"].Spec.LoadBalancerClass = null;
+
+        (await RunAsync()).Should().Match("default/web: would lose its addresses*losing an address: 1;*");
+    }
+
+    [Fact]
+    public async Task RunAsync_TooManyForeignAddresses_NamesTheLimit()
+    {
+        _cluster.Add("other", spec => spec.LoadBalancerClass = null).Status.LoadBalancer.Ingress =
+            [.. Enumerable.Range(0, 513).Select(i => new Ingress($"10.7.{i / 256}.{i % 256}"))];
+
+        (await RunAsync()).Should().Contain("have 513 ipv4 addresses. GaleLB reserves at most 512");
     }
 
     [Theory]

@@ -43,6 +43,20 @@ internal sealed class AddressFixture : DelegatingHandler
         ],
     };
 
+    public void ReserveOtherPool(string space) =>
+        _pools = _pools with { Defined = [_pools.Defined[0] with { Namespaces = [space] }, _pools.Defined[1]] };
+
+    /// <summary>Returns the action that restores the group and its addresses.</summary>
+    public Action Backup()
+    {
+        (PoolState pools, GroupRequest group) = (_pools, Balancer.Group);
+        return () =>
+        {
+            _pools = pools with { Defined = _pools.Defined };
+            Balancer.Replace(group);
+        };
+    }
+
     public void Add(string name, int port, params string[] annotations) =>
         Cluster.Add(name, spec => spec.Ports = [TestCluster.Port(port)], annotations);
 

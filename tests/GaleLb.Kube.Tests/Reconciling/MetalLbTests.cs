@@ -36,6 +36,7 @@ public sealed class MetalLbTests : IDisposable
     [InlineData($"{At}x;pool=other", "21 Served")]
     [InlineData($"{At}x", "() InvalidAnnotation")]
     [InlineData("metallb.io/address-pool=a b", "() InvalidAnnotation")]
+    [InlineData($"{At}7;metallb.io/address-pool=a b", "7 Served")]
     [InlineData($"{At}99", "() AddressUnavailable")]
     [InlineData("metallb.io/address-pool=unknown", "() AddressUnavailable")]
     public async Task Write_NewService_FollowsTheAnnotationThatWins(string annotations, string expected)
@@ -127,5 +128,103 @@ public sealed class MetalLbTests : IDisposable
         Cluster.Remove("theirs");
 
         (await _test.SettleAsync()).Should().Be("a 1 Served");
+    }
+
+    [Fact]
+    public async Task Write_WrongListIsOverriddenForOneOfTwoFamilies_Refuses()
+    {
+        Cluster.Add("a", spec => (spec.IpFamilies, spec.LoadBalancerIp) = (["IPv4", "IPv6"], $"{Net}7"), $"{At}x");
+
+        (await _test.SettleAsync()).Should().Be("a () InvalidAnnotation");
+    }
+
+    [Theory]
+    [InlineData("2001:db8::8", "2001:db8::8 AddressKept")]
+    [InlineData("2001:db8:1::8", "2001:db8::7 AddressUnavailable")]
+    public async Task Write_OneFamilyOfTheListChanges_KeepsTheOther(string address, string expected)
+    {
+        Cluster.Add("a", spec => spec.IpFamilies = ["IPv4", "IPv6"], $"{At}7,2001:db8::7");
+        _test.SetStatus("a", $"{Net}1", "2001:db8::7");
+        await _test.SettleAsync();
+
+        Cluster.Annotate("a", $"{At}7,{address}");
+
+        (await _test.SettleAsync()).Should().Be($"a 1,{expected}");
+    }
+
+    [Theory]
+    [InlineData(Shared)]
+    [InlineData("share-address=k")]
+    public async Task Write_MoveThroughNodePortAndBack_KeepsTheAddressOfAReservedPool(string sharing)
+    {
+        _test.ReserveOtherPool("x");
+        _test.Add("x/rival", 80, $"{At}21");
+        foreach (string name in (string[])["partner", "web"])
+        {
+            Cluster.Add(name, spec => spec.LoadBalancerClass = null, $"{At}21", sharing);
+            _test.SetStatus(name, $"{Net}21");
+        }
+
+        await _test.SettleAsync();
+        Cluster.Remove("partner");
+        await _test.SettleAsync();
+
+        (await ChangeTypeAsync("NodePort")).Should().Be("x/rival () AddressUnavailable, web ()");
+        (await ChangeTypeAsync("LoadBalancer", "galelb.io/lb")).Should().Be("x/rival () AddressUnavailable, web 21 Served");
+        (await ChangeTypeAsync("NodePort")).Should().Be("x/rival () AddressUnavailable, web ()");
+        (await ChangeTypeAsync("LoadBalancer")).Should().Be("x/rival () AddressUnavailable, web ()");
+        (await ChangeTypeAsync("ClusterIP")).Should().Be("x/rival 21 Served, web ()");
+    }
+
+    [Fact]
+    public async Task Write_NodePortWithoutTheAnnotation_FreesTheAddressThatAnotherOneNames()
+    {
+        _test.Add("web", 80, $"addresses={Net}7");
+        Cluster.Add("other", spec => spec.Type = "NodePort", $"{At}7");
+        await _test.SettleAsync();
+
+        await ChangeTypeAsync("NodePort");
+
+        _test.Keys.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Write_TooManyForeignAddresses_KeepsTheClaimedOnes()
+    {
+        Cluster.Add("z", spec => spec.LoadBalancerClass = null);
+        _test.SetStatus("z", $"{Net}1");
+        await _test.SettleAsync();
+
+        Cluster.Add("a", spec => spec.LoadBalancerClass = null);
+        _test.SetStatus("a", [.. Enumerable.Range(0, 512).Select(i => $"10.7.{i / 256}.{i % 256}")]);
+        await _test.SettleAsync();
+
+        _test.Keys.Should().Equal("default/z");
+    }
+
+    [Theory]
+    [InlineData("s", Shared)]
+    [InlineData("/s", "share-address=k")]
+    [InlineData("/s", $"{Shared};{At}7")]
+    public void Admit_TwiceTheWaitingServicesWithOneKey_AllocatesAboutTwice(string suffix, string annotations)
+    {
+        long half = Measure(0);
+
+        Measure(1200).Should().BeLessThan(3 * half);
+
+        long Measure(int first)
+        {
+            foreach (int i in Enumerable.Range(first, 1200))
+                _test.Add($"n{i}{suffix}", 80, annotations.Split(';'));
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            _ = Cluster.Admitted;
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
+    private Task<string> ChangeTypeAsync(string type, string? className = null)
+    {
+        Cluster.Put(Cluster["web"] with { Spec = Cluster["web"].Spec with { Type = type, LoadBalancerClass = className }, Status = new() });
+        return _test.SettleAsync();
     }
 }

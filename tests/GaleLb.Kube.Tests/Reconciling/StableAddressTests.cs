@@ -164,9 +164,9 @@ public sealed class StableAddressTests : IDisposable
     }
 
     [Theory]
-    [InlineData(99, "is not in pool")]
-    [InlineData(1, "is assigned to default/a")]
-    public async Task Write_PublishedAddressCannotBeHad_StaysUntilTheOwnerAsks(int address, string why)
+    [InlineData(99, "is not in pool", "VIP")]
+    [InlineData(1, "is assigned to default/a", "Proxy")]
+    public async Task Write_PublishedAddressCannotBeHad_StaysUntilTheOwnerAsks(int address, string why, string mode)
     {
         _test.Add("a", 80);
         await _test.SettleAsync();
@@ -174,7 +174,7 @@ public sealed class StableAddressTests : IDisposable
         _test.SetStatus("x/b", Net + address);
         (await _test.SettleAsync()).Should().Be($"a 1 Served, x/b ({address}) AddressUnavailable");
         _test.Message("x/b").Should().Contain(why);
-        Cluster["x/b"].Status.LoadBalancer.Ingress.Single().IpMode.Should().Be("VIP");
+        Cluster["x/b"].Status.LoadBalancer.Ingress.Single().IpMode.Should().Be(mode);
 
         Cluster.Annotate("x/b", "pool=public");
 
@@ -217,6 +217,46 @@ public sealed class StableAddressTests : IDisposable
         _test.Add("y/b", 81, second.Split(';'));
 
         (await _test.SettleAsync()).Should().Be($"x/a 1 Served, y/b {expected}");
+    }
+
+    [Fact]
+    public async Task Write_PublishedAddressAndPortAreTaken_PublishesProxy()
+    {
+        _test.Add("a", 80);
+        await _test.SettleAsync();
+        _test.Add("b", 80, "forwarding=l2");
+        _test.SetStatus("b", $"{Net}1");
+
+        (await _test.SettleAsync()).Should().EndWith("b (1) PortInUse");
+        Cluster["b"].Status.LoadBalancer.Ingress.Single().IpMode.Should().Be("Proxy");
+    }
+
+    [Theory]
+    [InlineData("pool=other")]
+    [InlineData($"addresses={Net}21")]
+    public async Task Write_GuestsAreOlderThanTheHostOfAReservedPool_AllGetItsAddress(string request)
+    {
+        _test.ReserveOtherPool("z");
+        foreach ((string name, int port) in new[] { ("x/a", 80), ("y/b", 81), ("z/c", 82) })
+            _test.Add(name, port, Key, "share-namespaces=x,y,z", request);
+
+        (await _test.SettleAsync()).Should().Be("x/a 21 Served, y/b 21 Served, z/c 21 Served");
+        _test.Keys.Should().Equal("z/share:k");
+    }
+
+    [Fact]
+    public async Task Write_InvitationIsWithdrawn_AdmitsNoNewServiceOfTheGuest()
+    {
+        _test.Add("x/a", 80, Key, "share-namespaces=y");
+        _test.Add("y/b", 81, Key, "share-namespaces=x");
+        await _test.SettleAsync();
+
+        Cluster.Annotate("x/a", Key);
+        _test.Add("y/c", 82, Key, "share-namespaces=x");
+        _test.Add("x/d", 83, Key);
+
+        (await _test.SettleAsync()).Should().Be("x/a 1 Served, y/b 1 AddressKept, y/c () AddressUnavailable, x/d 1 Served");
+        _test.Keys.Should().Equal("x/share:k");
     }
 
     [Fact]
