@@ -101,9 +101,12 @@ def one_at_a_time(run: Run) -> None:
         return [service["metadata"]["uid"], *(service["spec"][key] for key in ("clusterIP", "ports", "externalTrafficPolicy"))]
 
     before = identity()
-    create(run, "rival", {}, {ADDRESSES: "10.98.9.215"}).wait_for_problem("AddressUnavailable")
-    for command in commands("Move one Service", address):
+    rival = create(run, "rival", {}, {ADDRESSES: address})
+    rival.wait_for_problem("AddressUnavailable")
+    for step, command in enumerate(commands("Move one Service", address)):
         run.kubectl(*command)
+        # The answer to a later Service shows that gale-kube has seen this step.
+        create(run, f"later-{step}", {}, {ADDRESSES: "10.98.9.215"}).wait_for_problem("AddressUnavailable")
     expect("the address with GaleLB", web.wait_until_served(), address)
     expect("the Service that stays, and the holder of its address", (other.get(), run.gale.holder("10.98.9.215")), (untouched, None))
     *leave, arrive = commands("Move one Service back", address)
@@ -113,6 +116,7 @@ def one_at_a_time(run: Run) -> None:
     run.kubectl(*arrive)
     becomes("what is left of GaleLB", lambda: (web.finalizers(), web.get()["status"].get("conditions"), web.definitions()), ([], None, {}))
     expect("the Service after both moves", (identity(), web.get()["spec"].get("loadBalancerClass")), (before, None))
+    expect("the addresses of the Service that has waited", rival.addresses(), [])
 
 
 @case(54)
