@@ -11,8 +11,12 @@ namespace GaleLb.Node.Tests.Checks;
 /// <summary>Writes the messages with the code of gale-lb. A new key of a check fails here until node.proto carries it.</summary>
 public sealed class CheckConfigReaderTests
 {
-    /// <summary>gale-node does not take the schedule of its checks from the service.</summary>
-    private static readonly Key<ServiceCheck>[] OnlyForReplicas = [CheckKeys.Interval, CheckKeys.Timeout, CheckKeys.Rise, CheckKeys.Fall];
+    /// <summary>gale-node does not take the schedule of its checks from the service, and has no fallbacks.</summary>
+    private static readonly Key<ServiceCheck>[] OnlyForReplicas =
+    [
+        CheckKeys.Interval, CheckKeys.Timeout, CheckKeys.Rise, CheckKeys.Fall, CheckKeys.FallbackPort, CheckKeys.RefusalGrace,
+        CheckKeys.PortOptional,
+    ];
 
     public static TheoryData<string> Keys => [.. CheckKeys.All.Keys.Except(OnlyForReplicas).Select(key => key.Name)];
 
