@@ -6,6 +6,7 @@ replicas: []
 # Unused addresses for Services: a range such as 10.0.0.100-10.0.0.150, a prefix, or a list of them. This pool has the name "default".
 pool: ""
 # Further pools, with the keys of [[pools]] in lb.toml: [{name: internet, addresses: [203.0.113.0/28]}]
+# A Service gets an address of the first pool that admits it: those with namespaces, then "default", then the others.
 pools: []
 
 # An unused address in the nodes' subnet for each replica, in their order. With them, connections survive when a replica stops.

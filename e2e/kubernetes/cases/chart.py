@@ -205,6 +205,7 @@ def chart_mistakes(run: Run) -> None:
             'replicas: "worker-1" is no IP address': {"replicas": ["worker-1"]},
             "replicas: no node has 10.98.2.99": {"replicas": ["10.98.2.99"]},
             "pool: is missing": {"pool": ""},
+            "has the name default already": {"pools": [{"name": "default", "addresses": ["10.98.2.170"]}]},
             'pool: "10.98.2.100-120" is wrong': {"pool": "10.98.2.100-120"},
             "pool: 10.98.2.0/24 contains the replica": {"pool": "10.98.2.0/24"},
             "pool: 10.98.2.160/30 is too small": {"pool": "10.98.2.160/30"},

@@ -58,7 +58,8 @@ security:
 {{/* Prints the file of gale-kube from .values and .plan. */}}
 {{- define "galelb.kubeFile" -}}
   {{- $pools := list -}}
-  {{- range .plan.pools }}{{ $pools = append $pools .name }}{{ end -}}
+  {{- range .plan.pools }}{{ if .namespaces }}{{ $pools = append $pools .name }}{{ end }}{{ end -}}
+  {{- range .plan.pools }}{{ if not .namespaces }}{{ $pools = append $pools .name }}{{ end }}{{ end -}}
   {{- $api := printf "http://127.0.0.1:%v" .values.lb.private_interface.api_port -}}
   {{- include "galelb.keys" (mergeOverwrite (dict "pools" $pools "api" $api "token_file" "/run/credentials/kube-token") .values.kube) -}}
 {{- end -}}

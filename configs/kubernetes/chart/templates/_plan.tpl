@@ -51,6 +51,9 @@
 
 {{- define "galelb.listPools" -}}
   {{- $pools := deepCopy .values.pools -}}
+  {{- range $pools }}{{ if and $.values.pool (eq .name "default") -}}
+    {{- fail "pools: the value pool has the name default already; expected another name, or no value pool" -}}
+  {{- end }}{{ end -}}
   {{- with .values.pool }}{{ $pools = prepend $pools (dict "name" "default" "addresses" (toStrings .)) }}{{ end -}}
   {{- if not $pools }}{{ fail "pool: is missing; expected unused addresses for Services, such as 10.0.0.100-10.0.0.150" }}{{ end -}}
   {{- $ranges := list -}}
