@@ -84,6 +84,12 @@ internal sealed class PlanCommand(KubeOptions options, TextWriter output, TextWr
             .ToDictionary(one => one.Key, one => one.Value with { Spec = one.Value.Spec with { LoadBalancerClass = options.Class } });
         GroupPlan afterMove = moved.Count == 0 ? plan
             : await writer.PlanAsync(cluster with { Services = cluster.Services.SetItems(moved) }, view, segment, cancellation);
-        return new PlanReport(options, cluster, view).Describe(plan, afterMove);
+        IEnumerable<string> unknown = options.Pools.Except(
+            (await client.ReadPoolsAsync(cancellation)).Pools.Where(pool => pool.Addresses.Count > 0).Select(pool => pool.Name));
+        return
+        [
+            .. unknown.Select(pool => $"The key pools names {pool}, but GaleLB has no such pool; see galectl pools."),
+            .. new PlanReport(options, cluster, view).Describe(plan, afterMove),
+        ];
     }
 }

@@ -41,6 +41,7 @@ internal sealed class KnownKeys : JsonConverter<IReadOnlyDictionary<string, stri
         writer.WriteEndObject();
     }
 
-    private static bool IsOfMetalLb(string key) => key.StartsWith("metallb.", StringComparison.Ordinal)
-        && key.Split('/') is [MetalLb or FormerMetalLb, MetalLbAddresses or MetalLbPool or MetalLbSharing];
+    /// <summary>Whether a user has set the key for MetalLB, which writes the one that is left out itself.</summary>
+    public static bool IsOfMetalLb(string key) => key.StartsWith("metallb.", StringComparison.Ordinal)
+        && key.Split('/') is [MetalLb or FormerMetalLb, not "ip-allocated-from-pool"];
 }

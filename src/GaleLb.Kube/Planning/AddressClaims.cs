@@ -29,7 +29,8 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
         desired = desired with
         {
             Service = desired.Service with { NextRequests = settled.Message },
-            Notice = desired.Notice ?? outcomes.Select(outcome => outcome.Notice).FirstOrDefault(notice => notice is not null),
+            Notice = desired.Notice ?? outcomes.Select(outcome => outcome.Notice).FirstOrDefault(notice => notice is not null)
+                ?? desired.Annotations.MetalLb.Notice,
         };
         if (addresses.IsEmpty)
             return ((fault ?? desired.Annotations.AnyFault) is { } why ? desired.Refuse(why) : desired with { Ports = [] }, []);
@@ -79,7 +80,8 @@ internal sealed class AddressClaims(IEnumerable<ClaimDocument> answers)
             if (address is not null && fits && !isStray)
                 return new(address);
             string key = ShortText.Of(one.Desired.Annotations.AnyShareKey ?? "", 100);
-            fault = one.Unavailable(target.Refusal ?? $"the Services with the key {key} have {address} of the pool {target.Pool}");
+            string why = target.Refusal ?? $"the Services with the key {key} have {address} of the pool {target.Pool}";
+            fault = one.Unavailable($"{why.TrimEnd('.')}. {one.Remedy}".TrimEnd());
         }
 
         if (isAtHome && fault is null)

@@ -80,6 +80,13 @@ internal sealed class AddressLayout
             && slot.Users.Any(user => user.Key.Namespace == desired.Key.Namespace && user.Annotations.AnyPool == one.Wish.Pool);
     }
 
+    private static string? FindRemedy(AddressSlot? taken) => taken switch
+    {
+        { Foreign: [var owner, ..] } => $"The Service {owner} has it from another load balancer; to share it, move that one too",
+        { Address: not null, Users.Count: > 0 } => $"To share it, both need the same {KnownKeys.Prefix}share-address or allow-shared-ip",
+        _ => null,
+    };
+
     private bool IsHolder(Placement one) => _heldByAddress[one.Current].Any(held => held.Key == one.Desired.ClaimKey);
 
     private AddressSlot Add(AddressSlot slot)
@@ -264,6 +271,8 @@ internal sealed class AddressLayout
             return;
         }
 
+        if (slot is null && one.Wish.Address is { } named)
+            one.Remedy = FindRemedy(_byAddress.GetValueOrDefault(named));
         slot ??= Add(new(_family, desired.ClaimKey) { Wish = one.Wish });
         (one.Target, one.Fault) = (slot, null);
         slot.Add(desired);

@@ -114,6 +114,9 @@ internal sealed class Placement(DesiredService desired, AddressFamily family)
     /// <summary>Why the Service cannot have the claim that it needs.</summary>
     public Verdict? Fault { get; set; }
 
+    /// <summary>What the owner can do if other Services have the address that this one names.</summary>
+    public string? Remedy { get; set; }
+
     /// <summary>Says how the sharing of the address differs from the keys.</summary>
     public string? Notice { get; set; }
 

@@ -9,8 +9,12 @@ namespace GaleLb.Kube.Planning;
 /// <summary>The annotations of MetalLB on a Service. As in MetalLB, the newer prefix wins, and an empty value means nothing.</summary>
 internal sealed class MetalLbAnnotations
 {
+    private static readonly string[] Names = [KnownKeys.MetalLbAddresses, KnownKeys.MetalLbPool, KnownKeys.MetalLbSharing];
+
     public MetalLbAnnotations(Service service, ImmutableArray<AddressFamily> families)
     {
+        if (service.Metadata.Annotations.Keys.FirstOrDefault(IsUnknown) is { } unknown)
+            Notice = $"The annotation {unknown} has no effect; expected one of {string.Join(", ", Names)}.";
         ShareKey = Find(service, KnownKeys.MetalLbSharing)?.Text;
         if (Find(service, KnownKeys.MetalLbPool) is var (poolKey, pool))
         {
@@ -35,6 +39,9 @@ internal sealed class MetalLbAnnotations
     /// <summary>Any text. It permits sharing with Services of all namespaces, and does not demand it.</summary>
     public string? ShareKey { get; }
 
+    /// <summary>Names an unknown annotation. MetalLB ignores it, so it is no fault.</summary>
+    public string? Notice { get; }
+
     private Verdict? AddressesFault { get; }
     private Verdict? PoolFault { get; }
 
@@ -42,6 +49,8 @@ internal sealed class MetalLbAnnotations
     public Verdict? FaultOf(AddressFamily family) => AddressOf(family) is null ? AddressesFault ?? PoolFault : null;
 
     public IPAddress? AddressOf(AddressFamily family) => Addresses.FirstOrDefault(address => address.AddressFamily == family);
+
+    private static bool IsUnknown(string key) => KnownKeys.IsOfMetalLb(key) && !Names.Contains(key.Split('/')[1]);
 
     private static (string Key, string Text)? Find(Service service, string name)
     {

@@ -77,6 +77,8 @@ internal sealed record ServiceAnnotations
     /// <returns>The addresses, or none and what was expected.</returns>
     public static (ImmutableArray<IPAddress> Addresses, string? Expected) ReadAddresses(string text, ImmutableArray<AddressFamily> families)
     {
+        if (text.Contains('/', StringComparison.Ordinal))
+            return ([], "addresses without a prefix length");
         IPAddress?[] read = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(AddressText.Parse)];
         ImmutableArray<IPAddress> valid = [.. read.OfType<IPAddress>().Where(address => families.Contains(address.AddressFamily))];
         return valid.DistinctBy(address => address.AddressFamily).Count() == read.Length ? (valid, null)

@@ -71,6 +71,9 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
         (await SendAsync(new(HttpMethod.Get, $"groups/{group}/addresses"), BalancerJson.Default.AssignmentsDocument, cancellation))
         .Addresses;
 
+    public Task<PoolsDocument> ReadPoolsAsync(CancellationToken cancellation) =>
+        SendAsync(new(HttpMethod.Get, "pools"), BalancerJson.Default.PoolsDocument, cancellation);
+
     public Task<NodeDocument> ReadNodeAsync(string name, CancellationToken cancellation) =>
         SendAsync(new(HttpMethod.Get, $"nodes/{name}"), BalancerJson.Default.NodeDocument, cancellation);
 

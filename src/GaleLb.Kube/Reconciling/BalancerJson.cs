@@ -11,6 +11,7 @@ namespace GaleLb.Kube.Reconciling;
 [JsonSerializable(typeof(BindingRequest))]
 [JsonSerializable(typeof(ServicesDocument))]
 [JsonSerializable(typeof(NodeDocument))]
+[JsonSerializable(typeof(PoolsDocument))]
 [JsonSerializable(typeof(AssignmentsDocument))]
 [JsonSerializable(typeof(WriteDocument))]
 [JsonSerializable(typeof(ProblemDocument))]

@@ -109,6 +109,14 @@ public sealed class PlanCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task RunAsync_MisspelledPool_NamesIt()
+    {
+        _cluster.Options = _cluster.Options with { Pools = ["public", "taem"] };
+
+        (await RunAsync()).Should().StartWith("The key pools names taem, but GaleLB has no such pool");
+    }
+
+    [Fact]
     public async Task RunAsync_ReplicaWithoutSegment_Fails()
     {
         _balancer.Networks = [];

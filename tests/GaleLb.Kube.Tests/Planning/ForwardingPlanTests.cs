@@ -198,6 +198,7 @@ public sealed class ForwardingPlanTests
 
     [Theory]
     [InlineData("address=203.0.113.5", "The annotation galelb.io/address is \"203.0.113.5\"; expected one of the annotations pool, *")]
+    [InlineData("addresses=203.0.113.1/32", "*expected addresses without a prefix length.")]
     [InlineData("addresses=203.0.113", "*expected at most one address for each family of the Service (ipv4).")]
     [InlineData("addresses=2001:db8::1", "*each family of the Service (ipv4).")]
     [InlineData("addresses=203.0.113.5,203.0.113.6", "*each family of the Service (ipv4).")]

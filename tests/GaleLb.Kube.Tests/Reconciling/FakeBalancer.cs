@@ -90,6 +90,7 @@ internal sealed class FakeBalancer(TestCluster cluster, List<string> writes) : H
                     Nodes = [.. Group.Nodes!.Select(node => node.Name!)],
                 })
                 : Problem(HttpStatusCode.NotFound),
+            "GET /pools" => Ok(new PoolsDocument { Pools = [new() { Name = "public", Addresses = ["203.0.113.0/24"] }] }),
             "GET /services" => Ok(new ServicesDocument { Total = Group.Services!.Count, Services = [.. Group.Services.Select(Describe)] }),
             "GET /groups/prod/addresses" => Ok(new AssignmentsDocument { Addresses = [.. Claims.Select(Describe)], Index = _claimsIndex }),
             "PUT /groups/prod/addresses" => Put(request, JsonSerializer.Deserialize(body, BalancerJson.Default.ClaimsRequest)!),

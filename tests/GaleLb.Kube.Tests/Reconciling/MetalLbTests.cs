@@ -20,6 +20,7 @@ public sealed class MetalLbTests : IDisposable
     [InlineData("metallb.io/loadBalancerIPs", 1)]
     [InlineData("metallb.io/address-pool", 1)]
     [InlineData("metallb.universe.tf/allow-shared-ip", 1)]
+    [InlineData("metallb.io/address-pools", 1)]
     [InlineData("metallb.io/ip-allocated-from-pool", 0)]
     public void Read_Annotation_IsKeptIfItIsARequest(string key, int count) =>
         JsonSerializer.Deserialize($$"""{"annotations": {"{{key}}": "x"} }""", KubeJson.Default.ObjectMeta)!.Annotations
@@ -37,6 +38,7 @@ public sealed class MetalLbTests : IDisposable
     [InlineData($"{At}x", "() InvalidAnnotation")]
     [InlineData("metallb.io/address-pool=a b", "() InvalidAnnotation")]
     [InlineData($"{At}7;metallb.io/address-pool=a b", "7 Served")]
+    [InlineData("metallb.io/address-pools=other", "1 AddressKept")]
     [InlineData($"{At}99", "() AddressUnavailable")]
     [InlineData("metallb.io/address-pool=unknown", "() AddressUnavailable")]
     public async Task Write_NewService_FollowsTheAnnotationThatWins(string annotations, string expected)
@@ -220,6 +222,19 @@ public sealed class MetalLbTests : IDisposable
             _ = Cluster.Admitted;
             return GC.GetAllocatedBytesForCurrentThread() - before;
         }
+    }
+
+    [Theory]
+    [InlineData("galelb.io/lb", "*default/first. To share it, both need the same *")]
+    [InlineData("other", "*default/first has it from another load balancer; to share it, move that one too.")]
+    public async Task Write_NamedAddressIsTaken_SaysHowToShareIt(string className, string message)
+    {
+        Cluster.Add("first", spec => spec.LoadBalancerClass = className).Status.LoadBalancer.Ingress = [new($"{Net}7")];
+        _test.Add("second", 81, $"{At}7");
+
+        await _test.SettleAsync();
+
+        Cluster["second"].Status.Conditions.Select(condition => condition.Message).Should().ContainMatch(message);
     }
 
     private Task<string> ChangeTypeAsync(string type, string? className = null)
