@@ -60,9 +60,12 @@ public sealed class PlaybookTests(HostCluster cluster)
                 }
                 """;
             var timeout = await ChecksTimeoutAsync();
-            HostCluster.PlayResult play = null!;
+            // A node with a check of its own does not run that of the service.
+            var play = await cluster.PlayAsync(Nodes, "-e", """{"gale_health_check": {}}""");
+            play.ExitCode.Should().Be(0, play.Output);
 
             var pages = await Pages.WhileAsync(cluster.Services, async () => play = await cluster.PlayAsync(Replicas, "-e", Slip));
+            (await cluster.PlayAsync(Nodes)).ExitCode.Should().Be(0);
 
             play.ExitCode.Should().NotBe(0, play.Output);
             play.Output.Should().Contain("no node passes the new check").And.Contain("The other changes are undone too");
