@@ -105,12 +105,15 @@ class Replicas(Program):
         super().__init__("gale-lb", files)
         self.base = base
         self.one_file = one_file
+        self.may_raise_priority = True
         self.log_offsets = dict.fromkeys(REPLICAS, 0)
         self.tokens = {name: secrets.token_hex(16) for name in ("admin", *GROUPS)}
 
     def command(self, n: int) -> list[object]:
         if not self.one_file:
-            return [ROOT / "bin/gale-lb", "--config", self.files / f"lb-{n}.toml"]
+            # gale-lb keeps any nice value but 0.
+            nice = [] if self.may_raise_priority else ["nice", "-n", "-1"]
+            return [*nice, ROOT / "bin/gale-lb", "--config", self.files / f"lb-{n}.toml"]
         # Each replica sees its own data at the path in the first one's file.
         mount = f'mkdir -p {DATA}/lb-1 {DATA}/lb-{n} && mount --bind {DATA}/lb-{n} {DATA}/lb-1 && exec "$@"'
         return ["unshare", "--mount", "sh", "-c", mount, "sh", ROOT / "bin/gale-lb", "--config", self.files / "lb-1.toml"]

@@ -54,6 +54,13 @@ def many_services(run: Run) -> None:
         becomes(f"an answer at {address}", lambda: clients.answers(address), True)
     services[0].wait_for_workers(*range(1, 21))
 
+    def count_new_entries() -> int:
+        first = run.gale.last_index()
+        time.sleep(5)
+        return run.gale.last_index() - first
+
+    becomes("the log entries in 5 s, once all kube-proxies have caught up", count_new_entries, 0, seconds=90)
+
     times: dict[str, list[float]] = {"a node gets a further pod": [], "a node loses its pods": [], "a node gets its first pod": []}
     for n in (9, 111, 189):  # Local ones whose third worker is one of the PROMPT_WORKERS
         first, second, third = pods[n % 20], pods[(n + 7) % 20], pods[(n + 11) % 20]
