@@ -70,8 +70,7 @@ internal sealed class PlanCommand(KubeOptions options, TextWriter output, TextWr
     {
         BalancerClient client = new(replica, options.Group, time);
         StatusDocument status = await client.ReadStatusAsync(cancellation);
-        IPNetwork[] segment =
-            [.. status.DataPlane.Interfaces.Where(i => i.Side != "public").SelectMany(i => i.Networks).Select(IPNetwork.Parse)];
+        IPNetwork[] segment = BalancerClient.SegmentOf(status);
         if (segment.Length == 0)
             throw new HttpRequestException($"GaleLB at {replica.BaseAddress} reports no private network; see galectl status");
         BalancerView view = await client.ReadAsync(status.Raft.AppliedIndex, cancellation);

@@ -32,6 +32,10 @@ internal sealed class BalancerClient(HttpClient http, string group, TimeProvider
     /// <summary>The identity that requests name. Without one, no binding applies to them.</summary>
     public string? Controller { get; set; }
 
+    /// <summary>Returns the networks of the replica's private interface, in which it can reach nodes by L2.</summary>
+    public static IPNetwork[] SegmentOf(StatusDocument status) =>
+        [.. status.DataPlane.Interfaces.Where(i => i.Side != "public").SelectMany(i => i.Networks).Select(IPNetwork.Parse)];
+
     public Task<StatusDocument> ReadStatusAsync(CancellationToken cancellation) =>
         SendAsync(new(HttpMethod.Get, "status"), BalancerJson.Default.StatusDocument, cancellation);
 

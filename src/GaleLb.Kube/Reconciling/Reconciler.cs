@@ -140,8 +140,7 @@ internal sealed class Reconciler
         _client.Controller = Binding.IdentityOf(first, _options);
         StatusDocument status = await _client.ReadStatusAsync(cancellation);
         _group.StateVersion = status.Replica.StateVersion ?? 0;
-        IPNetwork[] segment =
-            [.. status.DataPlane.Interfaces.Where(i => i.Side != "public").SelectMany(i => i.Networks).Select(IPNetwork.Parse)];
+        IPNetwork[] segment = BalancerClient.SegmentOf(status);
         // Without it, this instance would take all nodes for distant ones, and change all Services to L4.
         if (segment.Length == 0)
         {
