@@ -50,22 +50,19 @@ public sealed class PlaybookTests(HostCluster cluster)
         });
 
     [Fact]
-    public Task Playbook_WithACheckThatNoNodePasses_FailsAndUndoesItsChanges() =>
-        cluster.ObserveAsync(nameof(Playbook_WithACheckThatNoNodePasses_FailsAndUndoesItsChanges), async () =>
+    public Task Playbook_WithAPortThatNoNodeHas_FailsAndUndoesItsChanges() =>
+        cluster.ObserveAsync(nameof(Playbook_WithAPortThatNoNodeHas_FailsAndUndoesItsChanges), async () =>
         {
             const string Slip = """
                 {
-                  "gale_services": [{"name": "default", "port": 8080, "check": {"type": "tcp", "port": 9}}],
+                  "gale_services": [{"name": "default", "port": 8080, "target_port": 9}],
                   "gale_node_health": {"checks_timeout": "2600ms"}
                 }
                 """;
             var timeout = await ChecksTimeoutAsync();
-            // A node with a check of its own does not run that of the service.
-            var play = await cluster.PlayAsync(Nodes, "-e", """{"gale_health_check": {}}""");
-            play.ExitCode.Should().Be(0, play.Output);
+            HostCluster.PlayResult play = null!;
 
             var pages = await Pages.WhileAsync(cluster.Services, async () => play = await cluster.PlayAsync(Replicas, "-e", Slip));
-            (await cluster.PlayAsync(Nodes)).ExitCode.Should().Be(0);
 
             play.ExitCode.Should().NotBe(0, play.Output);
             play.Output.Should().Contain("no node passes the new check").And.Contain("The other changes are undone too");

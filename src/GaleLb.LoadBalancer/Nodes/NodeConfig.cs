@@ -57,9 +57,12 @@ internal sealed class NodeConfig(ClusterMachine machine)
         };
         foreach (ServiceRecord service in state.Services.Values)
         {
-            response.Services.Add(Describe(service.Checked, state));
+            ServiceConfig defined = Describe(service.Definition, state);
+            if (service.Pending is { Former: not null } change)
+                (defined.FormerTargetPort, defined.FormerTargetPortSet) = (change.TargetPort, change.TargetPortSet);
+            response.Services.Add(service.IsHeld ? Describe(service.Checked, state) : defined);
             if (service.IsHeld)
-                response.Trials.Add(Describe(service.Definition, state));
+                response.Trials.Add(defined);
         }
 
         return response;

@@ -45,6 +45,21 @@ internal static class CheckPlan
         ];
     }
 
+    /// <summary>The ports to which pending changes would send clients, unless the check of their service uses them.</summary>
+    public static ImmutableArray<PortTarget> NewPorts(
+        NodeOptions options, IReadOnlyCollection<ServiceConfig> services, IPAddress own, ImmutableArray<PortTarget> checkedPorts) =>
+    [
+        .. Mine(options, services)
+            .Where(service => IsChecked(service) && ChangesPort(options.Node, service))
+            .Select(service => new PortTarget(service.Name, new IPEndPoint(own, PortOf(options.Node, service))))
+            .Where(port => !checkedPorts.Any(other => other.Service == port.Service && other.EndPoint.Equals(port.EndPoint))),
+    ];
+
+    private static bool ChangesPort(NodeIdentityOptions node, ServiceConfig service) =>
+        service is { Forwarding: "l4", FormerTargetPort: > 0, TargetPort: > 0 and <= ushort.MaxValue }
+        && PortOf(node, service)
+            != PortOf(node, new(service) { TargetPort = service.FormerTargetPort, TargetPortSet = service.FormerTargetPortSet });
+
     private static PortTarget TargetOf(NodeIdentityOptions node, ServiceConfig service, ImmutableArray<IPAddress> held, IPAddress own)
     {
         ServiceCheck check = CheckConfigReader.Read(service) ?? ServiceCheck.Default;

@@ -23,6 +23,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     private readonly CheckSecrets _secrets = new(options.Security.SecretsDirectory);
     private readonly ServerAdvice _advice = new(options, Listeners.Read, time);
     private ImmutableArray<PortTarget> _ports;
+    private ImmutableArray<PortTarget> _newPorts;
     private ImmutableArray<IPAddress> _own;
     private ImmutableArray<PortRange> _proxyPorts;
     private Running? _running;
@@ -41,12 +42,13 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         ImmutableArray<PortTarget> ports = isFixed ? [] : CheckPlan.Ports(options, services, own);
         ImmutableArray<IPAddress> addresses = [own, .. NodeServiceAddresses.Wanted(options, services)];
         ImmutableArray<PortRange> proxyPorts = CheckPlan.ProxyPorts(options, services);
-        if (_running is null || !HasSameTargets())
+        ImmutableArray<PortTarget> newPorts = CheckPlan.NewPorts(options, services, own, ports);
+        if (_running is null || !HasSameTargets() || !newPorts.SequenceEqual(_newPorts))
         {
             await DisposeAsync();
             if (!_ports.IsDefault && !ports.SequenceEqual(_ports))
                 _failures.Keep(ports.Intersect(_ports).Select(port => port.Service));
-            (_ports, _own, _proxyPorts) = (ports, addresses, proxyPorts);
+            (_ports, _newPorts, _own, _proxyPorts) = (ports, newPorts, addresses, proxyPorts);
             _running = Start(settings);
         }
         await _running.First.WaitAsync(cancellationToken);
@@ -74,10 +76,11 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
             _ => new PortServiceCheck(_ports, probe, _proxyPorts),
         };
         ImmutableArray<string> services = [.. _ports.Select(port => port.Service)];
-        return new Running(check, settings, time, Count, changed);
+        NewPortCheck withNewPorts = new(check, _newPorts, _own);
+        return new Running(withNewPorts, settings, time, Count, changed);
 
         ServiceReport Count(ServiceReport result) =>
-            _failures.Count(result, services) with { Warning = _advice.Find(passes: result.Detail.Length == 0) };
+            withNewPorts.AddRefusals(_failures.Count(result, services)) with { Warning = _advice.Find(passes: result.Detail.Length == 0) };
     }
 
     private sealed class Running : IAsyncDisposable

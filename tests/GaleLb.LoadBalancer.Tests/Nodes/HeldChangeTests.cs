@@ -209,6 +209,18 @@ public sealed class HeldChangeTests : IAsyncLifetime
         GetConfigResponse config = new NodeConfig(_group.Side.Machine).Current;
 
         (config.Services.Single(service => service.Name == "s1").TargetPort, config.Trials.Single().TargetPort).Should().Be((80u, 81u));
+        config.Trials.Single().FormerTargetPort.Should().Be(80);
+        config.Services.Should().OnlyContain(service => service.FormerTargetPort == 0);
+    }
+
+    [Theory]
+    [InlineData(false, 80u)]
+    [InlineData(true, 0u)]
+    public void Config_OfANewPort_NamesTheFormerOneUnlessItIsForced(bool force, uint former)
+    {
+        Put(Moved, force);
+
+        new NodeConfig(_group.Side.Machine).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(former);
     }
 
     private void Put(ServiceDefinition service, bool force = false, ushort[]? ports = null)

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using GaleLb.Configuration.Options;
 using GaleLb.Node.Checks;
 using GaleLb.Node.Tests.Support;
 using GaleLb.Rpc.V1;
@@ -24,5 +25,40 @@ public sealed class TrialChecksTests
         trials.Read()!.Passed.Should().Equal("right");
         await trials.UseAsync([], IPAddress.Loopback, CancellationToken.None);
         trials.Read().Should().BeNull();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Read_WithACheckOfAnotherPort_LeavesOutOnlyServicesWhoseNewPortRefuses(bool isOwnCheck)
+    {
+        using LocalPort closed = new();
+        using TcpListener open = new(IPAddress.Loopback, 0);
+        open.Start();
+        ushort port = (ushort)((IPEndPoint)open.LocalEndpoint).Port;
+        ServiceConfig wrong = new()
+        {
+            Name = "wrong",
+            Protocol = "tcp",
+            Forwarding = "l4",
+            TargetPort = (uint)closed.Number,
+            TargetPortSet = true,
+            FormerTargetPort = (uint)closed.Number,
+            Check = isOwnCheck ? null : new CheckConfig { Type = "tcp", Port = port },
+        };
+        ServiceConfig[] others =
+        [
+            new(wrong) { Name = "right", TargetPort = port, FormerTargetPortSet = true },
+            new(wrong) { Name = "same-port", FormerTargetPortSet = true },
+            new(wrong) { Name = "not-changed", FormerTargetPort = 0 },
+            new(wrong) { Name = "udp", Protocol = "udp" },
+        ];
+        NodeOptions options = TestOptions.Create(servicePort: port, tcp: isOwnCheck ? new TcpCheckTarget(null, port) : null, fall: 3);
+        await using TrialChecks trials = new(options, new ManualTime(), _ => { });
+
+        await trials.UseAsync(others, IPAddress.Loopback, CancellationToken.None);
+        await trials.UseAsync([wrong, .. others], IPAddress.Loopback, CancellationToken.None);
+
+        trials.Read()!.Passed.Should().Equal(others.Select(service => service.Name));
     }
 }
