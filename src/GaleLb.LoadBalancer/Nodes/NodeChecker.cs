@@ -335,7 +335,7 @@ internal sealed class NodeChecker(
         ILookup<string, CheckedService> former = running.ToLookup(s => s.Service, StringComparer.Ordinal);
         ILookup<IPEndPoint, CheckedService>? byTarget = null;
         Dictionary<IPEndPoint, long> delays = [];
-        foreach (PlannedCheck planned in PlannedCheck.Of(record, own))
+        foreach (PlannedCheck planned in PlannedCheck.Of(record, own).Select(p => p.KeepClosedPort(former[p.Service.Name], record)))
         {
             (ServiceRecord service, ServiceCheck check, IPEndPoint target) = (planned.Service, planned.Check, planned.Target);
             ServiceDefinition defined = service.Definition;

@@ -34,6 +34,17 @@ internal sealed record PlannedCheck(
         }
     }
 
+    /// <summary>A node whose new port refuses stays out after the change has taken effect, until that port opens.</summary>
+    public PlannedCheck KeepClosedPort(IEnumerable<CheckedService> running, NodeRecord node)
+    {
+        if (Service is not { Pending: null, Definition: { Protocol: Protocol.Tcp, Forwarding: ForwardingMode.L4 } })
+            return this;
+        IPEndPoint? closed = running.FirstOrDefault(s => s is { IsTrial: false, NewPortProbe: not null })?.NewPort;
+        return closed?.Equals(new IPEndPoint(Target.Address, Service.Definition.PortOn(node.Port))) == true
+            ? this with { NewPort = closed }
+            : this;
+    }
+
     /// <summary>Whether a running check can go on as this one. The results of a trial may be too old to choose the nodes by.</summary>
     public bool Continues(CheckedService running) => (IsTrial || !running.IsTrial)
         && (Check, Target, ExpectsHeader, NewPort).Equals((running.Check, running.Target, running.ExpectsHeader, running.NewPort));

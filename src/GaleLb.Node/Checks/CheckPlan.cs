@@ -46,17 +46,20 @@ internal static class CheckPlan
     }
 
     /// <summary>The ports to which pending changes would send clients, unless the check of their service uses them.</summary>
+    /// <param name="closed">New ports that have refused so far. They stay after the change has taken effect.</param>
     public static ImmutableArray<PortTarget> NewPorts(
-        NodeOptions options, IReadOnlyCollection<ServiceConfig> services, IPAddress own, ImmutableArray<PortTarget> checkedPorts) =>
+        NodeOptions options, IReadOnlyCollection<ServiceConfig> services, IPAddress own, ImmutableArray<PortTarget> checkedPorts,
+        ImmutableArray<PortTarget> closed) =>
     [
-        .. Mine(options, services)
-            .Where(service => IsChecked(service) && ChangesPort(options.Node, service))
-            .Select(service => new PortTarget(service.Name, new IPEndPoint(own, PortOf(options.Node, service))))
-            .Where(port => !checkedPorts.Any(other => other.Service == port.Service && other.EndPoint.Equals(port.EndPoint))),
+        .. from service in Mine(options, services)
+           where IsChecked(service) && service is { Forwarding: "l4", TargetPort: > 0 and <= ushort.MaxValue }
+           let port = new PortTarget(service.Name, new IPEndPoint(own, PortOf(options.Node, service)))
+           where ChangesPort(options.Node, service) || closed.Contains(port)
+           where !checkedPorts.Any(other => other.Service == port.Service && other.EndPoint.Equals(port.EndPoint))
+           select port,
     ];
 
-    private static bool ChangesPort(NodeIdentityOptions node, ServiceConfig service) =>
-        service is { Forwarding: "l4", FormerTargetPort: > 0, TargetPort: > 0 and <= ushort.MaxValue }
+    private static bool ChangesPort(NodeIdentityOptions node, ServiceConfig service) => service.FormerTargetPort > 0
         && PortOf(node, service)
             != PortOf(node, new(service) { TargetPort = service.FormerTargetPort, TargetPortSet = service.FormerTargetPortSet });
 

@@ -12,7 +12,9 @@ internal sealed class NewPortCheck(IServiceCheck check, ImmutableArray<PortTarge
     : IServiceCheck, IDisposable
 {
     /// <summary>A port is tried only while it refuses, because some servers block clients that say nothing.</summary>
-    private (PortTarget Port, CheckResult Result)[] _refused = [.. ports.Select(port => (port, CheckResult.Passed))];
+    private volatile (PortTarget Port, CheckResult Result)[] _refused = [.. ports.Select(port => (port, CheckResult.Passed))];
+
+    public ImmutableArray<PortTarget> Closed => [.. _refused.Select(one => one.Port)];
 
     public async Task<ServiceReport> CheckAsync(CancellationToken cancellationToken)
     {

@@ -42,7 +42,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         ImmutableArray<PortTarget> ports = isFixed ? [] : CheckPlan.Ports(options, services, own);
         ImmutableArray<IPAddress> addresses = [own, .. NodeServiceAddresses.Wanted(options, services)];
         ImmutableArray<PortRange> proxyPorts = CheckPlan.ProxyPorts(options, services);
-        ImmutableArray<PortTarget> newPorts = CheckPlan.NewPorts(options, services, own, ports);
+        ImmutableArray<PortTarget> newPorts = CheckPlan.NewPorts(options, services, own, ports, _running?.ClosedPorts ?? []);
         if (_running is null || !HasSameTargets() || !newPorts.SequenceEqual(_newPorts))
         {
             await DisposeAsync();
@@ -87,12 +87,12 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     {
         private readonly CancellationTokenSource _stop = new();
         private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private readonly IServiceCheck _check;
+        private readonly NewPortCheck _check;
         private readonly Action<ServiceReport> _changed;
         private readonly Task _run;
 
         public Running(
-            IServiceCheck check, HealthCheckOptions settings, TimeProvider time, Func<ServiceReport, ServiceReport> count,
+            NewPortCheck check, HealthCheckOptions settings, TimeProvider time, Func<ServiceReport, ServiceReport> count,
             Action<ServiceReport> changed)
         {
             _check = check;
@@ -102,6 +102,8 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
 
         public Task First => _first.Task;
 
+        public ImmutableArray<PortTarget> ClosedPorts => _check.Closed;
+
         public ServiceReport Latest { get; private set; } = ServiceReport.Serving;
 
         public async ValueTask DisposeAsync()
@@ -109,7 +111,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
             await _stop.CancelAsync();
             await _run.ContinueWith(
                 static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-            (_check as IDisposable)?.Dispose();
+            _check.Dispose();
             _stop.Dispose();
         }
 

@@ -105,6 +105,20 @@ public sealed class HeldChangeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Port_BesideThatOfTheCheckIsOpenOnOneNode_KeepsTheOtherOutUntilItOpens()
+    {
+        _open.Add("w2:81");
+
+        Put(Moved with { HealthCheck = Http with { Port = 8008 } });
+
+        await _group.RunAsync(5);
+        Targets.Should().Be("w2:81");
+        _open.Add("w1:81");
+        await _group.RunAsync(5);
+        Targets.Should().Be("w1:81 w2:81");
+    }
+
+    [Fact]
     public async Task Port_OfTheOnlyNodeIsRight_ChangesWithoutAGap()
     {
         Put(Web, ports: [0]);

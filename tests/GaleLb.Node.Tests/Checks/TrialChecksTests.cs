@@ -60,5 +60,9 @@ public sealed class TrialChecksTests
         await trials.UseAsync([wrong, .. others], IPAddress.Loopback, CancellationToken.None);
 
         trials.Read()!.Passed.Should().Equal(others.Select(service => service.Name));
+        await trials.UseAsync([new(wrong) { FormerTargetPort = 0 }], IPAddress.Loopback, CancellationToken.None);
+        trials.Read()!.Passed.Should().BeEmpty("the port still refuses after the change has taken effect");
+        await trials.UseAsync([new(wrong) { FormerTargetPort = 0, TargetPort = port }], IPAddress.Loopback, CancellationToken.None);
+        trials.Read()!.Passed.Should().Equal("wrong");
     }
 }
