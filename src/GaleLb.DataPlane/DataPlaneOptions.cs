@@ -44,12 +44,20 @@ public sealed record DataPlaneOptions : ForwardingOptions
 
     public bool Forwards => !IsWitness && XdpMode != XdpMode.Off;
 
-    public required string PublicInterface { get; init; }
+    /// <summary>The interfaces towards clients, in the order of the file.</summary>
+    public ImmutableArray<string> PublicInterfaces { get; init; } = [];
 
-    /// <summary>May equal <see cref="PublicInterface"/>.</summary>
+    /// <summary>Gets the first of <see cref="PublicInterfaces"/>, or sets the only one.</summary>
+    public string PublicInterface
+    {
+        get => PublicInterfaces.FirstOrDefault("");
+        init => PublicInterfaces = [value];
+    }
+
+    /// <summary>May be one of <see cref="PublicInterfaces"/>.</summary>
     public required string PrivateInterface { get; init; }
 
-    /// <summary>The addresses that <em>self</em> stands for in a service. Empty: all current addresses of the public interface.</summary>
+    /// <summary>The addresses that <em>self</em> stands for in a service. Empty: all current addresses of the public interfaces.</summary>
     public ImmutableArray<IPAddress> SelfAddresses { get; init; } = [];
 
     /// <summary>Names of configured L2 services. The start fails if the private interface does not support L2.</summary>
@@ -96,5 +104,6 @@ public sealed record DataPlaneOptions : ForwardingOptions
     /// <summary>Without a lease, an address is kept until another machine claims it.</summary>
     public bool KeepsAddresses { get; init; }
 
-    public bool OneInterface => PublicInterface == PrivateInterface;
+    /// <summary>Whether the private interface is a public one too.</summary>
+    public bool OneInterface => PublicInterfaces.Contains(PrivateInterface);
 }

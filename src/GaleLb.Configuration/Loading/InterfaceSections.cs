@@ -18,9 +18,13 @@ internal sealed class InterfaceSections(SectionValues privateSide, SectionValues
         privateSide.Get(isLocal ? LoadBalancerSchema.Local.NodesInterfaceName : LoadBalancerSchema.PrivateInterface.InterfaceName));
 
     public PublicInterfaceOptions Public => new(
-        publicSide.Get(isLocal ? LoadBalancerSchema.Local.ClientsInterfaceName : LoadBalancerSchema.PublicInterface.InterfaceName),
+        PublicNames[0],
         publicSide.Get(LoadBalancerSchema.PublicInterface.Failover),
-        publicSide.Get(LoadBalancerSchema.PublicInterface.WithoutQuorum));
+        publicSide.Get(LoadBalancerSchema.PublicInterface.WithoutQuorum))
+    { FurtherNames = PublicNames[1..] };
+
+    private ImmutableArray<string> PublicNames =>
+        publicSide.Get(isLocal ? LoadBalancerSchema.Local.ClientsInterfaceName : LoadBalancerSchema.PublicInterface.InterfaceName);
 
     private ConfigurationKey<ushort> NodePortKey =>
         isLocal ? LoadBalancerSchema.Local.NodePort : LoadBalancerSchema.PrivateInterface.NodePort;

@@ -17,7 +17,7 @@ internal sealed class LocalNodeRules(InterfaceSections interfaces, SectionValues
         ImmutableArray<ReplicaAddress> replicas = quorum.Get(LoadBalancerSchema.Quorum.Addresses);
         LocalNodeLimits limits =
             new(interfaces.Public.Failover == AddressFailover.Bgp, dataPlane.Get(LoadBalancerSchema.DataPlane.SourceNat));
-        bool isPublic = interfaces.Public.InterfaceName == interfaces.Private.InterfaceName;
+        bool isPublic = interfaces.Public.InterfaceNames.Contains(interfaces.Private.InterfaceName);
         List<(ReplicaAddress Replica, SectionValues Section, string Conflict)> found = [];
         foreach ((NodeDefinition node, SectionValues section) in nodes)
         {

@@ -33,8 +33,8 @@ internal static partial class LoadBalancerSchema
             "Port to which clients connect. Nodes serve on the same port unless they set service_port.",
             change: KeyChange.Api, inDigest: true);
 
-        public static readonly ConfigurationKey<string> InterfaceName = Section.Key("net_interface_public", TextKinds.InterfaceName, null,
-            "Interface to clients. It can be the same as the private one.");
+        public static readonly ConfigurationKey<ImmutableArray<string>> InterfaceName = Section.Key("net_interface_public",
+            TextKinds.InterfaceNames, null, "Interfaces to clients, such as two uplinks or several VLANs. One can be the private one.");
 
         public static readonly ConfigurationKey<ImmutableArray<IPAddress>> Addresses = Section.Key("addresses",
             ValueKinds.ListOf(NetworkKinds.Address, "a list of IP addresses such as [\"203.0.113.10\"]"), "[]",
@@ -79,7 +79,7 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<string> NodesInterfaceName = Section.Key("net_interface_nodes", TextKinds.InterfaceName,
             null, "See net_interface_private in [private_interface].");
 
-        public static readonly ConfigurationKey<string> ClientsInterfaceName = Section.Key("net_interface_clients", TextKinds.InterfaceName,
-            null, "See net_interface_public in [public_interface].");
+        public static readonly ConfigurationKey<ImmutableArray<string>> ClientsInterfaceName = Section.Key("net_interface_clients",
+            TextKinds.InterfaceNames, null, "See net_interface_public in [public_interface].");
     }
 }

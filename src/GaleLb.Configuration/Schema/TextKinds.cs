@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Toml;
 using GaleLb.State.Services;
 
@@ -10,6 +12,9 @@ internal static class TextKinds
     /// <summary>A Linux interface name; the rules are those of dev_valid_name() in the kernel.</summary>
     public static readonly ValueKind<string> InterfaceName = Text(
         "an interface name of 1 to 15 characters such as \"eth0\"", IsInterfaceName);
+
+    public static readonly ValueKind<ImmutableArray<string>> InterfaceNames =
+        new($"{InterfaceName.Name}, or a list of up to {PublicInterfaceOptions.NamesMax} names", ReadInterfaceNames) { Empty = [""] };
 
     public static readonly ValueKind<string> FilePath = Text("a path to a file", IsPath);
 
@@ -40,6 +45,23 @@ internal static class TextKinds
         ValueKinds.Text(name, (string text, [MaybeNullWhen(false)] out string result) => isValid(result = text)) with { Empty = "" };
 
     private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
+
+    private static bool ReadInterfaceNames(TomlValue value, string path, ConfigurationReport report, out ImmutableArray<string> names)
+    {
+        names = [];
+        if (value is TomlArray { Items.Count: > PublicInterfaceOptions.NamesMax })
+        {
+            return ValueKinds.Fail(value, path, report, InterfaceNames.Name, "is too long");
+        }
+
+        if (value is not TomlString text)
+        {
+            return ValueKinds.ListOf(InterfaceName, InterfaceNames.Name, mayBeEmpty: false).TryRead(value, path, report, out names);
+        }
+
+        names = [text.Value];
+        return IsInterfaceName(text.Value) || ValueKinds.Fail(value, path, report, InterfaceNames.Name, "is not one");
+    }
 
     private static bool IsInterfaceName(string text) =>
         text.Length is > 0 and <= 15 && text is not ("." or "..") && text.All(c => c is > ' ' and < '\x7F' and not '/' and not ':');

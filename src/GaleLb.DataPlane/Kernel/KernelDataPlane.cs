@@ -46,6 +46,9 @@ public sealed partial class KernelDataPlane : IDataPlane
     private volatile LocalBinding _binding;
     private ImmutableArray<IPAddress> _privateSources;
     private readonly ImmutableArray<string> _startWarnings;
+
+    /// <summary>As they were at the start, in the order of the options.</summary>
+    private readonly ImmutableArray<Link> _publicLinks;
     private readonly Link _publicLink;
     private readonly Link _privateLink;
     private readonly TaskCompletionSource<string> _fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -73,15 +76,9 @@ public sealed partial class KernelDataPlane : IDataPlane
         using (NetlinkSocket netlink = NetlinkSocket.Open())
             whole = NetworkSnapshot.Read(netlink);
         NetworkSnapshot network = options.MovesAddresses ? whole.WithoutMoving() : whole;
-        _publicLink = FindLink(network, options.PublicInterface, "public");
+        _publicLinks = FindPublicLinks(network, options);
+        _publicLink = _publicLinks[0];
         _privateLink = FindLink(network, options.PrivateInterface, "private");
-        if (_publicLink.IsHeaderless)
-        {
-            throw new DataPlaneException(
-                $"the public interface \"{_publicLink.Name}\" has no Ethernet headers (WireGuard, TUN): only the private one may be such "
-                + "an interface");
-        }
-
         if (L2Obstacle is { } l2 && !options.L2Services.IsEmpty)
             throw new DataPlaneException($"service {string.Join(", ", options.L2Services)}: {l2}");
         ImmutableArray<IPAddress> sources = ConfigValue.Sources(options, _privateLink, network);
@@ -452,11 +449,6 @@ public sealed partial class KernelDataPlane : IDataPlane
             return FlowTable.OpenPinned(_pins.Root, _flowSeed);
         }
     }
-
-    private static Link FindLink(NetworkSnapshot network, string name, string side) =>
-        network.Find(name) ?? throw new DataPlaneException(
-            $"the {side} interface \"{name}\" does not exist; expected one of: "
-            + $"{string.Join(", ", network.Links.Select(l => l.Name).Order(StringComparer.Ordinal))}");
 
     /// <summary>If the start fails, the programs of the earlier process must keep their settings.</summary>
     private void RestoreSettingsOnFailure(KernelMaps maps, Rollback rollback)

@@ -56,7 +56,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         {
             MemberId = self.ToString(),
             IsWitness = options.Quorum.IsWitness,
-            PublicInterface = options.PublicInterface.InterfaceName,
+            PublicInterfaces = options.PublicInterface.InterfaceNames,
             PrivateInterface = options.PrivateInterface.InterfaceName,
             // The kernel's data plane follows the interface's addresses. Without it, those at the start are shown.
             SelfAddresses = options.DataPlane.XdpMode == XdpMode.Off ? [.. publicSide.Addresses.Select(a => a.Address)] : [],

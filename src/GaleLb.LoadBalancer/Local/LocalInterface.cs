@@ -11,19 +11,28 @@ internal sealed record LocalInterface(string Name, ImmutableArray<LocalAddress> 
     /// <summary>For a witness, which has no public interface.</summary>
     public static LocalInterface None { get; } = new("", []);
 
-    /// <summary>Finds the interface, which must exist and have at least one address that is not link-local.</summary>
-    /// <exception cref="StartException">There is no such interface, or it has no such address. The message names the key, the value and the
+    /// <summary>
+    /// Finds the interfaces, and returns their addresses together. All must exist, and one must have an address that is not link-local.
+    /// </summary>
+    /// <exception cref="StartException">There is no such interface, or no such address. The message names the key, the value and the
     /// existing interfaces.</exception>
-    public static LocalInterface Find(string key, string name)
+    public static LocalInterface Find(string key, params ImmutableArray<string> names) => Find(ReadNetwork(), key, names);
+
+    internal static LocalInterface Find(NetworkSnapshot network, string key, ImmutableArray<string> names)
     {
-        NetworkSnapshot network = ReadNetwork();
-        LocalInterface present = Of(network, name)
-            ?? throw new StartException(
-                $"{key} = \"{name}\": this machine has no such interface; expected one of: "
+        if (names.FirstOrDefault(name => network.Find(name) is null) is { } missing)
+        {
+            throw new StartException(
+                $"{key} = \"{missing}\": this machine has no such interface; expected one of: "
                 + $"{string.Join(", ", network.Links.Select(l => l.Name).Order(StringComparer.Ordinal))}.");
-        return !present.Addresses.IsEmpty
-            ? present
-            : throw new StartException($"{key} = \"{name}\": the interface has no address; add one before gale-lb starts.");
+        }
+
+        LocalInterface all = new(string.Join(" or ", names), [.. names.SelectMany(name => Of(network, name)!.Addresses).Distinct()]);
+        if (!all.Addresses.IsEmpty)
+            return all;
+        throw new StartException(names is [var only]
+            ? $"{key} = \"{only}\": the interface has no address; add one before gale-lb starts."
+            : $"{key}: there is no address on {all.Name}; add one before gale-lb starts.");
     }
 
     /// <summary>Returns null if there is no such interface, or if it has no address.</summary>

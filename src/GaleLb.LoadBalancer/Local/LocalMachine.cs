@@ -6,7 +6,7 @@ using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Local;
 
-/// <summary>The addresses that a replica keeps for itself, and the gateways on its two interfaces.</summary>
+/// <summary>The addresses that a replica keeps for itself, and the gateways on its private and public interfaces.</summary>
 internal sealed record MachineView(ImmutableArray<IPAddress> Own, ImmutableArray<IPAddress> Gateways)
 {
     public static readonly MachineView None = new([], []);
@@ -14,7 +14,7 @@ internal sealed record MachineView(ImmutableArray<IPAddress> Own, ImmutableArray
     /// <summary>The addresses on all other interfaces, such as those for management and tunnels.</summary>
     public ImmutableArray<IPAddress> Further { get; init; } = [];
 
-    /// <summary>The two interfaces and all others that are up, with their global addresses that do not move.</summary>
+    /// <summary>The private and public interfaces and all others that are up, with their global addresses that do not move.</summary>
     public ImmutableArray<LocalInterface> Interfaces { get; init; } = [];
 
     public LocalInterface Find(string name) => Interfaces.FirstOrDefault(i => i.Name == name) ?? LocalInterface.None;
@@ -37,7 +37,7 @@ internal sealed class LocalMachine(DataPlaneOptions options, IDataPlane dataPlan
     {
         using NetlinkSocket netlink = NetlinkSocket.OpenForChanges();
         NetworkSnapshot network = NetworkSnapshot.Read(netlink);
-        string[] names = [options.PrivateInterface, options.PublicInterface];
+        string[] names = [options.PrivateInterface, .. options.PublicInterfaces];
         IEnumerable<IPAddress> own = names.SelectMany(name => LocalInterface.Of(network, name)?.Addresses ?? []).Select(a => a.Address);
         IEnumerable<IPAddress> gateways = Gateways.Read()
             .Where(hop => names.Contains(network.Find(hop.Ifindex)?.Name) && !hop.Gateway.IsIPv6LinkLocal).Select(hop => hop.Gateway);
