@@ -27,7 +27,7 @@ struct net_device {
 };
 #pragma clang attribute pop
 
-enum { PORTS_MAX = 8, EOPNOTSUPP = 95 };
+enum { PORTS_MAX = 32, EOPNOTSUPP = 95 };
 
 /* Indexes of errors. */
 enum {
@@ -37,7 +37,7 @@ enum {
 };
 
 /*
- * The interface that redirects, or the ports of a bond. They are identified by index and network namespace, since indexes repeat in other
+ * The interfaces that redirect, and the ports of bonds. They are identified by index and network namespace, since indexes repeat in other
  * namespaces. Set between open and load.
  */
 const volatile __u32 from_ifindexes[PORTS_MAX] SEC(".rodata.ifindexes") = {};

@@ -160,15 +160,14 @@ __attribute__((noinline)) int skb_split(struct __sk_buff *skb)
 static __always_inline int skb_needs_split(const struct __sk_buff *skb, const struct packet *packet)
 {
 	struct gale_config *settings = config_lookup();
-	struct gale_machine *own = machine_lookup();
 	__u32 mtu;
 
-	if (!settings || !own || packet->key.protocol != IPPROTO_UDP)
+	if (!settings || packet->key.protocol != IPPROTO_UDP)
 		return 0;
 	if (skb->gso_size || packet->l3_offset != sizeof(struct ethhdr) ||
 	    packet->traits & (PACKET_FRAGMENT_FIRST | PACKET_FRAGMENT_LATER | PACKET_OPTIONS))
 		return 0;
-	mtu = skb->ifindex == settings->public_ifindex ? own->public_mtu : own->private_mtu;
+	mtu = machine_mtu(settings, skb->ifindex);
 	return mtu && packet->ip_length > mtu;
 }
 

@@ -69,7 +69,7 @@ static __always_inline int is_held_at(const struct gale_config *settings, const 
 	/* gale-lb has died. On an interface, the address would have expired. */
 	if (now > lease->until_ns && now > *kept)
 		return 0;
-	return ifindex == (lease->flags & GALE_LEASE_SOURCE ? settings->private_ifindex : settings->public_ifindex);
+	return ifindex == lease_ifindex(settings, lease);
 }
 
 /* Returns the MAC address with which to answer a question, or NULL. All replicas have the same fixed source, so each tells only itself. */

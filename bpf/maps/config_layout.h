@@ -61,13 +61,20 @@ struct gale_source_ports {
 
 /*
  * public_mac: ARRAY of one __u64, the public interface's address as it is in a frame, then two zeros. Frames for others are not ours. 0:
- * it has none, and all are.
+ * it has none, and all are. With several_public, the map machine has the address of each interface.
  */
 
 /*
  * replica_macs, replica_addresses: HASHes whose keys are the MAC addresses (as in public_mac) and IP addresses of other replicas' machines.
  * Filled only while this machine is a node, so that they may send L2 frames here.
  */
+
+/* A public interface. */
+struct gale_link {
+	__u32 ifindex; /* 0: the element is unused */
+	__u8 mac[6];
+	__u16 mtu;
+};
 
 /* Value of machine (ARRAY of one). The keys of own_addresses (HASH) are the addresses of both sides, and those added to lo. */
 struct gale_machine {
@@ -78,13 +85,15 @@ struct gale_machine {
 	struct gale_address fixed_source_v4; /* the NAT source towards nodes on this machine if no moving address can be */
 	struct gale_address fixed_source_v6;
 	__u64 endings[GALE_ENDING_WORDS]; /* of own_addresses; bits as in control_ports */
+
+	struct gale_link public_links[GALE_PUBLIC_LINKS_MAX]; /* in no order, with gaps: each keeps its element across restarts */
 };
 
 /* Value of config (ARRAY of one): settings that can change at run time. */
 struct gale_config {
 	__u32 flags; /* enum gale_config_flag */
 	__u32 hash_seed;
-	__u32 public_ifindex;
+	__u32 public_ifindex; /* of several, the first one that has a link */
 	__u32 private_ifindex;
 	__u16 port_first; /* NAT source ports of addresses that are not exclusive; inclusive, host order */
 	__u16 port_last;
@@ -96,7 +105,7 @@ struct gale_config {
 	__u8 tunnel_bits_v4; /* L3: the number of low bits of the tunnel source that vary by flow */
 	__u8 tunnel_bits_v6;
 	__u8 flow_port_bits;		    /* flow_ports has 2 to this power elements */
-	__u32 public_mtu;		    /* of the public interface; larger responses of nodes are rejected with an ICMP error */
+	__u32 public_mtu;		    /* the smallest of the public interfaces; larger responses of nodes get an ICMP error */
 	__u32 timeout_ms[GALE_FLOW_STATES]; /* by enum gale_flow_state; element 0 is unused */
 	__u32 flow_sets;		    /* buckets of flow_table. The position of a flow depends on it, flow_seed and flow_port_bits */
 	__u32 flow_seed;
@@ -116,12 +125,14 @@ struct gale_options {
 	struct gale_address private_v6; /* an address in the IPv6 subnet of the private interface */
 	struct gale_address private_v6_mask; /* of that subnet; 0 if there is none */
 	__u32 xdp_ahead;		     /* enum gale_xdp_ahead: gale_tc_public only */
+	__u32 several_public;		     /* 1: there is more than one public interface. If not, the verifier removes that code */
 };
 
 GALE_ASSERT_SIZE(gale_control_ports, 16384);
 GALE_ASSERT_SIZE(gale_source_ports, 8200);
 GALE_ASSERT_SIZE(gale_config, 364);
-GALE_ASSERT_SIZE(gale_options, 56);
-GALE_ASSERT_SIZE(gale_machine, 560);
+GALE_ASSERT_SIZE(gale_options, 60);
+GALE_ASSERT_SIZE(gale_link, 12);
+GALE_ASSERT_SIZE(gale_machine, 752);
 
 #endif

@@ -7,6 +7,8 @@
 #include "maps/maps.h"
 #include "packets/packet.h"
 
+extern const volatile struct gale_options options;
+
 enum { LOOPBACK_IFINDEX = 1 };
 
 static __always_inline struct gale_machine *machine_lookup(void)
@@ -36,14 +38,98 @@ static __always_inline int is_fixed_source(const struct gale_address *address)
 	return own && address_equal(address, address_is_ipv4(address) ? &own->fixed_source_v4 : &own->fixed_source_v6);
 }
 
-/* Returns the MAC address of the public or the private interface, or NULL. */
-static __always_inline __u8 *machine_mac(const struct gale_config *settings, __u32 ifindex)
+/* Returns the position of an interface in public_links, or -1. */
+__attribute__((noinline)) int public_link_find_global(__u32 ifindex)
 {
 	struct gale_machine *own = machine_lookup();
 
+	if (!options.several_public || !own || !ifindex)
+		return -1;
+	for (int i = 0; i < GALE_PUBLIC_LINKS_MAX; i++) {
+		if (own->public_links[i].ifindex == ifindex)
+			return i;
+	}
+	return -1;
+}
+
+/* Returns one of several public interfaces. NULL for other interfaces, and if there is only one. */
+static __always_inline struct gale_link *public_link(__u32 ifindex)
+{
+	struct gale_machine *own;
+	__s64 position;
+
+	if (likely(!options.several_public))
+		return NULL;
+	position = public_link_find_global(ifindex);
+	own = machine_lookup();
+	if (position < 0 || !own)
+		return NULL;
+	asm volatile("" : "+r"(position)); /* the verifier needs to see the mask */
+	return &own->public_links[position & (GALE_PUBLIC_LINKS_MAX - 1)];
+}
+
+/* Returns the MAC address of a public or the private interface, or NULL. */
+static __always_inline __u8 *machine_mac(const struct gale_config *settings, __u32 ifindex)
+{
+	struct gale_link *link = public_link(ifindex);
+	struct gale_machine *own;
+
+	if (link)
+		return link->mac;
+	own = machine_lookup();
 	if (!own)
 		return NULL;
 	return ifindex == settings->public_ifindex ? own->public_mac : own->private_mac;
+}
+
+/* Returns the MTU of a public or the private interface, or 0. */
+static __always_inline __u32 machine_mtu(const struct gale_config *settings, __u32 ifindex)
+{
+	struct gale_link *link = public_link(ifindex);
+	struct gale_machine *own;
+
+	if (link)
+		return link->mtu;
+	own = machine_lookup();
+	if (!own)
+		return 0;
+	return ifindex == settings->public_ifindex ? own->public_mtu : own->private_mtu;
+}
+
+/* Returns a MAC address in the form of public_mac. */
+static __always_inline __u64 mac_as_number(const void *mac)
+{
+	const __u16 *words = mac;
+
+	return words[0] | (__u64)words[1] << 16 | (__u64)words[2] << 32;
+}
+
+/* Returns the MAC address of one of several public interfaces, or that in public_mac for another one, as in a test run. */
+__attribute__((noinline)) __u64 public_link_mac_global(__u32 ifindex)
+{
+	struct gale_link *link = public_link(ifindex);
+	__u32 zero = 0;
+	__u64 *first;
+
+	if (link)
+		return mac_as_number(link->mac);
+	first = bpf_map_lookup_elem(&public_mac, &zero);
+	return first ? *first : 0;
+}
+
+/* Whether one of several public interfaces has this MAC address. */
+__attribute__((noinline)) int is_public_mac_global(__u64 mac)
+{
+	struct gale_machine *own = machine_lookup();
+
+	if (!options.several_public || !own || !mac)
+		return 0;
+#pragma clang loop unroll(disable)
+	for (int i = 0; i < GALE_PUBLIC_LINKS_MAX; i++) {
+		if (mac_as_number(own->public_links[i].mac) == mac)
+			return 1;
+	}
+	return 0;
 }
 
 static __always_inline int mac_equal(const void *one, const void *other)
@@ -72,7 +158,7 @@ static __always_inline int skb_is_local(const struct __sk_buff *skb)
 }
 
 /*
- * Lets a packet arrive at the public or the private interface as a local frame. It writes by a helper: if a program at egress writes to
+ * Lets a packet arrive at a public or the private interface as a local frame. It writes by a helper: if a program at egress writes to
  * packets directly, the kernel copies the header of every TCP segment that the machine sends.
  */
 static __always_inline int skb_enter(struct __sk_buff *skb, const struct gale_config *settings, __u32 ifindex)

@@ -27,7 +27,7 @@ struct gale_lease {
 	__u64 until_ns;	  /* CLOCK_BOOTTIME, which includes the time while the machine is suspended. 0: not held */
 	__u64 claimed_ns; /* when another machine last announced the address; 0: never since the value was written */
 	__u32 flags;	  /* enum gale_lease_flag */
-	__u32 zero;
+	__u32 ifindex;	  /* with several_public: the interface of a service address. 0: public_ifindex of config */
 };
 
 _Static_assert(sizeof(struct gale_lease) == 24, "gale_lease");
@@ -77,6 +77,22 @@ static __noinline int lease_is_source(const struct gale_address *address)
 		return 0;
 	lease = bpf_map_lookup_elem(&address_leases, address);
 	return lease && lease->flags & (GALE_LEASE_SOURCE | GALE_LEASE_LOCAL_SOURCE);
+}
+
+/* Returns the interface on which a moving address belongs. */
+static __always_inline __u32 lease_ifindex(const struct gale_config *settings, const struct gale_lease *lease)
+{
+	if (lease->flags & GALE_LEASE_SOURCE)
+		return settings->private_ifindex;
+	return options.several_public && lease->ifindex ? lease->ifindex : settings->public_ifindex;
+}
+
+/* Returns the public interface on which a client on this machine expects packets from a service address (rp_filter). */
+static __always_inline __u32 service_ifindex(const struct gale_config *settings, const struct gale_address *address)
+{
+	struct gale_lease *lease = options.several_public ? bpf_map_lookup_elem(&address_leases, address) : NULL;
+
+	return lease ? lease_ifindex(settings, lease) : settings->public_ifindex;
 }
 
 static __always_inline int lease_is_over(const struct gale_lease *lease)
@@ -129,8 +145,11 @@ static __always_inline void lease_note_claim(const struct gale_address *address,
 	/* A shared machine hears its own announcements. */
 	if (!lease || !here || mac_equal(mac, here->private_mac))
 		return;
+	/* So does a machine with two interfaces on one switch. */
+	if (options.several_public && is_public_mac_global(mac_as_number(mac)))
+		return;
 	own = bpf_map_lookup_elem(&public_mac, &zero);
-	if (own && *own != ((__u64)mac[0] | (__u64)mac[1] << 16 | (__u64)mac[2] << 32))
+	if (own && *own != mac_as_number(mac))
 		lease->claimed_ns = bpf_ktime_get_boot_ns();
 }
 

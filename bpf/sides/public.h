@@ -314,6 +314,18 @@ static __noinline int handle_options_and_fragments(struct public_md *ctx, struct
 	return 0;
 }
 
+/* Whether a frame is for the interface on which it has arrived. A switch may flood it to the other public interfaces too. */
+static __always_inline int is_for_interface(struct public_md *ctx, const void *frame)
+{
+	__u32 zero = 0;
+	__u64 *mac;
+
+	if (unlikely(options.several_public))
+		return public_is_for(ctx, frame, public_link_mac_global(public_ifindex(ctx)));
+	mac = bpf_map_lookup_elem(&public_mac, &zero);
+	return !mac || public_is_for(ctx, frame, *mac);
+}
+
 static __always_inline int public_packet(struct public_md *ctx)
 {
 	void *data, *end, *cursor, *l3;
@@ -322,8 +334,6 @@ static __always_inline int public_packet(struct public_md *ctx)
 	struct flow_args *args;
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
 	int protocol, reason, verdict;
-	__u32 zero = 0;
-	__u64 *mac;
 
 	if (unlikely(!packet))
 		return PUBLIC_DROP;
@@ -341,8 +351,7 @@ static __always_inline int public_packet(struct public_md *ctx)
 			return public_exit(packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
 		return public_exit(packet, GALE_PASS_UNPARSED, PUBLIC_PASS);
 	}
-	mac = bpf_map_lookup_elem(&public_mac, &zero);
-	if (unlikely(mac && !public_is_for(ctx, data, *mac))) {
+	if (unlikely(!is_for_interface(ctx, data))) {
 		if (lease_fences(ctx, packet, protocol))
 			return public_exit(packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);

@@ -199,6 +199,17 @@ public sealed record InterfaceStatus(string Name, int Ifindex, InterfaceRole Rol
 {
     /// <summary>Why it has this mode, as a clause for messages; null if there was no choice.</summary>
     public string? Reason { get; init; }
+
+    /// <summary>False if the interface is down, has no carrier, or was deleted.</summary>
+    public bool HasLink { get; init; } = true;
+
+    /// <summary>Lists the public interfaces and then this private one. If it is among them, one entry stands for both sides.</summary>
+    internal ImmutableArray<InterfaceStatus> Behind(IEnumerable<InterfaceStatus> publicSides) =>
+    [
+        .. publicSides
+            .Select(side => side.Name == Name ? side with { Role = InterfaceRole.Both, Attached = side.Attached && Attached } : side)
+            .Append(this).DistinctBy(side => side.Name),
+    ];
 }
 
 /// <summary>The next hop from this replica to a node.</summary>

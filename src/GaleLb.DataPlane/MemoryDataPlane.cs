@@ -35,13 +35,9 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
             {
                 if (options.IsWitness)
                     return new DataPlaneStatus(Attached: false, XdpMode.Off, [], _table?.Index, _table?.Digest, [], []);
-                ImmutableArray<InterfaceStatus> interfaces = options.OneInterface
-                    ? [new InterfaceStatus(options.PublicInterface, 0, InterfaceRole.Both, XdpMode.Off, Attached: false)]
-                    :
-                    [
-                        new InterfaceStatus(options.PublicInterface, 0, InterfaceRole.Public, XdpMode.Off, Attached: false),
-                        new InterfaceStatus(options.PrivateInterface, 0, InterfaceRole.Private, XdpMode.Off, Attached: false),
-                    ];
+                InterfaceStatus privateSide = new(options.PrivateInterface, 0, InterfaceRole.Private, XdpMode.Off, Attached: false);
+                ImmutableArray<InterfaceStatus> interfaces = privateSide.Behind(
+                    options.PublicInterfaces.Select(name => privateSide with { Name = name, Role = InterfaceRole.Public }));
                 return new DataPlaneStatus(
                     Attached: false, XdpMode.Off, interfaces, _table?.Index, _table?.Digest,
                     [.. (_table?.Nodes ?? []).Present().Select(

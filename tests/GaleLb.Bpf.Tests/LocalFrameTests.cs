@@ -123,7 +123,7 @@ public sealed class LocalFrameTests(PacketRig xdp, BehindXdpRig tc) : IClassFixt
     {
         World.SetUp(rig, nodes: 1, _ => 0, flags: flags);
         Link link = new(1, "eth0", Own, 1500, IsUp: true, Parent: 0, VlanId: 0, MergedMax: 0);
-        rig.Map("machine").Update(0u, MachineValue.Build(link, link, own));
+        rig.Map("machine").Update(0u, MachineValue.Build([link], link, own));
         foreach (IPAddress address in own)
             rig.Map("own_addresses").Update(GaleAddress.From(address), 0u);
     }

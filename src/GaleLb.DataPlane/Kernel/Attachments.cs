@@ -10,71 +10,71 @@ namespace GaleLb.DataPlane.Kernel;
 internal readonly record struct DecidingPrograms(BpfProgram Public, BpfProgram? TcBehind, BpfProgram TcPrivate);
 
 /// <summary>
-/// All attached programs of this replica: XDP or TC on the public interface, TC on the private one, and a pass program on the
-/// targets of XDP redirects.
+/// All attached programs of this replica: TC and perhaps XDP on the public interfaces, TC on the private one, and a pass program on the
+/// target of XDP redirects.
 /// </summary>
+/// <param name="xdp">By public interface; empty in TC.</param>
 internal sealed class Attachments(
-    ModeChoice choice, IPublicHook publicHook, TcFilter? behind, XdpHook? passHook, TcFilter filter, Link publicLink, Link privateLink,
-    Link target)
+    ModeChoice choice, Dictionary<Link, XdpHook> xdp, TcFilter publicFilter, XdpHook? passHook, TcFilter privateFilter, Link target)
     : IDisposable
 {
     /// <summary>The maximum length that an IP header can contain. Larger merged packets (BIG TCP) have a length of 0.</summary>
     private const uint TellableMax = 65536;
 
+    /// <summary>Whether all programs are attached. A public interface that was deleted does not count while another one is left.</summary>
+    public bool AreComplete => IsPrivateAttached && PresentLinks.All(IsPublicAttached);
+
+    private Link PrivateLink => privateFilter.Devices[0];
+
+    private bool IsPrivateAttached => privateFilter.IsAttached(PrivateLink) && passHook is not { IsAttached: false };
+
+    private ImmutableArray<Link> PresentLinks => PublicLinks.WithoutDeleted(publicFilter.Devices);
+
     /// <exception cref="NativeXdpException">Native XDP was chosen automatically, but cannot be attached or would not forward.</exception>
     public static Attachments Attach(
-        ProgramSet programs, ModeChoice choice, Link publicLink, Link privateLink, NetworkSnapshot network, PinDirectory pins,
-        List<string> warnings, Rollback rollback)
+        ProgramSet programs, ModeChoice choice, ImmutableArray<Link> publicLinks, Link privateLink, NetworkSnapshot network,
+        PinDirectory pins, List<string> warnings, Rollback rollback)
     {
-        ClsactQdisc.Make(pins, publicLink, rollback);
-        ClsactQdisc.Make(pins, privateLink, rollback);
+        Link[] links = [.. publicLinks.Prepend(privateLink).Distinct()];
+        foreach (Link link in links)
+            ClsactQdisc.Make(pins, link, rollback);
         // Attach the program for responses first, so that it is there before the first packet is forwarded.
-        TcFilter tc = TcFilter.Attach(programs.TcPrivate, privateLink, network, pins, pins.TcPrivateProgram, rollback);
-        PrepareForTc(privateLink, network, warnings);
-        if (publicLink.Ifindex != privateLink.Ifindex && (choice.Mode == XdpMode.Tc || choice.NeedsTcBehind))
-            PrepareForTc(publicLink, network, warnings);
+        TcFilter tc = TcFilter.Attach(programs.TcPrivate, [privateLink], network, pins, pins.TcPrivateProgram, rollback);
+        foreach (Link link in choice.Mode == XdpMode.Tc || choice.NeedsTcBehind ? links : [privateLink])
+            PrepareForTc(link, network, warnings);
         Link device = network.DeviceOf(privateLink);
+        foreach (Link link in choice is { Mode: XdpMode.Tc, IsAutomatic: true } ? publicLinks : [])
+            XdpHook.RefuseForeign(link, [.. pins.FindXdpPublicLinks(), pins.XdpPrivateLink]);
+        // Attach this before XDP is replaced in another mode: it forwards packets in the meantime.
+        TcFilter inTc = TcFilter.Attach(programs.TcBehind ?? programs.Public, publicLinks, network, pins, pins.TcPublicProgram, rollback);
         if (choice.Mode == XdpMode.Tc)
         {
-            if (choice.IsAutomatic)
-                XdpHook.RefuseForeign(publicLink, pins.XdpPublicLink, pins.XdpPrivateLink);
-            TcFilter publicSide = AttachInTc(programs.Public);
             // A former program in XDP sees packets first. It would open connections in a table that the program for responses does not use.
-            if (programs.MovesFlows)
-                XdpHook.TakeOffLeft(pins.XdpPublicLink, rollback);
-            return new Attachments(choice, publicSide, null, null, tc, publicLink, privateLink, device);
+            foreach (string pin in programs.MovesFlows ? pins.FindXdpPublicLinks() : [])
+                XdpHook.TakeOffLeft(pin, rollback);
+            return new Attachments(choice, [], inTc, null, tc, device);
         }
 
-        // Attach this before XDP is replaced in another mode: it forwards packets in the meantime.
-        TcFilter inTc = AttachInTc(programs.TcBehind!);
-        // If the two interfaces were swapped in the configuration before, the pass program is attached where the public one belongs.
-        if (XdpHook.InterfaceOfLeft(pins.XdpPrivateLink, network)?.Ifindex == publicLink.Ifindex)
-            XdpHook.TakeOffLeft(pins.XdpPrivateLink);
-        XdpHook xdp = XdpHook.Attach(programs.Public, publicLink, pins.XdpPublicLink, choice.Mode, warnings, rollback);
-        XdpHook? pass = xdp.Mode == XdpMode.Native && device.Ifindex != publicLink.Ifindex
+        Dictionary<Link, string> paths = ArrangeXdpPins(publicLinks, network, pins, rollback);
+        Dictionary<Link, XdpHook> xdp = publicLinks.ToDictionary(
+            link => link, link => XdpHook.Attach(programs.Public, link, paths[link], choice.Mode, warnings, rollback));
+        XdpHook? pass = choice.Mode == XdpMode.Native && !xdp.ContainsKey(device)
             ? AttachPass(programs.XdpPass, device, choice, pins, warnings, rollback)
             : null;
-        Attachments attached = new(choice, xdp, inTc, pass, tc, publicLink, privateLink, device);
+        Attachments attached = new(choice, xdp, inTc, pass, tc, device);
         return choice.IsAutomatic && attached.Obstacle(errors: null) is { } obstacle ? throw new NativeXdpException(obstacle) : attached;
-
-        TcFilter AttachInTc(BpfProgram publicProgram) =>
-            TcFilter.Attach(publicProgram, publicLink, network, pins, pins.TcPublicProgram, rollback);
     }
 
-    /// <summary>Why no packet that XDP redirects reaches a node; null if there is no such reason.</summary>
+    /// <summary>Why packets that XDP redirects do not reach a node; null if there is no such reason.</summary>
     /// <param name="errors">Measured errors, used if the kernel does not report what the drivers support.</param>
     public string? Obstacle(RedirectErrors? errors)
     {
-        if (publicHook.Mode != XdpMode.Native)
+        if (choice.Mode != XdpMode.Native)
             return null;
-        if (XdpFeaturesReader.Read(publicLink.Ifindex) is not { } receiving
-            || XdpFeaturesReader.Read(target.Ifindex) is not { } transmitting)
-        {
+        if (XdpFeaturesReader.Read(target.Ifindex) is not { } transmitting)
             return errors?.Obstacle;
-        }
-
-        if (!receiving.HasFlag(XdpFeatures.Redirect))
-            return $"the driver of {publicLink.Name} does not redirect packets in XDP";
+        if (PresentLinks.FirstOrDefault(link => XdpFeaturesReader.Read(link.Ifindex)?.HasFlag(XdpFeatures.Redirect) == false) is { } unfit)
+            return $"the driver of {unfit.Name} does not redirect packets in XDP";
         if (!transmitting.HasFlag(XdpFeatures.Transmit))
             return $"{target.Name} does not transmit what XDP redirects to it";
         return null;
@@ -86,88 +86,109 @@ internal sealed class Attachments(
     /// </summary>
     public void DetachUnused(PinDirectory pins)
     {
-        filter.DetachElsewhere();
-        (publicHook as TcFilter ?? behind)?.DetachElsewhere();
+        privateFilter.DetachElsewhere();
+        publicFilter.DetachElsewhere();
         if (passHook is null)
             XdpHook.TakeOffLeft(pins.XdpPrivateLink);
-        if (publicHook.Mode == XdpMode.Tc)
-            XdpHook.TakeOffLeft(pins.XdpPublicLink);
+        foreach (string pin in choice.Mode == XdpMode.Tc ? pins.FindXdpPublicLinks() : [])
+            XdpHook.TakeOffLeft(pin);
     }
 
-    /// <summary>Returns the status of each interface, the public one first.</summary>
+    /// <summary>Returns the status of each interface, the public ones first.</summary>
     public ImmutableArray<InterfaceStatus> Status()
     {
-        bool isPublicAttached = publicHook.IsAttached && behind is not { IsAttached: false };
-        if (publicLink.Ifindex == privateLink.Ifindex)
-        {
-            bool both = isPublicAttached && filter.IsAttached;
-            return [new InterfaceStatus(publicLink.Name, publicLink.Ifindex, InterfaceRole.Both, publicHook.Mode, both)
+        InterfaceStatus privateSide =
+            new(PrivateLink.Name, PrivateLink.Ifindex, InterfaceRole.Private, passHook?.Mode ?? XdpMode.Off, IsPrivateAttached);
+        return privateSide.Behind(publicFilter.Devices.Select(link =>
+            new InterfaceStatus(link.Name, link.Ifindex, InterfaceRole.Public, choice.Mode, IsPublicAttached(link))
             {
                 Reason = choice.Reason,
-            }];
-        }
-
-        return
-        [
-            new InterfaceStatus(publicLink.Name, publicLink.Ifindex, InterfaceRole.Public, publicHook.Mode, isPublicAttached)
-            {
-                Reason = choice.Reason,
-            },
-            new InterfaceStatus(
-                privateLink.Name, privateLink.Ifindex, InterfaceRole.Private, passHook?.Mode ?? XdpMode.Off,
-                filter.IsAttached && passHook is not { IsAttached: false }),
-        ];
+            }));
     }
 
     /// <summary>
-    /// Attaches again what another program has detached, such as a script that clears the filters of an interface. Returns the names of the
-    /// interfaces.
+    /// Returns the steps that attach again what another program has detached, such as a script that clears the filters of an interface.
+    /// Each works like <see cref="TcFilter.Restore"/>.
     /// </summary>
-    /// <exception cref="DataPlaneException">Another program has taken the place of one.</exception>
-    public ImmutableArray<string> Restore()
+    public IEnumerable<(string Interface, Func<bool> Restore)> RestoreSteps()
     {
-        List<string> restored = [];
         // The program for responses is first, as at the start.
-        if (filter.Restore())
-            restored.Add(privateLink.Name);
-        if (passHook?.Restore() == true)
-            restored.Add(target.Name);
-        if (behind?.Restore() == true)
-            restored.Add(publicLink.Name);
-        if (publicHook.Restore())
-            restored.Add(publicLink.Name);
-        return [.. restored.Distinct()];
+        yield return (PrivateLink.Name, () => privateFilter.Restore(PrivateLink));
+        if (passHook is not null)
+            yield return (target.Name, passHook.Restore);
+        foreach (Link link in PresentLinks)
+        {
+            yield return (link.Name, () => publicFilter.Restore(link));
+            if (xdp.TryGetValue(link, out XdpHook? hook))
+                yield return (link.Name, hook.Restore);
+        }
     }
 
     /// <summary>Replaces the attached programs: either all or, if one of them fails, none.</summary>
     public void Exchange(DecidingPrograms programs, DecidingPrograms former)
     {
         using Rollback rollback = new();
-        filter.Exchange(programs.TcPrivate, former.TcPrivate);
-        rollback.OnFailure(() => filter.Exchange(former.TcPrivate, programs.TcPrivate));
-        if (behind is not null && programs.TcBehind != former.TcBehind)
+        privateFilter.Exchange(programs.TcPrivate, former.TcPrivate);
+        rollback.OnFailure(() => privateFilter.Exchange(former.TcPrivate, programs.TcPrivate));
+        (BpfProgram inTc, BpfProgram formerInTc) = (programs.TcBehind ?? programs.Public, former.TcBehind ?? former.Public);
+        if (inTc != formerInTc)
         {
-            behind.Exchange(programs.TcBehind!, former.TcBehind!);
-            rollback.OnFailure(() => behind.Exchange(former.TcBehind!, programs.TcBehind!));
+            publicFilter.Exchange(inTc, formerInTc);
+            rollback.OnFailure(() => publicFilter.Exchange(formerInTc, inTc));
         }
 
-        publicHook.Exchange(programs.Public, former.Public);
+        foreach (XdpHook hook in xdp.Values)
+        {
+            hook.Exchange(programs.Public);
+            rollback.OnFailure(() => hook.Exchange(former.Public));
+        }
+
         rollback.Keep();
     }
 
-    /// <summary>Detaches all programs, beginning with the public interface.</summary>
+    /// <summary>Detaches all programs, beginning with the public interfaces.</summary>
     public void Detach()
     {
-        publicHook.Detach();
-        behind?.Detach();
+        foreach (XdpHook hook in xdp.Values)
+            hook.Detach();
+        publicFilter.Detach();
         passHook?.Detach();
-        filter.Detach();
+        privateFilter.Detach();
     }
 
     public void Dispose()
     {
-        publicHook.Dispose();
+        foreach (XdpHook hook in xdp.Values)
+            hook.Dispose();
         passHook?.Dispose();
+    }
+
+    private bool IsPublicAttached(Link link) => publicFilter.IsAttached(link) && xdp.GetValueOrDefault(link) is not { IsAttached: false };
+
+    /// <summary>
+    /// Returns the pin for each public interface, and moves the links of an earlier process there. Detaches those that are on the wrong
+    /// interface, which can have only one.
+    /// </summary>
+    private static Dictionary<Link, string> ArrangeXdpPins(
+        ImmutableArray<Link> publicLinks, NetworkSnapshot network, PinDirectory pins, Rollback rollback)
+    {
+        Dictionary<Link, string> paths = publicLinks.ToDictionary(
+            link => link, link => publicLinks.Length == 1 ? pins.XdpPublicLink : $"{pins.XdpPublicLink}_{link.Ifindex}");
+        if (PathFor(pins.XdpPrivateLink) is not null)
+            XdpHook.TakeOffLeft(pins.XdpPrivateLink, rollback);
+        foreach (string pin in pins.FindXdpPublicLinks().Where(pin => PathFor(pin) is null))
+            XdpHook.TakeOffLeft(pin, rollback);
+        foreach (string pin in pins.FindXdpPublicLinks())
+        {
+            if (PathFor(pin) is not { } path || path == pin)
+                continue;
+            File.Move(pin, path, overwrite: true);
+            rollback.OnFailure(() => File.Move(path, pin, overwrite: true));
+        }
+
+        return paths;
+
+        string? PathFor(string pin) => XdpHook.InterfaceOfLeft(pin, network) is { } link ? paths.GetValueOrDefault(link) : null;
     }
 
     /// <summary>

@@ -9,12 +9,12 @@ namespace GaleLb.DataPlane.Kernel;
 /// <summary>Creates the values of the maps config and control_ports from the options. Pure.</summary>
 public static class ConfigValue
 {
-    /// <param name="publicLink">The interface of the clients.</param>
-    /// <param name="privateLink">The interface of the nodes; may be the same.</param>
+    /// <param name="publicLinks">The interfaces of the clients.</param>
+    /// <param name="privateLink">The interface of the nodes; may be one of them.</param>
     /// <param name="sources">NAT source addresses, of either family.</param>
     /// <param name="tunnelSources">Outer source addresses of L3, unless the options name some. Null: <paramref name="sources"/>.</param>
     public static GaleConfig Build(
-        DataPlaneOptions options, Link publicLink, Link privateLink, ImmutableArray<IPAddress> sources, PortRange ports,
+        DataPlaneOptions options, ImmutableArray<Link> publicLinks, Link privateLink, ImmutableArray<IPAddress> sources, PortRange ports,
         ImmutableArray<IPAddress>? tunnelSources = null)
     {
         GaleConfig config = new()
@@ -22,16 +22,14 @@ public static class ConfigValue
             Flags = (options.SourceNat ? GaleConfigFlag.None : GaleConfigFlag.NoSourceNat)
                 | (options.DeadMan is null ? GaleConfigFlag.None : GaleConfigFlag.DeadMan)
                 | (options.ClampMss ? GaleConfigFlag.ClampMss : GaleConfigFlag.None),
-            PublicIfindex = (uint)publicLink.Ifindex,
             PrivateIfindex = (uint)privateLink.Ifindex,
-            PublicMtu = publicLink.Mtu,
             PortFirst = ports.First,
             PortLast = ports.Last,
             OnNodeFailure = options.OnNodeFailure,
             OnNoNodes = options.OnNoNodes,
             OnNoFlow = options.OnNoFlow,
         };
-        config = WithSources(config, options, sources, tunnelSources);
+        config = WithSources(WithPublic(config, publicLinks), options, sources, tunnelSources);
         FlowTimeoutOptions timeouts = options.Timeouts;
         foreach ((GaleFlowState state, TimeSpan timeout) in new[]
                  {
@@ -50,6 +48,10 @@ public static class ConfigValue
 
         return config;
     }
+
+    /// <summary>Returns a configuration for the present state of the public interfaces.</summary>
+    public static GaleConfig WithPublic(GaleConfig config, ImmutableArray<Link> links) =>
+        config with { PublicIfindex = (uint)PublicLinks.FirstWorking(links).Ifindex, PublicMtu = links.Min(link => link.Mtu) };
 
     /// <summary>Returns a configuration with other source addresses. The parameters are those of <see cref="Build"/>.</summary>
     public static GaleConfig WithSources(

@@ -61,7 +61,7 @@ public sealed partial class KernelDataPlane
         _networkChanged?.Invoke();
         // A recreated interface (ifdown and ifup of a VLAN or bond, a reloaded driver) has no programs, and the maps refer to the old one.
         // A restart repairs both, but only once the interface exists again.
-        foreach (Link link in (Link[])[_publicLink, _privateLink])
+        foreach (Link link in _publicLinks.Append(_privateLink))
         {
             if (network.Find(link.Name) is { } now && now.Ifindex != link.Ifindex)
                 _fatal.TrySetResult($"interface {link.Name} was recreated and has no packet programs; restart gale-lb to attach them");
@@ -108,7 +108,7 @@ public sealed partial class KernelDataPlane
     private LocalBinding Bind(NetworkSnapshot network) => new(
         _options.SelfAddresses.IsEmpty
             ? _own.Follow(
-                network.AddressesOf(_publicLink.Ifindex).Select(a => a.Address)
+                _publicLinks.SelectMany(link => network.AddressesOf(link.Ifindex)).Select(a => a.Address)
                     .Where(a => !a.IsIPv6LinkLocal && _moving?.Known.Contains(a) != true), NowMs())
             : _options.SelfAddresses)
     {

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using GaleLb.DataPlane.Addresses;
-using GaleLb.DataPlane.Native;
 
 namespace GaleLb.DataPlane.Kernel;
 
@@ -21,7 +19,9 @@ public sealed partial class KernelDataPlane
             if (_stopping)
                 return;
             _arpSettings ??= new ArpSettings(_publicLink, _privateLink, _options.MovesAddresses && !_options.RoutesAddresses);
-            _hostWarnings = [.. new[] { RestorePrograms(BootClock.Now), _arpSettings.Check(BootClock.Now, _isShared) }.OfType<string>()];
+            TimeSpan now = BootClock.Now;
+            string?[] warnings = [RestorePrograms(now), _arpSettings.Check(now, _isShared), CheckStrayClients(now)];
+            _hostWarnings = [.. warnings.OfType<string>()];
             // Another process may have removed all programs with their pins (--detach).
             if (PinDirectory.Has(_pins.TcPrivateProgram))
                 PrepareMachine();
@@ -33,17 +33,25 @@ public sealed partial class KernelDataPlane
     /// <summary>Returns a warning if another program has removed some, or has taken their place.</summary>
     private string? RestorePrograms(TimeSpan now)
     {
-        try
+        List<string> restored = [];
+        string? failure = null;
+        foreach ((string name, Func<bool> restore) in _attachments.RestoreSteps())
         {
-            ImmutableArray<string> restored = _attachments.Restore();
-            if (!restored.IsEmpty)
-                _removal = (string.Join(" and ", restored), (_removal?.Count ?? 0) + 1, now);
-        }
-        catch (Exception e) when (e is BpfException or DataPlaneException or IOException or UnauthorizedAccessException)
-        {
-            return $"another program has removed packet programs, and they cannot be attached again: {e.Message}";
+            string? warning = Attempt("another program has removed packet programs, and they cannot be attached again", () =>
+            {
+                if (restore())
+                    restored.Add(name);
+            });
+            failure ??= warning;
+            // A public interface does not keep the others from forwarding, but all need the private one.
+            if (warning is not null && name == _privateLink.Name)
+                break;
         }
 
+        if (restored.Count > 0)
+            _removal = (string.Join(" and ", restored.Distinct()), (_removal?.Count ?? 0) + 1, now);
+        if (failure is not null)
+            return failure;
         return _removal is { } last && now - last.At < RemovalShown
             ? $"another program has removed the packet programs of {last.Interfaces}, and gale-lb has attached them again (number "
             + $"{last.Count} since its start)"

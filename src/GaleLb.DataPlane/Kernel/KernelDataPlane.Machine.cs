@@ -101,11 +101,8 @@ public sealed partial class KernelDataPlane
     /// <param name="network">With the addresses that move.</param>
     private void WriteMachine(NetworkSnapshot network)
     {
-        IPAddress[] addresses = MachineValue.Addresses(network, _publicLink, _privateLink);
-        _programs.Maps.WriteMachine(MachineValue.Build(Present(_publicLink), Present(_privateLink), addresses), addresses);
+        WriteLinks(network);
         _onLoopback = [.. network.AddressesOf(MachineValue.LoopbackIfindex).Select(a => a.Address)];
-
-        Link Present(Link link) => network.Find(link.Ifindex) ?? link;
     }
 
     /// <summary>Names an L4 service whose moving address is on the loopback interface, as on a node of an L2 service.</summary>

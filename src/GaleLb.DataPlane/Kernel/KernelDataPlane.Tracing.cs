@@ -47,7 +47,7 @@ public sealed partial class KernelDataPlane
                 if (inTc)
                     _programs.Maps.SetFlag(GaleConfigFlag.XdpAttached, on: false);
                 _traceFailure = null;
-                _tracing = started = new KernelTrace(loaded, _time, () => EndTrace(tracing));
+                _tracing = started = new KernelTrace(loaded, _links, _time, () => EndTrace(tracing));
                 return started;
             }
         }

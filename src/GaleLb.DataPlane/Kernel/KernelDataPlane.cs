@@ -87,25 +87,25 @@ public sealed partial class KernelDataPlane : IDataPlane
         if (_binding.SelfAddresses.IsEmpty)
         {
             throw new DataPlaneException(
-                $"interface {_publicLink.Name} has no address for clients to connect to; add one to it, or list addresses under "
-                + "[public_interface]");
+                $"interface {string.Join(" or ", options.PublicInterfaces)} has no address for clients to connect to; add one to it, "
+                + "or list addresses under [public_interface]");
         }
 
         _pins = PinDirectory.Open(options.PinDirectory, rollback);
         _pins.MarkNamespace(rollback);
-        _redirectTargets = new RedirectTargets(_publicLink, network.DeviceOf(_privateLink));
+        _redirectTargets = new RedirectTargets([.. _publicLinks, network.DeviceOf(_privateLink)]);
         _choice = refusal is null
             ? new ModeSelection(network, XdpAbility.Read)
-                .Choose(options.XdpMode, _publicLink, _privateLink, _redirectTargets.FindUnfit(_pins, network))
+                .Choose(options.XdpMode, _publicLinks, _privateLink, _redirectTargets.FindUnfit(_pins, network))
             : ModeChoice.Automatic(XdpMode.Tc, refusal);
         _options = options = options with
         {
             XdpMode = _choice.Mode,
             IsPrivateHeaderless = _privateLink.IsHeaderless,
-            PrivateSubnet = PrivateSubnet.Of(network, _publicLink, _privateLink),
+            PrivateSubnet = PrivateSubnet.Of(network, _publicLinks, _privateLink),
         };
         bool changesXdp = options.PublicHook == PublicHook.Xdp
-            && XdpHook.IsLeftInAnotherMode(_pins.XdpPublicLink, _publicLink, _choice.Mode);
+            && _pins.FindXdpPublicLinks().Any(pin => _publicLinks.Any(link => XdpHook.IsLeftInAnotherMode(pin, link, _choice.Mode)));
         // The kernel takes long for this list on large machines. A new thread is in the network namespace of this one.
         Task<SourcePortRange.LocalPorts> ports = Task.Factory.StartNew(
             SourcePortRange.ReadLocal, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -132,7 +132,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         RestoreSettingsOnFailure(maps, rollback);
         _sourcePorts = FindSourcePorts(sources, ports.GetAwaiter().GetResult(), network);
         GaleConfig config = ConfigValue.Build(
-            options, _publicLink, _privateLink, _sourcePorts.Addresses, _sourcePorts.Shared,
+            options, _publicLinks, _privateLink, _sourcePorts.Addresses, _sourcePorts.Shared,
             tunnelSources: options.CopyFlows ? _privateSources : sources);
 
         // Keep the flags that earlier tables have set, and the seed: existing flows can be found only with it.
@@ -164,14 +164,13 @@ public sealed partial class KernelDataPlane : IDataPlane
         if (!former.Flags.HasFlag(GaleConfigFlag.DeadMan))
             ConfirmControl();
         maps.Config.Update(0u, config);
-        maps.SetPublic(_publicLink);
         WriteMachine(whole);
         _image = maps.ReadImage(NowMs());
 
         FlowMigration? migration = _programs.MovesFlows ? new FlowMigration(_pins, maps, config, rollback) : null;
         migration?.Begin();
-        OrphanedPrograms.DetachStopped(_pins, network, _publicLink.Name, _privateLink.Name);
-        _attachments = Attachments.Attach(_programs, _choice, _publicLink, _privateLink, network, _pins, warnings, rollback);
+        OrphanedPrograms.DetachStopped(_pins, network, [.. options.PublicInterfaces, _privateLink.Name]);
+        _attachments = Attachments.Attach(_programs, _choice, _publicLinks, _privateLink, network, _pins, warnings, rollback);
         if (migration?.End(rollback) is > 0 and ulong lost)
         {
             warnings.Add(
@@ -180,13 +179,11 @@ public sealed partial class KernelDataPlane : IDataPlane
 
         maps.SetFlag(GaleConfigFlag.XdpAttached, options.PublicHook == PublicHook.Xdp);
         _machineFilters = new MachineFilters(
-            _programs.Machine, _pins, network.Find(MachineValue.LoopbackIfindex)!, _publicLink, _privateLink);
+            _programs.Machine, _pins, network.Find(MachineValue.LoopbackIfindex)!, _publicLinks, _privateLink);
         _machineRequests = NetlinkSocket.OpenForChanges();
         rollback.OnFailure(_machineRequests.Dispose);
         NatSources natSources = options.SourceAddresses.IsEmpty ? NatSources.Found(sources) : NatSources.Listed(sources, network);
-        _nextHops = new NextHopMonitor(
-            natSources, options.PublicHook, WriteNextHops, InheritNextHop, _publicLink, maps.SetPublic, FollowNetwork,
-            time)
+        _nextHops = new NextHopMonitor(natSources, options.PublicHook, WriteNextHops, InheritNextHop, FollowNetwork, time)
         { CheckHost = CheckHost, WriteSenders = maps.WriteSenders };
         rollback.OnFailure(_nextHops.Dispose);
         _silenceMemory = maps.NodeSilence.MapMemory();
@@ -201,7 +198,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             _programs.Sweep, maps.Sweep, maps.Limits, () => CounterReader.ReadPackets(maps, GaleReason.ForwardedL4), config.FlowSets, time,
             ReleaseRings, ForgetRemoved, datagrams.Expire, FollowDirectConnections, _directCopier.Expire);
         if (options.PublicHook == PublicHook.Xdp)
-            _redirectErrors = RedirectErrors.Attach(maps, [_publicLink, .. network.PortsOf(_publicLink)], _privateLink, warnings);
+            _redirectErrors = RedirectErrors.Attach(maps, _publicLinks.Concat(_publicLinks.SelectMany(network.PortsOf)), _privateLink, warnings);
         if (_redirectErrors is not null)
             rollback.OnFailure(_redirectErrors.Dispose);
         if (options.CopyFlows)
@@ -226,12 +223,13 @@ public sealed partial class KernelDataPlane : IDataPlane
     {
         get
         {
-            ImmutableArray<InterfaceStatus> interfaces = _attachments.Status();
+            ImmutableArray<InterfaceStatus> interfaces = ReadInterfaces();
+            bool isAttached = _attachments.AreComplete;
             string? obstacle = Obstacle;
             string?[] failures =
             [
                 _moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure,
-                obstacle ?? _redirectErrors?.Warning,
+                obstacle ?? _redirectErrors?.Warning, .. LinkWarnings(interfaces),
             ];
             DataPlaneStatus status;
             ForwardingTable? table;
@@ -239,7 +237,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             {
                 table = _table;
                 status = new DataPlaneStatus(
-                    interfaces.All(i => i.Attached),
+                    isAttached,
                     interfaces[0].Mode,
                     interfaces,
                     _table?.Index,
@@ -260,7 +258,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         }
     }
 
-    public (bool Attached, string? Obstacle) Attachment => (_attachments.Status().All(i => i.Attached), Obstacle);
+    public (bool Attached, string? Obstacle) Attachment => (_attachments.AreComplete, Obstacle);
 
     private string? Obstacle => _attachments.Obstacle(_redirectErrors) is { } obstacle
         ? $"{obstacle}; no packets reach the nodes; xdp_mode = \"auto\" forwards them in TC"
@@ -302,6 +300,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             started._sweeper.Start();
             started._ender.Start();
             started._attachments.DetachUnused(started._pins);
+            started.WriteFirstMac();
             started._pins.RemoveFormerMaps();
             if (started._moving is null)
                 started.ForgetLeases();
@@ -434,6 +433,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _nextHops.Dispose();
         _arpSettings?.Dispose();
         _groups.Dispose();
+        _strayClients.Dispose();
         _machineRequests.Dispose();
         _attachments.Dispose();
         _redirectErrors?.Dispose();
@@ -458,12 +458,16 @@ public sealed partial class KernelDataPlane : IDataPlane
         maps.ControlPorts.TryLookUp(0u, out GaleControlPorts ports);
         maps.SourcePorts.TryLookUp(0u, out GaleSourcePorts sourcePorts);
         maps.DeadMan.TryLookUp(0u, out ulong deadline);
+        maps.PublicMac.TryLookUp(0u, out ulong mac);
+        maps.Machine.TryLookUp(0u, out GaleMachine machine);
         rollback.OnFailure(() =>
         {
             maps.Config.Update(0u, config);
             maps.ControlPorts.Update(0u, ports);
             maps.SourcePorts.Update(0u, sourcePorts);
             maps.DeadMan.Update(0u, deadline);
+            maps.PublicMac.Update(0u, mac);
+            maps.Machine.Update(0u, machine);
         });
     }
 

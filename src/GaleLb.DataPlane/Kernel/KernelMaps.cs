@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
-using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.NextHops;
 using GaleLb.DataPlane.Planning;
 using GaleLb.State.Forwarding;
@@ -407,13 +406,6 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     /// <summary>Sets one flag of the active configuration.</summary>
     public void SetFlag(GaleConfigFlag flag, bool on) =>
         ChangeConfig(config => config with { Flags = on ? config.Flags | flag : config.Flags & ~flag });
-
-    /// <summary>Sets what the programs know of the public interface and may change while they run.</summary>
-    public void SetPublic(Link link)
-    {
-        PublicMac.Update(0u, link.Mac.AsInFrame());
-        ChangeConfig(config => config with { PublicMtu = link.Mtu });
-    }
 
     /// <summary>Whether flows are on their way here, so that segments without one are dropped for a while instead of refused.</summary>
     public void ExpectFlows(bool on) => SetFlag(GaleConfigFlag.Moving, on);

@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Flows;
+using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Tracing;
 
 namespace GaleLb.DataPlane.Kernel;
 
 /// <summary>A running trace. The tracing programs replace the others until it ends.</summary>
 /// <param name="end">Attaches the other programs again; called once.</param>
-internal sealed class KernelTrace(TracingPrograms programs, TimeProvider time, Action end) : IPacketTrace
+internal sealed class KernelTrace(TracingPrograms programs, NetworkSnapshot network, TimeProvider time, Action end) : IPacketTrace
 {
     private readonly Lock _gate = new();
     private ulong _lost;
@@ -28,7 +29,7 @@ internal sealed class KernelTrace(TracingPrograms programs, TimeProvider time, A
             if (_ended)
                 return [];
             ulong now = MonotonicClock.Nanoseconds(time);
-            return [.. programs.TakeTold().Select(record => TraceRecords.Describe(record, now))];
+            return [.. programs.TakeTold().Select(record => TraceRecords.Describe(record, now, network))];
         }
     }
 

@@ -3,7 +3,7 @@ using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Kernel;
 
-/// <summary>The mode of the public interface, and the reason for it.</summary>
+/// <summary>The mode of all public interfaces, and the reason for it.</summary>
 /// <param name="Mode">Native, Generic or Tc.</param>
 /// <param name="Reason">For people: a clause without a full stop.</param>
 internal sealed record ModeChoice(XdpMode Mode, string Reason)
@@ -29,9 +29,9 @@ internal sealed record ModeChoice(XdpMode Mode, string Reason)
 internal sealed class ModeSelection(NetworkSnapshot network, Func<Link, XdpAbility> ask)
 {
     /// <param name="others">Other interfaces through which nodes are reached and that cannot transmit redirected packets.</param>
-    public ModeChoice Choose(XdpMode wanted, Link publicLink, Link privateLink, params IEnumerable<Link> others)
+    public ModeChoice Choose(XdpMode wanted, IReadOnlyList<Link> publicLinks, Link privateLink, params IEnumerable<Link> others)
     {
-        string? receiving = wanted == XdpMode.Tc ? null : ObstacleOnReceiving(publicLink);
+        string? receiving = wanted == XdpMode.Tc ? null : publicLinks.Select(ObstacleOnReceiving).FirstOrDefault(o => o is not null);
         if (wanted != XdpMode.Auto)
             return new ModeChoice(wanted, "set by xdp_mode") { NeedsTcBehind = wanted == XdpMode.Generic || receiving is not null };
         Link target = network.DeviceOf(privateLink);
@@ -41,8 +41,8 @@ internal sealed class ModeSelection(NetworkSnapshot network, Func<Link, XdpAbili
             return ModeChoice.Automatic(XdpMode.Tc, transmitting);
         if (others.FirstOrDefault() is { } other)
             return ModeChoice.Automatic(XdpMode.Tc, $"some nodes are reached by {other.Name}, which does not transmit what XDP redirects");
-        return ModeChoice.Automatic(
-            XdpMode.Native, $"the driver of {publicLink.Name} runs XDP, and that of {target.Name} transmits what XDP redirects");
+        string drivers = publicLinks is [var only] ? $"the driver of {only.Name} runs" : "the drivers of all public interfaces run";
+        return ModeChoice.Automatic(XdpMode.Native, $"{drivers} XDP, and that of {target.Name} transmits what XDP redirects");
     }
 
     /// <summary>Why XDP does not work for packets that an interface receives; null if it does.</summary>

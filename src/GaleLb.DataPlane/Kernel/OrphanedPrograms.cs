@@ -69,10 +69,11 @@ public static class OrphanedPrograms
     {
         MachineFilters.DetachAll(pins);
         FixedSources.RemoveRoutes(pins, netlink);
-        XdpHook.TakeOffLeft(pins.XdpPublicLink);
+        foreach (string pin in pins.FindXdpPublicLinks())
+            XdpHook.TakeOffLeft(pin);
         XdpHook.TakeOffLeft(pins.XdpPrivateLink);
-        TcFilter.FindLeft(pins, pins.TcPublicProgram, network)?.Detach();
-        TcFilter.FindLeft(pins, pins.TcPrivateProgram, network)?.Detach();
+        TcFilter.FindLeft(pins, pins.TcPublicProgram, network).Detach();
+        TcFilter.FindLeft(pins, pins.TcPrivateProgram, network).Detach();
         ClsactQdisc.Remove(pins, network, netlink);
         pins.RemoveAll();
     }
@@ -84,9 +85,9 @@ public static class OrphanedPrograms
         // Ignore the pass program: it is attached to the device below a VLAN, which other instances may use too.
         Link?[] links =
         [
-            XdpHook.InterfaceOfLeft(pins.XdpPublicLink, network),
-            TcFilter.FindLeft(pins, pins.TcPublicProgram, network)?.Device,
-            TcFilter.FindLeft(pins, pins.TcPrivateProgram, network)?.Device,
+            .. pins.FindXdpPublicLinks().Select(pin => XdpHook.InterfaceOfLeft(pin, network)),
+            .. TcFilter.FindLeft(pins, pins.TcPublicProgram, network).Devices,
+            .. TcFilter.FindLeft(pins, pins.TcPrivateProgram, network).Devices,
         ];
         return links.All(p => p is null) || links.Any(p => interfaces.Contains(p?.Name));
     }

@@ -22,6 +22,7 @@ internal sealed class PinDirectory(string path)
 
     public string Root { get; } = path;
 
+    /// <summary>With several public interfaces, "_" and the index of each follow.</summary>
     public string XdpPublicLink => Path("xdp_public");
 
     public string XdpPrivateLink => Path("xdp_private");
@@ -71,6 +72,9 @@ internal sealed class PinDirectory(string path)
         HasMark(NamespacePrefix + ThisNamespace.ReadNumber()) || Directory.GetDirectories(Root, NamespacePrefix + "*").Length == 0;
 
     public string Path(string name) => System.IO.Path.Combine(Root, name);
+
+    /// <summary>Returns the pins of the XDP links on public interfaces.</summary>
+    public string[] FindXdpPublicLinks() => Directory.GetFiles(Root, "xdp_public*");
 
     public static bool Has(string pin) => File.Exists(pin);
 

@@ -147,6 +147,7 @@ internal sealed class ProgramSet(
                 PrivateHeaderless = options.IsPrivateHeaderless ? 1u : 0u,
                 TcBehind = tcBehind ? 1u : 0u,
                 XdpAhead = ahead,
+                SeveralPublic = options.PublicInterfaces.Length > 1 ? 1u : 0u,
                 CopyFlows = options.CopyFlows ? 1u : 0u,
                 PrivateV6 = options.PrivateSubnet.Address,
                 PrivateV6Mask = options.PrivateSubnet.Mask,

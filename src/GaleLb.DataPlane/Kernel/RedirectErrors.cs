@@ -51,7 +51,7 @@ internal sealed class RedirectErrors : IDisposable
         + CounterReader.ReadPackets(_maps, GaleReason.ForwardedL2);
 
     /// <summary>Returns null and adds a warning if the kernel does not support it. Forwarding works without it.</summary>
-    /// <param name="from">The interface whose frames XDP redirects, or its ports if it is a bond.</param>
+    /// <param name="from">The interfaces whose frames XDP redirects, and the ports of bonds.</param>
     public static RedirectErrors? Attach(KernelMaps maps, IEnumerable<Link> from, Link target, List<string> warnings)
     {
         try
@@ -84,7 +84,7 @@ internal sealed class RedirectErrors : IDisposable
     [InlineArray(Max)]
     private struct Ports
     {
-        public const int Max = 8;
+        public const int Max = 32;
 
         private uint _first;
     }

@@ -9,7 +9,7 @@ namespace GaleLb.DataPlane.Kernel;
 /// Finds interfaces through which nodes are reached and to which XDP may have to redirect. If such an interface cannot transmit
 /// these packets, gale-lb must restart; the next start finds the interface in the map next_hops.
 /// </summary>
-/// <param name="known">The interfaces for which native XDP was chosen: the public one, and the device below the private one.</param>
+/// <param name="known">The interfaces for which native XDP was chosen: the public ones, and the device below the private one.</param>
 internal sealed class RedirectTargets(params Link[] known)
 {
     /// <summary>Interfaces of an earlier process's next hops that do not transmit what XDP redirects.</summary>

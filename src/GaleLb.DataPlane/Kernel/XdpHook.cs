@@ -7,7 +7,7 @@ namespace GaleLb.DataPlane.Kernel;
 /// <summary>
 /// An XDP program on one interface. A pinned link keeps it attached after the process ends; without a pin, it is detached then.
 /// </summary>
-internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram program) : IPublicHook
+internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram program) : IDisposable
 {
     private readonly Lock _exchange = new();
     private BpfLink _link = link;
@@ -28,6 +28,7 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
         }
     }
 
+    /// <inheritdoc cref="TcFilter.Restore"/>
     public bool Restore()
     {
         lock (_exchange)
@@ -51,11 +52,13 @@ internal sealed class XdpHook(BpfLink link, string? pin, Link device, BpfProgram
         }
     }
 
-    public void Exchange(BpfProgram program, BpfProgram former)
+    /// <summary>Replaces the program atomically, or names the one that <see cref="Restore"/> attaches.</summary>
+    public void Exchange(BpfProgram program)
     {
         lock (_exchange)
         {
-            _link.Update(program);
+            if (IsAttached)
+                _link.Update(program);
             (_program, _programId) = (program, program.Info.Id);
         }
     }

@@ -247,10 +247,19 @@ public partial record struct GaleLease
     /// <summary>when another machine last announced the address; 0: never since the value was written</summary>
     [FieldOffset(8)] public ulong ClaimedNs;
     [FieldOffset(16)] public GaleLeaseFlag Flags;
+    [FieldOffset(20)] public uint Ifindex;
+}
+
+[StructLayout(LayoutKind.Explicit, Size = 12)]
+public partial record struct GaleLink
+{
+    [FieldOffset(0)] public uint Ifindex;
+    [FieldOffset(4)] public MacAddress Mac;
+    [FieldOffset(10)] public ushort Mtu;
 }
 
 /// <summary>Value of machine (ARRAY of one). The keys of own_addresses (HASH) are the addresses of both sides, and those added to lo.</summary>
-[StructLayout(LayoutKind.Explicit, Size = 560)]
+[StructLayout(LayoutKind.Explicit, Size = 752)]
 public partial struct GaleMachine
 {
     [FieldOffset(0)] public MacAddress PublicMac;
@@ -262,6 +271,7 @@ public partial struct GaleMachine
     [FieldOffset(32)] public GaleAddress FixedSourceV6;
     /// <summary>of own_addresses; bits as in control_ports</summary>
     [FieldOffset(48)] public InlineArray64<ulong> Endings;
+    [FieldOffset(560)] public InlineArray16<GaleLink> PublicLinks;
 }
 
 /// <summary>Value of service_members (HASH by 65,536 times first_id, plus a position from 0): a node of a service with least_connections.</summary>
@@ -346,7 +356,7 @@ public partial record struct GaleNodePorts
 }
 
 /// <summary>Section .rodata.options: set once, after opening and before loading.</summary>
-[StructLayout(LayoutKind.Explicit, Size = 56)]
+[StructLayout(LayoutKind.Explicit, Size = 60)]
 public partial record struct GaleOptions
 {
     /// <summary>only with tracing. 1: write only to trace_scratch, which contains the result</summary>
@@ -365,6 +375,7 @@ public partial record struct GaleOptions
     [FieldOffset(36)] public GaleAddress PrivateV6Mask;
     /// <summary>gale_tc_public only</summary>
     [FieldOffset(52)] public GaleXdpAhead XdpAhead;
+    [FieldOffset(56)] public uint SeveralPublic;
 }
 
 /// <summary>Value of probes (ARRAY by sequence number modulo GALE_PROBES_MAX): a SYN that user space has sent, and its answer.</summary>
@@ -771,6 +782,7 @@ public static class GaleLimit
     public const int NodesMax = 16384;
     public const int ServicesMax = 4096;
     public const int SourcesMax = 8;
+    public const int PublicLinksMax = 16;
     /// <summary>65,536 ports as bits of 64-bit words</summary>
     public const int PortWords = 1024;
     /// <summary>of source ports</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Native;
@@ -7,9 +8,10 @@ namespace GaleLb.DataPlane.Machine;
 
 /// <summary>
 /// Attaches <see cref="MachinePrograms"/> as TC filters. A mark in the pin directory names each one for the next process. Their handle is
-/// the index of the public interface, because several replicas on one machine share the loopback interface. Not thread-safe.
+/// the lowest index of a public interface, because several replicas on one machine share the loopback interface. Not thread-safe.
 /// </summary>
-internal sealed class MachineFilters(MachinePrograms programs, PinDirectory pins, Link loopback, Link publicLink, Link privateLink)
+internal sealed class MachineFilters(
+    MachinePrograms programs, PinDirectory pins, Link loopback, ImmutableArray<Link> publicLinks, Link privateLink)
 {
     private const string MarkPrefix = "filter-";
 
@@ -34,7 +36,7 @@ internal sealed class MachineFilters(MachinePrograms programs, PinDirectory pins
     private Placement OfLoopback => At(loopback, TcAttachPoint.Egress, programs.Loopback);
 
     private IEnumerable<Placement> OfSharedMachine =>
-        new[] { publicLink, privateLink }.Where(side => !side.IsHeaderless).DistinctBy(side => side.Ifindex)
+        PublicLinks.WithoutDeleted(publicLinks).Append(privateLink).Where(side => !side.IsHeaderless).DistinctBy(side => side.Ifindex)
             .SelectMany(side => new[] { At(side, TcAttachPoint.Ingress, programs.Held), At(side, TcAttachPoint.Egress, programs.Turn) });
 
     /// <summary>Removes all filters that the marks name.</summary>
@@ -86,5 +88,5 @@ internal sealed class MachineFilters(MachinePrograms programs, PinDirectory pins
     }
 
     private Placement At(Link device, TcAttachPoint point, BpfProgram program) =>
-        new(device, new Filter(new TcHook(device.Ifindex, point), (uint)publicLink.Ifindex), program);
+        new(device, new Filter(new TcHook(device.Ifindex, point), (uint)publicLinks.Min(link => link.Ifindex)), program);
 }

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
+using System.Collections.Immutable;
 using System.Net;
+using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Netlink;
 
@@ -11,14 +13,17 @@ internal static class MachineValue
     public const int LoopbackIfindex = 1;
 
     /// <summary>Leaves out other interfaces: a remote client may have the same address as a bridge for containers.</summary>
-    public static IPAddress[] Addresses(NetworkSnapshot network, Link publicLink, Link privateLink) =>
+    public static IPAddress[] Addresses(NetworkSnapshot network, ImmutableArray<Link> publicLinks, Link privateLink) =>
     [
-        .. new[] { publicLink.Ifindex, privateLink.Ifindex, LoopbackIfindex }.SelectMany(network.AddressesOf).Select(a => a.Address)
-            .Where(a => !IPAddress.IsLoopback(a) && !a.IsIPv6LinkLocal).Distinct().Take(GaleLimit.OwnAddressesMax),
+        .. publicLinks.Append(privateLink).Select(link => link.Ifindex).Append(LoopbackIfindex).SelectMany(network.AddressesOf)
+            .Select(a => a.Address).Where(a => !IPAddress.IsLoopback(a) && !a.IsIPv6LinkLocal).Distinct().Take(GaleLimit.OwnAddressesMax),
     ];
 
-    public static GaleMachine Build(Link publicLink, Link privateLink, IEnumerable<IPAddress> addresses)
+    /// <param name="former">The value in the map.</param>
+    public static GaleMachine Build(
+        ImmutableArray<Link> publicLinks, Link privateLink, IEnumerable<IPAddress> addresses, in GaleMachine former = default)
     {
+        Link publicLink = PublicLinks.FirstWorking(publicLinks);
         GaleMachine value = new()
         {
             PublicMac = publicLink.Mac,
@@ -34,6 +39,19 @@ internal static class MachineValue
             value.Endings[(ending >> 6) % GaleLimit.EndingWords] |= 1ul << (ending & 63);
         }
 
+        Place(publicLinks, former.PublicLinks, value.PublicLinks);
         return value;
+    }
+
+    /// <summary>Each interface keeps its element, because programs read the map while it is written.</summary>
+    private static void Place(ImmutableArray<Link> links, ReadOnlySpan<GaleLink> former, Span<GaleLink> elements)
+    {
+        List<int> indexes = [.. former.ToArray().Select(element => (int)element.Ifindex)];
+        foreach (Link link in links.OrderByDescending(link => indexes.Contains(link.Ifindex)))
+        {
+            int position = indexes.IndexOf(link.Ifindex);
+            elements[position >= 0 ? position : elements.IndexOf(default(GaleLink))] =
+                new GaleLink { Ifindex = (uint)link.Ifindex, Mac = link.Mac, Mtu = ushort.CreateSaturating(link.Mtu) };
+        }
     }
 }

@@ -14,6 +14,9 @@ internal static unsafe partial class LibC
     [LibraryImport(Library)]
     public static partial int close(int fd);
 
+    [LibraryImport(Library)]
+    public static partial byte* if_indextoname(uint ifindex, byte* name);
+
     [LibraryImport(Library, SetLastError = true)]
     public static partial int dup(int fd);
 

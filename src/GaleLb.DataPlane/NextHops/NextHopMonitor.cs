@@ -25,7 +25,6 @@ public sealed class NextHopMonitor : IDisposable
     private readonly NextHopTable _table;
     private readonly Action<ImmutableArray<(NodeIndex Node, GaleNextHop Value)>> _write;
     private readonly Func<NodeRow, GaleNextHop> _inherit;
-    private readonly Action<Link> _writePublic;
     private readonly Action<NetworkSnapshot> _followNetwork;
     private readonly TimeProvider _time;
     private readonly NetlinkSocket _requests;
@@ -34,7 +33,6 @@ public sealed class NextHopMonitor : IDisposable
     private ImmutableArray<NodeRow> _taken = [];
     private OtherReplicas? _takenReplicas;
     private ReplicaSenders? _writtenSenders;
-    private Link _publicLink;
     private readonly ThreadSignal _signal = new();
     private volatile bool _isStopping;
     private volatile string? _failure;
@@ -49,19 +47,14 @@ public sealed class NextHopMonitor : IDisposable
     /// <param name="hook">Where clients' packets are forwarded, XDP or TC.</param>
     /// <param name="write">Writes changed values into the map; called under this monitor's lock.</param>
     /// <param name="inherit">Returns the next hop in the map if it belongs to this node; otherwise zeros.</param>
-    /// <param name="publicLink">The public interface, as the programs know it.</param>
-    /// <param name="writePublic">Writes a changed MTU or MAC address for the programs; called under this monitor's lock.</param>
     /// <param name="followNetwork">Receives the interfaces and addresses after each change; called without that lock.</param>
     public NextHopMonitor(
         NatSources sources, PublicHook hook, Action<ImmutableArray<(NodeIndex Node, GaleNextHop Value)>> write,
-        Func<NodeRow, GaleNextHop> inherit, Link publicLink, Action<Link> writePublic, Action<NetworkSnapshot> followNetwork,
-        TimeProvider time)
+        Func<NodeRow, GaleNextHop> inherit, Action<NetworkSnapshot> followNetwork, TimeProvider time)
     {
         _table = new NextHopTable(sources, hook);
         _write = write;
         _inherit = inherit;
-        _publicLink = publicLink;
-        _writePublic = writePublic;
         _followNetwork = followNetwork;
         _time = time;
         _requests = NetlinkSocket.Open();
@@ -213,10 +206,7 @@ public sealed class NextHopMonitor : IDisposable
                     if (_table.RoutesChanged)
                         ReadRoutes();
                     if (changed || probe)
-                    {
-                        FollowPublic();
                         DecideAndWrite(probe);
-                    }
 
                     if (probe)
                         probed = _time.GetTimestamp();
@@ -262,14 +252,6 @@ public sealed class NextHopMonitor : IDisposable
         _filtersChanged |= message.Type is NetlinkType.DeleteFilter or NetlinkType.DeleteQdisc;
         lock (_gate)
             _table.Follow(in message);
-    }
-
-    private void FollowPublic()
-    {
-        if (_table.LinkOf(_publicLink.Ifindex) is not { } link || (link.Mtu, link.Mac) == (_publicLink.Mtu, _publicLink.Mac))
-            return;
-        _writePublic(link);
-        _publicLink = link;
     }
 
     private void ReadAll()

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Netlink;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Tracing;
@@ -31,13 +32,14 @@ internal static class TraceRecords
         };
     }
 
-    public static TracedPacket Describe(ReadOnlySpan<byte> record, ulong nowNs)
+    public static TracedPacket Describe(ReadOnlySpan<byte> record, ulong nowNs, NetworkSnapshot? network = null)
     {
         GaleTrace packet = MemoryMarshal.Read<GaleTrace>(record);
         return new TracedPacket(
             TimeSpan.FromMicroseconds((nowNs > packet.AtNs ? nowNs - packet.AtNs : 0) / 1000), SnakeCase.Of(packet.Side),
             packet.Came.Protocol,
-            Ends(packet.Came), packet.Left == default ? null : Ends(packet.Left), packet.Length, packet.TcpFlags, Decision(packet));
+            Ends(packet.Came), packet.Left == default ? null : Ends(packet.Left), packet.Length, packet.TcpFlags, Decision(packet))
+        { Interface = network?.Find((int)packet.Ifindex)?.Name };
     }
 
     public static PacketDecision Decision(in GaleTrace packet) => new(

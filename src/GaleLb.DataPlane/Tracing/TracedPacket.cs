@@ -13,7 +13,11 @@ namespace GaleLb.DataPlane.Tracing;
 /// <param name="Length">The length of the received IP packet in bytes.</param>
 /// <param name="TcpFlags">The flags as in byte 13 of the TCP header.</param>
 public sealed record TracedPacket(
-    TimeSpan Ago, string Side, byte Protocol, PacketEnds Came, PacketEnds? Left, uint Length, byte TcpFlags, PacketDecision Decision);
+    TimeSpan Ago, string Side, byte Protocol, PacketEnds Came, PacketEnds? Left, uint Length, byte TcpFlags, PacketDecision Decision)
+{
+    /// <summary>The name of the interface on which it arrived.</summary>
+    public string? Interface { get; init; }
+}
 
 public readonly record struct PacketEnds(IPEndPoint Source, IPEndPoint Destination);
 

@@ -30,5 +30,5 @@ public sealed class ConfigValueTests
 
     private static GaleConfig Build(IPNetwork[] tunnelSources) => ConfigValue.Build(
         new DataPlaneOptions { MemberId = "one", PublicInterface = "pub0", PrivateInterface = "pub0", TunnelSources = [.. tunnelSources] },
-        Public, Public, [IPAddress.Parse("10.0.0.1"), IPAddress.Parse("fd00::1")], new PortRange(1024, 2048));
+        [Public], Public, [IPAddress.Parse("10.0.0.1"), IPAddress.Parse("fd00::1")], new PortRange(1024, 2048));
 }

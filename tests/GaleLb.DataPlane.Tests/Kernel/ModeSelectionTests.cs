@@ -45,7 +45,7 @@ public sealed class ModeSelectionTests
     [Fact]
     public void Node_BehindAnInterfaceThatXdpCannotRedirectTo_HasTc()
     {
-        ModeChoice choice = Selection().Choose(XdpMode.Auto, PublicCard, PrivateCard, Veth);
+        ModeChoice choice = Selection().Choose(XdpMode.Auto, [PublicCard], PrivateCard, Veth);
         choice.Should().Be(ModeChoice.Automatic(XdpMode.Tc, "some nodes are reached by veth0, which does not transmit what XDP redirects"));
     }
 
@@ -87,8 +87,8 @@ public sealed class ModeSelectionTests
         ModeSelection selection = new(
             new NetworkSnapshot([PublicCard, PrivateCard], []),
             card => card == PublicCard ? ability : XdpAbility.Of("ice", Whole, new(6, 12)));
-        (selection.Choose(XdpMode.Auto, PublicCard, PrivateCard).Mode == XdpMode.Tc).Should().Be(isTcOnPublicSide);
-        (selection.Choose(XdpMode.Auto, PrivateCard, PublicCard).Mode == XdpMode.Tc).Should().Be(isTcOnPrivateSide);
+        (selection.Choose(XdpMode.Auto, [PublicCard], PrivateCard).Mode == XdpMode.Tc).Should().Be(isTcOnPublicSide);
+        (selection.Choose(XdpMode.Auto, [PrivateCard], PublicCard).Mode == XdpMode.Tc).Should().Be(isTcOnPrivateSide);
     }
 
     /// <summary>Kernels before 6.3 do not report XDP features, so only the name of the driver is known.</summary>
@@ -113,14 +113,22 @@ public sealed class ModeSelectionTests
 
         static (XdpMode, bool) Set(XdpMode mode, Link link)
         {
-            ModeChoice choice = Selection().Choose(mode, link, PrivateCard);
+            ModeChoice choice = Selection().Choose(mode, [link], PrivateCard);
             choice.IsAutomatic.Should().BeFalse();
             return (choice.Mode, choice.NeedsTcBehind);
         }
     }
 
+    [Fact]
+    public void Choose_SeveralPublicInterfaces_IsNativeOnlyIfAllCan()
+    {
+        Selection().Choose(XdpMode.Auto, [PublicCard, PrivateCard], PrivateCard).Mode.Should().Be(XdpMode.Native);
+        Selection().Choose(XdpMode.Auto, [PublicCard, Vlan(PublicCard)], PrivateCard).Mode.Should().Be(XdpMode.Tc);
+        Selection().Choose(XdpMode.Native, [PublicCard, Veth], PrivateCard).NeedsTcBehind.Should().BeTrue();
+    }
+
     private static ModeChoice Choose(Link publicLink, Link privateLink, params Link[] others) =>
-        Selection(others).Choose(XdpMode.Auto, publicLink, privateLink);
+        Selection(others).Choose(XdpMode.Auto, [publicLink], privateLink);
 
     private static ModeSelection Selection(params Link[] others) =>
         new(new NetworkSnapshot([PublicCard, PrivateCard, .. others], []), _ => XdpAbility.Of("ice", Whole, new Version(6, 12)));

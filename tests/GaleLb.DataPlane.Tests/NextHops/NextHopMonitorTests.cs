@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
-using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.NextHops;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;
@@ -123,10 +122,7 @@ public sealed class NextHopMonitorTests
 
     private NextHopMonitor Start(NetworkNamespace space, Func<NodeRow, GaleNextHop>? inherit = null) => space.Do(() =>
     {
-        using NetlinkSocket netlink = NetlinkSocket.Open();
-        NextHopMonitor monitor = new(
-            NatSources.Found([]), PublicHook.Xdp, Write, inherit ?? (_ => default), NetworkSnapshot.Read(netlink).Find("priv0")!, _ => { },
-            _ => { }, _time);
+        NextHopMonitor monitor = new(NatSources.Found([]), PublicHook.Xdp, Write, inherit ?? (_ => default), _ => { }, _time);
         monitor.Start();
         return monitor;
     });

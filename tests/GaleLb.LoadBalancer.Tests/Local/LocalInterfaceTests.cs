@@ -18,6 +18,20 @@ public sealed class LocalInterfaceTests
             .WithMessage("private_interface.net_interface_private = \"eth99\": *no such interface*expected one of: *lo*");
 
     [Fact]
+    public void Find_SeveralInterfaces_NeedsAllOfThemAndOneAddress()
+    {
+        NetworkSnapshot network = new(
+            [.. Enumerable.Range(1, 3).Select(n => new Link(n, $"eth{n}", default, 1500, IsUp: true, 0, 0, 0))],
+            [new InterfaceAddress(2, Own, 24, true)]);
+
+        LocalInterface.Find(network, "key", ["eth1", "eth2"]).Addresses.Should().Equal(new LocalAddress(Own, 24));
+        FluentActions.Invoking(() => LocalInterface.Find(network, "key", ["eth1", "eth3"])).Should().Throw<StartException>()
+            .WithMessage("*no address on eth1 or eth3*");
+        FluentActions.Invoking(() => LocalInterface.Find(network, "key", ["eth2", "eth9"])).Should().Throw<StartException>()
+            .WithMessage("*eth9*no such interface*");
+    }
+
+    [Fact]
     public void Of_AddressExpiresWithinSeconds_IsLeftOut()
     {
         NetworkSnapshot network = new(
