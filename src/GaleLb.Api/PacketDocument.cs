@@ -8,6 +8,9 @@ public sealed record PacketDocument
     /// <summary>public: sent by a client. private: sent by a node.</summary>
     [OneOf("public", "private")]
     public string Side { get; set; } = "";
+
+    /// <summary>The interface on which the packet arrived.</summary>
+    public string? Interface { get; set; }
     public string Protocol { get; set; } = "";
 
     /// <summary>The packet's source when it arrived, as IP:PORT. The port is 0 if the protocol has none.</summary>

@@ -110,6 +110,9 @@ public sealed record InterfaceDocument
     /// <summary>Why the programs are attached in this mode; null for an interface that only nodes use.</summary>
     public string? Reason { get; set; }
 
+    /// <summary>The interface is switched off, has no carrier, or was deleted.</summary>
+    public bool Down { get; set; }
+
     /// <summary>The subnets of the interface, such as 10.0.0.0/24. L2 reaches the nodes in those of the private side.</summary>
     public IReadOnlyList<string> Networks { get; set; } = [];
 }

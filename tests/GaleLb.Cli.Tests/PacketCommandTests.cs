@@ -103,11 +103,12 @@ public sealed class PacketCommandTests
     [Fact]
     public async Task Trace_WideOnATerminal_MarksADropAndAddsDetails()
     {
-        const string packet = """{"reason":"drop_no_nodes","service":"dns","side":"public","verdict":"drop","length":60}""";
+        const string packet =
+            """{"reason":"drop_no_nodes","service":"dns","interface":"eth2","side":"public","verdict":"drop","length":60}""";
 
         GalectlRun run = await GalectlRun.WithAnswerAsync(
             "trace -o wide", "GET trace", $"retry: 1000\n\ndata: {packet}\n\nevent: end\ndata: {{}}\n\n");
 
-        run.Lines.Single().Should().EndWith("red( drop_no_nodes) dns public drop 60 bytes");
+        run.Lines.Single().Should().EndWith("red( drop_no_nodes) dns public drop 60 bytes on eth2");
     }
 }

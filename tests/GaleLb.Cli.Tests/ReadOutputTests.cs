@@ -24,6 +24,8 @@ public sealed class ReadOutputTests
         """{"data_plane":{"interfaces":[{"name":"eth0","side":"public","mode":"generic","reason":"old driver"}]}}""",
         "public side eth0, generic: old driver")]
     [InlineData(
+        """{"data_plane":{"interfaces":[{"name":"eth2","side":"public","mode":"tc","down":true}]}}""", "public side eth2 (down), tc")]
+    [InlineData(
         """{"data_plane":{"shared_machines":true,"local_sources":["10.0.0.51","fd00::51"]}}""",
         "machine shared: moving addresses are on no interface", "local nodes see connections from 10.0.0.51, fd00::51")]
     public async Task Status_StateOfTheReplica_IsShown(string answer, params string[] lines) =>

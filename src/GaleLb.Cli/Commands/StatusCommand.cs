@@ -41,7 +41,8 @@ internal static class StatusCommand
             $"{(call.IsWide ? Quantity.OrDash(plane.TableDigest) : Quantity.Digest(plane.TableDigest))} at index {plane.AppliedIndex}");
         foreach (InterfaceDocument side in plane.Interfaces)
         {
-            Line(output, $"{side.Side} side", $"{side.Name}, {side.Mode}{(side.Reason is { } reason ? $": {reason}" : "")}");
+            string name = side.Down ? $"{side.Name} (down)" : side.Name;
+            Line(output, $"{side.Side} side", $"{name}, {side.Mode}{(side.Reason is { } reason ? $": {reason}" : "")}");
         }
 
         if (!isWitness)

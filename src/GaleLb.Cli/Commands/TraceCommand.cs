@@ -120,7 +120,8 @@ internal static class TraceCommand
         Tone tone = packet.Reason.StartsWith("drop_", StringComparison.Ordinal) ? Tone.Bad : Tone.Good;
         output.Write($"  {packet.Reason}{(packet.Answer is null ? "" : $" {packet.Answer}")}", tone);
         output.Write(packet.Node is null ? "" : $"  {packet.Node}");
-        output.WriteLine(call.IsWide ? $"  {packet.Service} {packet.Side} {packet.Verdict} {packet.Length} bytes" : "", Tone.Faint);
+        string arrival = packet.Interface is { } name ? $" on {name}" : "";
+        output.WriteLine(call.IsWide ? $"  {packet.Service} {packet.Side} {packet.Verdict} {packet.Length} bytes{arrival}" : "", Tone.Faint);
     }
 
     private static string? Text(int? number) => number?.ToString(CultureInfo.InvariantCulture);

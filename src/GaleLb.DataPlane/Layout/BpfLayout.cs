@@ -34,6 +34,7 @@ public partial struct GaleConfig
 {
     [FieldOffset(0)] public GaleConfigFlag Flags;
     [FieldOffset(4)] public uint HashSeed;
+    /// <summary>of several, the first one that has a link</summary>
     [FieldOffset(8)] public uint PublicIfindex;
     [FieldOffset(12)] public uint PrivateIfindex;
     /// <summary>NAT source ports of addresses that are not exclusive; inclusive, host order</summary>
@@ -50,7 +51,7 @@ public partial struct GaleConfig
     [FieldOffset(26)] public byte TunnelBitsV6;
     /// <summary>flow_ports has 2 to this power elements</summary>
     [FieldOffset(27)] public byte FlowPortBits;
-    /// <summary>of the public interface; larger responses of nodes are rejected with an ICMP error</summary>
+    /// <summary>the smallest of the public interfaces; larger responses of nodes get an ICMP error</summary>
     [FieldOffset(28)] public uint PublicMtu;
     /// <summary>by enum gale_flow_state; element 0 is unused</summary>
     [FieldOffset(32)] public InlineArray9<uint> TimeoutMs;
@@ -247,12 +248,15 @@ public partial record struct GaleLease
     /// <summary>when another machine last announced the address; 0: never since the value was written</summary>
     [FieldOffset(8)] public ulong ClaimedNs;
     [FieldOffset(16)] public GaleLeaseFlag Flags;
+    /// <summary>with several_public: the interface of a service address. 0: public_ifindex of config</summary>
     [FieldOffset(20)] public uint Ifindex;
 }
 
+/// <summary>A public interface.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 12)]
 public partial record struct GaleLink
 {
+    /// <summary>0: the element is unused</summary>
     [FieldOffset(0)] public uint Ifindex;
     [FieldOffset(4)] public MacAddress Mac;
     [FieldOffset(10)] public ushort Mtu;
@@ -271,6 +275,7 @@ public partial struct GaleMachine
     [FieldOffset(32)] public GaleAddress FixedSourceV6;
     /// <summary>of own_addresses; bits as in control_ports</summary>
     [FieldOffset(48)] public InlineArray64<ulong> Endings;
+    /// <summary>in no order, with gaps: each keeps its element across restarts</summary>
     [FieldOffset(560)] public InlineArray16<GaleLink> PublicLinks;
 }
 
@@ -375,6 +380,7 @@ public partial record struct GaleOptions
     [FieldOffset(36)] public GaleAddress PrivateV6Mask;
     /// <summary>gale_tc_public only</summary>
     [FieldOffset(52)] public GaleXdpAhead XdpAhead;
+    /// <summary>1: there is more than one public interface. If not, the verifier removes that code</summary>
     [FieldOffset(56)] public uint SeveralPublic;
 }
 

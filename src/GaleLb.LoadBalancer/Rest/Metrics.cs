@@ -63,6 +63,7 @@ internal static class Metrics
         // A witness has no packet programs, and nobody should be warned of that.
         if (!parts.Identity.IsWitness)
             Gauge(text, "galelb_data_plane_attached", "1 while the packet programs are attached.", forwarding.Attached ? 1UL : 0);
+        Interfaces(text, forwarding);
         Gauge(
             text, "galelb_data_plane_unresolved_nodes", "Nodes without a resolved next hop here.",
             (ulong)forwarding.NextHops.Count(n => !n.Resolved));
@@ -224,6 +225,16 @@ internal static class Metrics
         Gauge(text, "galelb_flows", "Open connections in the flow table, as of the last whole sweep.", (ulong)counters.Sweeper.Flows);
         Gauge(text, "galelb_flows_half_open", "Half-open flows as of the last whole sweep.", (ulong)counters.Sweeper.HalfOpen);
         Counter(text, "galelb_flows_expired_total", "Flows whose timeout had passed.", (ulong)counters.Sweeper.Expired);
+    }
+
+    private static void Interfaces(StringBuilder text, DataPlaneStatus forwarding)
+    {
+        Header(text, "galelb_interface_up", "gauge", "1 while a public or the private interface has a link.");
+        foreach (InterfaceStatus side in forwarding.Interfaces)
+        {
+            string labels = $"interface=\"{Escape(side.Name)}\",side=\"{side.Role.ToString().ToLowerInvariant()}\"";
+            Sample(text, "galelb_interface_up", labels, side.HasLink ? 1 : 0);
+        }
     }
 
     private static void Capacity(StringBuilder text, Capacity capacity)

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.NextHops;
 using GaleLb.DataPlane.Tests.Support;
 using GaleLb.State.Forwarding;

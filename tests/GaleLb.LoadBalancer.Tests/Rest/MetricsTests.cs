@@ -31,6 +31,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_raft_log_incomplete gauge", "galelb_raft_commit_index gauge", "galelb_raft_applied_index gauge",
         "galelb_raft_members gauge", "galelb_cluster_digests_agree gauge", "galelb_nodes gauge state", "galelb_nodes_suspect gauge",
         "galelb_table_applied_index gauge", "galelb_table_in_kernel gauge", "galelb_data_plane_attached gauge",
+        "galelb_interface_up gauge interface,side",
         "galelb_data_plane_unresolved_nodes gauge", "galelb_api_watchers gauge", "galelb_api_watchers_dropped_total counter",
         "galelb_refused_callers_total counter port,reason", "galelb_packets_total counter reason",
         "galelb_packet_bytes_total counter reason", "galelb_redirect_errors_total counter", "galelb_node_connections_total counter node",

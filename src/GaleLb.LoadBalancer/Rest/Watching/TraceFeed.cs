@@ -47,6 +47,7 @@ internal sealed class TraceFeed(
     {
         Time = time.GetUtcNow() - packet.Ago,
         Side = packet.Side,
+        Interface = packet.Interface,
         Protocol = ProtocolName(packet.Protocol),
         Source = packet.Came.Source.ToString(),
         Destination = packet.Came.Destination.ToString(),
