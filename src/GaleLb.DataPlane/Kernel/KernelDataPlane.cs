@@ -198,7 +198,11 @@ public sealed partial class KernelDataPlane : IDataPlane
             _programs.Sweep, maps.Sweep, maps.Limits, () => CounterReader.ReadPackets(maps, GaleReason.ForwardedL4), config.FlowSets, time,
             ReleaseRings, ForgetRemoved, datagrams.Expire, FollowDirectConnections, _directCopier.Expire);
         if (options.PublicHook == PublicHook.Xdp)
-            _redirectErrors = RedirectErrors.Attach(maps, _publicLinks.Concat(_publicLinks.SelectMany(network.PortsOf)), _privateLink, warnings);
+        {
+            _redirectErrors = RedirectErrors.Attach(
+                maps, _publicLinks.Concat(_publicLinks.SelectMany(network.PortsOf)), _privateLink, warnings);
+        }
+
         if (_redirectErrors is not null)
             rollback.OnFailure(_redirectErrors.Dispose);
         if (options.CopyFlows)
