@@ -121,7 +121,8 @@ internal static class TraceCommand
         output.Write($"  {packet.Reason}{(packet.Answer is null ? "" : $" {packet.Answer}")}", tone);
         output.Write(packet.Node is null ? "" : $"  {packet.Node}");
         string arrival = packet.Interface is { } name ? $" on {name}" : "";
-        output.WriteLine(call.IsWide ? $"  {packet.Service} {packet.Side} {packet.Verdict} {packet.Length} bytes{arrival}" : "", Tone.Faint);
+        output.WriteLine(
+            call.IsWide ? $"  {packet.Service} {packet.Side} {packet.Verdict} {packet.Length} bytes{arrival}" : "", Tone.Faint);
     }
 
     private static string? Text(int? number) => number?.ToString(CultureInfo.InvariantCulture);
