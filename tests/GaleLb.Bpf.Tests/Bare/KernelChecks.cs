@@ -39,6 +39,8 @@ internal static class KernelChecks
     [
         new("galelb_trace", ", explain", new GaleOptions { Explain = 1 }),
         new("galelb_tc", "", new GaleOptions()),
+        new("galelb", ", several public interfaces", new GaleOptions { SeveralPublic = 1 }),
+        new("galelb_tc", ", several public interfaces", new GaleOptions { SeveralPublic = 1 }),
         new("galelb_tc", ", headerless private interface", new GaleOptions { PrivateHeaderless = 1 }),
         new("galelb_tc_trace", "", new GaleOptions()),
         new("galelb_tc_trace", ", explain", new GaleOptions { Explain = 1 }),
