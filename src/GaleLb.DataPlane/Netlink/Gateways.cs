@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net;
 
 namespace GaleLb.DataPlane.Netlink;
@@ -8,9 +7,6 @@ public static class Gateways
 {
     /// <summary>Of each family. A full BGP table has a million routes, and the same few gateways in all of them.</summary>
     private const int RoutesMax = 10_000;
-
-    private const int RouteHeadSize = 12;
-    private const int NextHopHeadSize = 8;
 
     /// <summary>Returns each gateway with the interface that leads to it.</summary>
     public static IReadOnlySet<(int Ifindex, IPAddress Gateway)> Read()
@@ -32,22 +28,7 @@ public static class Gateways
     {
         if (Route.Parse(payload) is not { } route)
             return [];
-        List<(int, IPAddress)> found = route.Gateway is null ? [] : [(route.Ifindex, route.Gateway)];
-        NetlinkAttributes attributes = new(payload[RouteHeadSize..]);
-        while (attributes.MoveNext())
-        {
-            // struct rtnexthop: length, flags, weight and interface, then the attributes of a route.
-            for (ReadOnlySpan<byte> hops = attributes.Type == 9 ? attributes.Value : []; hops.Length >= NextHopHeadSize;)
-            {
-                int length = BinaryPrimitives.ReadUInt16LittleEndian(hops);
-                if (length < NextHopHeadSize || length > hops.Length)
-                    break;
-                if (Route.Parse([.. payload[..RouteHeadSize], .. hops[NextHopHeadSize..length]])?.Gateway is { } gateway)
-                    found.Add((BinaryPrimitives.ReadInt32LittleEndian(hops[4..]), gateway));
-                hops = hops[length..];
-            }
-        }
-
-        return found;
+        RouteHop[] hops = [new(route.Ifindex, route.Gateway), .. RouteEntry.ParseMultipath(payload)];
+        return [.. hops.Where(hop => hop.Gateway is not null).Select(hop => (hop.Ifindex, hop.Gateway!))];
     }
 }

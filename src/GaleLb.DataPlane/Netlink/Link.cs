@@ -42,6 +42,9 @@ public sealed record Link(int Ifindex, string Name, MacAddress Mac, uint Mtu, bo
     /// <summary>The bond, bridge or team to which this interface belongs as a port; otherwise 0.</summary>
     public int Master { get; init; }
 
+    /// <summary>The routing table of the VRF to which this interface belongs; otherwise 0.</summary>
+    public uint VrfTable { get; init; }
+
     /// <summary>Valid only for a bond.</summary>
     public BondMode BondMode { get; init; }
 
@@ -129,6 +132,9 @@ public sealed record Link(int Ifindex, string Name, MacAddress Mac, uint Mtu, bo
         }
 
         Link link = this with { Kind = kind, Parent = kind is "vlan" or "macvlan" ? parent : 0 };
+        // IFLA_INFO_SLAVE_KIND, and IFLA_VRF_PORT_TABLE in IFLA_INFO_SLAVE_DATA
+        if (NetlinkAttributes.Find(info, 4).SequenceEqual("vrf\0"u8))
+            link = link with { VrfTable = NetlinkAttributes.FindNumber(NetlinkAttributes.Find(info, 5), 1) ?? 0 };
         NetlinkAttributes data = new(properties);
         while (data.MoveNext())
         {

@@ -60,11 +60,13 @@ public enum NetlinkType : ushort
     NewNeighbour = 28,
     DeleteNeighbour = 29,
     GetNeighbour = 30,
+    GetRule = 34,
     DeleteQdisc = 37,
     GetQdisc = 38,
     NewFilter = 44,
     DeleteFilter = 45,
     GetFilter = 46,
+    GetNextHop = 106,
 }
 
 /// <summary>Iterates over the attributes after the fixed part of a message. Stops at the first invalid one.</summary>
@@ -77,6 +79,22 @@ public ref struct NetlinkAttributes(ReadOnlySpan<byte> bytes)
     public ushort Type { get; private set; }
 
     public ReadOnlySpan<byte> Value { get; private set; }
+
+    /// <summary>Returns the value of the first attribute of a type; empty if there is none.</summary>
+    public static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> bytes, int type)
+    {
+        NetlinkAttributes attributes = new(bytes);
+        while (attributes.MoveNext())
+        {
+            if (attributes.Type == type)
+                return attributes.Value;
+        }
+
+        return [];
+    }
+
+    public static uint? FindNumber(ReadOnlySpan<byte> bytes, int type) =>
+        Find(bytes, type) is { Length: sizeof(uint) } value ? BinaryPrimitives.ReadUInt32LittleEndian(value) : null;
 
     public bool MoveNext()
     {

@@ -14,12 +14,13 @@ public static class NetlinkRequests
     /// <inheritdoc cref="ClsactIngress"/>
     public const uint ClsactEgress = 0xFFFFFFF3;
 
+    internal const byte FamilyIPv4 = 2;
+    internal const byte FamilyIPv6 = 10;
+
     private const ushort Request = 1;
     private const ushort Acknowledge = 4;
     private const ushort Dump = 0x300;
     private const ushort Create = 0x400;
-    private const byte FamilyIPv4 = 2;
-    private const byte FamilyIPv6 = 10;
     private const byte WithoutDuplicateDetection = 0x02; // IFA_F_NODAD
 
     public static byte[] DumpLinks() => Message(NetlinkType.GetLink, Request | Dump, new byte[16]);
@@ -37,6 +38,10 @@ public static class NetlinkRequests
 
     public static byte[] DumpRoutes(bool isIPv6) =>
         Message(NetlinkType.GetRoute, Request | Dump, [isIPv6 ? FamilyIPv6 : FamilyIPv4, .. new byte[11]]); // struct rtmsg
+
+    public static byte[] DumpRules() => Message(NetlinkType.GetRule, Request | Dump, new byte[12]); // struct fib_rule_hdr
+
+    public static byte[] DumpNextHops() => Message(NetlinkType.GetNextHop, Request | Dump, new byte[8]); // struct nhmsg
 
     public static byte[] DumpQdiscs() => Message(NetlinkType.GetQdisc, Request | Dump, new byte[20]); // struct tcmsg
 

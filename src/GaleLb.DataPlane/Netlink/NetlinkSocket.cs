@@ -14,8 +14,11 @@ public enum NetlinkGroups : uint
     TrafficControl = 0x8,
     IPv4Address = 0x10,
     IPv4Route = 0x40,
+    IPv4Rule = 0x80,
     IPv6Address = 0x100,
     IPv6Route = 0x400,
+    IPv6Rule = 0x40000,
+    NextHop = 0x80000000,
 }
 
 /// <summary>
@@ -43,7 +46,7 @@ public sealed class NetlinkSocket : IDisposable
     public static NetlinkSocket Open(NetlinkGroups groups = NetlinkGroups.None) => Open(protocol: 0, groups);
 
     /// <summary>For changes and lists of addresses, which the kernel sends in parts of at most 32 KiB. Takes less memory.</summary>
-    public static NetlinkSocket OpenForChanges() => Open(protocol: 0, NetlinkGroups.None, bufferSize: 1 << 15);
+    public static NetlinkSocket OpenForChanges(NetlinkGroups groups = NetlinkGroups.None) => Open(protocol: 0, groups, bufferSize: 1 << 15);
 
     /// <summary>Opens a NETLINK_GENERIC socket, for requests to families that are found by name.</summary>
     public static NetlinkSocket OpenGeneric() => Open(protocol: 16, NetlinkGroups.None);

@@ -15,6 +15,7 @@ public enum RouteType : byte
     Blackhole = 6,
     Unreachable = 7,
     Prohibit = 8,
+    Throw = 9,
 }
 
 /// <summary>The kernel's route to an address.</summary>
