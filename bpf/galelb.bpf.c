@@ -17,6 +17,7 @@ const volatile struct gale_options options SEC(".rodata.options") = {};
 /* Brings into BTF the types that no map or program names, so that user space can compare its own. */
 struct gale_enums {
 	enum gale_limit limit;
+	enum gale_route_limit route_limit;
 	enum gale_forwarding forwarding;
 	enum gale_hash hash;
 	enum gale_refusal refusal;

@@ -19,6 +19,7 @@
 #include "maps/config_layout.h"
 #include "maps/flow_layout.h"
 #include "maps/path_layout.h"
+#include "maps/route_layout.h"
 #include "maps/service_layout.h"
 #include "maps/stats_layout.h"
 

@@ -59,8 +59,9 @@ enum gale_reason {
 	GALE_DROP_CLIENT_CONNECTIONS = 38, /* the client has as many connections as it may have */
 	GALE_DROP_CLIENT_RATE = 39,	   /* it opens them too fast, and repeats this packet */
 	/* dropped */
-	GALE_DROP_LOOP = 40, /* L2 and L3: this replica or another one has balanced the packet before */
-	GALE_REASONS = 41,
+	GALE_DROP_LOOP = 40,	 /* L2 and L3: this replica or another one has balanced the packet before */
+	GALE_DROP_NO_ROUTE = 41, /* L4: this machine has no route to the client */
+	GALE_REASONS = 42,
 };
 
 /*

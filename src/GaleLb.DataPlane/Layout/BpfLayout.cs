@@ -441,6 +441,39 @@ public partial struct GaleRingAbsent
     [FieldOffset(0)] public InlineArray256<ulong> Nodes;
 }
 
+/// <summary>Value of client_routes.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 232)]
+public partial struct GaleRoute
+{
+    [FieldOffset(0)] public ulong View;
+    [FieldOffset(8)] public InlineArray8<GaleRouteHop> Hops;
+}
+
+/// <summary>A next hop towards clients.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 28)]
+public partial record struct GaleRouteHop
+{
+    /// <summary>0: there is no route</summary>
+    [FieldOffset(0)] public uint Ifindex;
+    [FieldOffset(4)] public ushort Mtu;
+    /// <summary>the hop takes the hashes up to this one that no earlier hop takes</summary>
+    [FieldOffset(6)] public ushort LastHash;
+    /// <summary>AF_INET or AF_INET6; 0: the kernel finds the neighbour by its own routes</summary>
+    [FieldOffset(8)] public uint Family;
+    /// <summary>IPv4 is in the first word; zero for an IPv6 client on the link</summary>
+    [FieldOffset(12)] public GaleAddress Gateway;
+}
+
+/// <summary>Key of client_routes (LPM_TRIE). A view has the routes for the answers from some service addresses.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 32)]
+public partial record struct GaleRouteKey
+{
+    [FieldOffset(0)] public uint PrefixLength;
+    [FieldOffset(4)] public uint IsIpv4;
+    [FieldOffset(8)] public ulong View;
+    [FieldOffset(16)] public GaleAddress Address;
+}
+
 /// <summary>Value of services. It is always replaced as a whole, so a packet sees the old value or the new one.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 20)]
 public partial record struct GaleService
@@ -685,6 +718,14 @@ public enum GaleConfigFlag : uint
     Shared = 16384,
     /// <summary>gale_xdp_public has seen what gale_tc_public gets from outside</summary>
     XdpAttached = 32768,
+    /// <summary>answers to IPv4 clients follow client_routes</summary>
+    RoutesV4 = 16777216,
+    /// <summary>so do those to fc00::/7</summary>
+    RoutesUla = 33554432,
+    /// <summary>so do those to other IPv6 clients</summary>
+    RoutesV6 = 67108864,
+    /// <summary>some service addresses have their own view in client_routes</summary>
+    RouteViews = 134217728,
 }
 
 /// <summary>Bits of client_end_marks and node_end_marks, in a flow with GALE_GENERATION_ENDED.</summary>
@@ -933,6 +974,21 @@ public enum GaleReason : byte
     DropClientRate = 39,
     /// <summary>L2 and L3: this replica or another one has balanced the packet before</summary>
     DropLoop = 40,
+    /// <summary>L4: this machine has no route to the client</summary>
+    DropNoRoute = 41,
+}
+
+public static class GaleRouteLimit
+{
+    /// <summary>twice as many as a plan has, so that all can be replaced at once</summary>
+    public const int EntriesMax = 262144;
+    public const int HopsMax = 8;
+    /// <summary>of a key, between prefix_length and address</summary>
+    public const int HeadBits = 96;
+    /// <summary>its keys have service addresses, and its values name their views</summary>
+    public const int ViewSources = 0;
+    /// <summary>of service addresses that have no such entry</summary>
+    public const int ViewCommon = 1;
 }
 
 [Flags]
