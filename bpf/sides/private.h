@@ -168,6 +168,7 @@ static __always_inline int private_l4(struct __sk_buff *skb, struct packet *pack
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
 	struct gale_flow own, *flow;
+	struct gale_route_hop *route;
 	struct gale_node *node;
 	int reason = 0, refused, slot;
 	__u32 bytes;
@@ -216,8 +217,9 @@ static __always_inline int private_l4(struct __sk_buff *skb, struct packet *pack
 		return private_exit(packet, GALE_DROP_FRAGMENT, TC_ACT_SHOT);
 	if (unlikely(packet->ttl <= 1))
 		return private_exit(packet, GALE_DROP_TTL, TC_ACT_SHOT);
-	if (unlikely(skb_leaving_length(skb, packet) > settings->public_mtu))
-		return private_refuse_too_big(skb, packet, settings->public_mtu);
+	route = route_to_client(settings, flow);
+	if (unlikely(skb_leaving_length(skb, packet) > route_mtu(settings, route)))
+		return private_refuse_too_big(skb, packet, route_mtu(settings, route));
 	/* Errors quote the packet as it came. */
 	if (unlikely(packet->tcp_flags & TCP_SYN) && settings->flags & GALE_CONFIG_CLAMP_MSS) {
 		struct gale_next_hop *hop = next_hop_lookup(flow->node_index);
@@ -233,8 +235,7 @@ static __always_inline int private_l4(struct __sk_buff *skb, struct packet *pack
 		return private_exit(packet, GALE_DROP_REWRITE, TC_ACT_SHOT);
 
 	count_from_node(flow->service_id, flow->node_index, skb_segments(skb), bytes);
-	count_reason(GALE_RETURNED_L4, bytes);
-	return redirect_to_client(skb, settings, flow);
+	return redirect_to_client(skb, settings, flow, route, GALE_RETURNED_L4, bytes);
 }
 
 static __always_inline int private_packet(struct __sk_buff *skb)

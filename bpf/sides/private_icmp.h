@@ -6,6 +6,7 @@
 #include <linux/pkt_cls.h>
 #include "packets/icmp.h"
 #include "services/node.h"
+#include "sides/private_route.h"
 #include "sides/public_icmp.h"
 #include "flows/silence.h"
 #include "packets/stats.h"
@@ -14,30 +15,6 @@ static __always_inline int private_exit(const struct packet *packet, __u32 reaso
 {
 	count_reason(reason, packet->ip_length);
 	return verdict;
-}
-
-static __always_inline int is_in_private_subnet(const struct gale_address *address)
-{
-	__be32 difference = 0;
-
-	if (!options.private_v6_mask.word[0])
-		return 0;
-	for (int i = 0; i < 4; i++)
-		difference |= (address->word[i] ^ options.private_v6.word[i]) & options.private_v6_mask.word[i];
-	return !difference;
-}
-
-/*
- * Sends a translated packet to its client. For IPv4, the kernel selects a route of the given interface. For IPv6, it selects the best route
- * of any interface, and would solicit a client in the private subnet on the public one.
- */
-static __always_inline int redirect_to_client(struct __sk_buff *skb, const struct gale_config *settings, const struct gale_flow *flow)
-{
-	__u32 ifindex = is_in_private_subnet(&flow->destination) ? settings->private_ifindex : settings->public_ifindex;
-
-	if (unlikely(machine_has(&flow->destination)))
-		return machine_has(&flow->source) ? redirect_to_loopback() : skb_enter(skb, settings, settings->public_ifindex);
-	return bpf_redirect_neigh(ifindex, NULL, 0, 0);
 }
 
 /*
@@ -93,8 +70,7 @@ static __noinline int private_icmp(struct __sk_buff *skb, struct packet *packet)
 	}
 	if (packet->traits & PACKET_IPV6)
 		bpf_csum_update(skb, csum_hop_limit_diff());
-	count_reason(GALE_RETURNED_ICMP, packet->ip_length);
-	return redirect_to_client(skb, settings, flow);
+	return redirect_to_client(skb, settings, flow, route_to_client(settings, flow), GALE_RETURNED_ICMP, packet->ip_length);
 }
 
 #endif

@@ -50,7 +50,9 @@ public sealed class NetworkSlipTests(NetworkSlipFixture fixture, ITestOutputHelp
 
         // Routes and addresses.
         new("route-on-private-side", "", "on_replicas ip route replace $clients via $gateway",
-            "on_replicas ip route replace $clients via $uplink", "no_route_to_client", Reporter.Holder) { NamesNode = false },
+            "on_replicas ip route replace $clients via $uplink"),
+        new("route-on-private-side-ipv6", "family=6", "on_replicas ip route replace $clients via $gateway",
+            "on_replicas ip route replace $clients via $uplink"),
         new("no-route-ipv6", "family=6", "on_replicas ip route delete $clients", "on_replicas ip route add $clients via $uplink",
             "no_route_to_client", Reporter.Holder) { NamesNode = false },
         new("wrong-gateway", "", "on_replicas ip route replace $clients via 10.98.1.253",

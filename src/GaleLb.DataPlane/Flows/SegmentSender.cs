@@ -21,8 +21,9 @@ internal sealed class SegmentSender(string? device) : IDisposable
     private readonly Dictionary<AddressFamily, Socket> _sockets = [];
 
     /// <summary>A segment without a route, or for a full queue, is lost as it could be on its way.</summary>
+    /// <param name="gateway">The kernel finds the next hop for this address instead of the destination.</param>
     /// <exception cref="SocketException">The kernel does not let this process open a raw socket.</exception>
-    public void Send(IPEndPoint source, IPEndPoint destination, byte tcpFlags)
+    public void Send(IPEndPoint source, IPEndPoint destination, byte tcpFlags, IPAddress? gateway = null)
     {
         if (!_sockets.TryGetValue(source.AddressFamily, out Socket? socket))
             _sockets[source.AddressFamily] = socket = Open(source.AddressFamily);
@@ -30,7 +31,7 @@ internal sealed class SegmentSender(string? device) : IDisposable
         {
             socket.SendTo(
                 ProbeFrame.Build(Protocol.Tcp, source, destination, tcpFlags).AsSpan(ProbeFrame.EthernetLength),
-                new IPEndPoint(destination.Address, 0));
+                new IPEndPoint(gateway ?? destination.Address, 0));
         }
         catch (SocketException)
         {

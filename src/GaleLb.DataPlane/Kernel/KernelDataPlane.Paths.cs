@@ -5,6 +5,7 @@ using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Probes;
+using GaleLb.DataPlane.Routing;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.State.Forwarding;
 
@@ -13,9 +14,12 @@ namespace GaleLb.DataPlane.Kernel;
 /// <content>Handshakes of clients, and probes with the next hops and addresses that the packet programs use.</content>
 public sealed partial class KernelDataPlane : IPathObserver
 {
+    private const GaleConfigFlag RouteFlags = ClientRoutePlan.AllFlags;
+
     private readonly Lock _observing = new();
     private readonly HandshakeReader _handshakes;
     private readonly NetlinkSocket _pathRequests;
+    private readonly ClientRouteMonitor _clientRoutes;
 
     /// <summary>Null if the kernel has refused its socket.</summary>
     private readonly ProbeSender? _probes;
@@ -39,8 +43,9 @@ public sealed partial class KernelDataPlane : IPathObserver
 
     public string? FindReturnObstacle(IPAddress? service, IPAddress client)
     {
+        service ??= SelfAddresses.FirstOrDefault(own => own.AddressFamily == client.AddressFamily);
         lock (_observing)
-            return _disposed ? null : ReturnRoute.FindObstacle(_pathRequests, _publicLink, service, client);
+            return _disposed ? null : ReturnRoute.FindObstacle(_pathRequests, _clientRoutes.Find(service, client), _publicLinks[0], client);
     }
 
     public ImmutableArray<IPAddress?> SourcesFor(NodeIndex node, IPAddress address)
@@ -80,7 +85,7 @@ public sealed partial class KernelDataPlane : IPathObserver
 
     /// <summary>Whether an L2 frame for this node arrives at the public interface of a replica, which may take it for a client's.</summary>
     private bool MayBalanceAgain(IPAddress node) =>
-        _publicLink.Ifindex == _privateLink.Ifindex && _readReplicas().Addresses.Any(replica => replica.Address.Equals(node));
+        _options.OneInterface && _readReplicas().Addresses.Any(replica => replica.Address.Equals(node));
 
     /// <summary>Returns null if the answer would not arrive at the private interface.</summary>
     private ProbeRoute? RouteOf(NodeProbe probe, GaleNextHop hop)
@@ -104,6 +109,16 @@ public sealed partial class KernelDataPlane : IPathObserver
         return tunnelSource.IsZero ? null : route with { Tunnel = (tunnelSource.ToIPAddress(), probe.Address) };
     }
 
+    private ClientRouteMonitor OpenClientRoutes(KernelMaps maps)
+    {
+        (GaleAddress address, GaleAddress mask) = _options.PrivateSubnet;
+        int length = (int)UInt128.PopCount(Prefix.Of(mask.ToIPAddress()).Bits);
+        Prefix? subnet = length == 0 ? null : Prefix.Of(address.ToIPAddress()).Cut(length);
+        ClientRouteMap map = new(
+            maps.ClientRoutes, flags => maps.ChangeConfig(config => config with { Flags = (config.Flags & ~RouteFlags) | flags }));
+        return new ClientRouteMonitor(new([.. _publicLinks.Select(link => link.Ifindex)], _privateLink.Ifindex, subnet), map.Write, _time);
+    }
+
     private ProbeSender? OpenProbes(List<string> warnings)
     {
         try
@@ -123,6 +138,7 @@ public sealed partial class KernelDataPlane : IPathObserver
         {
             _probes?.Dispose();
             _pathRequests.Dispose();
+            _clientRoutes.Dispose();
         }
     }
 }

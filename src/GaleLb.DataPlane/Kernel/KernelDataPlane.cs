@@ -139,7 +139,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         GaleConfig former = _programs.Former.GetValueOrDefault();
         GaleConfigFlag kept =
             GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst | Counting
-            | GaleConfigFlag.ReplicaMacs | GaleConfigFlag.Shared;
+            | GaleConfigFlag.ReplicaMacs | GaleConfigFlag.Shared | RouteFlags;
         if (_moving is not null)
             kept |= GaleConfigFlag.Leases;
         // While XDP is replaced in another mode, TC forwards all packets.
@@ -214,11 +214,12 @@ public sealed partial class KernelDataPlane : IDataPlane
         _handshakes = new HandshakeReader(maps.Handshakes);
         _ = _handshakes.Take(); // These are from before this process.
         _pathRequests = NetlinkSocket.OpenForChanges();
+        _clientRoutes = OpenClientRoutes(maps);
         _probes = OpenProbes(warnings);
         rollback.OnFailure(DisposePaths);
         _ender = new FlowEnder(
             _programs.End, () => FlowTable.OpenPinned(_pins.Root, _flowSeed), () => _copier?.Sources,
-            options.OnNodeFailure == RefusalPolicy.Reset ? new EndNotices(_publicLink.Name, time) : null, time)
+            options.OnNodeFailure == RefusalPolicy.Reset ? new EndNotices(_publicLink.Name, _clientRoutes.Find, time) : null, time)
         { HeldAddresses = () => HeldAddresses };
         _startWarnings = [.. warnings];
     }
@@ -233,7 +234,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             string?[] failures =
             [
                 _moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure,
-                obstacle ?? _redirectErrors?.Warning, .. LinkWarnings(interfaces),
+                obstacle ?? _redirectErrors?.Warning, .. LinkWarnings(interfaces), _clientRoutes.Failure,
             ];
             DataPlaneStatus status;
             ForwardingTable? table;
@@ -300,6 +301,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         try
         {
             KernelDataPlane started = new(options, refusal, time, rollback);
+            started._clientRoutes.Start();
             started._nextHops.Start();
             started._sweeper.Start();
             started._ender.Start();

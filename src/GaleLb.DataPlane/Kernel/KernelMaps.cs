@@ -61,6 +61,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
     public BpfMap PublicMac { get; } = obj.OpenMap("public_mac");
 
+    public BpfMap ClientRoutes { get; } = obj.OpenMap("client_routes");
+
     public BpfMap Machine { get; } = obj.OpenMap("machine");
 
     public BpfMap OwnAddresses { get; } = obj.OpenMap("own_addresses");
@@ -224,7 +226,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                      Services, ServiceRanges, Rings, RingAbsent, Nodes, NextHops, NodeSilence, Flows, DatagramNodes, Sweep, Blocks,
                          AllowedClients, BlockStats, PublicMac, ControlPorts, DeadMan, ForwardUntil, AddressLeases, Config, Stats,
                          MoreStats, NodeStats, ServiceStats, NodeDepartures, ServicePolicies, ServiceMembers, ReplicaMacs, ReplicaAddresses,
-                         Machine, OwnAddresses, KeepUntil, Handshakes, Probes, FlowNodes,
+                         Machine, OwnAddresses, KeepUntil, Handshakes, Probes, FlowNodes, ClientRoutes,
                  })
         {
             map.Dispose();

@@ -1,36 +1,32 @@
 using System.Net;
-using System.Net.Sockets;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
+using GaleLb.DataPlane.Routing;
 
 namespace GaleLb.DataPlane.Probes;
 
-/// <summary>Asks the kernel what becomes of an answer after redirect_to_client (bpf/sides/private_icmp.h), which cannot tell.</summary>
+/// <summary>Asks the kernel what becomes of an answer after redirect_to_client (bpf/sides/private_route.h), which cannot tell.</summary>
 internal static class ReturnRoute
 {
     /// <inheritdoc cref="IPathObserver.FindReturnObstacle"/>
-    public static string? FindObstacle(NetlinkSocket netlink, Link link, IPAddress? service, IPAddress client)
+    /// <param name="hops">The next hops of the answer.</param>
+    /// <param name="link">The interface on which the kernel takes an IPv4 client without a route for a neighbour.</param>
+    public static string? FindObstacle(NetlinkSocket netlink, ClientHop[] hops, Link link, IPAddress client)
     {
-        Route best = Route.Ask(netlink.Request, client);
-        if (best.Type == RouteType.Local)
+        if (Route.Ask(netlink.Request, client).Type == RouteType.Local)
             return null;
-        Route route = Route.Ask(netlink.Request, client, link.Ifindex, service);
-        // For IPv4, the kernel answers only about its own sources. For IPv6, a packet with a source may take the route of any interface.
-        if (route.Refusal is not null)
-            route = client.AddressFamily == AddressFamily.InterNetwork ? Route.Ask(netlink.Request, client, link.Ifindex) : best;
-        string noRoute = $"interface {link.Name} has no route to {client}";
-        if (route.Refusal is not null)
-            return noRoute;
-        // Without an IPv4 route, the kernel takes the client for a neighbour.
-        if (!IsUnanswered(netlink, new NeighbourKey(link.Ifindex, route.Gateway ?? client)))
-            return null;
-        if (route.Gateway is not null && route.Ifindex == link.Ifindex)
-            return $"the gateway {route.Gateway} does not answer on {link.Name}";
-        return best.Ifindex == link.Ifindex ? $"{client} is in the network of {link.Name}, but does not answer there" : noRoute;
+        if (hops.Length == 0)
+            return Answers(netlink, new NeighbourKey(link.Ifindex, client)) == true ? null : $"this machine has no route to {client}";
+        return Array.Find(hops, hop => Answers(netlink, new NeighbourKey(hop.Link.Ifindex, hop.Gateway ?? client)) == false) switch
+        {
+            null => null,
+            { Gateway: null } hop => $"{client} is in the network of {hop.Link.Name}, but does not answer there",
+            var hop => $"the gateway {hop.Gateway} does not answer on {hop.Link.Name}",
+        };
     }
 
-    /// <summary>Whether the kernel has asked for a neighbour's MAC address, and has no answer.</summary>
-    private static bool IsUnanswered(NetlinkSocket netlink, NeighbourKey key)
+    /// <summary>Whether the kernel has a neighbour's MAC address; null if it has not asked for it.</summary>
+    private static bool? Answers(NetlinkSocket netlink, NeighbourKey key)
     {
         Neighbour? neighbour = null;
         try
@@ -41,9 +37,9 @@ internal static class ReturnRoute
         }
         catch (BpfException e) when (e.Errno == Errno.ENOENT)
         {
-            return false;
+            return null;
         }
 
-        return neighbour is { IsUsable: false };
+        return neighbour?.IsUsable;
     }
 }

@@ -66,8 +66,8 @@ public sealed class HandshakeCountTests
     }
 
     [RootTheory]
-    [InlineData("198.51.100.7", "10.72.0.11", "10.71.0.9")]
-    [InlineData("2001:db8::7", "fd72::11", "fd71::9")]
+    [InlineData("198.51.100.7", "10.72.0.9", "10.71.0.9")]
+    [InlineData("2001:db8::7", "fd72::9", "fd71::9")]
     public void FindReturnObstacle_ByTheRoutes_NamesWhatKeepsTheAnswer(string distant, string privateGateway, string deadGateway)
     {
         IPAddress client = IPAddress.Parse(distant);
@@ -80,8 +80,8 @@ public sealed class HandshakeCountTests
         using KernelDataPlane plane = Start(lab, XdpMode.Tc, Web);
         (string? Gateway, string? Obstacle)[] steps =
         [
-            (null, $"interface pub0 has no route to {client}"),
-            (privateGateway, $"interface pub0 has no route to {client}"),
+            (null, $"this machine has no route to {client}"),
+            (privateGateway, $"the gateway {privateGateway} does not answer on priv0"),
             (deadGateway, $"the gateway {deadGateway} does not answer on pub0"),
             ($"{gateway}", null),
         ];

@@ -78,7 +78,7 @@ internal sealed class TrafficDiagnosis(IPathObserver observer, bool hasSourceNat
 
     private static Finding DescribeUnsent(ClientPath address, string obstacle) => address.Describe(
         FindingCode.NoRouteToClient,
-        $"the answers of nodes cannot be sent: {obstacle}; give the public interface a working route to the clients");
+        $"the answers of nodes cannot be sent: {obstacle}; give this replica a working route to the clients");
 
     private string? FindObstacle(ClientPath address, PathTraffic traffic) =>
         traffic.Client is { } client ? observer.FindReturnObstacle(address.Address, client) : null;
