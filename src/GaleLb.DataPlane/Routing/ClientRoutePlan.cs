@@ -98,8 +98,10 @@ internal sealed class ClientRoutePlan
     private static GaleRouteHop ValueOf(ClientHop hop)
     {
         GaleRouteHop value = new() { Ifindex = (uint)hop.Link.Ifindex, Mtu = (ushort)Math.Min(hop.Link.Mtu, ushort.MaxValue) };
+        if (hop.IsFoundByKernel)
+            return value;
         IPAddress gateway = hop.Gateway ?? IPAddress.IPv6Any;
-        return hop.IsFoundByKernel ? value : value with
+        return value with
         {
             Family = gateway.AddressFamily == AddressFamily.InterNetwork ? NetlinkRequests.FamilyIPv4 : NetlinkRequests.FamilyIPv6,
             Gateway = MemoryMarshal.Read<GaleAddress>(Prefix.Of(gateway).ToBytes()),
