@@ -20,7 +20,7 @@ namespace GaleLb.State.Addresses;
 /// <item>a decision of another term than its entry has no effect (<see cref="AssignAddress.Term"/>).</item>
 /// </list>
 /// </remarks>
-public sealed class AddressLeases
+public sealed partial class AddressLeases
 {
     /// <summary>How long a lease lasts from the moment when its holder asked.</summary>
     public static readonly TimeSpan Duration = TimeSpan.FromMilliseconds(500);
@@ -111,6 +111,7 @@ public sealed class AddressLeases
         if (_term != term || (_asked.TryGetValue(request.From, out (TimeSpan At, bool Takes, bool OnlySources) last) && last.At > now))
             return null;
         _asked[request.From] = (now, request.TakesAddresses, request.OnlySources);
+        FollowNetworks(request, now);
         if (now > _answeredAt + Silence)
             _answersSince = now;
         if (now > _answeredAt)
@@ -137,6 +138,8 @@ public sealed class AddressLeases
             if (_inTransit.Remove(key, out (MemberId From, bool IsGranted) transit) && !transit.IsGranted)
                 _inTransit[key] = transit with { IsGranted = true };
             bool leavesAsSource = assigned.Home == request.From ? ownSourcesLeave : sourcesLeave;
+            if (_networks.AreSeveral && !assigned.IsSource)
+                isLeaving = GivesWay(request, assigned.Address, now);
             if (IsWanted(assigned, now) || (assigned.IsSource ? leavesAsSource : isLeaving))
                 recalled.Add(held);
         }
@@ -198,7 +201,10 @@ public sealed class AddressLeases
             if (assigned.IsSource || IsWanted(assigned, now) || IsClosed(key, assigned.Epoch))
                 continue;
             MemberId[] better =
-                [.. Takers(assigned.Holder, isSource: false, now).Where(m => IsBetter(m, assigned.Holder, key, isSource: false))];
+            [
+                .. Takers(assigned.Holder, isSource: false, now, assigned.Address)
+                    .Where(m => IsBetter(m, assigned.Holder, key, isSource: false)),
+            ];
             if (Fittest(better, key, assigned, load) is not { } to)
                 continue;
             load[to] = load.GetValueOrDefault(to) + 1;
@@ -233,12 +239,12 @@ public sealed class AddressLeases
     private MemberId ChooseHolder(IpKey key, AddressAssignment? present, Dictionary<MemberId, int> load, TimeSpan now)
     {
         if (present is null)
-            return Fittest(Takers(except: MemberId.None, isSource: false, now), key, present, load) ?? MemberId.None;
+            return Fittest(Takers(except: MemberId.None, isSource: false, now, _addresses[key]), key, present, load) ?? MemberId.None;
         if (IsWanted(present, now))
             return present.Next;
         if (present.Holder.IsNone)
             return MemberId.None; // A new source address, which no connection has yet.
-        if (Fittest(Takers(except: present.Holder, present.IsSource, now), key, present, load) is { } successor)
+        if (Fittest(Takers(except: present.Holder, present.IsSource, now, present.Address), key, present, load) is { } successor)
             return successor;
         return CanHold(present.Holder, present.IsSource, now) ? present.Holder : MemberId.None;
     }
@@ -281,7 +287,8 @@ public sealed class AddressLeases
     }
 
     /// <summary>The leader cannot know when routers, or clients of a replica's own address, stop sending new connections.</summary>
-    private bool KeepsSourcesWhileDrained(MemberId member) => _needsSourcesAtHome || _asked.GetValueOrDefault(member).OnlySources;
+    private bool KeepsSourcesWhileDrained(MemberId member) =>
+        _needsSourcesAtHome || _asked.GetValueOrDefault(member).OnlySources || IsLastInANetwork(member);
 
     private bool IsClosed(IpKey key, LogIndex epoch) =>
         _closed.TryGetValue(key, out (LogIndex Epoch, AssignmentReason Reason) closed) && closed.Epoch >= epoch;
@@ -340,10 +347,13 @@ public sealed class AddressLeases
     private bool IsWanted(AddressAssignment assigned, TimeSpan now)
     {
         bool ignoresDrain = assigned.IsSource && (assigned.Holder.IsNone || KeepsSourcesWhileDrained(assigned.Next));
-        if (!(ignoresDrain ? IsReady(assigned.Next, isSource: true, now) : CanTake(assigned.Next, assigned.IsSource, now)))
+        bool isNextReady = ignoresDrain
+            ? IsReady(assigned.Next, isSource: true, now)
+            : CanTake(assigned.Next, assigned.IsSource, now, assigned.Address);
+        if (!isNextReady)
             return false;
         (ReplicaFitness holder, ReplicaFitness next) = (FitnessOf(assigned.Holder), FitnessOf(assigned.Next));
-        return !CanTake(assigned.Holder, assigned.IsSource, now) || !(assigned.IsSource
+        return !CanTake(assigned.Holder, assigned.IsSource, now, assigned.Address) || !(assigned.IsSource
             ? holder.ReplacesSourceOf(next, hasReplaced: true)
             : holder.Replaces(next, _servicesAt[IpKey.Of(assigned.Address)]));
     }
@@ -357,22 +367,28 @@ public sealed class AddressLeases
         ? FitnessOf(member).ReplacesSourceOf(FitnessOf(than)) || FitnessOf(member).Replaces(FitnessOf(than), FitnessOf(than).Services.Keys)
         : FitnessOf(member).Replaces(FitnessOf(than), _servicesAt[key]);
 
-    private bool CanTake(MemberId member, bool isSource, TimeSpan now) =>
-        IsReady(member, isSource, now) && !IsRelieved(member, isSource, now);
+    /// <param name="address">The address in question; null if its network does not matter.</param>
+    private bool CanTake(MemberId member, bool isSource, TimeSpan now, IPAddress? address = null) =>
+        IsReady(member, isSource, now, address) && !IsRelieved(member, isSource, now, address);
 
     /// <summary>Whether a replica is drained, and one that is not can hold addresses in its place.</summary>
-    private bool IsRelieved(MemberId member, bool isSource, TimeSpan now) => _drained.Contains(member) && IsUndrainedReady(isSource, now);
+    private bool IsRelieved(MemberId member, bool isSource, TimeSpan now, IPAddress? address = null) =>
+        _drained.Contains(member) && IsUndrainedReady(isSource, now, address);
 
-    private bool IsUndrainedReady(bool isSource, TimeSpan now) => _asked.Keys.Any(m => !_drained.Contains(m) && IsReady(m, isSource, now));
+    private bool IsUndrainedReady(bool isSource, TimeSpan now, IPAddress? address) =>
+        _asked.Keys.Any(m => !_drained.Contains(m) && IsReady(m, isSource, now, address));
 
-    private bool IsReady(MemberId member, bool isSource, TimeSpan now)
+    private bool IsReady(MemberId member, bool isSource, TimeSpan now, IPAddress? address = null)
     {
         if (!CanHold(member, isSource, now) || !_asked[member].Takes)
             return false;
-        return isSource || !_withoutSource.Contains(member);
+        if (isSource)
+            return true;
+        return !_withoutSource.Contains(member) && (address is null || _networks.Serves(member, address));
     }
 
-    private bool CanAnotherTake(MemberId than, bool isSource, TimeSpan now) => _asked.Keys.Any(m => m != than && CanTake(m, isSource, now));
+    private bool CanAnotherTake(MemberId than, bool isSource, TimeSpan now, IPAddress? address = null) =>
+        _asked.Keys.Any(m => m != than && CanTake(m, isSource, now, address));
 
     private bool CanHold(MemberId member, bool isSource, TimeSpan now)
     {
@@ -383,13 +399,14 @@ public sealed class AddressLeases
     }
 
     /// <summary>The replicas that are ready for one more address.</summary>
-    private MemberId[] Takers(MemberId except, bool isSource, TimeSpan now) =>
-        [.. _asked.Keys.Where(m => m != except && CanTake(m, isSource, now))];
+    private MemberId[] Takers(MemberId except, bool isSource, TimeSpan now, IPAddress? address = null) =>
+        [.. _asked.Keys.Where(m => m != except && CanTake(m, isSource, now, address))];
 
     /// <summary>The candidate with the fewest addresses, among those that no other one serves better; null without candidates.</summary>
     private MemberId? Fittest(MemberId[] candidates, IpKey key, AddressAssignment? present, Dictionary<MemberId, int> load) =>
         candidates.Length == 0 ? null : candidates.MinBy(
-            m => (candidates.Any(other => IsBetter(other, m, key, present is { IsSource: true })), load.GetValueOrDefault(m)));
+            m => (candidates.Any(other => IsBetter(other, m, key, present is { IsSource: true })), CountUnserved(m, present),
+                load.GetValueOrDefault(m)));
 
     /// <summary>The number of addresses of each replica.</summary>
     private static Dictionary<MemberId, int> Load(ClusterState state) =>

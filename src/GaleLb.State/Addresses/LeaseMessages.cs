@@ -20,7 +20,11 @@ public readonly record struct AddressEpoch(IPAddress Address, LogIndex Epoch);
 /// </param>
 public sealed record LeaseRequest(
     MemberId From, ulong Instance, bool TakesAddresses, ImmutableArray<AddressEpoch> Returned, Term Term, TimeSpan? SinceEarlierLeader,
-    bool OnlySources = false);
+    bool OnlySources = false)
+{
+    /// <summary>The requester's public interfaces; null unless it knows that some replica has several.</summary>
+    public PublicNetworks? Networks { get; init; }
+}
 
 /// <summary>The leader's answer.</summary>
 /// <param name="Granted">The requester may use these until <see cref="AddressLeases.Duration"/> after it asked.</param>

@@ -25,6 +25,9 @@ public sealed record ReplicaFitness(
     public static ReplicaFitness Unknown { get; } = new(
         TakesAddresses: false, IsCurrent: false, IsOutdated: false, ImmutableSortedDictionary<string, ServiceReach>.Empty, LogIndex.Zero);
 
+    /// <inheritdoc cref="LeaseRequest.Networks"/>
+    public PublicNetworks? Networks { get; init; }
+
     /// <summary>Whether it has a fault for which an address may leave it.</summary>
     public bool IsImpaired => IsOutdated || Services.Values.Any(s => s.IsUnreached);
 

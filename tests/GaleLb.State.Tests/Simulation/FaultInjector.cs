@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.State.Addresses;
 using GaleLb.State.Tests.Simulation.Leases;
 
@@ -7,6 +8,9 @@ namespace GaleLb.State.Tests.Simulation;
 /// <summary>Causes the faults of one run.</summary>
 internal sealed class FaultInjector
 {
+    private static readonly PublicNetwork[] AllNetworks =
+        [new("four", HasLink: true, [IPNetwork.Parse("192.0.2.0/24")]), new("six", HasLink: true, [IPNetwork.Parse("2001:db8::/64")])];
+
     private readonly World _world;
     private readonly int _intervalMax;
 
@@ -37,7 +41,7 @@ internal sealed class FaultInjector
         FaultKinds kind = _world.Pick(
         [
             FaultKinds.Partitions, FaultKinds.Crashes, FaultKinds.Pauses, FaultKinds.Transfers, FaultKinds.Successions,
-            FaultKinds.Membership, FaultKinds.Fitness,
+            FaultKinds.Membership, FaultKinds.Fitness, FaultKinds.Links,
         ]);
         if (Kinds.HasFlag(kind))
             Cause(kind, DrawVictim(), _world.Between(50, 1500));
@@ -79,6 +83,10 @@ internal sealed class FaultInjector
                 foreach (Machine machine in _world.Machines)
                     machine.Fitness = DrawFitness(isImpaired: machine == victim || _world.Random.Next(4) == 0);
                 break;
+            case FaultKinds.Links:
+                victim.Networks = DrawNetworks();
+                _world.After(duration, () => victim.Networks = new([.. AllNetworks]));
+                break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(kind), kind, "This kind of fault is no event.");
         }
@@ -93,6 +101,11 @@ internal sealed class FaultInjector
             AddressCommands.Web.Name, new ServiceReach(2, answering, answering == 0));
         return ReplicaFitness.Unknown with { TakesAddresses = true, IsCurrent = !isOutdated, IsOutdated = isOutdated, Services = services };
     }
+
+    /// <summary>Draws interfaces with and without a link. A replica of an earlier release reports none.</summary>
+    private PublicNetworks? DrawNetworks() => _world.Pick([0, 1, 2, 2, 2]) is > 0 and int count
+        ? new([.. AllNetworks.Take(count).Select(network => network with { HasLink = _world.Random.Next(2) == 0 })])
+        : null;
 
     private void Transfer(TimeSpan delay, Machine to) => _world.After(delay, to, replica => replica.Campaign());
 

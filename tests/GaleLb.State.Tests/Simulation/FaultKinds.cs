@@ -19,6 +19,7 @@ internal enum FaultKinds
     Membership = 1 << 8,
     LateProposals = 1 << 9,
     Fitness = 1 << 10,
+    Links = 1 << 11,
 }
 
 internal static class FaultKindNames

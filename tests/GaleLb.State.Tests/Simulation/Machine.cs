@@ -37,6 +37,8 @@ internal sealed class Machine
     /// <summary>How well it serves clients, as leaders see it.</summary>
     public ReplicaFitness Fitness { get; set; } = ReplicaFitness.Unknown;
 
+    public PublicNetworks? Networks { get; set; }
+
     public TimeSpan PausedUntil { get; set; }
 
     /// <summary>Until when the machine exchanges no messages.</summary>

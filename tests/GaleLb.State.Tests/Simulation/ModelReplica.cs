@@ -50,7 +50,7 @@ internal sealed class ModelReplica : ILeaseReplica
     {
         DelayCampaign();
         After(TimeSpan.Zero, Tick);
-        After(TimeSpan.Zero, new LeaseHolder(this, _machine.Kernel, _world.Random, _world.Bug).Run);
+        After(TimeSpan.Zero, new LeaseHolder(this, _machine.Kernel, _world.Random, _world.Bug) { Networks = () => _machine.Networks }.Run);
     }
 
     public TimeSpan? SinceLeaderBefore(Term term) => Clock - (_confirmed.Term < term ? _confirmed.At : _confirmed.EarlierAt);

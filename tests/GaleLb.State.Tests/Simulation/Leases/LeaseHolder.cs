@@ -14,6 +14,8 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
     /// <summary>Until when the replica wants no addresses, as if it were not ready or about to stop.</summary>
     private TimeSpan _declinesUntil;
 
+    public Func<PublicNetworks?> Networks { get; init; } = static () => null;
+
     /// <summary>Asks for leases from now on, until the process ends.</summary>
     public void Run()
     {
@@ -28,7 +30,10 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
         (Term term, MemberId leader) = replica.Leadership;
         if (leader.IsNone)
             return;
-        LeaseRequest request = _held.Ask(replica.Clock >= _declinesUntil, term, replica.SinceLeaderBefore(term));
+        LeaseRequest request = _held.Ask(replica.Clock >= _declinesUntil, term, replica.SinceLeaderBefore(term)) with
+        {
+            Networks = Networks(),
+        };
         TimeSpan askedAt = replica.Clock;
         replica.Call(leader, request, answer => Answered(request, answer, bug == LeaseBug.LeaseFromAnswer ? replica.Clock : askedAt));
     }
