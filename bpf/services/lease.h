@@ -20,6 +20,7 @@ enum gale_lease_flag {
 	GALE_LEASE_ROUTED = 4,	/* clients come by routes. Without a lease, SYNs are dropped, since repeated ones reach another replica */
 	GALE_LEASE_LEAVING = 8, /* being handed over: this replica does not answer for it, but serves packets that still arrive */
 	GALE_LEASE_LOCAL_SOURCE = 16, /* a service address that is also the NAT source of its connections to nodes on this machine */
+	GALE_LEASE_RELAYED = 512,     /* not held, and without a link here. claimed_ns is the private MAC address of the holder */
 };
 
 /* Value of address_leases (HASH by address). It has every address that moves, also while another replica holds it. */
@@ -147,6 +148,8 @@ static __always_inline void lease_note_claim(const struct gale_address *address,
 		return;
 	/* So does a machine with two interfaces on one switch. */
 	if (options.several_public && is_public_mac_global(mac_as_number(mac)))
+		return;
+	if (lease->flags & GALE_LEASE_RELAYED)
 		return;
 	own = bpf_map_lookup_elem(&public_mac, &zero);
 	if (own && *own != mac_as_number(mac))

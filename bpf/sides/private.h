@@ -17,6 +17,7 @@
 #include "sides/private_probe.h"
 #include "sides/private_refuse.h"
 #include "forwarding/proxy.h"
+#include "forwarding/relay.h"
 #include "forwarding/removed.h"
 #include "forwarding/rewrite.h"
 #include "services/service.h"
@@ -220,6 +221,13 @@ static __always_inline int private_l4(struct __sk_buff *skb, struct packet *pack
 	route = route_to_client(settings, flow);
 	if (unlikely(skb_leaving_length(skb, packet) > route_mtu(settings, route)))
 		return private_refuse_too_big(skb, packet, route_mtu(settings, route));
+	if (unlikely(settings->flags & GALE_CONFIG_RELAYS) && !flow_is_half_open(flow)) {
+		reason = relay_to_holder(skb, packet, flow);
+		if (reason < 0)
+			return private_exit(packet, GALE_DROP_REWRITE, TC_ACT_SHOT);
+		if (reason)
+			return private_exit(packet, GALE_RETURNED_L4, bpf_redirect(settings->private_ifindex, 0));
+	}
 	/* Errors quote the packet as it came. */
 	if (unlikely(packet->tcp_flags & TCP_SYN) && settings->flags & GALE_CONFIG_CLAMP_MSS) {
 		struct gale_next_hop *hop = next_hop_lookup(flow->node_index);

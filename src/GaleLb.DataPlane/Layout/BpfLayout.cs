@@ -726,6 +726,8 @@ public enum GaleConfigFlag : uint
     RoutesV6 = 67108864,
     /// <summary>some service addresses have their own view in client_routes</summary>
     RouteViews = 134217728,
+    /// <summary>some leases have GALE_LEASE_RELAYED</summary>
+    Relays = 1048576,
 }
 
 /// <summary>Bits of client_end_marks and node_end_marks, in a flow with GALE_GENERATION_ENDED.</summary>
@@ -820,6 +822,8 @@ public enum GaleLeaseFlag : uint
     Leaving = 8,
     /// <summary>a service address that is also the NAT source of its connections to nodes on this machine</summary>
     LocalSource = 16,
+    /// <summary>not held, and without a link here. claimed_ns is the private MAC address of the holder</summary>
+    Relayed = 512,
 }
 
 public static class GaleLimit
