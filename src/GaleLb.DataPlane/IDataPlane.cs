@@ -139,6 +139,10 @@ public interface IDataPlane : IDisposable
     /// <summary>False if service addresses would be of no use here, because an interface has no link.</summary>
     bool CanHoldAddresses { get; }
 
+    /// <summary>Returns the interfaces on which service addresses move, or null. The object is the same until they change.</summary>
+    /// <param name="evenOne">Whether a single interface is of interest too, because another replica has several.</param>
+    State.Addresses.PublicNetworks? ReadPublicNetworks(bool evenOne);
+
     /// <summary>
     /// Takes the leases of all service addresses that move between replicas: uses held ones, and neither answers for others nor opens
     /// connections to them. Called several times a second, also if nothing has changed.

@@ -128,6 +128,8 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public bool CanHoldAddresses => !options.IsWitness;
 
+    public State.Addresses.PublicNetworks? ReadPublicNetworks(bool evenOne) => null;
+
     /// <summary>The same for routed addresses.</summary>
     public IReadOnlyCollection<ServiceAddressLease> Routed { get; private set; } = [];
 

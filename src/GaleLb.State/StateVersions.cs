@@ -81,6 +81,9 @@ public static class StateVersions
     public const uint SizeLimits = 8;
     public const uint MemberDrains = 8;
 
+    /// <summary>Each leader gives a service address only to replicas that have a link to its network.</summary>
+    public const uint PublicNetworks = 8;
+
     /// <summary>A service keeps its former check and ports while no node passes the new ones.</summary>
     public const uint HeldChanges = 8;
 
@@ -133,6 +136,7 @@ public static class StateVersions
         (HeldChanges, "services that keep their check and port while no node passes the new ones"),
         (CheckFallbacks, "fallback_port, refusal_grace and port_optional of checks"),
         (MemberDrains, "galectl cluster drain"),
+        (PublicNetworks, "service addresses that follow the links of several public interfaces"),
         (ReservedPools, "auto_assign and namespaces of pools"),
         (SourceOwners, "sources of nodes whose commands name their owner"),
         (GroupBindings, "groups that are bound to their Kubernetes cluster"),

@@ -22,6 +22,9 @@ internal sealed class ArpSettings(Link publicLink, Link privateLink, bool movesA
     private SegmentProbe? _probe;
     private TimeSpan? _probedAt;
 
+    /// <summary>The replica has other public interfaces, with service addresses of their own.</summary>
+    public bool IsOneOfSeveral { get; init; }
+
     /// <summary>Returns a warning with the command that helps; null if the settings are right. Called repeatedly.</summary>
     /// <param name="isMachineShared">Moving addresses are on no interface, so the kernel never names them.</param>
     public string? Check(TimeSpan now, bool isMachineShared = false)
@@ -36,7 +39,14 @@ internal sealed class ArpSettings(Link publicLink, Link privateLink, bool movesA
                 + "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2";
         }
 
-        return movesAddresses && !isMachineShared && Read("arp_announce", publicLink) != 2
+        bool holdsAddresses = movesAddresses && !isMachineShared;
+        if (holdsAddresses && IsOneOfSeveral && Read("arp_ignore", publicLink) == 0)
+        {
+            return $"{publicLink.Name} also answers ARP requests for the service addresses of the other public interfaces; to fix it: "
+                + "sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2";
+        }
+
+        return holdsAddresses && Read("arp_announce", publicLink) != 2
             ? "after losing a service address, this replica may still draw packets for it (failover = \"arp\"); to fix it: sysctl -w "
             + "net.ipv4.conf.all.arp_announce=2"
             : null;

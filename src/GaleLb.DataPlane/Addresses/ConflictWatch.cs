@@ -107,7 +107,11 @@ internal sealed class ConflictWatch : IDisposable
     {
         foreach (IGrouping<AddressFamily, IPAddress> family in due.GroupBy(a => a.AddressFamily))
         {
-            IPAddress[] own = [.. network.AddressesOf(_link.Ifindex).Select(a => a.Address).Where(a => a.AddressFamily == family.Key)];
+            IPAddress[] own =
+            [
+                .. network.AddressesOf(_link.Ifindex).Select(a => a.Address)
+                    .Where(a => a.AddressFamily == family.Key && !a.Equals(Segment.Placeholder)),
+            ];
             IPAddress? from = family.Key == AddressFamily.InterNetwork ? IPAddress.Any : own.MaxBy(a => a.IsIPv6LinkLocal);
             if (from is null)
                 continue;

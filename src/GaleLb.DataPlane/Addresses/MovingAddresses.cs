@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
@@ -9,11 +10,11 @@ namespace GaleLb.DataPlane.Addresses;
 
 /// <summary>
 /// Puts the leases of addresses into effect: writes them for the packet programs, keeps held addresses on their interface, and announces
-/// them. Service addresses are on the public interface, NAT source addresses on the private one. The addresses on the interface have a
+/// them. Service addresses are on a public interface, NAT source addresses on the private one. The addresses on the interface have a
 /// lifetime, so that a killed process leaves none behind. On a shared machine they are on no interface, and the packet programs answer
 /// for them. Thread-safe.
 /// </summary>
-internal sealed class MovingAddresses : IDisposable
+internal sealed partial class MovingAddresses : IDisposable
 {
     /// <summary>The packet programs stop answers much earlier, when the lease is over.</summary>
     internal static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(4);
@@ -31,19 +32,18 @@ internal sealed class MovingAddresses : IDisposable
     /// </summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromSeconds(1);
 
-    private sealed class Held(TimeSpan now, Link link, ConflictWatch? watch)
+    private sealed class Held(TimeSpan now, Segment segment)
     {
-        public Link Link { get; } = link;
-
-        public ConflictWatch? Watch { get; } = watch;
+        public Segment Segment { get; } = segment;
 
         public AnnouncementSchedule Announcements { get; set; } = new(now);
     }
 
     private readonly Lock _gate = new();
     private readonly KernelMaps _maps;
-    private readonly Link _publicLink;
-    private volatile Link _privateLink;
+    private readonly List<Segment> _segments = [];
+    private readonly ImmutableArray<Segment> _public;
+    private readonly Segment _private;
     private readonly GaleLeaseFlag _flags;
     private readonly bool _expectsCopies;
     private readonly Dictionary<GaleAddress, Held> _held = [];
@@ -53,9 +53,6 @@ internal sealed class MovingAddresses : IDisposable
     private readonly Dictionary<GaleAddress, ulong> _epochs = [];
     private readonly NetlinkSocket _requests = NetlinkSocket.Open();
     private readonly TemporaryAddresses _addresses = new(Lifetime);
-    private readonly FrameSocket _publicFrames;
-    private readonly FrameSocket? _privateFrames;
-    private readonly ConflictWatch? _publicWatch, _privateWatch;
     private ImmutableHashSet<IPAddress> _known;
 
     /// <summary>The addresses that were applied last; null before the first time.</summary>
@@ -64,7 +61,6 @@ internal sealed class MovingAddresses : IDisposable
     private TimeSpan? _arrived;
     private bool _hasApplied;
     private volatile bool _isShared;
-    private volatile InterfaceAddress[] _privateSubnets;
     private volatile string? _failure;
 
     /// <param name="network">Without the addresses that move.</param>
@@ -72,25 +68,22 @@ internal sealed class MovingAddresses : IDisposable
     /// <param name="expectsCopies">Other replicas copy their connections to this one.</param>
     /// <exception cref="BpfException">The kernel refused.</exception>
     public MovingAddresses(
-        KernelMaps maps, NetworkSnapshot network, Link publicLink, Link privateLink, GaleLeaseFlag flags, bool expectsCopies)
+        KernelMaps maps, NetworkSnapshot network, ImmutableArray<Link> publicLinks, Link privateLink, GaleLeaseFlag flags,
+        bool expectsCopies)
     {
-        (_maps, _publicLink, _privateLink, _expectsCopies) = (maps, publicLink, privateLink, expectsCopies);
-        _flags = flags;
-        _privateSubnets = [.. network.AddressesOf(privateLink.Ifindex)];
+        (_maps, _flags, _expectsCopies) = (maps, flags, expectsCopies);
         try
         {
-            _publicFrames = FrameSocket.Open(publicLink.Ifindex);
-            _privateFrames = privateLink.IsHeaderless ? null : FrameSocket.Open(privateLink.Ifindex);
-            _publicWatch = flags.HasFlag(GaleLeaseFlag.Routed) ? null : new ConflictWatch(publicLink, network);
-            _privateWatch = privateLink.IsHeaderless || !expectsCopies ? null : new ConflictWatch(privateLink, network);
+            foreach (Link link in publicLinks)
+                _segments.Add(new Segment(link, network, isWatched: !flags.HasFlag(GaleLeaseFlag.Routed)));
+            _public = [.. _segments];
+            _segments.Add(_private = new Segment(privateLink, network, isWatched: expectsCopies));
+            ReadRoutes();
+            UpdateNetworks(BootClock.Now);
         }
         catch
         {
-            _publicFrames?.Dispose();
-            _privateFrames?.Dispose();
-            _publicWatch?.Dispose();
-            _addresses.Dispose();
-            _requests.Dispose();
+            Dispose();
             throw;
         }
 
@@ -131,13 +124,13 @@ internal sealed class MovingAddresses : IDisposable
         }
     }
 
-    /// <summary>All addresses that move, each with the interface at which this replica would hold it.</summary>
+    /// <summary>All addresses that move, each with the interface at which this replica would hold it, if that exists.</summary>
     public ImmutableArray<NeighbourKey> Interfaces
     {
         get
         {
             lock (_gate)
-                return [.. _written.Select(a => new NeighbourKey(LinkOf(a.Value).Ifindex, a.Key.ToIPAddress()))];
+                return [.. _written.SelectMany(a => PlaceOf(a.Key.ToIPAddress(), a.Value))];
         }
     }
 
@@ -152,7 +145,7 @@ internal sealed class MovingAddresses : IDisposable
     }
 
     /// <summary>
-    /// Whether clients can reach the public interface, as far as this machine knows. If routers bring them here, the way to the nodes
+    /// Whether clients can reach any public interface, as far as this machine knows. If routers bring them here, the way to the nodes
     /// counts too: without it, this replica loses only its source addresses.
     /// </summary>
     public bool HasCarrier
@@ -160,7 +153,7 @@ internal sealed class MovingAddresses : IDisposable
         get
         {
             lock (_gate)
-                return HasLink(_publicLink) && (!_flags.HasFlag(GaleLeaseFlag.Routed) || HasLink(_privateLink));
+                return _public.Any(s => s.HasLink(_requests)) && (!_flags.HasFlag(GaleLeaseFlag.Routed) || _private.HasLink(_requests));
         }
     }
 
@@ -168,17 +161,15 @@ internal sealed class MovingAddresses : IDisposable
     public string? Failure => _failure;
 
     /// <summary>Other machines that have lately answered for addresses of this replica.</summary>
-    public ImmutableArray<AddressConflict> Conflicts => [.. _publicWatch?.Conflicts ?? [], .. _privateWatch?.Conflicts ?? []];
+    public ImmutableArray<AddressConflict> Conflicts => [.. _segments.SelectMany(segment => segment.Watch?.Conflicts ?? [])];
 
     /// <summary>Uses the present MAC addresses and permanent addresses of the interfaces from now on.</summary>
     /// <param name="network">Without the addresses that move.</param>
     public void Follow(NetworkSnapshot network)
     {
-        if (network.Find(_privateLink.Name) is { } side && side.Ifindex == _privateLink.Ifindex)
-            _privateLink = side;
-        _privateSubnets = [.. network.AddressesOf(_privateLink.Ifindex)];
-        _publicWatch?.Follow(network);
-        _privateWatch?.Follow(network);
+        foreach (Segment segment in _segments)
+            segment.Follow(network);
+        _hasNetworkChanged = true;
     }
 
     /// <summary>Removes the addresses from the interfaces, also those of an earlier process, or puts the held ones there again.</summary>
@@ -197,7 +188,7 @@ internal sealed class MovingAddresses : IDisposable
                 if (isShared)
                     mine.Announcements = new AnnouncementSchedule(now);
                 else
-                    _addresses.Keep(mine.Link.Ifindex, address.ToIPAddress(), now);
+                    Keep(mine.Segment, address.ToIPAddress(), now);
             }
         }
     }
@@ -206,7 +197,8 @@ internal sealed class MovingAddresses : IDisposable
     public bool IsLocalSource(IPAddress address)
     {
         bool needsOne = _isShared && !_expectsCopies;
-        return needsOne && _publicLink.Ifindex == _privateLink.Ifindex && _privateSubnets.Any(own => own.HasInSubnet(address));
+        return needsOne && SegmentOf(address, isSource: false).Ifindex == _private.Ifindex
+            && _private.Own.Any(own => own.HasInSubnet(address));
     }
 
     /// <summary>Applies the leases of all service addresses that move. Called often, also if nothing has changed.</summary>
@@ -271,8 +263,14 @@ internal sealed class MovingAddresses : IDisposable
                 _arrived = null;
             }
 
-            string? unasked = Run(_publicWatch, now), unaskedPrivate = Run(_privateWatch, now);
-            _failure = problem ?? unasked ?? unaskedPrivate;
+            UpdateRelayFlag();
+            foreach (Segment segment in _segments)
+            {
+                string? unasked = segment.RunWatch(now);
+                problem ??= unasked;
+            }
+
+            _failure = problem;
         }
     }
 
@@ -280,26 +278,10 @@ internal sealed class MovingAddresses : IDisposable
     {
         lock (_gate)
         {
-            _publicFrames.Dispose();
-            _privateFrames?.Dispose();
-            _publicWatch?.Dispose();
-            _privateWatch?.Dispose();
+            foreach (Segment segment in _segments)
+                segment.Dispose();
             _addresses.Dispose();
             _requests.Dispose();
-        }
-    }
-
-    /// <summary>Returns what went wrong, or null.</summary>
-    private static string? Run(ConflictWatch? watch, TimeSpan now)
-    {
-        try
-        {
-            watch?.Run(now);
-            return null;
-        }
-        catch (BpfException e)
-        {
-            return e.Message;
         }
     }
 
@@ -307,53 +289,40 @@ internal sealed class MovingAddresses : IDisposable
     private string? Apply(GaleAddress address, ServiceAddressLease lease, TimeSpan now)
     {
         bool isHeld = lease.Until > TimeSpan.Zero;
-        bool isClaimed = isHeld && _maps.AddressLeases.TryLookUp(address, out GaleLease present) && present.ClaimedNs != 0;
-        GaleLease next = new()
-        {
-            UntilNs = isHeld ? (ulong)lease.Until.Ticks * 100 : 0,
-            Flags = _flags | (lease.IsSource ? GaleLeaseFlag.Source : GaleLeaseFlag.None),
-        };
-        if (isHeld && IsLocalSource(lease.Address))
-            next.Flags |= GaleLeaseFlag.LocalSource;
-
-        // Only if connections are copied: others would end when the new holder gets their packets.
-        bool mayHandOver = !isHeld && !lease.IsSource && _expectsCopies;
-        if (mayHandOver && _written.TryGetValue(address, out GaleLease last) && last.UntilNs > (ulong)now.Ticks * 100)
-        {
-            next = last.Flags == GaleLeaseFlag.Leaving ? last : new GaleLease
-            {
-                UntilNs = (ulong)(now + HandOverTime).Ticks * 100,
-                Flags = GaleLeaseFlag.Leaving,
-            };
-        }
+        ulong claimedNs = isHeld && _maps.AddressLeases.TryLookUp(address, out GaleLease present) ? ClaimOf(present) : 0;
+        bool isClaimed = claimedNs != 0;
+        Segment segment = SegmentOf(lease.Address, lease.IsSource);
+        GaleLease next = ToMapValue(address, lease, now) with { Ifindex = HasSeveral && !lease.IsSource ? (uint)segment.Ifindex : 0 };
 
         // A renewed lease forgets the claim. One that is over keeps it, since that ends the use of the address.
-        if (!_written.TryGetValue(address, out GaleLease before) || before.UntilNs != next.UntilNs || before.Flags != next.Flags)
+        if (!_written.TryGetValue(address, out GaleLease before) || before != next)
         {
-            _maps.AddressLeases.Update(address, next);
+            _maps.AddressLeases.Update(address, isClaimed && before.UntilNs == next.UntilNs ? next with { ClaimedNs = claimedNs } : next);
             _written[address] = next;
         }
 
         bool keepsAfterExpiry = _flags.HasFlag(GaleLeaseFlag.Keep) && !isClaimed;
         if (!isHeld || (now > lease.Until && !keepsAfterExpiry))
             return Release(address);
+        if (_held.TryGetValue(address, out Held? elsewhere) && elsewhere.Segment != segment && Release(address) is { } refusal)
+            return refusal;
         if (!_held.TryGetValue(address, out Held? mine))
         {
-            _held[address] = mine = lease.IsSource ? new Held(now, _privateLink, _privateWatch) : new Held(now, _publicLink, _publicWatch);
+            _held[address] = mine = new Held(now, segment);
             ExpectCopies(now);
         }
 
-        mine.Watch?.History.Hold(lease.Address, lease.Until, now);
+        segment.Watch?.History.Hold(lease.Address, lease.Until, now);
         // This replica may be cut off, and others open connections meanwhile.
         if (now > lease.Until)
             ExpectCopies(now);
         try
         {
             if (!_isShared)
-                _addresses.Keep(mine.Link.Ifindex, lease.Address, now);
+                Keep(segment, lease.Address, now);
             // Without a lease, a source address may be another replica's, which has not been heard here yet.
             if ((now <= lease.Until || !lease.IsSource) && mine.Announcements.IsDue(now, isClaimed))
-                Announce(lease);
+                segment.Announce(lease.Address);
             return null;
         }
         catch (BpfException e)
@@ -361,6 +330,29 @@ internal sealed class MovingAddresses : IDisposable
             return e.Message;
         }
     }
+
+    private GaleLease ToMapValue(GaleAddress address, ServiceAddressLease lease, TimeSpan now)
+    {
+        GaleLeaseFlag flags = _flags | (lease.IsSource ? GaleLeaseFlag.Source : GaleLeaseFlag.None);
+        if (lease.Until > TimeSpan.Zero)
+        {
+            flags |= IsLocalSource(lease.Address) ? GaleLeaseFlag.LocalSource : GaleLeaseFlag.None;
+            return new GaleLease { UntilNs = (ulong)lease.Until.Ticks * 100, Flags = flags };
+        }
+
+        // The new holder can continue connections only if they are copied.
+        if (lease.IsSource || !_expectsCopies)
+            return new GaleLease { Flags = flags };
+        if (lease.Relay is { } holder && FindRelay(holder, now) is > 0 and ulong mac)
+            return new GaleLease { ClaimedNs = mac, Flags = GaleLeaseFlag.Relayed };
+        if (!_written.TryGetValue(address, out GaleLease last) || last.UntilNs <= (ulong)now.Ticks * 100)
+            return new GaleLease { Flags = flags };
+        return last.Flags == GaleLeaseFlag.Leaving
+            ? last
+            : new GaleLease { UntilNs = (ulong)(now + HandOverTime).Ticks * 100, Flags = GaleLeaseFlag.Leaving };
+    }
+
+    private static ulong ClaimOf(GaleLease lease) => lease.Flags.HasFlag(GaleLeaseFlag.Relayed) ? 0 : lease.ClaimedNs;
 
     /// <summary>Whether the leases are for the same addresses as last time, as usual.</summary>
     private bool AreLast(IReadOnlyList<ServiceAddressLease> leases)
@@ -376,24 +368,8 @@ internal sealed class MovingAddresses : IDisposable
         return true;
     }
 
-    private Link LinkOf(GaleLease lease) => lease.Flags.HasFlag(GaleLeaseFlag.Source) ? _privateLink : _publicLink;
-
-    private bool HasLink(Link link)
-    {
-        bool hasCarrier = false;
-        try
-        {
-            _requests.Request(
-                NetlinkRequests.GetLink(link.Ifindex), (in NetlinkMessage m) => hasCarrier = Link.Parse(m.Payload) is { HasCarrier: true },
-                $"read the state of {link.Name}");
-        }
-        catch (BpfException e) when (e.Errno == Errno.ENODEV)
-        {
-            return false; // It was removed.
-        }
-
-        return hasCarrier;
-    }
+    private NeighbourKey[] PlaceOf(IPAddress address, GaleLease lease) =>
+        SegmentOf(address, lease.Flags.HasFlag(GaleLeaseFlag.Source)) is { Exists: true } segment ? [new(segment.Ifindex, address)] : [];
 
     private void ExpectCopies(TimeSpan now)
     {
@@ -404,12 +380,11 @@ internal sealed class MovingAddresses : IDisposable
         _arrived = now;
     }
 
-    private void Announce(ServiceAddressLease lease)
+    private void Keep(Segment segment, IPAddress address, TimeSpan now)
     {
-        if (lease.IsSource)
-            _privateFrames?.Send(Announcement.Frame(lease.Address, _privateLink.Mac));
-        else
-            _publicFrames.Send(Announcement.Frame(lease.Address, _maps.ReadPublicMac()));
+        if (HasSeveral && address.AddressFamily == AddressFamily.InterNetwork && segment != _private)
+            segment.KeepRoutes(_requests);
+        _addresses.Keep(segment.Ifindex, address, now);
     }
 
     /// <summary>Removes an address from the interface if this process has put it there.</summary>
@@ -417,10 +392,10 @@ internal sealed class MovingAddresses : IDisposable
     {
         if (!_held.Remove(address, out Held? mine))
             return null;
-        mine.Watch?.History.Release(address.ToIPAddress());
+        mine.Segment.Watch?.History.Release(address.ToIPAddress());
         try
         {
-            _addresses.Remove(mine.Link.Ifindex, address.ToIPAddress());
+            _addresses.Remove(mine.Segment.Ifindex, address.ToIPAddress());
             return null;
         }
         catch (BpfException e)

@@ -6,4 +6,10 @@ namespace GaleLb.DataPlane.Addresses;
 /// <param name="Until">On the clock of <see cref="IDataPlane.LeaseClock"/>; zero: another replica holds it, or none.</param>
 /// <param name="IsSource">A NAT source address, to which nodes answer. Otherwise a service address.</param>
 /// <param name="Epoch">Another one each time when a replica gets the address.</param>
-public readonly record struct ServiceAddressLease(IPAddress Address, TimeSpan Until, bool IsSource = false, ulong Epoch = 0);
+public readonly record struct ServiceAddressLease(IPAddress Address, TimeSpan Until, bool IsSource = false, ulong Epoch = 0)
+{
+    /// <summary>
+    /// The private address of the holder, if this replica has no link to the network of the service address. Answers of nodes go there.
+    /// </summary>
+    public IPAddress? Relay { get; init; }
+}

@@ -31,6 +31,8 @@ public sealed partial class KernelDataPlane
 
     public bool CanHoldAddresses => _moving?.HasCarrier ?? _routed is not null;
 
+    public State.Addresses.PublicNetworks? ReadPublicNetworks(bool evenOne) => _moving?.ReadNetworks(evenOne);
+
     public ImmutableArray<IPAddress> HeldAddresses => [.. _moving?.InUse ?? [], .. _routed?.InUse ?? []];
 
     public ImmutableArray<AddressConflict> AddressConflicts => _moving?.Conflicts ?? [];
@@ -109,7 +111,7 @@ public sealed partial class KernelDataPlane
         _options.SelfAddresses.IsEmpty
             ? _own.Follow(
                 _publicLinks.SelectMany(link => network.AddressesOf(link.Ifindex)).Select(a => a.Address)
-                    .Where(a => !a.IsIPv6LinkLocal && _moving?.Known.Contains(a) != true), NowMs())
+                    .Where(a => !a.IsIPv6LinkLocal && !a.Equals(Segment.Placeholder) && _moving?.Known.Contains(a) != true), NowMs())
             : _options.SelfAddresses)
     {
         HostAddresses =

@@ -8,7 +8,7 @@ public sealed partial class KernelDataPlane
     /// <summary>How long the status shows that programs were removed.</summary>
     private static readonly TimeSpan RemovalShown = TimeSpan.FromMinutes(10);
 
-    private ArpSettings? _arpSettings;
+    private ArpSettings[]? _arpSettings;
     private (string Interfaces, int Count, TimeSpan At)? _removal;
     private volatile string[] _hostWarnings = [];
 
@@ -18,9 +18,12 @@ public sealed partial class KernelDataPlane
         {
             if (_stopping)
                 return;
-            _arpSettings ??= new ArpSettings(_publicLink, _privateLink, _options.MovesAddresses && !_options.RoutesAddresses);
+            bool movesByArp = _options.MovesAddresses && !_options.RoutesAddresses, areSeveral = _publicLinks.Length > 1;
+            _arpSettings ??=
+                [.. _publicLinks.Select(link => new ArpSettings(link, _privateLink, movesByArp) { IsOneOfSeveral = areSeveral })];
             TimeSpan now = BootClock.Now;
-            string?[] warnings = [RestorePrograms(now), _arpSettings.Check(now, _isShared), CheckStrayClients(now)];
+            string? arp = _arpSettings.Select(settings => settings.Check(now, _isShared)).OfType<string>().FirstOrDefault();
+            string?[] warnings = [RestorePrograms(now), arp, CheckStrayClients(now)];
             _hostWarnings = [.. warnings.OfType<string>()];
             // Another process may have removed all programs with their pins (--detach).
             if (PinDirectory.Has(_pins.TcPrivateProgram))
@@ -28,6 +31,8 @@ public sealed partial class KernelDataPlane
             if (_table is not null)
                 UpdateReplicas(_table);
         }
+
+        _moving?.ReadRoutes();
     }
 
     /// <summary>Returns a warning if another program has removed some, or has taken their place.</summary>

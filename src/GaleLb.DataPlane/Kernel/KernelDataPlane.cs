@@ -119,7 +119,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             GaleLeaseFlag flags =
                 (options.KeepsAddresses ? GaleLeaseFlag.Keep : GaleLeaseFlag.None) | (options.RoutesAddresses ? GaleLeaseFlag.Routed
                     : GaleLeaseFlag.None);
-            _moving = new MovingAddresses(maps, network, _publicLink, _privateLink, flags, options.CopyFlows);
+            _moving = new MovingAddresses(maps, network, _publicLinks, _privateLink, flags, options.CopyFlows);
             rollback.OnFailure(_moving.Dispose);
         }
 
@@ -437,7 +437,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _directCopier.Dispose();
         _silenceMemory.Dispose();
         _nextHops.Dispose();
-        _arpSettings?.Dispose();
+        Array.ForEach(_arpSettings ?? [], settings => settings.Dispose());
         _groups.Dispose();
         _strayClients.Dispose();
         _machineRequests.Dispose();

@@ -412,13 +412,6 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     /// <summary>Whether flows are on their way here, so that segments without one are dropped for a while instead of refused.</summary>
     public void ExpectFlows(bool on) => SetFlag(GaleConfigFlag.Moving, on);
 
-    /// <summary>The public interface's MAC address as the programs know it.</summary>
-    public MacAddress ReadPublicMac()
-    {
-        PublicMac.TryLookUp(0u, out ulong mac);
-        return MacAddress.From(BitConverter.GetBytes(mac).AsSpan(0, 6));
-    }
-
     /// <summary>Changes the active configuration.</summary>
     public void ChangeConfig(Func<GaleConfig, GaleConfig> change)
     {

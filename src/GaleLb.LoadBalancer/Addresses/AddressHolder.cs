@@ -53,8 +53,9 @@ internal sealed class AddressHolder(
     /// What the last request was about, if the leader answers the same one along with heartbeats. Otherwise, and when anything has changed,
     /// this replica calls it.
     /// </summary>
-    private (MemberId Leader, bool Takes, object Assigned)? _renewed;
+    private (MemberId Leader, bool Takes, object Assigned, PublicNetworks? Networks)? _renewed;
     private long _renewedAt;
+    private ClusterNetworks _networks = ClusterNetworks.None;
     private long? _handedOverAt;
     private ImmutableSortedDictionary<string, ServiceRecord>? _services;
     private ImmutableSortedDictionary<IpKey, AddressAssignment>? _assigned;
@@ -110,7 +111,10 @@ internal sealed class AddressHolder(
     /// <summary>Renews the leases once. Returns true if the next request is to follow at once.</summary>
     internal async Task<bool> RenewAsync(CancellationToken stop)
     {
-        bool isLeaving = _isStopping || (_hasBeenReady && Fitness().ReleasesAddresses);
+        PublicNetworks? networks = dataPlane.ReadPublicNetworks(Fitness().Networks.AreSeveral);
+        _networks = networks is null ? ClusterNetworks.None : Fitness().Networks.With([new(replica.Self, networks)]);
+        bool releasesAll = Fitness().ReleasesAddresses || LacksLinkDuringUpgrade();
+        bool isLeaving = _isStopping || (_hasBeenReady && releasesAll);
         bool takes = !isLeaving && isReady() && Sources.AreNamed(machine.State);
         // Before, the state may lack addresses that an earlier process held. The kernel must not begin to answer for those.
         _hasBeenReady |= takes || IsWitness;
@@ -120,9 +124,13 @@ internal sealed class AddressHolder(
         if (!_isApplied)
             Apply(_held);
         ReplicaStatus status = replica.Status;
-        LeaseRequest request = _held.Ask(takes, status.Term, replica.SinceLeaderBefore(status.Term)) with { OnlySources = OnlySources };
+        LeaseRequest request = _held.Ask(takes, status.Term, replica.SinceLeaderBefore(status.Term)) with
+        {
+            OnlySources = OnlySources,
+            Networks = networks,
+        };
         object assigned = machine.State.Addresses;
-        bool isSame = _renewed == (status.Leader, takes, assigned) && _held.IsSettled && !_isStopping;
+        bool isSame = _renewed == (status.Leader, takes, assigned, networks) && _held.IsSettled && !_isStopping;
         // Before the request leaves: the lease counts from here.
         TimeSpan asked = dataPlane.LeaseClock;
         LeaseAnswer? answer = isSame && status.Role == RaftRole.Leader ? leader.AnswerAtOnce(request, leader.Now) : null;
@@ -141,7 +149,7 @@ internal sealed class AddressHolder(
             if (answer is null && status.Role == RaftRole.Leader)
                 answer = leader.AnswerAtOnce(request, called, AddressLeases.Duration);
             bool isRepeated = answer is { Recalled.IsEmpty: true } && (answer.AnswersHeartbeats || status.Role == RaftRole.Leader);
-            _renewed = isRepeated ? (status.Leader, takes, assigned) : null;
+            _renewed = isRepeated ? (status.Leader, takes, assigned, networks) : null;
             _renewedAt = Time.GetTimestamp();
             if (isRepeated)
                 Heartbeats?.Ask(status.Leader, request with { Returned = [], SinceEarlierLeader = null });
@@ -177,6 +185,18 @@ internal sealed class AddressHolder(
         return _handedOverAt is { } at && Time.GetElapsedTime(at) < HandOverTime
             ? answer with { Recalled = answer.Recalled.RemoveAll(IsOwnSource) }
             : answer;
+    }
+
+    /// <summary>A leader of an earlier release knows nothing of interfaces. It takes all addresses from a replica, or none.</summary>
+    private bool LacksLinkDuringUpgrade() => _networks.AreSeveral && machine.State.StateVersion < State.StateVersions.PublicNetworks
+        && machine.State.Addresses.Values.Any(a => !a.IsSource && _networks.InterfaceOf(replica.Self, a.Address) is { HasLink: false });
+
+    /// <summary>Returns the address of the replica that holds a service address, if this one has no link to its network.</summary>
+    private IPAddress? FindRelay(AddressAssignment? assigned)
+    {
+        if (assigned is not { IsSource: false } || assigned.Holder == replica.Self || _networks.Serves(replica.Self, assigned.Address))
+            return null;
+        return IPEndPoint.TryParse(replica.Status.Membership.Find(assigned.Holder)?.Address ?? "", out IPEndPoint? at) ? at.Address : null;
     }
 
     /// <summary>Whether the log still names this replica for a service address that it has given up.</summary>
@@ -236,7 +256,10 @@ internal sealed class AddressHolder(
             (IpKey key, IPAddress address) = _addresses[i];
             AddressAssignment? assigned = state.Addresses.GetValueOrDefault(key);
             leases[i] = new ServiceAddressLease(
-                address, held?.Until(key) ?? TimeSpan.Zero, assigned is { IsSource: true }, assigned?.Epoch.Value ?? 0);
+                address, held?.Until(key) ?? TimeSpan.Zero, assigned is { IsSource: true }, assigned?.Epoch.Value ?? 0)
+            {
+                Relay = FindRelay(assigned),
+            };
         }
 
         _isApplied = false;

@@ -26,7 +26,12 @@ internal sealed class AddressLeader(
     private static readonly TimeSpan ConfirmedBeforeMax = AddressLeases.Interval * 2;
 
     private readonly Lock _gate = new();
-    private readonly AddressLeases _leases = new() { FitnessOf = member => fitness?.Invoke().Of(member) ?? ReplicaFitness.Unknown };
+    private readonly AddressLeases _leases = new()
+    {
+        FitnessOf = member => fitness?.Invoke().Of(member) ?? ReplicaFitness.Unknown,
+        IntroducedNetworks = () => fitness?.Invoke().Networks ?? ClusterNetworks.None,
+    };
+
     private readonly long _started = time.GetTimestamp();
     private bool _isProposing;
 

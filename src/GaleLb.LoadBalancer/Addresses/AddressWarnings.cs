@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State;
 
 namespace GaleLb.LoadBalancer.Addresses;
 
@@ -13,9 +14,12 @@ internal sealed class AddressWarnings(
 
     private ImmutableArray<string> _logged = [];
 
+    public Func<ClusterState> ReadState { get; init; } = static () => ClusterState.Empty;
+
     public ImmutableArray<string> Read() =>
     [
         .. UnreachedWarnings(),
+        .. NetworkWarnings.Of(fitness(), ReadState()),
         .. conflicts().GroupBy(c => (c.Mac, c.Interface)).Select(
             machine => $"another machine, {machine.Key.Mac} on {machine.Key.Interface}, also answers for "
                 + $"{List([.. machine.Select(c => c.Address.ToString()).Order(StringComparer.Ordinal)])}; remove the address there, or "
@@ -41,6 +45,6 @@ internal sealed class AddressWarnings(
         return ValueTask.CompletedTask;
     }
 
-    private static string List(ImmutableArray<string> names) =>
+    internal static string List(ImmutableArray<string> names) =>
         string.Join(", ", names.Take(NamesMax)) + (names.Length > NamesMax ? $" and {names.Length - NamesMax} more" : "");
 }

@@ -14,6 +14,7 @@ internal static class FitnessCodec
         TakesAddresses = fitness.TakesAddresses,
         Current = fitness.IsCurrent,
         Outdated = fitness.IsOutdated,
+        PublicLinks = { NetworksCodec.Write(fitness.Networks) },
         Services =
         {
             fitness.Services.Select(s => new Rpc.V1.ServiceReach
@@ -32,5 +33,8 @@ internal static class FitnessCodec
             message.TakesAddresses, message.Current, message.Outdated,
             message.Services.DistinctBy(s => s.Service, StringComparer.Ordinal).ToImmutableSortedDictionary(
                 s => s.Service, s => new ServiceReach((int)s.Probed, (int)s.Answering, s.Unreached), StringComparer.Ordinal),
-            new LogIndex(introduction.KernelIndex));
+            new LogIndex(introduction.KernelIndex))
+        {
+            Networks = NetworksCodec.Read(message.PublicLinks),
+        };
 }

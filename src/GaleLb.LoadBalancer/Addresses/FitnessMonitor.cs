@@ -41,6 +41,9 @@ internal sealed class FitnessMonitor(
 
     public Func<ClusterState> ReadState { get; init; } = static () => ClusterState.Empty;
 
+    /// <summary>Returns this replica's public interfaces, or null. It is told whether any replica has several.</summary>
+    public Func<bool, PublicNetworks?> ReadNetworks { get; init; } = static _ => null;
+
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         ReplicaStatus now = status();
@@ -54,18 +57,37 @@ internal sealed class FitnessMonitor(
         ImmutableSortedDictionary<string, ServiceReach>? services = reach();
         ReplicaFitness own = new(
             services is not null && takesAddresses(), !hasFailed && !isOutdated && now.LeaderContact, isOutdated,
-            services ?? ReplicaFitness.Unknown.Services, index);
+            services ?? ReplicaFitness.Unknown.Services, index)
+        {
+            Networks = ReadNetworks(_view.Networks.AreSeveral),
+        };
         ClusterState state = ReadState();
         FitnessView view = new(now.Self, own, others) { Unreached = FindUnreached(own, others.Values), Drained = state.DrainedMembers };
         bool yieldsAll = YieldsAll(view, state, now.Membership);
         view = view with
         {
+            Networks = CollectNetworks(now, own),
             YieldsAll = yieldsAll,
             ReleasesAddresses = HasSettled(yieldsAll, ref _yieldsSince),
             IsLastResort = HasSettled(view.Drained.Contains(now.Self) && now.LeaderContact && !view.HasRelief, ref _aloneSince),
         };
         _view = view with { Unfitness = FindUnfitness(view, wasUnfit: _view.Unfitness is not null) };
         return ValueTask.CompletedTask;
+    }
+
+    private ClusterNetworks CollectNetworks(ReplicaStatus now, ReplicaFitness own)
+    {
+        ImmutableDictionary<MemberId, PublicNetworks> all = ImmutableDictionary<MemberId, PublicNetworks>.Empty;
+        foreach (Member member in now.Membership.Members)
+        {
+            if ((member.Id == now.Self ? own : LastOf(member.Id))?.Networks is { } networks)
+                all = all.Add(member.Id, networks);
+        }
+
+        return all.IsEmpty ? ClusterNetworks.None : new ClusterNetworks(all);
+
+        ReplicaFitness? LastOf(MemberId member) =>
+            network.Directory.Find(member)?.Introduction is { } last ? _read.GetValue(last, FitnessCodec.Read) : null;
     }
 
     private bool HasSettled(bool holds, ref long? since)

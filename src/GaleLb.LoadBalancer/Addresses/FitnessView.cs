@@ -21,6 +21,9 @@ internal sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableD
 
     public ImmutableArray<MemberId> Drained { get; init; } = [];
 
+    /// <summary>The public interfaces that the members have reported last, also those that have failed since.</summary>
+    public ClusterNetworks Networks { get; init; } = ClusterNetworks.None;
+
     /// <summary>This replica is drained and has a leader, but no replica that is not drained takes clients.</summary>
     public bool IsLastResort { get; init; }
 

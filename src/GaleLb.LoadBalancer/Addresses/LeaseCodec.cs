@@ -19,6 +19,7 @@ internal static class LeaseCodec
             TakesAddresses = request.TakesAddresses,
             Term = request.Term.Value,
             OnlySources = request.OnlySources,
+            PublicLinks = { NetworksCodec.Write(request.Networks) },
         };
         message.Returned.AddRange(request.Returned.Select(Write));
         // Rounded down: the leader must not take the earlier leader for longer gone than it is.
@@ -30,7 +31,10 @@ internal static class LeaseCodec
     /// <exception cref="FormatException">An address is none.</exception>
     public static LeaseRequest Read(MemberId from, AddressLeaseRequest message) => new(
         from, message.Instance, message.TakesAddresses, Read(message.Returned), new Term(message.Term),
-        message.HasSinceEarlierLeaderMs ? TimeSpan.FromMilliseconds(message.SinceEarlierLeaderMs) : null, message.OnlySources);
+        message.HasSinceEarlierLeaderMs ? TimeSpan.FromMilliseconds(message.SinceEarlierLeaderMs) : null, message.OnlySources)
+    {
+        Networks = NetworksCodec.Read(message.PublicLinks),
+    };
 
     public static AddressLeaseResponse Write(LeaseAnswer answer)
     {

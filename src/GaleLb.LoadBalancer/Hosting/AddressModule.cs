@@ -52,10 +52,14 @@ internal sealed class AddressModule : IAsyncDisposable
             logging.CreateLogger<FitnessMonitor>())
         {
             ReadState = () => cluster.Machine.State,
+            ReadNetworks = plane.DataPlane.ReadPublicNetworks,
         };
         cluster.PeerHandshake.Fitness = () => FitnessCodec.Write(Fitness.Own);
         _warnings = new AddressWarnings(
-            () => Fitness, () => plane.DataPlane.AddressConflicts, time, logging.CreateLogger<AddressWarnings>());
+            () => Fitness, () => plane.DataPlane.AddressConflicts, time, logging.CreateLogger<AddressWarnings>())
+        {
+            ReadState = () => cluster.Machine.State,
+        };
         Leader = new AddressLeader(
             cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
         IFlowCopier? copier = plane.DataPlane.Copier;

@@ -27,7 +27,9 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     private PeerDouble _leader = null!;
     private NodeSide _side = null!;
     private MemoryDataPlane _kernel = null!;
+    private ScriptedDataPlane _plane = null!;
     private AddressHolder _holder = null!;
+    private uint _version = ClusterState.StateVersionMax;
     private bool _isReady = true, _answersHeartbeats = true;
     private FitnessView _fitness = FitnessView.Empty;
     private Action _afterCall = () => { };
@@ -44,11 +46,12 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
             return new AddressLeaseResponse(LeaseCodec.Write(answer)) { AnswersHeartbeats = _answersHeartbeats };
         };
         _side = await NodeSide.LinkedToAsync(_leader);
-        _side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        _side.Apply(new RaiseStateVersion(_version));
         _side.Apply(new AddService(new("web", [Vip.Address], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80)));
         _side.Apply(new SetSourceAddresses(SoleReplica.Id, [Source.Address]));
         (_side.Replica.Role, _side.Replica.Follows) = (RaftRole.Follower, _leader.Id);
         _kernel = new MemoryDataPlane(new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" }, _side.Time);
+        _plane = new ScriptedDataPlane(_kernel);
         _holder = Holder(isWitness: false);
     }
 
@@ -169,6 +172,40 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Renew_LinkIsLost_CallsAtOnceAndRelaysAnswersToTheNextHolder()
+    {
+        _side.AddMember(new MemberId(0x33), "10.98.2.3:9090");
+        _side.Apply(new AssignAddress(Vip.Address, LogIndex.Zero, new MemberId(0x33), AssignmentReason.First, _side.Replica.Status.Term));
+        _answer = new([Source], []);
+        _plane.PublicNetworks = NetworkWarningsTests.Networks(hasLink: true);
+        await RenewAsync();
+        _kernel.Leases.Should().OnlyContain(lease => lease.Relay == null);
+
+        _plane.PublicNetworks = NetworkWarningsTests.Networks(hasLink: false);
+        await RenewAsync();
+
+        _calls.Select(call => (call.TakesAddresses, call.Networks!.Find(Vip.Address)!.HasLink)).Should().Equal((true, true), (true, false));
+        _kernel.Leases.Select(lease => $"{lease.Relay}").Should().Equal("", "10.98.2.3");
+    }
+
+    [Fact]
+    public async Task Renew_LinkIsLostWhileAnEarlierReleaseMayLead_TakesNoAddresses()
+    {
+        await DisposeAsync();
+        _version = StateVersions.PublicNetworks - 1;
+        await InitializeAsync();
+        _side.Apply(new AssignAddress(Vip.Address, LogIndex.Zero, SoleReplica.Id, AssignmentReason.First, _side.Replica.Status.Term));
+
+        foreach (bool hasLink in (bool[])[true, false, true])
+        {
+            _plane.PublicNetworks = NetworkWarningsTests.Networks(hasLink);
+            await RenewAsync();
+        }
+
+        _calls.Select(call => call.TakesAddresses).Should().Equal(true, false, true);
+    }
+
+    [Fact]
     public async Task Renew_OnAWitness_CallsWithoutTakingAddresses()
     {
         await using AddressHolder witness = Holder(isWitness: true);
@@ -214,7 +251,7 @@ public sealed class FollowerLeaseTests : IAsyncLifetime
     private AddressHolder Holder(bool isWitness)
     {
         AddressLeader own = new(_side.Replica, _side.Machine, _side.Cluster.Proposer, _side.Time, NullLogger<AddressLeader>.Instance);
-        return new AddressHolder(_side.Replica, _side.Machine, own, _side.Network, _kernel, () => _isReady, _side.Time, _log)
+        return new AddressHolder(_side.Replica, _side.Machine, own, _side.Network, _plane, () => _isReady, _side.Time, _log)
         {
             Sources = new(
                 SoleReplica.Id, [Source.Address], _ => true, _side.Cluster.Proposer, _side.Time, NullLogger<SourceAddresses>.Instance),

@@ -48,6 +48,10 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public bool CanHoldAddresses { get; set; } = inner.CanHoldAddresses;
 
+    public State.Addresses.PublicNetworks? PublicNetworks { get; set; }
+
+    public State.Addresses.PublicNetworks? ReadPublicNetworks(bool evenOne) => PublicNetworks;
+
     public IFlowCopier? Copier { get; init; }
 
     public ImmutableArray<IPAddress> HeldAddresses => inner.HeldAddresses;

@@ -32,7 +32,7 @@ internal sealed class ConfigurationFindings(
             _ofServices =
             [
                 .. _families.Find(now, input.Machine),
-                .. options.RoutesAddresses ? [] : ServiceAddressFindings.OnOtherInterfaces(now, input.Machine, options.PublicInterface),
+                .. options.RoutesAddresses ? [] : ServiceAddressFindings.OnOtherInterfaces(now, input.Machine, options.PublicInterfaces),
                 .. ServiceAddressFindings.WithoutService(now, input.Unused),
             ];
             _seen = input;

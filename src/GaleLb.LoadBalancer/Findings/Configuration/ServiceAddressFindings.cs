@@ -9,9 +9,10 @@ namespace GaleLb.LoadBalancer.Findings.Configuration;
 /// <summary>Finds addresses at which the packet programs get no clients.</summary>
 internal static class ServiceAddressFindings
 {
-    public static IEnumerable<Finding> OnOtherInterfaces(ClusterState state, MachineView machine, string publicInterface)
+    public static IEnumerable<Finding> OnOtherInterfaces(ClusterState state, MachineView machine, IReadOnlyList<string> interfaces)
     {
-        IPNetwork[] served = [.. machine.Find(publicInterface).Subnets];
+        IPNetwork[] served = [.. interfaces.SelectMany(name => machine.Find(name).Subnets)];
+        string publicInterface = string.Join(" or ", interfaces);
         // Routing daemons and kube-proxy keep service addresses on lo, or without a subnet.
         (string Name, IPNetwork Subnet)[] networks =
         [
@@ -27,7 +28,7 @@ internal static class ServiceAddressFindings
                 yield return new Finding(
                     FindingCode.AddressOnOtherInterface,
                     $"{address} is in the network {other.Subnet} of {other.Name}, but only packets that arrive on {publicInterface} are "
-                    + $"balanced. Use an address in the network of {publicInterface}, or change net_interface_public.")
+                    + $"balanced. Use an address in the network of {publicInterface}, or add {other.Name} to net_interface_public.")
                 {
                     Service = service.Name,
                     Subject = address.ToString(),
