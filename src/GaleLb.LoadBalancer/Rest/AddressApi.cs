@@ -65,6 +65,8 @@ internal sealed class AddressApi(
             throw Problem.Invalid("replica", $"a replica that can hold addresses expected; {member.Id} at {member.Address} is a witness");
         if (states.State.DrainedMembers.Contains(member.Id))
             throw Problem.Invalid("replica", $"a replica that is not drained expected; first: galectl cluster undrain {member.Id}");
+        if (ServiceAddresses.Has(states.State, address) && NetworkWarnings.FindObstacle(fitness().Networks, member.Id, address) is { } lack)
+            throw Problem.Invalid("replica", $"a replica in the network of {address} expected; {member.Id} at {member.Address} {lack}");
         if (IsServedWorse(IpKey.Of(address), member.Id))
         {
             throw Problem.Invalid(

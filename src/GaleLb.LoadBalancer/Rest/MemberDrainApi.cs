@@ -67,8 +67,14 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
     {
         FitnessView view = fitness() with { Drained = parts.Machine.State.DrainedMembers };
         ReplicaFitness leaving = view.Of(member);
-        return parts.Replica.Status.Membership.Members.Where(other => other.Id != member).Select(other => view.Of(other.Id))
-            .Any(other => other.TakesAddresses && !leaving.Replaces(other, leaving.Services.Keys));
+        MemberId[] successors =
+        [
+            .. parts.Replica.Status.Membership.Members.Select(other => other.Id).Where(
+                other => other != member && view.Of(other).TakesAddresses && !leaving.Replaces(view.Of(other), leaving.Services.Keys)),
+        ];
+        return successors.Length > 0 && ServiceAddresses.Of(parts.Machine.State).Values
+            .Where(address => view.Networks.Serves(member, address))
+            .All(address => successors.Any(other => view.Networks.Serves(other, address)));
     }
 
     private string DescribeDrain(Member member)

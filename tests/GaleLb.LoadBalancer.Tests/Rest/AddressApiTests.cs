@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Addresses;
@@ -54,6 +55,21 @@ public sealed class AddressApiTests : IAsyncLifetime
         address.GetProperty("holder_address").GetString().Should().Be(SoleReplica.Address);
         address.GetProperty("next").GetString().Should().Be($"{Other}");
         address.GetProperty("reason").GetString().Should().Be("first");
+    }
+
+    [Theory]
+    [InlineData("192.0.2.0/24", "has no link on vlan20")]
+    [InlineData("10.20.0.0/24", "reports no public interface in that network")]
+    public async Task Put_AReplicaOutsideTheNetworkOfTheAddress_IsRefused(string subnet, string reason)
+    {
+        Assign();
+        _api.Replica.Membership = _api.Replica.Membership.With(new Member(Other, "127.0.0.2:9090", MemberRole.Voter));
+        PublicNetworks own = NetworkWarningsTests.Networks(hasLink: true), theirs = NetworkWarningsTests.Networks(hasLink: false, subnet);
+        _api.Fitness = _api.Fitness with { Networks = ClusterNetworks.None.With([new(SoleReplica.Id, own), new(Other, theirs)]) };
+
+        ApiAnswer answer = await _api.SendAsync("PUT", "addresses/192.0.2.1/holder", """{"replica":"127.0.0.2"}""");
+
+        answer["detail"].Should().Contain($"a replica in the network of 192.0.2.1 expected; {Other} at 127.0.0.2:9090 {reason}");
     }
 
     [Fact]

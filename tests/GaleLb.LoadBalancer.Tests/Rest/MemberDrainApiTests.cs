@@ -1,8 +1,10 @@
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 
 namespace GaleLb.LoadBalancer.Tests.Rest;
@@ -62,6 +64,18 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
         Report(Good with { Services = Good.Services.SetItem("a", new(1, 0, true)) });
         (await _api.SendAsync("POST", $"{Own}/drain")).Being(409);
         (await _api.SendAsync("POST", $"{Second}/drain")).Being(200);
+    }
+
+    [Theory]
+    [InlineData(true, 200)]
+    [InlineData(false, 409)]
+    public async Task Drain_AddressInAVlan_NeedsAnotherReplicaWithALinkThere(bool hasLink, int status)
+    {
+        _api.Replica.Apply(new AddService(new("vlan", [HolderSide.Vip], 81, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 81)));
+        PublicNetworks own = NetworkWarningsTests.Networks(hasLink: true), theirs = NetworkWarningsTests.Networks(hasLink);
+        _api.Fitness = _api.Fitness with { Networks = ClusterNetworks.None.With([new(SoleReplica.Id, own), new(Two, theirs)]) };
+
+        (await _api.SendAsync("POST", $"{Own}/drain")).Being(status);
     }
 
     [Fact]
