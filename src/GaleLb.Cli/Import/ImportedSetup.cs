@@ -83,7 +83,11 @@ internal sealed record ImportedService(SourceLine At, ServiceDefinition Definiti
 
 /// <summary>An address that VRRP moves between the load balancers.</summary>
 /// <param name="Interface">Its name and the line that has it; null if there is none.</param>
-internal sealed record MovingAddress(IPAddress Address, SourceLine At, (string Name, SourceLine At)? Interface);
+internal sealed record MovingAddress(IPAddress Address, SourceLine At, (string Name, SourceLine At)? Interface)
+{
+    /// <summary>The subnet that the file gives to the address; null if it names none.</summary>
+    public IPNetwork? Subnet { get; init; }
+}
 
 /// <summary>A pool of addresses. Those with a lower rank are used first.</summary>
 internal sealed record ImportedPool(SourceLine At, AddressPool Definition, long Rank);
@@ -105,8 +109,8 @@ internal sealed class ImportedSetup
     public IEnumerable<ImportNote> Notes => _notes.OrderBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number)
         .GroupBy(note => (note.At.File, note.Consequence, note.IsBlocking)).Select(same => same.First().Joined([.. same.Skip(1)]));
 
-    /// <summary>The interface of the service addresses; null if no file names it.</summary>
-    public string? PublicInterface { get; set; }
+    /// <summary>The interfaces of the service addresses; empty if no file names one.</summary>
+    public List<string> PublicInterfaces { get; } = [];
 
     /// <summary>The addresses of the load balancers; empty if no file lists them.</summary>
     public List<IPAddress> Replicas { get; } = [];

@@ -47,9 +47,13 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
                 continue;
             }
 
-            setup.MovingAddresses.Add(new(address, moving.At, InterfaceOf(moving, instance)));
+            setup.MovingAddresses.Add(new(address, moving.At, InterfaceOf(moving, instance)) { Subnet = SubnetOf(moving, address) });
         }
     }
+
+    private static IPNetwork? SubnetOf(Statement line, IPAddress address) =>
+        byte.TryParse(line.Keyword.Split('/').ElementAtOrDefault(1), CultureInfo.InvariantCulture, out byte length)
+        && length > 0 && length < address.GetAddressBytes().Length * 8 ? new IPNetwork(address, length) : null;
 
     /// <summary>Returns the interface that an address names with <c>dev</c>, or else the interface of its VRRP instance.</summary>
     private static (string Name, SourceLine At)? InterfaceOf(Statement address, Statement instance)

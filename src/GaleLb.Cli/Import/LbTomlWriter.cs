@@ -128,7 +128,8 @@ internal static class LbTomlWriter
 
     private static string OwnSections(ClusterSettings settings, ImportedSetup setup)
     {
-        string link = TomlLine.Text(setup.PublicInterface ?? "eth0");
+        string link = TomlLine.Text(setup.PublicInterfaces.FirstOrDefault("eth0"));
+        string links = setup.PublicInterfaces.Count > 1 ? TomlLine.List(setup.PublicInterfaces) : link;
         string failover = !settings.Pools.IsEmpty || settings.Services.Any(service => !service.Addresses.IsEmpty)
             ? "# The replicas answer for the addresses of the services. No machine may have them as its own.\nfailover = \"arp\"\n" : "";
         string security = settings.Sources.IsEmpty && !settings.Nodes.IsEmpty
@@ -143,7 +144,7 @@ internal static class LbTomlWriter
             net_interface_private = {link}
 
             [public_interface]
-            net_interface_public = {link}
+            net_interface_public = {links}
             {failover}
             [load_balancer_quorum]
             addresses = {TomlLine.Endpoints(Replicas(settings, setup), FreePort(9090))}

@@ -34,11 +34,9 @@ internal static class ServiceConversion
                 setup.Note(moving.At, $"{moving.Address}: no service has this address, and GaleLB moves no others; import the file of the "
                     + "balancer together with this one, add a service with these machines as its nodes, or keep keepalived for it");
             }
-            else if (moving.Interface is { } link)
-            {
-                UseInterface(link.Name, link.At, setup);
-            }
         }
+
+        ImportedInterfaces.Collect(setup.MovingAddresses.Where(moving => served.Contains(moving.Address)), setup);
     }
 
     public static ServiceDefinition Of(ImportedService service, ImportedNodes nodes, ImportedSetup setup)
@@ -62,14 +60,6 @@ internal static class ServiceConversion
             SlowStartMs = SlowStartOf(service, setup),
             HealthCheck = CheckOf(service, target, setup) is { } check && check != ServiceCheck.Default ? check : null,
         };
-    }
-
-    private static void UseInterface(string name, SourceLine at, ImportedSetup setup)
-    {
-        if (name.Length > 15 || name is "" or "." or ".." || !name.All(c => c is > ' ' and < '\x7F' and not ('/' or ':' or '$')))
-            setup.Block(at, $"interface {name}: expected the name of an interface, such as eth0; set it in the result");
-        else if ((setup.PublicInterface ??= name) != name)
-            setup.Block(at, $"interface {name}: GaleLB has one public interface, here {setup.PublicInterface}; use a second cluster");
     }
 
     private static HashSet<AddressFamily> Families(ImportedService service) => [.. service.Servers.Select(FamilyOf)];

@@ -190,7 +190,7 @@ public sealed class KeepalivedWordTests
         {
             Lines = ["virtual_ipaddress {", "203.0.113.10 dev eth1", "203.0.113.10 dev eth2", "}"],
             Writes = ["net_interface_public = \"eth1\""],
-            Notes = ["11: must be resolved: interface eth2: GaleLB has one public interface"],
+            Notes = ["11: must be resolved: interface eth2: GaleLB holds an address on one interface, here eth1"],
         },
         new()
         {
