@@ -19,3 +19,14 @@
         gale_bgp: {as: 65001, routers: [{ip: 203.0.113.1, as: 65000}]}
         bird_conf: "{{ lookup('ansible.builtin.template', '../roles/lb/templates/bird.conf.j2') }}"
         bird_id: "{{ bird_conf | regex_search('^router id (.*);$', '\\1', multiline=true) | first }}"
+
+    - name: Expect BFD on each uplink, and the router id of the first
+      ansible.builtin.assert:
+        that: [expected in bird_conf, "'router id ' ~ router_id in bird_conf"]
+        fail_msg: "{{ bird_conf }}"
+        quiet: true
+      vars:
+        gale_public_interface: [eth-1, eth2]
+        gale_bgp: {as: 65001, routers: [{ip: 203.0.113.1, as: 65000}]}
+        bird_conf: "{{ lookup('ansible.builtin.template', '../roles/lb/templates/bird.conf.j2') }}"
+        expected: interface "eth-1", "eth2" {

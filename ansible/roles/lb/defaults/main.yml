@@ -20,7 +20,7 @@ gale_public: {}
 gale_bgp: {}
 # The router id: the host's IPv4 address or, for a host without one, a number that is derived from its name.
 gale_router_id: >-
-  {{ ansible_facts[gale_public_interface | replace('-', '_')].ipv4.address
+  {{ ansible_facts[[gale_public_interface] | flatten | first | replace('-', '_')].ipv4.address
   | default(ansible_facts[gale_private_interface | replace('-', '_')].ipv4.address)
   | default('10.' ~ (inventory_hostname | hash('sha256'))[:6] | batch(2) | map('join') | map('int', base=16) | join('.')) }}
 
