@@ -8,7 +8,8 @@
         name: dependencies
         tasks_from: checks.yml
       vars:
-        dependencies_interfaces: "{{ [gale_private_interface, gale_public_interface] }}"
+        dependencies_interfaces: "{{ [gale_private_interface, gale_public_interface] | flatten }}"
+        dependencies_unnumbered: "{{ ([gale_public_interface] | flatten)[1:] | difference([gale_private_interface]) }}"
         dependencies_native: "{{ (gale_data_plane | default({})).xdp_mode | default('auto') == 'native' }}"
 
     - name: Check the settings

@@ -31,6 +31,15 @@
         fail_msg: "{{ written }}"
         quiet: true
 
+    - name: Expect a list of public interfaces in the file
+      ansible.builtin.assert:
+        that: expected in written
+        fail_msg: "{{ written }}"
+        quiet: true
+      vars:
+        gale_public_interface: [eth1, eth1.20]
+        expected: net_interface_public = ["eth1", "eth1.20"]
+
     - name: Add a host to both groups
       ansible.builtin.add_host:
         name: shared
@@ -57,6 +66,8 @@
         - {expected: bgp, public: {failover: bgp}}
         - {expected: l3, forwarding: {mode: l3}}
         - {expected: its own node, interface: eth0}
+        - {expected: its own node, interface: [eth1, eth0]}
+        - {expected: ^$, interface: eth0.20}
         - {expected: ^$, interface: eth0, port: 80}
         - {expected: ^$, interface: eth0, public: {failover: arp, addresses: [10.0.0.50]}}
       vars:

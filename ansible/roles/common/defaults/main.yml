@@ -1,7 +1,7 @@
 ---
 # Settings of the whole cluster. An inventory, its group_vars and -e override these defaults. The interfaces have
 # no defaults, because machines differ: gale_private_interface, for replicas gale_public_interface, and gale_private_address where the private
-# one has several addresses.
+# one has several addresses. gale_public_interface is a name or a list of names.
 
 # "packages": what ./build.sh package left in gale_packages on this machine. "source": built on each host, from this repository
 # at its commit; the hosts then need a network to fetch the .NET SDK and clang.

@@ -16,7 +16,8 @@ common_shared_faults:
   - applies: "{{ gale_node_forwarding.mode | default('') == 'l3' }}"
     remedy: use the forwarding l4 or l2 in place of l3
   - applies: >-
-      {{ not (gale_services | default([]) or gale_public.addresses | default([])) and gale_public_interface == gale_private_interface
+      {{ not (gale_services | default([]) or gale_public.addresses | default([]))
+      and gale_private_interface in [gale_public_interface] | flatten
       and gale_clients_port | default(8080) | int == gale_service_port | default(8080) | int }}
     remedy: set gale_public.addresses or another gale_clients_port, so that the service is not its own node
 common_shared_remedies: "{{ common_shared_faults | selectattr('applies') | map(attribute='remedy') | list }}"

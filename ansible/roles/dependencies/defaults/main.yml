@@ -2,6 +2,8 @@
 # Given by the playbook: the interfaces that must exist, and the packages to install.
 dependencies_interfaces: []
 dependencies_packages: []
+# Those of the interfaces that need no address.
+dependencies_unnumbered: []
 
 # Whether the settings insist on XDP programs in the drivers, and drivers and kinds of interfaces that are known to take none.
 dependencies_native: false

@@ -66,7 +66,7 @@
       The interface {{ item }} of {{ inventory_hostname }} has no address{{ ' but a link-local one' if dependencies_facts.ipv6 is defined else '' }};
       it needs one before GaleLB starts. Nothing was changed.
     quiet: true
-  loop: "{{ dependencies_interfaces }}"
+  loop: "{{ dependencies_interfaces | reject('in', dependencies_unnumbered) | list }}"
   vars:
     dependencies_facts: "{{ ansible_facts[item | replace('-', '_')] }}"
 
@@ -97,7 +97,7 @@
 # Towards nodes gale-lb uses the card below a VLAN.
 - name: Check that the drivers support native XDP
   ansible.builtin.assert:
-    that: item.stdout not in dependencies_generic_drivers or (item.stdout == 'vlan' and item.item != gale_public_interface)
+    that: item.stdout not in dependencies_generic_drivers or (item.stdout == 'vlan' and item.item not in [gale_public_interface] | flatten)
     fail_msg: >-
       The interface {{ item.item }} of {{ inventory_hostname }} takes no native XDP program: its driver is {{ item.stdout }}.
       Use another card, or leave gale_data_plane.xdp_mode at auto. Nothing was changed.
