@@ -54,6 +54,11 @@ def fragment_cases(f):
     case = Case("fragments l3: a first one too big inside the other: the client is told what fits", world(f, UDP_NUMBER, forwarding=L3))
     overhead = 20 if f is V4 else 40
     big = pieces(f, talk.from_client(Raw(bytes(3000))), SENDERS_ID, 1480 if f is V4 else 1448)[0]
+    if f is V4:
+        forbidding = Ether(big)
+        forbidding[IP].flags = "MF+DF"
+        del forbidding[IP].chksum
+        big = bytes(forbidding)
     case.step(PUBLIC, big, "redirect", quoted_error(f, big, 1500 - overhead), {"ANSWERED_TOO_BIG": 1})
     yield case
 

@@ -157,9 +157,10 @@ def l3_cases(f):
     yield case
 
     if f is V4:
-        case = Case("l3 packet too big that routers may fragment: the client is told as well", world(f, forwarding=L3))
-        data = of_size(f, talk, 1500 - overhead + 1)
-        case.step(PUBLIC, data, "redirect", quoted_error(f, data, 1500 - overhead), {"ANSWERED_TOO_BIG": 1})
+        case = Case("l2 packet too big that routers may fragment: the client is told as well",
+                    world(f, forwarding=L2, extra=[next_hop(0, mtu=1400)]))
+        data = of_size(f, talk, 1401)
+        case.step(PUBLIC, data, "redirect", quoted_error(f, data, 1400), {"ANSWERED_TOO_BIG": 1})
         yield case
 
     case = Case("l4 packet too big for the node's network: the client is told what fits",

@@ -14,6 +14,7 @@
 #include "forwarding/local_node.h"
 #include "forwarding/refuse.h"
 #include "forwarding/rewrite.h"
+#include "forwarding/tunnel_fragments.h"
 
 /* Like ring_choose, but it skips the nodes that L2 cannot reach. So replicas that skip the same nodes choose the same one. */
 __attribute__((noinline)) int ring_choose_l2(__u32 ring_number, __u32 hash)
@@ -87,8 +88,12 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 	if (service->forwarding == GALE_FORWARD_L3)
 		overhead = address_is_ipv4(&node->address) ? sizeof(struct iphdr) : sizeof(struct ipv6hdr);
 	if (unlikely(public_leaving_length(ctx, packet) + overhead > hop->mtu)) {
+		int verdict = PUBLIC_CONTINUE;
+
 		packet->mtu = hop->mtu - overhead;
-		return refuse(ctx, packet, GALE_DROP_TOO_BIG);
+		if (reason == GALE_FORWARDED_L3)
+			verdict = tunnel_in_fragments(ctx, service->service_id, node_index, hash);
+		return verdict == PUBLIC_CONTINUE ? refuse(ctx, packet, GALE_DROP_TOO_BIG) : verdict;
 	}
 	if (has_returned(ctx, packet, hash))
 		return refuse(ctx, packet, GALE_DROP_LOOP);

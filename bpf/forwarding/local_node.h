@@ -15,6 +15,12 @@
 /* A result of public_shortcut that is no verdict. */
 enum { PUBLIC_CONTINUE = -2 };
 
+/*
+ * XDP sets the group bit in the source MAC address of a frame that gale_tc_public must forward. No sender has such an address. One that
+ * forges it gains nothing, because both programs apply the same rules.
+ */
+enum { MAC_LEFT_TO_TC = 1 };
+
 static __always_inline int frame_is_marked(struct public_md *ctx)
 {
 	struct ethhdr *eth = (void *)(long)ctx->data;
@@ -41,12 +47,23 @@ static __always_inline int redirect_to_l2_hop(struct __sk_buff *skb, const struc
 	return redirect_to_hop(skb, hop);
 }
 
+/* Whether XDP has left the frame to this program. Restores its source MAC address. */
+static __always_inline int take_from_xdp(struct __sk_buff *skb)
+{
+	struct ethhdr *eth = (void *)(long)skb->data;
+
+	if ((void *)(eth + 1) > (void *)(long)skb->data_end || likely(!(eth->h_source[0] & MAC_LEFT_TO_TC)))
+		return 0;
+	eth->h_source[0] &= ~MAC_LEFT_TO_TC;
+	return 1;
+}
+
 /* Returns the verdict for a frame about which XDP has decided, or PUBLIC_CONTINUE. Local frames bypass native XDP. */
 static __always_inline int public_shortcut(struct __sk_buff *skb)
 {
 	struct gale_config *settings;
 
-	if (options.xdp_ahead == GALE_XDP_NONE)
+	if (options.xdp_ahead == GALE_XDP_NONE || take_from_xdp(skb))
 		return PUBLIC_CONTINUE;
 	settings = config_lookup();
 	if (!settings || !(settings->flags & GALE_CONFIG_XDP_ATTACHED))
@@ -72,6 +89,19 @@ static __always_inline int redirect_to_hop(struct xdp_md *ctx, const struct gale
 }
 
 #define redirect_to_l2_hop redirect_to_hop
+
+/* Returns the verdict for a frame that only gale_tc_public can forward. That program counts it. */
+static __always_inline int leave_to_tc(struct xdp_md *ctx)
+{
+	struct ethhdr *eth = (void *)(long)ctx->data;
+
+	if ((void *)(eth + 1) > (void *)(long)ctx->data_end || eth->h_source[0] & MAC_LEFT_TO_TC) {
+		count_reason(GALE_DROP_MALFORMED, 0);
+		return XDP_DROP;
+	}
+	eth->h_source[0] |= MAC_LEFT_TO_TC;
+	return XDP_PASS;
+}
 
 /* A mark from outside would open the private interface to a neighbour. Generic XDP sees local frames, but cannot answer them. */
 static __always_inline int public_shortcut(struct xdp_md *ctx)

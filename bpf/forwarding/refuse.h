@@ -32,8 +32,8 @@ static __always_inline __u8 refusal_policy(__u32 reason)
 }
 
 /*
- * The packet is larger than the MTU of its next hop. The sender is told the MTU, also if IPv4 would allow routers to fragment, which this
- * replica does not do: senders then use smaller packets. Errors are never answered with errors (RFC 1122, 3.2.2).
+ * The packet is larger than the MTU of its next hop. The sender is told the MTU, also if IPv4 would allow routers to fragment, which only
+ * L3 does: senders then use smaller packets. Errors are never answered with errors (RFC 1122, 3.2.2).
  */
 static __always_inline int refuse_too_big(struct public_md *ctx, struct packet *packet)
 {

@@ -15,6 +15,7 @@
 enum {
 	PART_BYTES = 1024, /* fits every IPv6 path, also in a tunnel */
 	PARTS_MAX = 65536 / PART_BYTES,
+	PIECES_MAX = 2 * PARTS_MAX,	 /* of tunnel_fragments.h, where every second one can be nearly empty */
 	PART_SUM_BYTES = PART_BYTES / 2, /* the most that bpf_csum_diff takes */
 };
 
@@ -22,10 +23,10 @@ struct datagram_part {
 	__u64 word[PART_BYTES / sizeof(__u64)];
 };
 
-/* The datagram from its UDP header on. Only the programs use this map. */
+/* The datagram from its UDP header on, or the pieces and the plan of tunnel_fragments.h. Only the programs use this map. */
 struct {
 	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
-	__uint(max_entries, PARTS_MAX);
+	__uint(max_entries, PIECES_MAX + 1);
 	__type(key, __u32);
 	__type(value, struct datagram_part);
 } datagram_parts SEC(".maps");
@@ -46,12 +47,18 @@ static __always_inline __u64 part_length(const struct packet *packet, __u32 numb
 	return (last & (PART_BYTES - 1)) + 1;
 }
 
+static __always_inline __u16 part_sum(struct datagram_part *part)
+{
+	__u32 sum = bpf_csum_diff(NULL, 0, (__be32 *)part, PART_SUM_BYTES, 0);
+
+	return csum_fold((__u32)bpf_csum_diff(NULL, 0, (void *)part + PART_SUM_BYTES, PART_SUM_BYTES, sum));
+}
+
 /* Copies a part of the arrived packet to datagram_parts. Returns its sum, or -1. */
 __attribute__((noinline)) int part_save(struct __sk_buff *skb, __u32 number)
 {
 	struct datagram_part *part = bpf_map_lookup_elem(&datagram_parts, &number);
 	struct packet *packet = parsed_packet(PARSED_ARRIVED);
-	__u32 sum;
 
 	if (!part || !packet)
 		return -1;
@@ -60,8 +67,7 @@ __attribute__((noinline)) int part_save(struct __sk_buff *skb, __u32 number)
 	__builtin_memset(part, 0, sizeof(*part));
 	if (bpf_skb_load_bytes(skb, packet->l4_offset + number * PART_BYTES, part, part_length(packet, number)))
 		return -1;
-	sum = bpf_csum_diff(NULL, 0, (__be32 *)part, PART_SUM_BYTES, 0);
-	return csum_fold((__u32)bpf_csum_diff(NULL, 0, (void *)part + PART_SUM_BYTES, PART_SUM_BYTES, sum));
+	return part_sum(part);
 }
 
 /* Writes the IP headers of a fragment with length bytes from offset on. 0, or -1. */

@@ -15,4 +15,7 @@ internal enum FuzzOutcome
     AnsweredTooBig,
     ResetSent,
     UnreachableSent,
+
+    /// <summary>XDP has passed it on to be fragmented, and has not counted it.</summary>
+    LeftToTc,
 }

@@ -71,7 +71,7 @@ internal sealed class FuzzRun
         long Counted(Func<GaleReason, bool> which) =>
             after.Where(c => which(c.Key)).Sum(c => (long)(c.Value.Packets - _before[c.Key].Packets));
         Check(
-            Counted(r => !r.IsAdditional()) == Outcomes.Sum(), "counters",
+            Counted(r => !r.IsAdditional()) == Outcomes.Sum() - Outcomes[(int)FuzzOutcome.LeftToTc], "counters",
             $"{Counted(r => !r.IsAdditional())} reasons for {Outcomes.Sum()} packets");
         Same(FuzzOutcome.Passed, r => r <= GaleReason.PassFragment);
         Same(FuzzOutcome.ForwardedL4, r => r == GaleReason.ForwardedL4);

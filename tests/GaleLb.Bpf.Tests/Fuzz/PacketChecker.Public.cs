@@ -58,6 +58,8 @@ internal sealed partial class PacketChecker
 
         Check(!malformed, "malformed is dropped", "lengths contradict each other or the frame");
         Check(!routed, "a source route is dropped", "RFC 7126, 4.3");
+        if (outcome == FuzzOutcome.LeftToTc)
+            return CheckLeftToTc(view, service);
 
         int node = FuzzWorld.Choose(service, view.Tuple);
         int hop = HopOf(after);
@@ -235,6 +237,12 @@ internal sealed partial class PacketChecker
 
         Check(view.Ttl > 1, "TTL", "forwarded on its last hop");
         Check(FrameView.TryParse(after, out FrameView outer), "an IP packet comes out", "it cannot be read");
+        if (NeedsPieces(view, service, hop))
+        {
+            CheckLastPiece(before, view, after, hop, FuzzWorld.Hash(service, choosing));
+            return;
+        }
+
         int header = outer.IpHeader;
         Check(Leaving(view) + header <= way.Mtu, "MTU", "larger than its hop takes");
         CheckOuter(after, outer, view, node, FuzzWorld.Hash(service, choosing));

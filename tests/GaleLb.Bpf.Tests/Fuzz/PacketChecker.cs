@@ -55,6 +55,7 @@ internal sealed partial class PacketChecker(FuzzWorld world)
         string name = Verdict.Name(program, verdict);
         FuzzOutcome outcome = name switch
         {
+            Verdict.Pass when IsLeftToTc(before, after) => FuzzOutcome.LeftToTc,
             Verdict.Pass or "ok" => FuzzOutcome.Passed,
             "drop" or "shot" => FuzzOutcome.Dropped,
             Verdict.Redirect => FuzzOutcome.ForwardedL4,
