@@ -61,10 +61,15 @@ static __noinline int fragment_remember(struct packet *packet)
 static __noinline int fragment_forget(struct packet *packet)
 {
 	struct fragment_key key;
+	struct fragment *value;
 
 	if (!packet || is_explaining())
 		return 0;
 	fragment_key(packet, &key);
+	/* XDP may have stored the ports of this very fragment, and need them for the next one on another processor now. */
+	value = options.xdp_ahead == GALE_XDP_NONE ? NULL : bpf_map_lookup_elem(&fragments, &key);
+	if (value && value->source_port == packet->key.source_port && value->destination_port == packet->key.destination_port)
+		return 0;
 	return bpf_map_delete_elem(&fragments, &key);
 }
 
