@@ -17,6 +17,9 @@ public enum DecapsulationHook
     /// <summary>Native XDP if possible, otherwise generic XDP.</summary>
     Xdp,
     Tc,
+
+    /// <summary>TC, which does not interrupt the link of a NIC as native XDP can. Before Linux 6.6, XDP.</summary>
+    PreferTc,
 }
 
 /// <summary>

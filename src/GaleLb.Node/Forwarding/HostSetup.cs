@@ -13,6 +13,8 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
     /// <summary>The default of flow_grace, for replicas that do not report theirs.</summary>
     private const ulong AssumedGraceMs = 30_000;
 
+    private static readonly TimeSpan FollowInterval = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
     private IPAddress _own = IPAddress.None;
     private ServiceConfig[] _direct = [];
@@ -52,6 +54,18 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
         }
     }
 
+    /// <summary>Lets the decapsulation follow interfaces and routes until the timer is disposed, also while no replica answers.</summary>
+    public ITimer? FollowInterfaces(TimeProvider time)
+    {
+        return options.Forwarding.Mode == NodeForwardingMode.L3 ? time.CreateTimer(Follow, null, FollowInterval, FollowInterval) : null;
+
+        void Follow(object? state)
+        {
+            lock (_gate)
+                tunnel.Follow();
+        }
+    }
+
     /// <summary>Passes the setup to a keeper if open connections need it. Otherwise, this process removes it when it ends.</summary>
     /// <param name="hasConnections">Returns whether one of the addresses has a TCP connection.</param>
     /// <param name="startKeeper">Takes the setup and the longest flow_grace in milliseconds, and returns the id of the process.</param>
@@ -86,8 +100,9 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
     {
         using Lock.Scope scope = _gate.EnterScope();
         HashSet<IPAddress> missing = [.. _direct.SelectMany(NodeServiceAddresses.Of).Distinct().Where(address => !IsLocal(address))];
+        tunnel.AddReplicas(replica.Address);
         Dictionary<IPAddress, string> wrapped = tunnel.FindFaults(
-            _own, [.. _direct.Where(service => service.Forwarding == "l3").SelectMany(NodeServiceAddresses.Of)], replica, _lastLogged);
+            _own, [.. _direct.Where(service => service.Forwarding == "l3").SelectMany(NodeServiceAddresses.Of)], _lastLogged);
         return (_own, [.. _direct.Select(service => (service, FaultOf(service)))]);
 
         string? FaultOf(ServiceConfig service)
@@ -118,6 +133,7 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
     {
         try
         {
+            tunnel.AddReplicas(options.LoadBalancers.Select(replica => replica.Ip).OfType<IPAddress>());
             tunnel.Hold(own, held);
             _lastLogged = null;
             return true;

@@ -21,10 +21,6 @@ internal interface IHostNetwork
     /// <exception cref="HostNetworkException">The kernel cannot be asked.</exception>
     bool IsLocal(IPAddress address);
 
-    /// <summary>Returns the interface of the route to another machine; null if there is no such route.</summary>
-    /// <exception cref="HostNetworkException">The kernel cannot be asked.</exception>
-    string? InterfaceTowards(IPAddress address);
-
     /// <param name="path">Relative to /proc/sys.</param>
     /// <exception cref="HostNetworkException">The file cannot be read, or does not contain a number.</exception>
     int ReadSetting(string path);

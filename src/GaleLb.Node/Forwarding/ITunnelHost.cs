@@ -11,10 +11,9 @@ internal interface ITunnelHost
     /// <exception cref="HostNetworkException">The devices cannot be listed.</exception>
     ImmutableArray<TunnelDevice> Devices();
 
-    /// <summary>Returns the interface that has an address. A recreated interface has the same name, but another index.</summary>
-    /// <exception cref="HostNetworkException">No interface has the address, or only the loopback interface, which receives no packets of
-    /// replicas.</exception>
-    (string Name, int Index) InterfaceOf(IPAddress address);
+    /// <summary>Returns the interfaces at which the packets of replicas can arrive for the node's address.</summary>
+    /// <exception cref="HostNetworkException">The host lacks the address, or the kernel cannot be asked.</exception>
+    ImmutableArray<TunnelInterface> InterfacesFor(IPAddress own, IEnumerable<IPAddress> replicas);
 
     /// <summary>Attaches the decapsulation program to an interface.</summary>
     /// <exception cref="HostNetworkException">The kernel rejected the program, or another one is attached.</exception>

@@ -12,9 +12,6 @@ internal interface IUnwrapper : IDisposable
     /// <summary>Whether no other program has detached it.</summary>
     bool IsAttached { get; }
 
-    /// <summary>How many packets of any kind have arrived at the program.</summary>
-    long Packets { get; }
-
     /// <summary>Decapsulates packets to <paramref name="own"/> if the inner packet is for one of the services.</summary>
     void Hold(IPAddress own, ImmutableArray<IPAddress> services);
 

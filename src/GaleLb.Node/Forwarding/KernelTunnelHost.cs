@@ -12,8 +12,6 @@ namespace GaleLb.Node.Forwarding;
 /// <summary>The decapsulation features of this host through netlink and libbpf, in the network namespace of the calling thread.</summary>
 internal sealed class KernelTunnelHost : ITunnelHost
 {
-    private const string Loopback = "lo";
-
     public ImmutableArray<TunnelDevice> Devices() => Try(() =>
     {
         ImmutableArray<TunnelDevice>.Builder devices = ImmutableArray.CreateBuilder<TunnelDevice>();
@@ -29,19 +27,19 @@ internal sealed class KernelTunnelHost : ITunnelHost
         return devices.ToImmutable();
     });
 
-    public (string Name, int Index) InterfaceOf(IPAddress address) => Try(() =>
+    public ImmutableArray<TunnelInterface> InterfacesFor(IPAddress own, IEnumerable<IPAddress> replicas) => Try(() =>
     {
-        NetworkSnapshot present = Read();
-        Link? link = present.Addresses.Where(a => a.Address.Equals(address)).Select(a => present.Find(a.Ifindex)).FirstOrDefault();
-        return link?.Name switch
+        using NetlinkSocket socket = NetlinkSocket.OpenForChanges();
+        NetworkSnapshot present = NetworkSnapshot.Read(socket);
+        if (!present.Addresses.Any(address => own.Equals(address.Address)))
         {
-            null => throw new HostNetworkException(
-                $"the node's address {address} is not on any interface of this host, so l3 packets cannot arrive; set node.ip"),
-            Loopback => throw new HostNetworkException(
-                $"the node's address {address} is on {Loopback}, where no l3 packets arrive; set node.ip to the address of the interface "
-                + "towards the replicas"),
-            _ => (link.Name, link.Ifindex),
-        };
+            throw new HostNetworkException(
+                $"the node's address {own} is not on any interface of this host, so l3 packets cannot arrive; set node.ip");
+        }
+        HashSet<int> routed = [];
+        foreach (IPAddress replica in replicas)
+            routed.UnionWith(TunnelInterfaces.OfRoute(socket, own.AddressFamily == replica.AddressFamily ? own : null, replica));
+        return TunnelInterfaces.Choose(present, own, routed);
     });
 
     public IUnwrapper Attach(string device, DecapsulationHook hook) => Try(() =>
@@ -78,8 +76,6 @@ internal sealed class KernelTunnelHost : ITunnelHost
         public string Description => $"on {device}, {HookName(program.Mode)}{string.Concat(warnings.Select(w => $"; {w}"))}";
 
         public bool IsAttached => Try(() => program.IsAttached);
-
-        public long Packets => Try(() => program.ReadPackets().Sum(count => (long)count.Value));
 
         public void Hold(IPAddress own, ImmutableArray<IPAddress> services) => Try(() =>
         {

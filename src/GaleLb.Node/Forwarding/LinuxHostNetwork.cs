@@ -23,15 +23,6 @@ internal sealed partial class LinuxHostNetwork(TimeProvider time) : IHostNetwork
 
     public bool IsLocal(IPAddress address) => Ask(socket => Route.Ask(socket.Request, address).Type == RouteType.Local);
 
-    public string? InterfaceTowards(IPAddress address) => Ask(socket =>
-    {
-        if (Route.Ask(socket.Request, address) is not { Type: RouteType.Unicast } route)
-            return null;
-        Link? link = null;
-        socket.Request(NetlinkRequests.GetLink(route.Ifindex), (in NetlinkMessage m) => link = Link.Parse(m.Payload), "read an interface");
-        return link?.Name;
-    });
-
     public int ReadSetting(string path)
     {
         string text = Use(path, file => File.ReadAllText(file).Trim());

@@ -9,28 +9,29 @@ namespace GaleLb.Node.Forwarding;
 
 /// <summary>
 /// Ensures that packets of L3 services are decapsulated: by existing tunnel devices of the kernel, or by a packet program on
-/// the interface with the node's address.
+/// each interface at which they can arrive.
 /// </summary>
 /// <remarks>Never creates or changes tunnel devices. Not thread-safe.</remarks>
 internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNetwork network, ITunnelHost host, NodeLog log) : IDisposable
 {
-    private const int StrictReversePath = 1;
-    private const int LooseReversePath = 2;
-
-    /// <summary>The number of a replica's answers that shows whether they pass the program.</summary>
-    private const int AnswersToJudge = 4;
-
-    private IUnwrapper? _unwrapper;
-    private (string Name, int Index) _device;
-    private string? _lastLogged;
-    private int? _strictness;
+    private readonly Dictionary<(string Name, int Index), InterfaceDecapsulation> _attached = [];
+    private readonly HashSet<IPAddress> _replicas = [];
+    private Dictionary<TunnelInterface, string> _failures = [];
+    private ImmutableArray<TunnelInterface> _interfaces = [];
+    private IPAddress _own = IPAddress.None;
     private ImmutableArray<IPAddress> _unwrapped = [];
-    private (long Answers, long Packets, bool IsBypassed)? _counted;
+    private string? _lastLogged;
     private bool _isAbandoned;
 
     /// <summary>The settings that <see cref="Dispose"/> would restore.</summary>
-    public ImmutableArray<(string Path, int Before, int Now)> Settings =>
-        _strictness is { } before ? [(ReversePath(_device.Name), before, LooseReversePath)] : [];
+    public ImmutableArray<(string Path, int Before, int Now)> Settings => [.. _attached.Values.SelectMany(one => one.Settings)];
+
+    /// <summary>Why an interface that the replicas' packets take is not set up; null if all are.</summary>
+    private string? Failure => _failures.Where(one => one.Key.Role != TunnelRole.Possible).Select(one => one.Value).FirstOrDefault();
+
+    /// <summary>Notes replicas. The routes to them show where their packets arrive.</summary>
+    public void AddReplicas(params IEnumerable<IPAddress> addresses) =>
+        _replicas.UnionWith(addresses.Select(address => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address));
 
     /// <param name="own">The address of this node, to which replicas send packets.</param>
     /// <param name="services">The destinations of the inner packets. <see cref="NodeServiceAddresses"/> adds them to this host.</param>
@@ -44,47 +45,52 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
             TakeOff();
             return;
         }
-        (string Name, int Index) device = host.InterfaceOf(own);
-        if (_unwrapper is not { IsAttached: true } || device != _device)
+        ImmutableArray<TunnelInterface> interfaces = host.InterfacesFor(own, _replicas);
+        (_own, _unwrapped, _lastLogged) = (own, services, null);
+        Use(interfaces);
+        if (Failure is { } failure && interfaces.Where(one => one.Role != TunnelRole.Possible).All(_failures.ContainsKey))
+            throw new HostNetworkException(failure);
+        if (_attached.Count == 0)
+            throw new HostNetworkException(_failures.Values.FirstOrDefault() ?? "no interface of this host leads to a replica");
+    }
+
+    /// <summary>Follows changes of interfaces and routes since the last <see cref="Hold"/>.</summary>
+    public void Follow()
+    {
+        if (_isAbandoned || _unwrapped.IsEmpty)
+            return;
+        try
         {
-            TakeOff();
-            _unwrapper = host.Attach(device.Name, options.Decapsulation switch
-            {
-                NodeDecapsulation.Xdp => DecapsulationHook.Xdp,
-                NodeDecapsulation.Tc => DecapsulationHook.Tc,
-                _ => DecapsulationHook.Auto,
-            });
-            _device = device;
-            LogOnce($"packets for service addresses are decapsulated {_unwrapper.Description}");
+            ImmutableArray<TunnelInterface> interfaces = host.InterfacesFor(_own, _replicas);
+            if (!interfaces.SequenceEqual(_interfaces))
+                Use(interfaces);
         }
-        // Clients' packets arrive on the interface towards the replicas, but the responses may leave through another one.
-        if (services.Any(address => address.AddressFamily == AddressFamily.InterNetwork))
-            LoosenReversePath();
-        _unwrapper.Hold(own, services);
-        _unwrapped = services;
+        catch (HostNetworkException e)
+        {
+            LogOnce(e.Message);
+        }
     }
 
     /// <summary>Returns the addresses whose packets are not decapsulated, each with the cause and the remedy.</summary>
     /// <param name="services">The addresses of L3 services.</param>
     /// <param name="failure">Why <see cref="Hold"/> has failed; null if it has not.</param>
     /// <exception cref="HostNetworkException">The kernel cannot be asked.</exception>
-    public Dictionary<IPAddress, string> FindFaults(IPAddress own, IPAddress[] services, ReplicaContact replica, string? failure)
+    public Dictionary<IPAddress, string> FindFaults(IPAddress own, IPAddress[] services, string? failure)
     {
         Dictionary<IPAddress, string> faults = [];
         if (services.Length == 0)
             return faults;
         // An operator may have set up one device for each replica.
         TunnelDevice[] devices = [.. host.Devices().Select(device => device with { Remote = null })];
-        string? bypass = FindBypass(replica);
         foreach (IPAddress address in services.Where(address => !devices.Any(device => device.Takes(own, IsV6(address)))))
         {
             string remedy = options.Mode == NodeForwardingMode.L3
                 ? failure ?? "add it to forwarding.addresses in node.toml"
                 : "set forwarding.mode = \"l3\" in node.toml";
-            if (!_unwrapped.Contains(address))
+            if (!_unwrapped.Contains(address) || (failure is not null && _attached.Count == 0))
                 faults[address] = $"nothing on the host decapsulates the packets for {address}; {remedy}";
-            else if (bypass is not null)
-                faults[address] = bypass;
+            else if (Failure is { } partial)
+                faults[address] = partial;
         }
         return faults;
     }
@@ -98,24 +104,51 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
             TakeOff();
     }
 
-    /// <summary>
-    /// The route to a replica does not tell where its packets arrive, since routes can be asymmetric. But its answers to heartbeats take
-    /// the same way as encapsulated packets, so a program on the right interface counts them.
-    /// </summary>
-    private string? FindBypass(ReplicaContact replica)
+    private void Use(ImmutableArray<TunnelInterface> interfaces)
     {
-        if (_unwrapper is null)
-            return null;
-        long packets = _unwrapper.Packets;
-        _counted ??= (replica.Answers, packets, false);
-        long answers = replica.Answers - _counted.Value.Answers;
-        // One packet can have several answers.
-        if (answers >= AnswersToJudge)
-            _counted = (replica.Answers, packets, packets - _counted.Value.Packets < answers / 2);
-        if (!_counted.Value.IsBypassed || network.InterfaceTowards(replica.Address) is not { } towards || towards == _device.Name)
-            return null;
-        return $"gale-node decapsulates on {_device.Name}, which has the node's address, but the replicas' packets do not arrive there; "
-            + $"set node.ip in node.toml to an address of {towards}, or set up a tunnel device";
+        foreach (((string Name, int Index) device, InterfaceDecapsulation attached) in _attached.ToArray())
+        {
+            if (interfaces.Any(one => (one.Name, one.Index) == device) && attached.Program.IsAttached)
+                continue;
+            _attached.Remove(device);
+            attached.Dispose();
+        }
+        Dictionary<TunnelInterface, string> failures = [];
+        foreach (TunnelInterface device in interfaces)
+        {
+            try
+            {
+                SetUp(device);
+            }
+            catch (HostNetworkException e)
+            {
+                failures[device] = $"{device.Name} cannot take l3 packets: {e.Message}";
+                if (failures[device] != _failures.GetValueOrDefault(device))
+                    log.Write(failures[device]);
+            }
+        }
+        (_interfaces, _failures) = (interfaces, failures);
+    }
+
+    private void SetUp(TunnelInterface device)
+    {
+        if (!_attached.TryGetValue((device.Name, device.Index), out InterfaceDecapsulation? attached))
+        {
+            IUnwrapper program = host.Attach(device.Name, options.Decapsulation switch
+            {
+                NodeDecapsulation.Xdp => DecapsulationHook.Xdp,
+                NodeDecapsulation.Tc => DecapsulationHook.Tc,
+                _ => device.Role == TunnelRole.Addressed ? DecapsulationHook.Auto : DecapsulationHook.PreferTc,
+            });
+            _attached[(device.Name, device.Index)] = attached = new InterfaceDecapsulation(device.Name, program, network, log);
+            log.Write($"packets for service addresses are decapsulated {program.Description}");
+        }
+        attached.Program.Hold(_own, _unwrapped);
+        // A strict filter on an interface without a route to the replicas says that their packets are not expected there.
+        if (device.Role == TunnelRole.Possible)
+            attached.RestoreReversePath();
+        else if (!_unwrapped.All(IsV6))
+            attached.LoosenReversePath();
     }
 
     private bool IsLeftToTheKernel(IPAddress own, ImmutableArray<IPAddress> services)
@@ -143,45 +176,10 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
         return true;
     }
 
-    private void LoosenReversePath()
-    {
-        if (_strictness is not null)
-            return;
-        // The kernel uses the larger of the two values.
-        int before = network.ReadSetting(ReversePath(_device.Name));
-        if (Math.Max(network.ReadSetting(ReversePath("all")), before) != StrictReversePath)
-            return;
-        network.WriteSetting(ReversePath(_device.Name), LooseReversePath);
-        _strictness = before;
-    }
-
     private void TakeOff()
     {
-        RestoreReversePath();
-        (_unwrapped, _counted) = ([], null);
-        if (_unwrapper is null)
-            return;
-        log.Write($"no longer decapsulating on {_device.Name}: {_unwrapper.Count()}");
-        _unwrapper.Dispose();
-        _unwrapper = null;
-        _lastLogged = null;
-    }
-
-    private void RestoreReversePath()
-    {
-        if (_strictness is not { } before)
-            return;
-        _strictness = null;
-        try
-        {
-            // Keep a value that somebody else has set in the meantime.
-            if (network.ReadSetting(ReversePath(_device.Name)) == LooseReversePath)
-                network.WriteSetting(ReversePath(_device.Name), before);
-        }
-        catch (HostNetworkException e)
-        {
-            log.Write($"cleanup failed: {e.Message}");
-        }
+        _unwrapped = [];
+        Use([]);
     }
 
     private void LogOnce(string message)
@@ -190,8 +188,6 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
             log.Write(message);
         _lastLogged = message;
     }
-
-    private static string ReversePath(string device) => $"net/ipv4/conf/{device}/rp_filter";
 
     private static bool IsV6(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6;
 

@@ -22,7 +22,7 @@ public sealed class FaultMonitorTests : IAsyncLifetime
     private readonly UdpClient _server = new(new IPEndPoint(Address, 0));
     private FaultMonitor _monitor = null!;
     private HostFaults _reported = new();
-    private ReplicaContact _replica = new(IPAddress.Loopback, 0);
+    private readonly ReplicaContact _replica = new(IPAddress.Loopback, 0);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -87,22 +87,15 @@ public sealed class FaultMonitorTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("eth1", 10, 1, "*decapsulates on eth0*node.ip*eth1*")]
-    [InlineData("eth1", 10, 10, null)]
-    [InlineData("eth1", 3, 0, null)]
-    [InlineData("eth0", 10, 0, null)]
-    [InlineData(null, 10, 0, null)]
-    public async Task Take_ProgramOnAnotherInterface_NeedsRouteAndCountsToAgree(string? uplink, int answers, int packets, string? expected)
+    [InlineData(TunnelRole.Routed, "eth1 cannot take l3 packets: it has another program")]
+    [InlineData(TunnelRole.Possible, null)]
+    public async Task Take_SecondInterfaceRefusesTheProgram_IsAFaultIfARouteUsesIt(TunnelRole role, string? expected)
     {
-        (_network.Uplink, _tunnels.Packets) = (uplink, 100);
+        _tunnels.Others.Add(new("eth1", 9, role));
+        _tunnels.Refusing.Add("eth1");
         Start(new() { Mode = NodeForwardingMode.L3 }, Service("l3"));
-        await ExpectAsync(null);
 
-        (_replica, _tunnels.Packets) = (_replica with { Answers = answers }, 100 + packets);
         await ExpectAsync(expected);
-
-        (_replica, _tunnels.Packets) = (_replica with { Answers = 20 }, 200);
-        await ExpectAsync(null);
     }
 
     [Fact]

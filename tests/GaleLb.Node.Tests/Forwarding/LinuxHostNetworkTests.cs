@@ -56,7 +56,6 @@ public sealed partial class LinuxHostNetworkTests
     public void IsLocal_AddressOfALocalRoute_IsTheHostsOwn()
     {
         _host.IsLocal(IPAddress.Parse("127.1.2.3")).Should().BeTrue();
-        _host.InterfaceTowards(IPAddress.Loopback).Should().BeNull();
         InNamespace(() => _host.IsLocal(IPAddress.Parse("203.0.113.10")).Should().BeFalse());
     }
 

@@ -211,6 +211,60 @@ public sealed class TunnelDecapsulationTests
         _network.Steps.Should().Equal("rp_filter=2");
     }
 
+    [Theory]
+    [InlineData(TunnelRole.Routed, 2)]
+    [InlineData(TunnelRole.Possible, 0)]
+    public void Follow_InterfaceComesAndGoes_ChangesOnlyThatOne(TunnelRole role, int filter)
+    {
+        _network.Settings["net/ipv4/conf/all/rp_filter"] = 1;
+        using TunnelDecapsulation end = Create();
+        end.Hold(Own, Vips);
+
+        _host.Others.Add(new("eth1", 9, role));
+        end.Follow();
+        _network.Settings["net/ipv4/conf/eth1/rp_filter"].Should().Be(filter);
+        _host.Others.Clear();
+        end.Follow();
+
+        _network.Settings["net/ipv4/conf/eth1/rp_filter"].Should().Be(0);
+        _host.Steps.Where(step => !step.StartsWith("hold", StringComparison.Ordinal))
+            .Should().Equal("attach eth0", "attach eth1 in PreferTc", "detach eth1");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Follow_AfterTheEnd_AttachesNothing(bool isAbandoned)
+    {
+        TunnelDecapsulation end = Create();
+        end.Hold(Own, Vips);
+        if (isAbandoned)
+            end.Abandon();
+        end.Dispose();
+        _host.Others.Add(new("eth1", 9, TunnelRole.Routed));
+
+        end.Follow();
+
+        _host.Attached.Should().Be(1);
+    }
+
+    [Fact]
+    public void Hold_InterfaceRefusesTheProgram_FailsUnlessAnotherLeadsToTheReplicas()
+    {
+        using TunnelDecapsulation end = Create();
+        _host.Refusing.Add("eth0");
+        _host.Others.Add(new("eth1", 9, TunnelRole.Possible));
+        end.Invoking(e => e.Hold(Own, Vips)).Should().Throw<HostNetworkException>().WithMessage("eth0 cannot take l3 packets*");
+
+        _host.Others[0] = new("eth1", 9, TunnelRole.Routed);
+        end.Hold(Own, Vips);
+        _host.Refusing.Clear();
+        end.Hold(Own, Vips);
+
+        _host.Attached.Should().Be(2);
+        end.FindFaults(Own, [.. Vips], failure: null).Should().BeEmpty();
+    }
+
     private TunnelDecapsulation Create(
         NodeDecapsulation decapsulation = NodeDecapsulation.Auto, NodeForwardingMode mode = NodeForwardingMode.L3) =>
         new(

@@ -49,16 +49,11 @@ internal sealed class FakeHostNetwork : IHostNetwork
         return Addresses.Remove((address, device));
     }
 
-    /// <summary>The interface of all routes.</summary>
-    public string? Uplink { get; set; } = "eth0";
-
     /// <summary>Why routes cannot be read; null if they can.</summary>
     public string? RouteFailure { get; set; }
 
     public bool IsLocal(IPAddress address) =>
         RouteFailure is null ? Addresses.Contains((address, "lo")) : throw new HostNetworkException(RouteFailure);
-
-    public string? InterfaceTowards(IPAddress address) => Uplink;
 
     public int ReadSetting(string path) => Settings[path];
 

@@ -24,11 +24,21 @@ internal sealed class FakeTunnelHost : ITunnelHost
 
     public ImmutableArray<TunnelDevice> Devices() => [.. Tunnels];
 
-    public (string Name, int Index) InterfaceOf(IPAddress address) =>
-        Interfaces.TryGetValue(address, out string? name) ? (name, Index) : throw new HostNetworkException($"{address} is on no interface");
+    /// <summary>The interfaces beside the one with the node's address.</summary>
+    public List<TunnelInterface> Others { get; } = [];
+
+    /// <summary>The interfaces that refuse the program.</summary>
+    public HashSet<string> Refusing { get; } = [];
+
+    public ImmutableArray<TunnelInterface> InterfacesFor(IPAddress own, IEnumerable<IPAddress> replicas) =>
+        Interfaces.TryGetValue(own, out string? name)
+            ? [new(name, Index, TunnelRole.Addressed), .. Others]
+            : throw new HostNetworkException($"{own} is on no interface");
 
     public IUnwrapper Attach(string device, DecapsulationHook hook)
     {
+        if (Refusing.Contains(device))
+            throw new HostNetworkException("it has another program");
         Steps.Add($"attach {device}{(hook == DecapsulationHook.Auto ? "" : $" in {hook}")}");
         Interlocked.Increment(ref _attached);
         IsDetached = false;
@@ -38,13 +48,9 @@ internal sealed class FakeTunnelHost : ITunnelHost
     /// <summary>Another program has detached the program.</summary>
     public bool IsDetached { get; set; }
 
-    public long Packets { get; set; }
-
     private sealed class Unwrapper(string device, FakeTunnelHost host) : IUnwrapper
     {
         public bool IsAttached => !host.IsDetached;
-
-        public long Packets => host.Packets;
 
         public string Description => $"on {device}";
 
