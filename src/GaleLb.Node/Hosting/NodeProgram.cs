@@ -66,6 +66,7 @@ internal static class NodeProgram
         using TunnelDecapsulation tunnel = new(options.Forwarding, network, new KernelTunnelHost(), log);
         KeeperProcess keeper = new(name);
         HostSetup host = new(options, addresses, tunnel, log) { TakeOver = () => KeeperSocket.TakeOver(name, log) };
+        await using ITimer? following = host.FollowInterfaces(time);
         NodeAgent agent = new(options, identity, credentials, host, Random.Shared, time, log);
         if (systemd?.Ready($"node {name}; replicas: {string.Join(", ", options.LoadBalancers)}") is { } unheard)
             log.Write(unheard);
