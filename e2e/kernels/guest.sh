@@ -231,4 +231,7 @@ fi
 # shellcheck source=e2e/kernels/wireguard.sh
 . "$root/e2e/kernels/wireguard.sh"
 over_wireguard
+# shellcheck source=e2e/kernels/tunnels.sh
+. "$root/e2e/kernels/tunnels.sh"
+over_tunnel_devices
 check "the kernel has warned of nothing" is_unharmed
