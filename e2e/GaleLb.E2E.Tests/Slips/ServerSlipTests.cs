@@ -25,10 +25,6 @@ public sealed class ServerSlipTests(ServerSlipFixture fixture, ITestOutputHelper
             { Also = ["service_address_silent"] },
         new("l3-wrong-mode", "mode=l3 agent=l3", "start_agent node l2", "start_agent node l3", "node_unprepared", Reporter.AnyReplica)
             { Also = ["tunnel_silent"] },
-        new("tunnel-on-wrong-interface", "mode=l3 agent=l3 far=1",
-            "routed=10.96.$number.9; dummy node dummy0 $routed/32; on router ip route add $routed via $node_ip; "
-            + "node_ip=$routed start_agent node l3", "start_agent node l3", "node_unprepared", Reporter.AnyReplica)
-            { Also = ["tunnel_silent"] },
 
         // Servers.
         new("l2-udp-wrong-address", $"mode=l2 agent=l2 {Question}", "serve_udp node $any", "serve_udp node $node_ip $vip",

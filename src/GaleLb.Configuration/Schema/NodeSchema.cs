@@ -108,9 +108,9 @@ internal static class NodeSchema
                 ("tc", NodeDecapsulation.Tc)),
             "\"auto\"", (o, v) => o with { Decapsulation = v },
             "Method of decapsulating packets of l3 services. \"kernel\": tunnel devices that you have set up. \"xdp\" and \"tc\": a "
-            + "program of gale-node on the interface that has the node's address. \"tc\" needs Linux 6.6. \"auto\": tunnel devices if they "
-            + "exist, otherwise native XDP on network cards that support it, and TC on other interfaces. Before Linux 6.6, \"auto\" uses "
-            + "XDP instead of TC.");
+            + "program of gale-node on the interfaces towards the replicas. \"tc\" needs Linux 6.6. \"auto\": tunnel devices if they "
+            + "exist, otherwise native XDP on a network card that has the node's address and supports it, and TC on other interfaces. "
+            + "Before Linux 6.6, \"auto\" uses XDP instead of TC.");
     }
 
     public static class Security
