@@ -181,7 +181,7 @@ internal sealed class NodeAgent(
                 TakeFailure(replica, $"{replica}: {cause}");
 
             HeartbeatRequest Form(Beat beat) => identity.Form(
-                beat, _load.Read(), faults.Take(new ReplicaContact(channel.RemoteAddress!, Answers), isNewStream: beat.Sequence == 1),
+                beat, _load.Read(), faults.Take(channel.RemoteAddress!, isNewStream: beat.Sequence == 1),
                 trials.Read());
 
             Task<GetConfigResponse> AskConfigAsync(CancellationToken cancellationToken) => time.CallAsync(

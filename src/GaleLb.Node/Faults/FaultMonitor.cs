@@ -31,7 +31,7 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
 
     /// <summary>Returns the faults for a heartbeat, and starts the next search when it is due. Not thread-safe.</summary>
     /// <returns>Null if the stream already has the result of the last search, or if there has been no fault.</returns>
-    public HostFaults? Take(ReplicaContact replica, bool isNewStream)
+    public HostFaults? Take(IPAddress replica, bool isNewStream)
     {
         (HostFaults? before, _sent) = (_sent, _latest);
         if (Searching.IsCompleted && (_searchedAt is not { } last || time.GetElapsedTime(last) >= Interval))
@@ -49,7 +49,7 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
         _stop.Dispose();
     }
 
-    private async Task SearchAsync(ReplicaContact replica)
+    private async Task SearchAsync(IPAddress replica)
     {
         HostFault[] found = [];
         try
@@ -76,7 +76,7 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
         _latest = new HostFaults { Items = { found.TakeWhile(fault => (bytes += fault.CalculateSize()) <= BytesMax) } };
     }
 
-    private async Task<HostFault[]> FindAsync(ReplicaContact replica)
+    private async Task<HostFault[]> FindAsync(IPAddress replica)
     {
         (IPAddress own, (ServiceConfig Service, string? Fault)[] services) = host.Inspect(replica);
         string?[] answers = new string?[services.Length];

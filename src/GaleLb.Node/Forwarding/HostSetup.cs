@@ -96,11 +96,11 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
     /// <summary>Finds out whether the host is prepared for the services of the last <see cref="Hold"/>, by whatever means.</summary>
     /// <returns>The node's address, and its L2 and L3 services, each with a cause and remedy if the host is not prepared.</returns>
     /// <exception cref="HostNetworkException">The kernel cannot be asked.</exception>
-    public (IPAddress Own, (ServiceConfig Service, string? Fault)[] Services) Inspect(ReplicaContact replica)
+    public (IPAddress Own, (ServiceConfig Service, string? Fault)[] Services) Inspect(IPAddress replica)
     {
         using Lock.Scope scope = _gate.EnterScope();
         HashSet<IPAddress> missing = [.. _direct.SelectMany(NodeServiceAddresses.Of).Distinct().Where(address => !IsLocal(address))];
-        tunnel.AddReplicas(replica.Address);
+        tunnel.AddReplicas(replica);
         Dictionary<IPAddress, string> wrapped = tunnel.FindFaults(
             _own, [.. _direct.Where(service => service.Forwarding == "l3").SelectMany(NodeServiceAddresses.Of)], _lastLogged);
         return (_own, [.. _direct.Select(service => (service, FaultOf(service)))]);

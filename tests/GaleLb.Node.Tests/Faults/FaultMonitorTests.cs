@@ -22,7 +22,7 @@ public sealed class FaultMonitorTests : IAsyncLifetime
     private readonly UdpClient _server = new(new IPEndPoint(Address, 0));
     private FaultMonitor _monitor = null!;
     private HostFaults _reported = new();
-    private readonly ReplicaContact _replica = new(IPAddress.Loopback, 0);
+    private readonly IPAddress _replica = IPAddress.Loopback;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -80,7 +80,7 @@ public sealed class FaultMonitorTests : IAsyncLifetime
     public async Task Take_TunnelDeviceOfTheOperator_CountsIfItIsUp(bool isUp, string? expected)
     {
         _network.Addresses.Add((Address, "lo"));
-        _tunnels.Tunnels.Add(new TunnelDevice("tun1", "ipip", isUp, 0, null, _replica.Address));
+        _tunnels.Tunnels.Add(new TunnelDevice("tun1", "ipip", isUp, 0, null, _replica));
         Start(new(), Service("l3"));
 
         await ExpectAsync(expected);
