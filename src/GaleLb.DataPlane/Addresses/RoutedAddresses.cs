@@ -5,7 +5,7 @@ using GaleLb.DataPlane.Native;
 namespace GaleLb.DataPlane.Addresses;
 
 /// <summary>
-/// Keeps service addresses on the loopback interface, where a local routing daemon finds and announces them. They have a lifetime there:
+/// Keeps addresses on the loopback interface, where a local routing daemon finds and announces them. They have a lifetime there:
 /// the addresses of a process that restarts stay, and those of a process that does not return go. Thread-safe.
 /// </summary>
 public sealed class RoutedAddresses : IDisposable
