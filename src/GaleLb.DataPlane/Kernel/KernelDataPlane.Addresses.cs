@@ -45,6 +45,7 @@ public sealed partial class KernelDataPlane
             return;
         _moving.Apply(leases);
         _copier?.Hold(_moving.Sources, BootClock.Now + SourcesTime);
+        _routedSources?.Apply(leases, _moving.InUse);
     }
 
     /// <summary>An earlier process may have moved addresses. From now on they may be this machine's own.</summary>
@@ -70,6 +71,7 @@ public sealed partial class KernelDataPlane
         }
 
         _moving?.Follow(network);
+        _routedSources?.Follow(network);
 
         // Addresses can change at any time, through router advertisements or DHCP. Services of self use all of them.
         lock (_gate)

@@ -59,7 +59,9 @@ public sealed partial class KernelDataPlane : IPathObserver
                 return [];
             if (!_options.SourceNat || !hop.SourceAddress.IsZero)
                 return [null];
-            IEnumerable<IPAddress> sources = SourcePorts.Select(s => s.Address).Where(a => a.AddressFamily == address.AddressFamily);
+            // A router may filter the route to an address that this replica has taken over.
+            IEnumerable<IPAddress> sources = SourcePorts.Select(s => s.Address).Union(_routedSources?.Announced ?? [])
+                .Where(a => a.AddressFamily == address.AddressFamily);
             // The answers to a source address go to the replica that has it.
             return [.. _options.CopyFlows ? sources.Intersect(HeldAddresses) : sources];
         }

@@ -43,6 +43,7 @@ public sealed partial class KernelDataPlane : IDataPlane
     private readonly OwnAddresses _ownPrivate = new();
     private readonly MovingAddresses? _moving;
     private readonly RoutedAddresses? _routed;
+    private readonly RoutedSources? _routedSources;
     private volatile LocalBinding _binding;
     private ImmutableArray<IPAddress> _privateSources;
     private readonly ImmutableArray<string> _startWarnings;
@@ -127,6 +128,8 @@ public sealed partial class KernelDataPlane : IDataPlane
         {
             _routed = new RoutedAddresses(options.CopyFlows ? RoutedAddresses.LifetimeWithSources : options.DeadMan);
             rollback.OnFailure(_routed.Dispose);
+            _routedSources = options.CopyFlows ? new RoutedSources(options.SourceAddresses, _privateLink, network) : null;
+            rollback.OnFailure(() => _routedSources?.Dispose());
         }
 
         RestoreSettingsOnFailure(maps, rollback);
@@ -234,6 +237,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             string?[] failures =
             [
                 _moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure,
+                _routedSources?.Failure,
                 obstacle ?? _redirectErrors?.Warning, .. LinkWarnings(interfaces), _clientRoutes.Failure,
             ];
             DataPlaneStatus status;
@@ -429,6 +433,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         DisposePaths();
         _moving?.Dispose();
         _routed?.Dispose();
+        _routedSources?.Dispose();
         lock (_explaining)
             _explainer?.Dispose();
         _ender.Dispose();
