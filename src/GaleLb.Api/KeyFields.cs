@@ -126,6 +126,20 @@ public sealed partial record ServiceRequest
     /// <summary>What one client may use of the service, on each replica. Default: no limits.</summary>
     [KeyField("client_limits")]
     public ClientLimitsFields? ClientLimits { get; set; }
+
+    /// <summary>
+    /// For failover "bgp": time without a healthy node after which replicas withdraw an address of the service, so that another site takes
+    /// over (docs/operations/bgp.md). A duration such as "30s". Default: never, which "default" restores.
+    /// </summary>
+    [KeyField("withdraw_after"), JsonPropertyOrder(22), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? WithdrawAfter { get; set; }
+
+    /// <summary>
+    /// With withdraw_after: time for which a withdrawn address must have a healthy node before replicas announce it. A duration such as
+    /// "30s". Default: "30s".
+    /// </summary>
+    [KeyField("announce_after"), JsonPropertyOrder(23), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? AnnounceAfter { get; set; }
 }
 
 public sealed partial record CheckFields
@@ -354,10 +368,36 @@ public sealed partial record ServicePolicyDocument
 
 public sealed partial record ServiceDocument
 {
+    /// <summary>
+    /// For failover "bgp": time without a healthy node after which replicas withdraw an address of the service, so that another site takes
+    /// over (docs/operations/bgp.md). A duration such as "30s". Default: never, which "default" restores.
+    /// </summary>
+    [KeyField("withdraw_after"), JsonPropertyOrder(22)]
+    public string? WithdrawAfter { get; set; }
+
+    /// <summary>
+    /// With withdraw_after: time for which a withdrawn address must have a healthy node before replicas announce it. A duration such as
+    /// "30s". Default: "30s".
+    /// </summary>
+    [KeyField("announce_after"), JsonPropertyOrder(23)]
+    public string AnnounceAfter { get; set; } = "30s";
 }
 
 public sealed partial record ServiceStateDocument
 {
+    /// <summary>
+    /// For failover "bgp": time without a healthy node after which replicas withdraw an address of the service, so that another site takes
+    /// over (docs/operations/bgp.md). A duration such as "30s". Default: never, which "default" restores.
+    /// </summary>
+    [KeyField("withdraw_after"), JsonPropertyOrder(22)]
+    public string? WithdrawAfter { get; set; }
+
+    /// <summary>
+    /// With withdraw_after: time for which a withdrawn address must have a healthy node before replicas announce it. A duration such as
+    /// "30s". Default: "30s".
+    /// </summary>
+    [KeyField("announce_after"), JsonPropertyOrder(23)]
+    public string AnnounceAfter { get; set; } = "30s";
 }
 
 public sealed partial record NodeDocument

@@ -113,6 +113,12 @@ public static class StateVersions
     /// <summary>All replicas can have nodes on their own machines.</summary>
     public const uint SharedMachines = 8;
 
+    /// <summary>With BGP, all replicas announce the source addresses that they hold outside their private segment.</summary>
+    public const uint RoutedSources = 8;
+
+    /// <summary>A service can have its addresses withdrawn while it has no node.</summary>
+    public const uint Withdrawals = 8;
+
     /// <summary>Findings are recorded as events, and a service can bypass a node that its clients cannot reach.</summary>
     public const uint Findings = 8;
 
@@ -137,6 +143,7 @@ public static class StateVersions
         (CheckFallbacks, "fallback_port, refusal_grace and port_optional of checks"),
         (MemberDrains, "galectl cluster drain"),
         (PublicNetworks, "service addresses that follow the links of several public interfaces"),
+        (Withdrawals, "withdraw_after and announce_after of services"),
         (ReservedPools, "auto_assign and namespaces of pools"),
         (SourceOwners, "sources of nodes whose commands name their owner"),
         (GroupBindings, "groups that are bound to their Kubernetes cluster"),

@@ -63,6 +63,8 @@ public sealed class SettingsWriterTests
         nodes = [{ name = "web-1", weight = 7 }, "n-*"]
         flow_grace = "forever"
         idle_timeout = "90s"
+        withdraw_after = "10s"
+        announce_after = "1m"
         client_limits = { connections = 10, per_second = 5, except = ["10.0.0.0/8"] }
         [services.check]
         type = "https"

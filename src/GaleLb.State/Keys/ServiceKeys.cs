@@ -218,6 +218,26 @@ public static class ServiceKeys
         Option = "--client-limit",
     });
 
+    public static readonly Key<ServiceDefinition> WithdrawAfter = All.Add<long>(new(
+        tag: 22, "withdraw_after", RouteHold, s => s.WithdrawAfterMs, (s, v) => s with { WithdrawAfterMs = v })
+    {
+        Help = "For failover \"bgp\": time without a healthy node after which replicas withdraw an address of the service, so that "
+            + "another site takes over (docs/operations/bgp.md).",
+        Since = StateVersions.Withdrawals,
+        WhenOmitted = "never",
+        ResetWord = "default",
+    });
+
+    public static readonly Key<ServiceDefinition> AnnounceAfter = All.Add<long>(new(
+        tag: 23, "announce_after", RouteHold, s => s.AnnounceAfterMs, (s, v) => s with { AnnounceAfterMs = v })
+    {
+        Help = "With withdraw_after: time for which a withdrawn address must have a healthy node before replicas announce it.",
+        Since = StateVersions.Withdrawals,
+        AppliesTo = s => s.WithdrawAfterMs > 0,
+    });
+
+    private static DurationKind RouteHold => new(ServiceDefinition.RouteHoldMsMin, ServiceDefinition.RouteHoldMsMax);
+
     private static ListKind<IPAddress> AddressList =>
         new(KeyKinds.Address, ServiceDefinition.AddressesMax, "a list of IP addresses such as [\"203.0.113.10\"]") { Placeholder = "IP" };
 

@@ -21,6 +21,8 @@ public sealed partial record ServiceDefinition
     public const long Forever = DurationKind.Forever;
     public const long IdleTimeoutMsMin = 1_000;
     public const long IdleTimeoutMsMax = 7 * 86_400_000L;
+    public const long RouteHoldMsMin = 1_000;
+    public const long RouteHoldMsMax = 3_600_000;
 
     /// <summary>The nodes of the service, beside its backup nodes. Empty: all nodes that offer it.</summary>
     public NodeList Nodes { get; init; } = NodeList.None;
@@ -40,6 +42,12 @@ public sealed partial record ServiceDefinition
     public long IdleTimeoutMs { get; init; }
 
     public ClientLimits? ClientLimits { get; init; }
+
+    /// <summary>The time without a node after which an address is no longer announced by BGP; 0 for never.</summary>
+    public long WithdrawAfterMs { get; init; }
+
+    /// <summary>The time with a node after which a withdrawn address is announced.</summary>
+    public long AnnounceAfterMs { get; init; } = 30_000;
 
     /// <summary>The keys of the policy and of later state versions that differ from their defaults.</summary>
     public IEnumerable<Setting> Policy => ServiceKeys.All.Stored
@@ -66,7 +74,16 @@ public sealed partial record ServiceDefinition
             return ("idle_timeout", "replicas time the flows of a service only with forwarding \"l4\"; expected that, or nothing");
         if (ClientLimits is not null && (Protocol != Protocol.Tcp || Forwarding != ForwardingMode.L4))
             return ("client_limits", "replicas see whole connections only of TCP with forwarding \"l4\"; expected that, or nothing");
-        return ClientLimits?.Check() is { } limits ? ($"client_limits.{limits.Field}", limits.Message) : null;
+        return ClientLimits?.Check() is { } limits ? ($"client_limits.{limits.Field}", limits.Message) : CheckWithdrawal();
+    }
+
+    private (string Field, string Message)? CheckWithdrawal()
+    {
+        if (WithdrawAfterMs != 0 && Addresses.IsEmpty)
+            return ("withdraw_after", "a replica's own address cannot be withdrawn; expected addresses too, or nothing");
+        return WithdrawAfterMs == 0 && ServiceKeys.AnnounceAfter.IsSetIn(this)
+            ? ("announce_after", "there is no withdraw_after; expected that too, or nothing")
+            : null;
     }
 
     private (string Field, string Message)? CheckFirst()

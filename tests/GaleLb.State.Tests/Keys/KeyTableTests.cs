@@ -39,7 +39,9 @@ public sealed class KeyTableTests
         new(18, "flow_grace", $"{long.MinValue}", ServiceDefinition.Forever),
         new(19, "idle_timeout", "0", 5_000L),
         new(20, "check", "", ServiceCheck.Default),
-        new(21, "client_limits", "", new ClientLimits(1, 2)));
+        new(21, "client_limits", "", new ClientLimits(1, 2)),
+        new(22, "withdraw_after", "0", 10_000L),
+        new(23, "announce_after", "30000", 60_000L));
 
     [Fact]
     public void Check_EachKey_IsPinnedStoredAndCompared() => Verify(
