@@ -97,6 +97,9 @@ public sealed record ClusterState
     /// <summary>The replicas that an operator has taken out of service. They keep their votes.</summary>
     public ImmutableArray<MemberId> DrainedMembers { get; init; } = [];
 
+    /// <summary>The service addresses that no replica announces by BGP, because they had no node; in order.</summary>
+    public ImmutableArray<System.Net.IPAddress> WithdrawnAddresses { get; init; } = [];
+
     /// <summary>The last <see cref="EventsMax"/> events, oldest first.</summary>
     public ImmutableList<StateEvent> Events { get; init; } = [];
 

@@ -63,6 +63,8 @@ public static partial class CommandCodec
             Fields(ref codec, (SetSourceAddresses?)value),
         CommandKind.SetMemberDrain when codec.StateVersion >= StateVersions.MemberDrains =>
             SetMemberDrain.Fields(ref codec, (SetMemberDrain?)value),
+        CommandKind.SetWithdrawal when codec.StateVersion >= StateVersions.Withdrawals =>
+            SetWithdrawal.Fields(ref codec, (SetWithdrawal?)value),
         CommandKind.ChangeClaims when codec.StateVersion >= StateVersions.Pools => codec.Claims((ChangeClaims?)value),
         CommandKind.RestoreState when codec.StateVersion >= StateVersions.Restore => Fields(ref codec, (RestoreState?)value),
         _ when codec.IsWriting => throw new ArgumentException($"{kind} has no encoding.", nameof(value)),

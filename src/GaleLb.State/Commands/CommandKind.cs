@@ -87,6 +87,9 @@ public enum CommandKind : byte
     /// <summary>Requires state version 8.</summary>
     SetMemberDrain = 64,
 
+    /// <summary>Requires state version 8.</summary>
+    SetWithdrawal = 67,
+
     /// <summary>Requires state version 7.</summary>
     ApplySettings = 70,
 

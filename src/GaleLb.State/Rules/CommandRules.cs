@@ -29,6 +29,8 @@ public static class CommandRules
         LastNodeRules.Apply(transition, state);
         AddressRules.Release(transition);
         transition.AssignRings(state);
+        if (transition.HasChangedServices || envelope.Command is RestoreState)
+            WithdrawalRules.Follow(transition, state);
         if (envelope.IdempotencyKey is not null && answer.IsOk)
             Remember(transition, new RememberedAnswer(envelope.IdempotencyKey, bodyHash, Storable(transition, answer)));
         return (transition.State, answer);
@@ -76,6 +78,7 @@ public static class CommandRules
             BlockCommand or BlockExpired => BlockRules.Apply(transition, command),
             AssignAddress or MoveAddress or SetSourceAddresses => AddressRules.Apply(transition, command),
             SetMemberDrain drain => MemberDrainRules.Apply(transition, drain),
+            SetWithdrawal withdrawal => WithdrawalRules.Apply(transition, withdrawal),
             ChangeClaims claims => PoolRules.Apply(transition, claims),
             SetLoadShare share => HealthRules.SetLoadShare(transition, share),
             SetBypass bypass => FindingRules.SetBypass(transition, bypass),

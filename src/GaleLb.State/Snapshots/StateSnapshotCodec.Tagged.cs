@@ -13,6 +13,8 @@ public static partial class StateSnapshotCodec
 {
     private static readonly ListKind<string> ServiceNames = new(KeyKinds.Text, ForwardingTable.ServicesMax);
 
+    private static readonly ListKind<System.Net.IPAddress> AddressList = new(KeyKinds.Address, ForwardingTable.AddressesMax);
+
     private static readonly ListKind<MemberId> Members =
         new(new(static (scoped ref codec, member) => codec.Member(member)), SetMemberDrain.MembersMax);
 
@@ -28,7 +30,8 @@ public static partial class StateSnapshotCodec
     private static readonly KeyTable<ClusterState> ClusterFields = new KeyTable<ClusterState>(ClusterState.Empty)
         .Field(tag: 1, Members, s => s.DrainedMembers, (s, v) => s with { DrainedMembers = v })
         .Field(tag: 2, new LingeringKind(), s => s.Lingering, (s, v) => s with { Lingering = v })
-        .Field(tag: 3, Settings.GroupBinding.ByGroup, s => s.Bindings, (s, v) => s with { Bindings = v });
+        .Field(tag: 3, Settings.GroupBinding.ByGroup, s => s.Bindings, (s, v) => s with { Bindings = v })
+        .Field(tag: 6, AddressList, s => s.WithdrawnAddresses, (s, v) => s with { WithdrawnAddresses = v });
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
 

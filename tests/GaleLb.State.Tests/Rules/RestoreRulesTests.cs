@@ -123,7 +123,7 @@ public sealed class RestoreRulesTests
                 "HashSeed", "Services", "Rings", "Nodes", "AddressHolders", "Tally", "Retired", "Blacklist", "Ejections", "Blocks",
                 "Groups", "Pools", "Size", "Lingering", "Bindings",
                 "AppliedIndex", "LogTime", "StateVersion", "ClusterId", "NodeHealth", "Baseline", "Staged", "SettingsLastChange",
-                "MemberFiles", "MemberFilesLastChange", "Addresses", "DrainedMembers", "Events",
+                "MemberFiles", "MemberFilesLastChange", "Addresses", "DrainedMembers", "WithdrawnAddresses", "Events",
             ],
             "RestoreRules has to copy a new property, unless it belongs to the replicas of the cluster");
 
