@@ -12,8 +12,8 @@ using GaleLb.State.Services;
 namespace GaleLb.LoadBalancer.Addresses;
 
 /// <summary>
-/// Offers service addresses to the local routing daemon while this replica is ready, except those that another replica serves better. Runs
-/// only with failover = "bgp".
+/// Offers service addresses to the local routing daemon while this replica is ready, except those that another replica serves better, and
+/// those that are withdrawn for lack of nodes. Runs only with failover = "bgp".
 /// </summary>
 /// <param name="forwardAfterStop">How long the kernel opens connections after this process has stopped.</param>
 internal sealed class AddressAnnouncer(
@@ -107,8 +107,9 @@ internal sealed class AddressAnnouncer(
 
         Yield();
         TimeSpan until = isOffered ? dataPlane.LeaseClock + (Interval * 4) : TimeSpan.Zero;
+        HashSet<IPAddress> withdrawn = [.. _yielded, .. state.WithdrawnAddresses];
         dataPlane.RouteAddresses(
-            [.. _addresses.Select(a => new ServiceAddressLease(a.Address, _yielded.Contains(a.Address) ? TimeSpan.Zero : until))]);
+            [.. _addresses.Select(a => new ServiceAddressLease(a.Address, withdrawn.Contains(a.Address) ? TimeSpan.Zero : until))]);
         if (isOffered == _isOffered)
             return;
         _isOffered = isOffered;

@@ -29,6 +29,7 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly ReachProbe? _reach;
     private readonly FitnessMonitor _fitness;
     private readonly AddressWarnings _warnings;
+    private readonly WithdrawalLeader _withdrawals;
     private FlowSender? _sender;
     private volatile Readout? _ready;
     private bool _canRoute;
@@ -62,6 +63,9 @@ internal sealed class AddressModule : IAsyncDisposable
         };
         Leader = new AddressLeader(
             cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
+        // The replica that leads need not be one that announces addresses.
+        _withdrawals = new WithdrawalLeader(
+            cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<WithdrawalLeader>());
         IFlowCopier? copier = plane.DataPlane.Copier;
         Heartbeats = new LeaseHeartbeats(Leader, () => plane.DataPlane.LeaseClock);
         cluster.Network.Leaving += Heartbeats.Leaving;
@@ -125,7 +129,7 @@ internal sealed class AddressModule : IAsyncDisposable
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
-        new PeriodicWork?[] { _reach, _fitness, _warnings, _sender, _holder, _announcer }.OfType<PeriodicWork>();
+        new PeriodicWork?[] { _reach, _fitness, _warnings, _withdrawals, _sender, _holder, _announcer }.OfType<PeriodicWork>();
 
     public void Start()
     {
@@ -149,6 +153,7 @@ internal sealed class AddressModule : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await _withdrawals.DisposeAsync();
         await _warnings.DisposeAsync();
         await _fitness.DisposeAsync();
         if (_reach is not null)

@@ -57,8 +57,8 @@ public sealed class AddressModuleTests : IAsyncLifetime
     {
         Create(failover, copies, isWitness);
 
-        string.Join(' ', _module.Parts.Where(part => part is not (FitnessMonitor or AddressWarnings)).Select(part => part.GetType().Name))
-            .Should().Be(parts);
+        IEnumerable<PeriodicWork> needed = _module.Parts.Where(part => part is not (FitnessMonitor or AddressWarnings or WithdrawalLeader));
+        string.Join(' ', needed.Select(part => part.GetType().Name)).Should().Be(parts);
     }
 
     [Theory]

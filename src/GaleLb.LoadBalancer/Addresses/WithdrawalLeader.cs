@@ -1,0 +1,64 @@
+using GaleLb.Consensus;
+using GaleLb.Executable;
+using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State;
+using GaleLb.State.Addresses;
+using GaleLb.State.Commands;
+using GaleLb.State.Log;
+
+namespace GaleLb.LoadBalancer.Addresses;
+
+/// <summary>
+/// As the leader, withdraws addresses that have had no node for withdraw_after, and announces those that have had one for announce_after.
+/// Both times begin again with each leader: without one, the state says nothing about the nodes.
+/// </summary>
+internal sealed class WithdrawalLeader(
+    IReplica replica, ClusterMachine machine, CommandProposer proposer, TimeProvider time, ILogger<WithdrawalLeader> log)
+    : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log)
+{
+    private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
+
+    private Dictionary<SetWithdrawal, (long Since, TimeSpan Hold)> _waiting = [];
+    private ClusterState? _seen;
+    private Term? _term;
+
+    protected override async ValueTask RoundAsync(CancellationToken stop)
+    {
+        Term? term = replica.IsLeading && replica.Status is { LeaderContact: true } status ? status.Term : null;
+        if (term != _term)
+            (_term, _seen, _waiting) = (term, null, []);
+        if (term is null)
+            return;
+        if (machine.State is var state && !ReferenceEquals(state, _seen))
+            await FollowAsync(state);
+        IEnumerable<SetWithdrawal> due = _waiting.Where(w => Time.GetElapsedTime(w.Value.Since) >= w.Value.Hold).Select(w => w.Key);
+        foreach (Command entry in Batch.Pack([.. due]))
+        {
+            using TimeLimit timeout = new(ProposalTimeout, Time, stop);
+            ProposalResult result = await proposer.ProposeHereAsync(proposer.Encode(new CommandEnvelope(entry)), timeout.Token);
+            if (result.Outcome != ProposalOutcome.Committed)
+                Log.LogWarning("A decision about withdrawn addresses was not committed ({Outcome}); retrying", result.Outcome);
+        }
+    }
+
+    private async ValueTask FollowAsync(ClusterState state)
+    {
+        AnycastAddress[] addresses = [.. AnycastAddress.All(state)];
+        // A search of many nodes would delay the leases, which the thread of the rounds renews.
+        if (addresses.Length > 0)
+            await Task.Yield();
+        Dictionary<SetWithdrawal, (long Since, TimeSpan Hold)> waiting = [];
+        foreach (AnycastAddress address in addresses)
+        {
+            SetWithdrawal change = new(address.Address, IsWithdrawn: !address.HasNode(state));
+            if (change.IsWithdrawn == state.WithdrawnAddresses.Contains(address.Address))
+                continue;
+            long since = _waiting.TryGetValue(change, out (long Since, TimeSpan Hold) earlier) ? earlier.Since : Time.GetTimestamp();
+            waiting[change] = (since, TimeSpan.FromMilliseconds(change.IsWithdrawn ? address.WithdrawAfterMs : address.AnnounceAfterMs));
+        }
+
+        (_seen, _waiting) = (state, waiting);
+    }
+}
