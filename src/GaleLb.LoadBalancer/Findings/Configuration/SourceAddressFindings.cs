@@ -17,7 +17,9 @@ internal static class SourceAddressFindings
         if (!options.CopyFlows)
             return [];
         Introduction[] balancers = [.. members.Where(member => !member.Witness)];
-        return Shared(options, balancers).Concat(Immovable(options, state, machine, balancers));
+        bool areAnnounced = options.RoutesAddresses && state.StateVersion >= StateVersions.RoutedSources;
+        return Shared(options, balancers).Concat(
+            areAnnounced ? BesideNodes(options, state, machine, balancers) : Immovable(options, state, machine, balancers));
     }
 
     /// <summary>A replica may have the address of a lost one that it replaces. It has never met that one.</summary>
@@ -32,6 +34,28 @@ internal static class SourceAddressFindings
             IsOfCluster = true,
         });
 
+    /// <summary>Nodes in the subnet of a source address ask for it by ARP, so they never use a route to another rack.</summary>
+    private static IEnumerable<Finding> BesideNodes(
+        DataPlaneOptions options, ClusterState state, MachineView machine, Introduction[] balancers) =>
+        from subnet in machine.Find(options.PrivateInterface).Subnets
+        from source in options.SourceAddresses
+        where subnet.Contains(source) && balancers.Any(other => IsOutside(other, subnet)) && HasL4Node(state, subnet)
+        select new Finding(
+            FindingCode.SourceAddressCannotMove,
+            $"Nodes in {subnet} follow no route to the source address {source}, so their L4 connections hang if a replica in another "
+            + "network takes it over. Use source_addresses outside the subnets of all nodes and replicas.")
+        {
+            Subject = source.ToString(),
+            IsOfCluster = true,
+        };
+
+    private static bool IsOutside(Introduction replica, IPNetwork subnet) => replica.OwnAddresses.Count > 0
+        && !replica.OwnAddresses.Where(bytes => bytes.Length is 4 or 16).Any(bytes => subnet.Contains(new IPAddress(bytes.Span)));
+
+    private static bool HasL4Node(ClusterState state, IPNetwork subnet) => state.Nodes.Values
+        .Where(node => node.Place is { } place && subnet.Contains(place.Address))
+        .Any(node => state.Services.Values.Any(service => service.Forwarded.Forwarding == ForwardingMode.L4 && service.Includes(node)));
+
     private static IEnumerable<Finding> Immovable(
         DataPlaneOptions options, ClusterState state, MachineView machine, Introduction[] balancers)
     {
@@ -41,11 +65,14 @@ internal static class SourceAddressFindings
         // If the own addresses are outside of the subnet too, routes or a provider move them, and not ARP.
         if (!options.SourceAddresses.All(IsOnSegment) || !state.Services.Values.Any(s => s.Forwarded.Forwarding == ForwardingMode.L4))
             return [];
+        string remedy = options.RoutesAddresses
+            ? "Finish the upgrade of all replicas, so that they announce it."
+            : "Put all replicas and source addresses into one subnet, remove source_addresses, or use L3 or BGP.";
         return state.Addresses.Values.Where(a => a.IsSource && !IsOnSegment(a.Address)).Join(
             balancers, source => source.Home.Value, home => home.MemberId, (source, home) => new Finding(
                 FindingCode.SourceAddressCannotMove,
                 $"The source address {source.Address} is outside the private network of another replica, so its L4 connections hang if "
-                + $"{home.Address} fails. Put all replicas and source addresses into one subnet, remove source_addresses, or use L3.")
+                + $"{home.Address} fails. {remedy}")
             {
                 Subject = source.Address.ToString(),
                 IsOfCluster = true,
