@@ -26,5 +26,7 @@ internal static class FindingCode
     public const string AddressWithoutService = "address_without_service";
     public const string SourceAddressShared = "source_address_shared";
     public const string SourceAddressCannotMove = "source_address_cannot_move";
+    public const string AddressWithdrawn = "address_withdrawn";
+    public const string WithdrawalWithoutBgp = "withdrawal_without_bgp";
     public const string ControllerSilent = "controller_silent";
 }

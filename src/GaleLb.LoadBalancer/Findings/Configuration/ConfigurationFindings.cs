@@ -38,6 +38,7 @@ internal sealed class ConfigurationFindings(
             _seen = input;
         }
 
-        return _lasting.Of(_ofServices.Concat(SourceAddressFindings.Find(options, now, input.Machine, members())));
+        return _lasting.Of(_ofServices.Concat(SourceAddressFindings.Find(options, now, input.Machine, members())))
+            .Concat(WithdrawalFindings.Find(options, now));
     }
 }

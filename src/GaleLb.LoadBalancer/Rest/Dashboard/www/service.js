@@ -90,7 +90,7 @@ export function serviceView(name, state) {
 }
 
 /** @param {Schemas["Service"]} service */
-function settings({ scheduler, check, protocol, slow_start: slowStart, backup_nodes: backups, min_nodes: least, policy }) {
+function settings({ scheduler, check, protocol, slow_start: slowStart, backup_nodes: backups, min_nodes: least, policy, ...rest }) {
   const limits = policy?.client_limits;
   return [
     `scheduler ${words(scheduler)}${policy?.failback === false ? ", no failback" : ""}`,
@@ -101,6 +101,7 @@ function settings({ scheduler, check, protocol, slow_start: slowStart, backup_no
     slowStart && `slow start ${slowStart}`,
     policy?.flow_grace && `flow grace ${policy.flow_grace}`,
     policy?.idle_timeout && `idle timeout ${policy.idle_timeout}`,
+    rest.withdraw_after && `withdrawn after ${rest.withdraw_after} without a node`,
     limits?.connections && `${count(limits.connections)} connections for each client`,
     limits?.per_second && `${count(limits.per_second)} new ones per second for each client`,
   ].map((text) => text || null);
