@@ -10,6 +10,16 @@
         eth0: "{{ addresses.eth0 }}"
         cacheable: true
 
+    - name: Compare what each router gets
+      ansible.builtin.assert:
+        that: bird_conf | regex_findall('export ([^;]*);') == ['all', 'where net ~ [10.0.254.0/24+, 10.0.255.0/24+]']
+        quiet: true
+      vars:
+        gale_bgp:
+          as: 65001
+          routers: [{ip: 203.0.113.1, as: 65000}, {ip: 10.0.1.1, as: 65000, networks: [10.0.254.0/24, 10.0.255.0/24]}]
+        bird_conf: "{{ lookup('ansible.builtin.template', '../roles/lb/templates/bird.conf.j2') }}"
+
     - name: Compare the router id
       ansible.builtin.assert:
         that: bird_id == router_id

@@ -15,7 +15,8 @@ gale_node_health:
 gale_public: {}
 
 # With {failover: bgp}: BIRD 2 is installed and announces the service addresses to these routers. ranges are networks that contain all of
-# them. Left empty, the routing daemon is yours to configure.
+# them, except those with withdraw_after. A router with networks gets only the routes within these.
+# Left empty, the routing daemon is yours to configure.
 # {as: 65001, routers: [{ip: 203.0.113.1, as: 65000}], ranges: [198.51.100.0/24]}
 gale_bgp: {}
 # The router id: the host's IPv4 address or, for a host without one, a number that is derived from its name.
