@@ -1,13 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Text.RegularExpressions;
 
 namespace GaleLb.E2E.Tests.Harness;
 
 /// <summary>
 /// Runs BIRD beside each replica, with the configuration in docs/operations/bgp.md, and on the client, which is the router.
 /// </summary>
-public sealed partial class RoutingDaemons : IDisposable
+public sealed class RoutingDaemons : IDisposable
 {
     private static readonly string Unpacked = Path.Combine(Repository.Root, ".build", "bird");
     private readonly List<Daemon> _running = [];
@@ -62,7 +61,7 @@ public sealed partial class RoutingDaemons : IDisposable
 
     public void Dispose() => _running.ForEach(daemon => daemon.Dispose());
 
-    private async Task StartAsync(NetworkNamespace space, string directory, string configuration)
+    public async Task StartAsync(NetworkNamespace space, string directory, string configuration)
     {
         Directory.CreateDirectory(directory);
         await File.WriteAllTextAsync(Path.Combine(directory, "bird.conf"), $"log stderr all;\n{configuration}");
@@ -75,20 +74,16 @@ public sealed partial class RoutingDaemons : IDisposable
     /// <summary>The configuration in the manual, with the addresses of the test network.</summary>
     private static string OfReplicas(string detection)
     {
-        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "operations", "bgp.md"));
+        var manual = BgpPage.Bird("the last resort");
         (string Written, string Here)[] names =
         [
             ("203.0.113.1", $"{Router(AddressFamily.InterNetwork)}"),
             ("2001:db8::1", $"{Router(AddressFamily.InterNetworkV6)}"),
             ("198.51.100.0/24", $"{Topology.Address(9, 0, AddressFamily.InterNetwork)}/24"),
             ("2001:db8:100::/64", $"{Topology.Address(9, 0, AddressFamily.InterNetworkV6)}/64"),
-            ("eth1", "pub"),
             ("interval 100 ms; multiplier 3;", detection),
         ];
-        return names.Aggregate(Configuration().Match(manual).Value, (text, name) =>
-            text.Contains(name.Written)
-                ? text.Replace(name.Written, name.Here)
-                : throw new InvalidDataException($"bgp.md has no {name.Written} in bird.conf"));
+        return BgpPage.Edit(manual, names);
     }
 
     private static string OfRouter(string detection)
@@ -118,9 +113,6 @@ public sealed partial class RoutingDaemons : IDisposable
     }
 
     private static IPAddress Router(AddressFamily family) => Topology.Address(1, 100, family);
-
-    [GeneratedRegex("^    # /etc/bird/bird.conf\n(    .*\n|\n)+", RegexOptions.Multiline | RegexOptions.ExplicitCapture, Timeout.Infinite)]
-    private static partial Regex Configuration();
 }
 
 /// <summary>Marks a test that needs BIRD. It is skipped if BIRD is not installed.</summary>
