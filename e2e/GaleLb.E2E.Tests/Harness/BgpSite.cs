@@ -13,7 +13,7 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
 
     private const int Connections = 30;
 
-    private readonly string _directory = Repository.Scratch($"bgp-{name}");
+    private readonly string _directory = Repository.Scratch(Path.Combine(Lane.Directory, $"bgp-{name}"));
     private readonly RoutingDaemons _birds = new();
     private readonly List<Daemon> _running = [];
     private readonly Dictionary<int, Daemon> _replicas = [];
