@@ -106,7 +106,7 @@ public sealed record ClusterState
     /// <summary>Nodes that were removed automatically within the last checks_timeout, for max_eject_share.</summary>
     public ImmutableSortedSet<Ejection> Ejections { get; init; } = [];
 
-    /// <summary>The nodes by address. Only defined nodes can share one. Derived from <see cref="Nodes"/>.</summary>
+    /// <summary>The nodes by each of their addresses. Only defined nodes can share one. Derived from <see cref="Nodes"/>.</summary>
     public ImmutableSortedSet<NodeAtAddress> AddressHolders { get; init; } = [];
 
     /// <summary>The number of nodes in each state. Derived from <see cref="Nodes"/>.</summary>

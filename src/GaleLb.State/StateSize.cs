@@ -21,6 +21,9 @@ public sealed record StateSize
     /// <summary>More than the encoding of a node's definition takes without its names.</summary>
     private const int NodeBytes = 40;
 
+    /// <summary>The tag and the value of second_ip.</summary>
+    private const int SecondAddressBytes = 18;
+
     /// <summary>The same for a source, with its name servers.</summary>
     private const int SourceBytes = 256;
 
@@ -71,7 +74,8 @@ public sealed record StateSize
     {
         // Most changes are about health.
         bool isSame = removed is not null && added is not null && removed.Services == added.Services;
-        return isSame && OwnerOf(removed) == OwnerOf(added) ? this : Add(removed, -1).Add(added, 1);
+        isSame &= OwnerOf(removed) == OwnerOf(added) && SecondBytesOf(removed) == SecondBytesOf(added);
+        return isSame ? this : Add(removed, -1).Add(added, 1);
     }
 
     internal StateSize With(ServiceDefinition? removed, ServiceDefinition? added) =>
@@ -89,7 +93,10 @@ public sealed record StateSize
     private static long BytesOf(ImmutableArray<string> names) =>
         names.Sum(name => (long)Math.Max(ListedNameBytesMin, sizeof(ushort) + name.Length));
 
-    private StateSize Add(NodeRecord? node, int sign) => node is null ? this : Add(OwnerOf(node), sign * BytesOf(node.Name, node.Services));
+    private static int SecondBytesOf(NodeRecord? node) => node is { IsDefined: true, SecondPlace: not null } ? SecondAddressBytes : 0;
+
+    private StateSize Add(NodeRecord? node, int sign) =>
+        node is null ? this : Add(OwnerOf(node), sign * (BytesOf(node.Name, node.Services) + SecondBytesOf(node)));
 
     private StateSize Add(ServiceDefinition? service, int sign)
     {

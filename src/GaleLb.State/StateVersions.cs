@@ -122,6 +122,9 @@ public static class StateVersions
     /// <summary>Findings are recorded as events, and a service can bypass a node that its clients cannot reach.</summary>
     public const uint Findings = 8;
 
+    /// <summary>A node can have an address of each IP version.</summary>
+    public const uint SecondAddresses = 8;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -144,6 +147,7 @@ public static class StateVersions
         (MemberDrains, "galectl cluster drain"),
         (PublicNetworks, "service addresses that follow the links of several public interfaces"),
         (Withdrawals, "withdraw_after and announce_after of services"),
+        (SecondAddresses, "nodes with an address of each IP version"),
         (ReservedPools, "auto_assign and namespaces of pools"),
         (SourceOwners, "sources of nodes whose commands name their owner"),
         (GroupBindings, "groups that are bound to their Kubernetes cluster"),

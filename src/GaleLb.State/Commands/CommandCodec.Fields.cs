@@ -28,6 +28,8 @@ public static partial class CommandCodec
         >= CommandKind.NodeRegister and <= CommandKind.BlacklistExpired => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeDrainRequests
             when codec.StateVersion >= StateVersions.DrainRequests => Decision(ref codec, kind, (NodeDecision?)value),
+        CommandKind.NodeSecondAddress
+            when codec.StateVersion >= StateVersions.SecondAddresses => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.NodeFailureConfirmed
             when codec.StateVersion >= StateVersions.ConfirmedFailures => Decision(ref codec, kind, (NodeDecision?)value),
         CommandKind.PlaceReleased => Fields(ref codec, (PlaceReleased?)value),
@@ -86,6 +88,9 @@ public static partial class CommandCodec
             CommandKind.NodeDown => new NodeDown(node, seen, codec.Reason(((NodeDown?)value)?.Reason)),
             CommandKind.NodeServiceHealth => new NodeServiceHealth(
                 node, seen, codec.Texts(((NodeServiceHealth?)value)?.NotServing, NodeDescription.ServicesMax)),
+            CommandKind.NodeSecondAddress => new NodeSecondAddress(
+                node, seen, codec.OptionalAddress(((NodeSecondAddress?)value)?.Address),
+                codec.Texts(((NodeSecondAddress?)value)?.NotServing, NodeDescription.ServicesMax)),
             CommandKind.NodeDrainRequests => new NodeDrainRequests(
                 node, seen, codec.Texts(((NodeDrainRequests?)value)?.NotServing, NodeDescription.ServicesMax),
                 codec.Texts(((NodeDrainRequests?)value)?.Draining, NodeDescription.ServicesMax)),

@@ -63,6 +63,9 @@ public enum CommandKind : byte
 
     /// <summary>Requires state version 8.</summary>
     ChangeSourceNode = 37,
+
+    /// <summary>Requires state version 8.</summary>
+    NodeSecondAddress = 38,
     AddService = 40,
     ReplaceService = 41,
     RemoveService = 42,

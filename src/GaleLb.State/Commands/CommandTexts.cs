@@ -41,6 +41,7 @@ public static class CommandTexts
         NodeServiceHealth health => [Node(health.Node), .. Services("not_serving", health.NotServing)],
         NodeDrainRequests drain => [Node(drain.Node), .. Services("not_serving", drain.NotServing), .. Services(
             "draining", drain.Draining)],
+        NodeSecondAddress second => [Node(second.Node), .. Services("not_serving", second.NotServing)],
         NodeDecision decision => [Node(decision.Node)],
         DeparturesExpired expired => [Node(expired.Node)],
         PlaceEmptied emptied => [Node(emptied.Node)],

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
@@ -46,6 +47,11 @@ public sealed record NodeServiceHealth(string Node, LogIndex Seen, ImmutableArra
 /// <param name="Draining">Those of <paramref name="NotServing"/> that the node asks to drain.</param>
 public sealed record NodeDrainRequests(string Node, LogIndex Seen, ImmutableArray<string> NotServing, ImmutableArray<string> Draining)
     : NodeDecision(CommandKind.NodeDrainRequests, Node, Seen);
+
+/// <summary>Sets the address of a node in the other IP version, and the services that fail there, in ordinal order.</summary>
+/// <param name="Address">Null for none. For a defined node, it must be that of its definition.</param>
+public sealed record NodeSecondAddress(string Node, LogIndex Seen, IPAddress? Address, ImmutableArray<string> NotServing)
+    : NodeDecision(CommandKind.NodeSecondAddress, Node, Seen);
 
 /// <summary>The connections of a node that is out are refused, because flow_grace has passed.</summary>
 public sealed record NodeFlowsRefused(string Node, LogIndex Seen) : NodeDecision(CommandKind.NodeFlowsRefused, Node, Seen);

@@ -26,6 +26,25 @@ internal sealed class FlowEndings(ClusterState state)
     /// <summary>Returns the rows of services whose flows end at a <see cref="LingeringPlace"/>.</summary>
     public ImmutableArray<ServiceId> OfRemovedNodes() => Rows(state.Services.Values.Where(s => LingeringPlace.EndsAtOnce(s.Definition)));
 
+    /// <summary>Returns the row of a node's second address. UDP flows have no end, so they leave it where its check fails.</summary>
+    public NodeRow SecondRow(NodeRecord node, NodePlace second, NodeRow first)
+    {
+        NodeRow row = new(second.Index, second.Generation, node.Name, second.Address, first.Port, first.Flows)
+        {
+            SecondOf = first.Index,
+            DepartedServices = first.DepartedServices,
+        };
+        if (node.SecondNotServing.IsEmpty)
+            return row;
+        ServiceRecord[] failing = [.. node.SecondNotServing.Select(state.FindService).OfType<ServiceRecord>()];
+        ImmutableArray<ServiceId> moved = Rows(failing.Where(service => service.Definition.Protocol == Protocol.Udp));
+        return row with
+        {
+            FailingServices = Rows(failing),
+            DepartedServices = [.. moved.Union(row.DepartedServices).OrderBy(id => id.Value)],
+        };
+    }
+
     private NodeFlows FlowsOf(NodeRecord node)
     {
         if (node.FlowsRefused)

@@ -76,10 +76,18 @@ public sealed record NodeRow(NodeIndex Index, Generation Generation, string Name
     /// </summary>
     public ImmutableArray<ServiceId> DepartedServices { get; init; } = [];
 
+    /// <summary>
+    /// Set in the row of a second address: the index of the node's first. Rings name that index, and it has the limit of both.
+    /// </summary>
+    public NodeIndex? SecondOf { get; init; }
+
+    /// <summary>The rows of services whose new flows avoid this second address, in order.</summary>
+    public ImmutableArray<ServiceId> FailingServices { get; init; } = [];
+
     /// <summary>Whether the node has left this place. Packets do not depend on that, so it is not part of the digest.</summary>
     public bool IsFormer { get; init; }
 
-    /// <summary>Distinguishes the places of one name. The present place of a node has its name as the key.</summary>
+    /// <summary>Distinguishes the places of one name. The present places of a node have its name as the key.</summary>
     public string Key => IsFormer ? KeyOfFormer(Name, Generation) : Name;
 
     internal static string KeyOfFormer(string name, Generation generation) => $"{name} {generation.Value}";
@@ -87,12 +95,17 @@ public sealed record NodeRow(NodeIndex Index, Generation Generation, string Name
 
 public static class NodeRows
 {
+    /// <summary>Returns the rows of second addresses, by the index of the first ones.</summary>
+    public static ILookup<NodeIndex, NodeRow> Seconds(this IEnumerable<NodeRow> rows) =>
+        rows.Where(row => row.SecondOf is not null).ToLookup(row => row.SecondOf!.Value);
+
     /// <summary>
     /// Returns the current row of each node. A node that has moved to another address also has a row for the old one, until the flows there
-    /// are given up.
+    /// are given up. Rows of second addresses are left out.
     /// </summary>
     public static IEnumerable<NodeRow> Present(this IEnumerable<NodeRow> rows) =>
-        rows.GroupBy(row => row.Name, StringComparer.Ordinal).Select(places => places.MaxBy(row => (!row.IsFormer, row.Generation.Value))!);
+        rows.Where(row => row.SecondOf is null).GroupBy(row => row.Name, StringComparer.Ordinal)
+            .Select(places => places.MaxBy(row => (!row.IsFormer, row.Generation.Value))!);
 }
 
 /// <summary>

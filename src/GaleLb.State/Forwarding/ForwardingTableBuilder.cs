@@ -134,6 +134,8 @@ public sealed class ForwardingTableBuilder
                 (NodeFlows flows, ImmutableArray<ServiceId> departed) = endings.Of(node);
                 Add(new NodeRow(node.Place.Index, node.Place.Generation, node.Name, node.Place.Address, node.ForwardedPort, flows)
                 { MaxConnections = node.MaxConnections, DepartedServices = departed });
+                if (node.SecondPlace is { } second)
+                    Add(endings.SecondRow(node, second, first: rows[^1]));
             }
         }
 
@@ -159,6 +161,8 @@ public sealed class ForwardingTableBuilder
         {
             // The cache can still have the row of an earlier node. Only an equal row is reused.
             ref NodeRow? last = ref _nodeRows[row.Index.Value];
+            if (!row.FailingServices.IsEmpty && last?.FailingServices.SequenceEqual(row.FailingServices) == true)
+                row = row with { FailingServices = last.FailingServices };
             bool isSame = last is not null && last.DepartedServices.AsSpan().SequenceEqual(row.DepartedServices.AsSpan())
                 && (row.DepartedServices.IsEmpty ? row : row with { DepartedServices = last.DepartedServices }) == last;
             last = isSame ? last! : row;

@@ -74,6 +74,7 @@ internal static class ForwardingTableDigest
     /// <summary>Added to the flows of a node in the same way.</summary>
     private const byte MaxConnections = 0x80;
     private const byte Departed = 0x40;
+    private const byte Second = 0x20;
 
     private static void Write(CanonicalWriter writer, ServiceRow service)
     {
@@ -110,6 +111,13 @@ internal static class ForwardingTableDigest
         }
     }
 
+    private static void Write(CanonicalWriter writer, ImmutableArray<ServiceId> services)
+    {
+        writer.Count(services.Length);
+        foreach (ServiceId service in services)
+            writer.U16(service.Value);
+    }
+
     private static void Write(CanonicalWriter writer, NodeRow node)
     {
         writer.U16(node.Index.Value);
@@ -118,13 +126,14 @@ internal static class ForwardingTableDigest
         writer.Address(node.Address);
         writer.U16(node.Port);
         writer.U8((byte)((byte)node.Flows | (node.MaxConnections > 0 ? MaxConnections : 0)
-            | (node.DepartedServices.IsEmpty ? 0 : Departed)));
+            | (node.DepartedServices.IsEmpty ? 0 : Departed) | (node.SecondOf is null ? 0 : Second)));
         if (node.MaxConnections > 0)
             writer.U32(node.MaxConnections);
-        if (node.DepartedServices.IsEmpty)
+        if (!node.DepartedServices.IsEmpty)
+            Write(writer, node.DepartedServices);
+        if (node.SecondOf is not { } first)
             return;
-        writer.Count(node.DepartedServices.Length);
-        foreach (ServiceId service in node.DepartedServices)
-            writer.U16(service.Value);
+        writer.U16(first.Value);
+        Write(writer, node.FailingServices);
     }
 }

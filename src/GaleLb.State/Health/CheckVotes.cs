@@ -51,6 +51,7 @@ internal sealed class CheckVotes
         {
             IsCombined = true,
             PassedTrials = PassedTrialsOf(votes),
+            Second = node.SecondPlace is { } second ? CombineSecond(votes, node, second, quorum) : null,
             ChecksIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1)),
         };
         if (combined.ChecksIndex == checksIndex && votes.All(vote => vote.Result.NotServing.IsEmpty))
@@ -98,6 +99,23 @@ internal sealed class CheckVotes
         if (failsAll && !StaysRoutable(node, services, isAwaited, hasAnswered))
             return combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail };
         return combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
+    }
+
+    /// <summary>Returns null while too few replicas know the address. Ties are decided as in <see cref="IsOut"/>.</summary>
+    private static SecondReport? CombineSecond(Vote[] votes, NodeRecord node, NodePlace second, int quorum)
+    {
+        Vote[] all = Array.FindAll(votes, vote => second.Address.Equals(vote.Result.Second?.Address));
+        if (all.Length < quorum)
+            return null;
+        Vote[] voters = Prefer(all, result => !result.ForwardsNothing);
+        ImmutableArray<string> doubted = NodeDescription.Canonical([.. voters.SelectMany(vote => vote.Result.Second!.NotServing)]);
+        return new SecondReport(second.Address, [.. doubted.Where(Fails)]);
+
+        bool Fails(string service) => Lead(voters, service) is not 0 and int lead
+            ? lead > 0
+            : node.SecondNotServing.Contains(service) && Lead(all, service) >= 0;
+
+        static int Lead(Vote[] some, string service) => some.Sum(vote => vote.Result.Second!.NotServing.Contains(service) ? 1 : -1);
     }
 
     /// <summary>Half of the voters are enough for another attempt, as in a tie.</summary>

@@ -49,6 +49,9 @@ public sealed record Heartbeat(
     /// <summary>The services with a held change whose new check passes; null if the sender runs no such trials.</summary>
     public ImmutableArray<string>? PassedTrials { get; init; }
 
+    /// <summary>Null if the node has no second address.</summary>
+    public SecondReport? Second { get; init; }
+
     /// <summary>Whether it is the combined result of all replicas. They have counted passed checks in a row already.</summary>
     internal bool IsCombined { get; init; }
 }

@@ -75,7 +75,9 @@ public sealed partial class NodeHealthEvaluator
             return null;
         }
 
-        if (_state.NodesAt(description.Address).FirstOrDefault(n => n.Name != tracker.Name) is not { } holder)
+        NodeRecord? holder =
+            _state.NodesAt(description.Address).FirstOrDefault(n => n.Name != tracker.Name && !n.Yields(description.Address));
+        if (holder is null)
             return new NodeRegister(tracker.Name, seen, description, process.IsServing);
 
         NodeHealthTracker holderTracker = _trackers[holder.Name];

@@ -97,7 +97,7 @@ public sealed partial class NodeHealthEvaluator
             return new NodeSuspectCleared(record.Name, record.LastChange);
         if (Describes(holder, record) is false)
             return Claim(tracker, holder, record.LastChange, now);
-        if (DecideServices(record, holder) is { } health)
+        if ((DecideServices(record, holder) ?? DecideSecond(record, holder.Last)) is { } health)
             return health;
         if (record.Phase == NodePhase.Probing)
             return holder.Passes >= Settings.ChecksBeforeRouting ? new NodeRoutable(record.Name, record.LastChange) : null;

@@ -106,7 +106,8 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     }
 
     private static bool Differs(Heartbeat a, Heartbeat b) =>
-        a.ChecksIndex != b.ChecksIndex || !DescribeSameNode(a.Description, b.Description) || !ReportSameHealth(a, b);
+        (a.ChecksIndex, a.Second) != (b.ChecksIndex, b.Second)
+        || !DescribeSameNode(a.Description, b.Description) || !ReportSameHealth(a, b);
 
     private static bool DescribeSameNode(NodeDescription a, NodeDescription b)
     {

@@ -67,6 +67,8 @@ internal static class StateFields
             new("instance", Text(node.Instance)),
         ];
         Add(fields, "address", node.Place?.Address.ToString());
+        Add(fields, "second_address", node.SecondPlace?.Address.ToString());
+        Add(fields, "second_not_serving", string.Join(',', node.SecondNotServing));
         Add(fields, "generation", node.Place is { } place ? Text(place.Generation.Value) : null);
         Add(fields, "ordered_weight", node.WeightOverride is { } weight ? Text(weight) : null);
         Add(fields, "former_port", node.FormerPort is { } port ? Text(port) : null);

@@ -8,7 +8,7 @@ namespace GaleLb.State.Keys;
 /// <summary>The keys of <c>[[nodes]]</c>.</summary>
 public static class NodeKeys
 {
-    /// <summary>The keys of a node with one address, beside its <see cref="Parameters"/>.</summary>
+    /// <summary>The keys of a single node, beside its <see cref="Parameters"/>.</summary>
     public static readonly KeyTable<NodeDefinition> Defined = new(new("", IPAddress.Any, Port: 0, NodeDescription.WeightDefault, []));
 
     /// <summary>The keys of a source of nodes, beside its <see cref="Parameters"/>.</summary>
@@ -33,6 +33,15 @@ public static class NodeKeys
         Help = "Address of the node. It must be in allowed_nodes of [security]. Nodes with different ports can share an address.",
         WhenOmitted = "needed without dns and file",
         InDigest = InDigest.Always,
+    });
+
+    public static readonly Key<NodeDefinition> SecondIp = Defined.Add<IPAddress>(new(
+        tag: 3, "second_ip", KeyKinds.Address, n => n.SecondAddress!, (n, v) => n with { SecondAddress = v })
+    {
+        Help = "Address of the node in the other IP version than ip, for such clients of services with forwarding \"l4\" "
+            + "(docs/operations/forwarding.md).",
+        Since = StateVersions.SecondAddresses,
+        WhenOmitted = "none",
     });
 
     public static readonly Key<NodeSource> Dns = Source.Add<string>(new(

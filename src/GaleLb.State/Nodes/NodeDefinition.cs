@@ -16,9 +16,16 @@ public sealed record NodeDefinition(string Name, IPAddress Address, ushort Port,
     /// <summary>The group that owns the node; empty for none. Rules set it. Commands and equality leave it out.</summary>
     public string Group { get; init; } = "";
 
+    /// <summary>The address in the other IP version; null for none.</summary>
+    public IPAddress? SecondAddress { get; init; }
+
+    public IEnumerable<IPAddress> Addresses => SecondAddress is null ? [Address] : [Address, SecondAddress];
+
     /// <summary>Returns the invalid field and the reason; null if the node can be defined.</summary>
     public (string Field, string Message)? Check() =>
-        NameRules.CheckNode(Name) is { } name ? ("name", name) : Describe(instance: 0).Check();
+        NameRules.CheckNode(Name) is { } name
+            ? ("name", name)
+            : Describe(instance: 0).Check() ?? SecondReport.Check(Address, SecondAddress);
 
     /// <param name="instance">Changes whenever the checks have to start again.</param>
     public NodeDescription Describe(ulong instance) => CopyTo(new NodeDescription(instance, Address, Port, Weight, Services));
@@ -35,7 +42,8 @@ public sealed record NodeDefinition(string Name, IPAddress Address, ushort Port,
     }
 
     /// <summary>The first state version that can store this definition.</summary>
-    public uint StateVersionMin => Math.Max(StateVersions.DefinedNodes, NodeKeys.Parameters.StateVersionMinOf(this));
+    public uint StateVersionMin => Math.Max(
+        StateVersions.DefinedNodes, Math.Max(NodeKeys.Defined.StateVersionMinOf(this), NodeKeys.Parameters.StateVersionMinOf(this)));
 
     /// <summary>Compares by value.</summary>
     public bool Equals(NodeDefinition? other) => NodeKeys.Defined.AreSame(this, other) && NodeKeys.Parameters.AreSame(this, other);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.State.Log;
 
 namespace GaleLb.State.Nodes;
@@ -19,6 +20,17 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
 
     /// <summary>Null after another node has taken over the address.</summary>
     public required NodePlace? Place { get; init; }
+
+    /// <summary>
+    /// The place of the node's address in the other IP version; null for none. Rings name only <see cref="Place"/>. With L4, this one
+    /// replaces it for the clients of its version.
+    /// </summary>
+    public NodePlace? SecondPlace { get; init; }
+
+    /// <summary>The services that have not passed their check at <see cref="SecondPlace"/>, in order.</summary>
+    public ImmutableArray<string> SecondNotServing { get; init; } = [];
+
+    public IEnumerable<NodePlace> Places => new[] { Place, SecondPlace }.OfType<NodePlace>();
 
     /// <summary>The weight that an operator has set in place of the node's own; null if there is none.</summary>
     public ushort? WeightOverride { get; init; }
@@ -83,8 +95,9 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
     internal ImmutableArray<UInt128> RingTokens { get; init; } = [];
 
     /// <summary>Null if the node sends heartbeats.</summary>
-    public NodeDefinition? Definition =>
-        IsDefined && Place is not null ? CopyTo(new NodeDefinition(Name, Place.Address, Port, Weight, Services) { Group = Group }) : null;
+    public NodeDefinition? Definition => IsDefined && Place is not null
+        ? CopyTo(new NodeDefinition(Name, Place.Address, Port, Weight, Services) { Group = Group, SecondAddress = SecondPlace?.Address })
+        : null;
 
     public ushort EffectiveWeight => WeightOverride ?? Weight;
     public bool IsSuspect => SuspectSince is not null;
@@ -103,6 +116,9 @@ public sealed record NodeRecord() : NodeParameters(Port: 0, NodeDescription.Weig
         NodePhase.Routable => IsDrainRequested ? NodeState.Draining : NodeState.Routable,
         _ => NodeState.Probing,
     };
+
+    /// <summary>Whether the node has an address only because it reports it as its second one. Other nodes can take that.</summary>
+    public bool Yields(IPAddress address) => !IsDefined && address.Equals(SecondPlace?.Address);
 
     /// <summary>Whether the node offers a service, and neither fails its check nor asks for a drain.</summary>
     public bool Passes(string service) =>

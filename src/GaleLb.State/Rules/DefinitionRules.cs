@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
@@ -25,8 +26,8 @@ internal static class DefinitionRules
         definition = definition with { Group = group };
         if (Check(t, definition) is { } refusal)
             return refusal;
-        IEnumerable<NodeDefinition> neighbours = t.State.NodesAt(definition.Address).Where(n => n.Name != definition.Name)
-            .Select(n => n.Definition!);
+        IEnumerable<NodeDefinition> neighbours = definition.Addresses.SelectMany(t.State.NodesAt).DistinctBy(n => n.Name)
+            .Where(n => n.IsDefined && n.Name != definition.Name).Select(n => n.Definition!);
         if (NodeCollision.Find(t.State.Services.Values.Select(s => s.Definition), neighbours.Append(definition)) is { } collision)
             return t.Conflict(collision.Message, "port");
         foreach (string service in definition.Services)
@@ -42,6 +43,17 @@ internal static class DefinitionRules
 
     /// <summary>Adds or changes a node whose definition was already checked.</summary>
     public static CommandAnswer Put(Transition t, NodeDefinition definition)
+    {
+        IPAddress? present = t.State.FindNode(definition.Name)?.SecondPlace?.Address;
+        if (Equals(present, definition.SecondAddress))
+            return PutFirst(t, definition);
+        return t.Attempt(() => PutFirst(t, definition with { SecondAddress = present }) is { IsOk: false } refusal
+            ? refusal
+            : SecondAddressRules.Define(t, definition));
+    }
+
+    /// <summary>Makes all changes but that of the second address.</summary>
+    private static CommandAnswer PutFirst(Transition t, NodeDefinition definition)
     {
         NodeRecord? node = t.State.FindNode(definition.Name);
         if (node?.Definition is { } present && present.Equals(definition))
@@ -80,7 +92,11 @@ internal static class DefinitionRules
             return t.Invalid(prefix + wrong.Field, wrong.Message);
         if (t.State.FindNode(definition.Name) is { IsDefined: false })
             return t.Conflict($"node '{definition.Name}' sends heartbeats itself; remove it first, or use another name", prefix + "name");
-        return t.State.NodesAt(definition.Address).FirstOrDefault(n => !n.IsDefined) is { } holder
-            ? t.Conflict($"address {definition.Address} is held by node '{holder.Name}'", prefix + "address") : null;
+        return FindHolder(definition.Address, "address") ?? FindHolder(definition.SecondAddress, SecondReport.Field);
+
+        CommandAnswer? FindHolder(IPAddress? address, string field) =>
+            address is not null && t.State.NodesAt(address).FirstOrDefault(n => !n.IsDefined && !n.Yields(address)) is { } holder
+                ? t.Conflict($"address {address} is held by node '{holder.Name}'", prefix + field)
+                : null;
     }
 }

@@ -44,7 +44,8 @@ internal sealed class GracefulChange
         FlowEndings endings = new(state);
         foreach (NodeRecord node in change.RemovedNodes.Select(state.FindNode).OfType<NodeRecord>().Where(node => node.Place is not null))
         {
-            LingeringRules.Keep(t, node, endings);
+            foreach (NodePlace place in node.Places)
+                LingeringRules.Keep(t, node, place, endings);
             RegistrationRules.Drop(t, node);
             t.Record(EventKind.NodeRemoved, node.Name, TextCode.Ordered);
         }
@@ -56,7 +57,7 @@ internal sealed class GracefulChange
             if (next.Address.Equals(node?.Place?.Address))
                 continue;
             if (node?.Place is not null)
-                LingeringRules.Keep(t, node, endings);
+                LingeringRules.Keep(t, node, node.Place, endings);
             if (LingeringRules.FindOwn(t.State, next.Name, next.Group, next.Address) is null)
                 newPlaces++;
         }

@@ -26,6 +26,7 @@ internal static class HealthRules
             NodeFailureConfirmed => TakeDown(t, node, DownReason.NotServing, isConfirmed: true),
             NodeServiceHealth health => SetServiceHealth(t, node, health.NotServing, draining: []),
             NodeDrainRequests drain => SetServiceHealth(t, node, drain.NotServing, drain.Draining),
+            NodeSecondAddress second => SecondAddressRules.Apply(t, node, second),
             NodeFlowsRefused => RefuseFlows(t, node),
             NodeFailsReset => ResetFails(t, node),
             NodeForget => Forget(t, node),

@@ -11,13 +11,13 @@ namespace GaleLb.State.Rules;
 internal static class LingeringRules
 {
     /// <summary>Marks the place of a node that is about to leave it, if connections can last there.</summary>
-    public static void Keep(Transition t, NodeRecord node, FlowEndings endings)
+    public static void Keep(Transition t, NodeRecord node, NodePlace left, FlowEndings endings)
     {
         NodeFlows flows = endings.Of(node).Flows;
         if (flows == NodeFlows.Refuse)
             return;
         ServiceDefinition[] own = [.. t.State.ServicesOf(node).Select(service => service.Definition)];
-        LingeringPlace place = new(node.Name, node.Group, node.Place!, node.ForwardedPort, t.Index)
+        LingeringPlace place = new(node.Name, node.Group, left, node.ForwardedPort, t.Index)
         {
             Until = EndOfGrace(t.State, node, own),
             MovesDatagrams = flows == NodeFlows.KeepConnections

@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
@@ -24,10 +25,10 @@ internal static class RegistrationRules
         if (node is { IsDefined: true } && !isDefined)
             return t.Conflict($"node '{command.Node}' is defined by an operator", "node");
 
-        IpKey address = IpKey.Of(command.Description.Address);
         foreach (NodeRecord holder in t.State.NodesAt(command.Description.Address))
         {
-            if (holder.Name == command.Node || (holder.IsDefined && isDefined))
+            bool mayShare = holder.Name == command.Node || (holder.IsDefined && isDefined);
+            if (mayShare || holder.Yields(command.Description.Address))
                 continue;
             if (holder.Phase != NodePhase.Down || holder.IsDefined)
                 return t.Conflict($"address {command.Description.Address} is held by node '{holder.Name}'", "address");
@@ -35,12 +36,26 @@ internal static class RegistrationRules
         }
 
         bool moves = node?.Place is null || !node.Place.Address.Equals(command.Description.Address);
-        bool needsIndex = moves && LingeringRules.FindOwn(t.State, command.Node, node?.Group ?? group, command.Description.Address) is null;
-        if (needsIndex && !HasFreeIndex(t.State, address))
-            LingeringRules.MakeRoom(t, nodes: 1);
-        if (needsIndex && !HasFreeIndex(t.State, address))
+        if (moves && !FindRoom(t, command.Description.Address, command.Node, node?.Group ?? group))
             return t.Conflict($"{ForwardingTable.NodesMax - 1} nodes are registered, which is the maximum");
+        if (moves && node?.SecondPlace is { } second)
+        {
+            // A gale-node at another address may be another machine.
+            if (!isDefined || second.Address.AddressFamily == command.Description.Address.AddressFamily)
+                node = SecondAddressRules.Set(t, node, address: null);
+        }
+
+        SecondAddressRules.TakeFromOthers(t, command.Description.Address);
         return node is null ? Add(t, command, isDefined, group) : Change(t, node, command, moves);
+    }
+
+    /// <summary>Whether a node can get a place at an address. Gives up that of a removed node if necessary.</summary>
+    public static bool FindRoom(Transition t, IPAddress address, string name, string group)
+    {
+        if (LingeringRules.FindOwn(t.State, name, group, address) is not null || HasFreeIndex(t.State, IpKey.Of(address)))
+            return true;
+        LingeringRules.MakeRoom(t, nodes: 1);
+        return HasFreeIndex(t.State, IpKey.Of(address));
     }
 
     /// <summary>Takes the address from a node, because another one uses it.</summary>
@@ -51,6 +66,8 @@ internal static class RegistrationRules
         t.PutNode(node, node with
         {
             Place = null,
+            SecondPlace = null,
+            SecondNotServing = [],
             Phase = wasUp ? NodePhase.Down : node.Phase,
             PhaseSince = wasUp ? t.Now : node.PhaseSince,
             DownReason = node.Phase == NodePhase.Blacklisted ? DownReason.None : DownReason.AddressLost,
@@ -58,6 +75,8 @@ internal static class RegistrationRules
         });
         if (place is not null)
             FreeIndex(t, place.Index);
+        if (node.SecondPlace is not null)
+            Retire(t, node.SecondPlace, node.Name);
         t.Record(EventKind.NodeAddressLost, node.Name, cause);
     }
 
@@ -65,8 +84,8 @@ internal static class RegistrationRules
     public static void Drop(Transition t, NodeRecord node)
     {
         t.DropNode(node);
-        if (node.Place is not null)
-            Retire(t, node.Place, node.Name);
+        foreach (NodePlace place in node.Places)
+            Retire(t, place, node.Name);
     }
 
     public static CommandAnswer Release(Transition t, PlaceReleased command)
@@ -98,7 +117,7 @@ internal static class RegistrationRules
             Instance = description.Instance,
             IsDefined = isDefined,
             Group = group,
-            Place = GivePlace(t, description, command.Node, group),
+            Place = GivePlace(t, description.Address, command.Node, group),
             Phase = phase,
             PhaseSince = t.Now,
             DownReason = phase == NodePhase.Down ? DownReason.NotServing : DownReason.None,
@@ -118,7 +137,7 @@ internal static class RegistrationRules
         {
             Instance = description.Instance,
             FormerPort = elsewhere ? null : node.FormerPort,
-            Place = moves ? GivePlace(t, description, node.Name, node.Group) : node.Place,
+            Place = moves ? GivePlace(t, description.Address, node.Name, node.Group) : node.Place,
         };
 
         // The old endpoint passed the checks. The new one must pass them, too.
@@ -181,12 +200,12 @@ internal static class RegistrationRules
     /// Assigns a place with an unused index or, if there is none, with the one that has been free for longest. The generation is higher
     /// than all previous ones. A node that comes back while its connections last gets its former place instead.
     /// </summary>
-    private static NodePlace GivePlace(Transition t, NodeDescription description, string name, string group)
+    public static NodePlace GivePlace(Transition t, IPAddress at, string name, string group)
     {
-        IpKey address = IpKey.Of(description.Address);
+        IpKey address = IpKey.Of(at);
         if (t.State.Retired.ContainsKey(address))
             DropRetired(t, address);
-        if (LingeringRules.FindOwn(t.State, name, group, description.Address) is { } own)
+        if (LingeringRules.FindOwn(t.State, name, group, at) is { } own)
         {
             t.State = t.State with { Lingering = t.State.Lingering.Remove(own) };
             return own.Place;
@@ -205,7 +224,7 @@ internal static class RegistrationRules
         }
 
         t.State = state with { GenerationNext = state.GenerationNext + 1 };
-        return new NodePlace(new NodeIndex(index), new Generation(state.GenerationNext), description.Address);
+        return new NodePlace(new NodeIndex(index), new Generation(state.GenerationNext), at);
     }
 
     /// <summary>Ends the flows of a place, unless <see cref="LingeringRules"/> keeps it.</summary>

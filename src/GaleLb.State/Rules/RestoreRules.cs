@@ -46,7 +46,7 @@ internal static class RestoreRules
             return TooNew(t, saved.StateVersion);
         if (!saved.IsBootstrapped)
             return t.Invalid("body", "the backup contains no cluster");
-        if (saved.Nodes.Values.Count(node => node.Place is not null) >= ForwardingTable.NodesMax)
+        if (saved.Nodes.Values.Sum(node => node.Places.Count()) >= ForwardingTable.NodesMax)
             return t.Invalid("body", $"at most {ForwardingTable.NodesMax - 1} nodes are possible");
         foreach (ServiceRecord service in saved.Services.Values)
         {
@@ -130,16 +130,17 @@ internal static class RestoreRules
     /// </summary>
     private static ClusterState Place(ClusterState saved, ClusterState present, Renames renames)
     {
-        Dictionary<string, NodePlace?> places = present.Nodes.Values.ToDictionary(node => renames.OfNode(node.Name), node => node.Place);
-        SortedSet<ushort> taken = [.. saved.Nodes.Values.Select(Kept).OfType<NodePlace>().Select(place => place.Index.Value)];
-        int room = ForwardingTable.NodesMax - 1 - saved.Nodes.Values.Count(node => node.Place is not null);
+        Dictionary<string, NodeRecord> holders = present.Nodes.Values.ToDictionary(node => renames.OfNode(node.Name));
+        SortedSet<ushort> taken =
+            [.. saved.Nodes.Values.SelectMany(node => node.Places, Kept).OfType<NodePlace>().Select(place => place.Index.Value)];
+        int room = ForwardingTable.NodesMax - 1 - saved.Nodes.Values.Sum(node => node.Places.Count());
         LingeringPlace[] lingering = [.. present.Lingering.Where(Stays).OrderByDescending(place => place.Since.Value).Take(room)];
         taken.UnionWith(lingering.Select(place => place.Place.Index.Value));
         ImmutableSortedDictionary<string, NodeRecord>.Builder nodes = saved.Nodes.ToBuilder();
         uint generation = present.GenerationNext;
         ushort index = 1;
         foreach (NodeRecord node in saved.Nodes.Values.Where(node => node.Place is not null))
-            nodes[node.Name] = node with { Place = Kept(node) ?? New(node) };
+            nodes[node.Name] = node with { Place = Given(node, node.Place), SecondPlace = Given(node, node.SecondPlace) };
         ushort last = taken.Max;
         return saved with
         {
@@ -151,23 +152,20 @@ internal static class RestoreRules
             GenerationNext = generation,
         };
 
-        NodePlace? Kept(NodeRecord node)
-        {
-            if (node.Place is not { Address: var address })
-                return null;
-            return places.GetValueOrDefault(node.Name) is { } place && place.Address.Equals(address)
-                ? place
-                : LingeringRules.FindOwn(present, node.Name, node.Group, address)?.Place;
-        }
+        NodePlace? Given(NodeRecord node, NodePlace? former) => former is null ? null : Kept(node, former) ?? New(former);
+
+        NodePlace? Kept(NodeRecord node, NodePlace former) =>
+            holders.GetValueOrDefault(node.Name)?.Places.FirstOrDefault(place => place.Address.Equals(former.Address))
+            ?? LingeringRules.FindOwn(present, node.Name, node.Group, former.Address)?.Place;
 
         bool Stays(LingeringPlace place) =>
             !taken.Contains(place.Place.Index.Value) && saved.Blacklist.GetValueOrDefault(place.Name) is not { Ordered: true };
 
-        NodePlace New(NodeRecord node)
+        NodePlace New(NodePlace former)
         {
             while (!taken.Add(index))
                 index++;
-            return new NodePlace(new NodeIndex(index), new Generation(generation++), node.Place!.Address);
+            return new NodePlace(new NodeIndex(index), new Generation(generation++), former.Address);
         }
     }
 }

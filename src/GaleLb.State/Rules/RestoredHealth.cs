@@ -57,6 +57,8 @@ internal sealed class RestoredHealth(Transition t, ClusterState present, Renames
         {
             IsDefined = saved.IsDefined,
             Group = saved.Group,
+            SecondPlace = saved.SecondPlace,
+            SecondNotServing = saved.SecondPlace == node.SecondPlace ? observed.SecondNotServing : saved.SecondNotServing,
             FormerPort = saved.Port == node.Port ? node.FormerPort : saved.FormerPort,
             WeightOverride = saved.WeightOverride,
             Draining = saved.Draining,

@@ -112,9 +112,7 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     public void Overwrite(NodeRecord before, NodeRecord after)
     {
         after = after with { LastChange = Index, RingTokens = RingInput.Tokens(State.HashSeed, after) };
-        ImmutableSortedSet<NodeAtAddress> holders = State.AddressHolders;
-        if (before.Place is { Address: var address })
-            holders = holders.Remove(new(IpKey.Of(address), before.Name)).Add(new(IpKey.Of(address), after.Name));
+        ImmutableSortedSet<NodeAtAddress> holders = State.AddressHolders.Except(AddressesOf(before)).Union(AddressesOf(after));
         State = State with
         {
             Nodes = State.Nodes.Remove(before.Name).Add(after.Name, after),
@@ -190,19 +188,17 @@ internal sealed class Transition(ClusterState state, LogIndex index, CommandEnve
     private void Exchange(NodeRecord? before, NodeRecord? after)
     {
         ImmutableSortedSet<NodeAtAddress> holders = State.AddressHolders;
-        if (before?.Place != after?.Place)
-        {
-            if (before?.Place is not null)
-                holders = holders.Remove(new(IpKey.Of(before.Place.Address), before.Name));
-            if (after?.Place is not null)
-                holders = holders.Add(new(IpKey.Of(after.Place.Address), after.Name));
-        }
+        if (before?.Place != after?.Place || before?.SecondPlace != after?.SecondPlace)
+            holders = holders.Except(AddressesOf(before)).Union(AddressesOf(after));
 
         State = State with { AddressHolders = holders, Tally = State.Tally.With(before, after), Size = State.Size.With(before, after) };
         // A choice also waits for nodes that are probing.
         if (before?.InRing == true || after?.InRing == true || before?.Phase == NodePhase.Probing)
             ExchangeInRings(before, after);
     }
+
+    private static NodeAtAddress[] AddressesOf(NodeRecord? node) =>
+        node is null ? [] : [.. node.Places.Select(place => new NodeAtAddress(IpKey.Of(place.Address), node.Name))];
 
     private void ExchangeInRings(NodeRecord? before, NodeRecord? after)
     {

@@ -5,7 +5,7 @@ using GaleLb.State.Nodes;
 namespace GaleLb.State.Services;
 
 /// <summary>Two nodes that would get the packets of a service at the same address and port.</summary>
-public sealed record NodeCollision(ServiceDefinition Service, NodeDefinition Node, NodeDefinition Other)
+public sealed record NodeCollision(ServiceDefinition Service, NodeDefinition Node, NodeDefinition Other, IPAddress Address)
 {
     /// <summary>The field of the service that has to change, if the nodes do not.</summary>
     public string Field => Service switch
@@ -17,7 +17,7 @@ public sealed record NodeCollision(ServiceDefinition Service, NodeDefinition Nod
 
     public string Message =>
         $"nodes '{Other.Name}' and '{Node.Name}' would both serve '{Service.Name}' at "
-        + $"{new IPEndPoint(Node.Address, Service.PortOn(Node.Port))}; {Remedy}";
+        + $"{new IPEndPoint(Address, Service.PortOn(Node.Port))}; {Remedy}";
 
     private string Remedy => Service switch
     {
@@ -30,16 +30,20 @@ public sealed record NodeCollision(ServiceDefinition Service, NodeDefinition Nod
     /// <summary>Returns the first collision; null if there is none.</summary>
     public static NodeCollision? Find(IEnumerable<ServiceDefinition> services, IEnumerable<NodeDefinition> nodes)
     {
-        NodeDefinition[] neighbours = [.. nodes.GroupBy(n => IpKey.Of(n.Address)).Where(at => at.Skip(1).Any()).SelectMany(at => at)];
+        (NodeDefinition Node, IPAddress Address)[] neighbours =
+        [
+            .. nodes.SelectMany(node => node.Addresses, (node, address) => (node, address)).GroupBy(at => IpKey.Of(at.address))
+                .Where(at => at.Skip(1).Any()).SelectMany(at => at),
+        ];
         if (neighbours.Length == 0)
             return null;
         foreach (ServiceDefinition service in services)
         {
             Dictionary<(IpKey, ushort), NodeDefinition> taken = [];
-            foreach (NodeDefinition node in neighbours)
+            foreach ((NodeDefinition node, IPAddress address) in neighbours)
             {
-                if (service.Includes(node) && !taken.TryAdd((IpKey.Of(node.Address), service.PortOn(node.Port)), node))
-                    return new NodeCollision(service, node, taken[(IpKey.Of(node.Address), service.PortOn(node.Port))]);
+                if (service.Includes(node) && !taken.TryAdd((IpKey.Of(address), service.PortOn(node.Port)), node))
+                    return new NodeCollision(service, node, taken[(IpKey.Of(address), service.PortOn(node.Port))], address);
             }
         }
         return null;

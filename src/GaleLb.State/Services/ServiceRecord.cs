@@ -88,6 +88,14 @@ public sealed record ServiceRecord
     /// <summary>Whether the service avoids a node because its clients cannot reach it.</summary>
     public bool Bypasses(NodeRecord node) => !node.Bypassed.IsEmpty && node.Bypassed.Contains(Name);
 
+    /// <summary>Whether the service may have clients for this second address of a node.</summary>
+    public bool UsesSecond(IPAddress second) => Definition.Forwarding == ForwardingMode.L4
+        && Endpoints.Any(endpoint => endpoint.Address is null || endpoint.Address.AddressFamily == second.AddressFamily);
+
+    /// <summary>Whether such clients go to the second address of a node while the node is in the ring.</summary>
+    public bool UsesSecondOf(NodeRecord node) =>
+        node.SecondPlace is { } second && UsesSecond(second.Address) && !node.SecondNotServing.Contains(Name);
+
     public bool HasInRing(NodeRecord node)
     {
         if (!CanServe(node))

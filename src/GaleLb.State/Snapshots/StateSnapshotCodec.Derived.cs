@@ -18,20 +18,24 @@ public static partial class StateSnapshotCodec
         {
             nodes[node.Name] = node with { RingTokens = RingInput.Tokens(state.HashSeed, node) };
             tally = tally.With(null, node);
-            if (node.Place is not null)
-                holders.Add(new(IpKey.Of(node.Place.Address), node.Name));
+            if (node.SecondPlace is { } second
+                && (node.Place is null || SecondReport.Check(node.Place.Address, second.Address) is not null))
+                throw codec.Bad($"node '{node.Name}' cannot have the second address {second.Address}");
+            foreach (NodePlace place in node.Places)
+                holders.Add(new(IpKey.Of(place.Address), node.Name));
         }
 
         state = state with { Nodes = nodes.ToImmutable(), AddressHolders = holders.ToImmutable(), Tally = tally };
         foreach (NodeRecord node in state.Nodes.Values)
         {
-            if (node is { IsDefined: false, Place: not null } && state.NodesAt(node.Place.Address).Skip(1).Any())
-                throw codec.Bad($"two nodes hold the address {node.Place.Address}");
+            if (!node.IsDefined && node.Places.FirstOrDefault(place => state.NodesAt(place.Address).Skip(1).Any()) is { } twice)
+                throw codec.Bad($"two nodes hold the address {twice.Address}");
         }
 
         if (state.Retired.Values.FirstOrDefault(p => state.NodesAt(p.Place.Address).Any()) is { } held)
             throw codec.Bad($"the address {held.Place.Address} is held and retired");
-        HashSet<NodeIndex?> used = [.. state.Nodes.Values.Select(n => n.Place?.Index), .. state.Retired.Values.Select(p => p.Place.Index)];
+        HashSet<NodeIndex> used =
+            [.. state.Nodes.Values.SelectMany(n => n.Places).Select(p => p.Index), .. state.Retired.Values.Select(p => p.Place.Index)];
         if (state.Lingering.FirstOrDefault(place => !used.Add(place.Place.Index)) is { } shared)
             throw codec.Bad($"the removed node '{shared.Name}' has the index of another one");
 

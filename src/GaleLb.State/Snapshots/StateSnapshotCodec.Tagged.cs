@@ -21,7 +21,9 @@ public static partial class StateSnapshotCodec
     private static readonly KeyTable<NodeRecord> NodeFields = new KeyTable<NodeRecord>(
             new() { Name = "", Instance = 0, Place = null, Phase = default, PhaseSince = default, RegisteredIndex = default })
         .Field(tag: 1, ServiceNames, n => n.Bypassed, (n, v) => n with { Bypassed = v })
-        .Field(tag: 2, new KeyKind<ushort?>(FormerPort), n => n.FormerPort, (n, v) => n with { FormerPort = v });
+        .Field(tag: 2, new KeyKind<ushort?>(FormerPort), n => n.FormerPort, (n, v) => n with { FormerPort = v })
+        .Field(tag: 3, new KeyKind<NodePlace?>(Place), n => n.SecondPlace, (n, v) => n with { SecondPlace = v })
+        .Field(tag: 4, ServiceNames, n => n.SecondNotServing, (n, v) => n with { SecondNotServing = v });
 
     private static readonly KeyTable<ServiceRecord> ServiceFields = new KeyTable<ServiceRecord>(
             new() { Definition = ServiceKeys.All.Blank, Endpoints = [], LastChange = default })

@@ -26,6 +26,9 @@ internal static class CurrentTexts
 
         TextCode.RenamedTo => "renamed to {0}",
         TextCode.RenamedFrom => "renamed from {0}",
+        TextCode.SecondAddressChanged => "second address {0} to {1}",
+        TextCode.SecondDoesNotServe => "its second address {0} does not serve {1}",
+        TextCode.SecondServesAll => "its second address {0} passes all checks",
         TextCode.HeardAgain => "passes its checks again",
         TextCode.HeardAgainAfter => "passes its checks again; was down: {0}",
         TextCode.ChecksPassed => "passed its checks",

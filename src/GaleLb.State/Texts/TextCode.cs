@@ -158,6 +158,11 @@ public enum TextCode : byte
     BadFieldValue = 172,
     BadVarint = 173,
 
+    // Second addresses of nodes.
+    SecondAddressChanged = 190,
+    SecondDoesNotServe = 191,
+    SecondServesAll = 192,
+
     // Backups.
     Restored = 200,
     RestoredUnlikeFiles = 201,

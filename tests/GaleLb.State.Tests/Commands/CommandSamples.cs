@@ -54,6 +54,7 @@ internal static class CommandSamples
         new NodeFailureConfirmed("node-1", Seen),
         new NodeServiceHealth("node-1", Seen, ["a"]),
         new NodeDrainRequests("node-1", Seen, ["a", "b"], ["b"]),
+        new NodeSecondAddress("node-1", Seen, IPAddress.Parse("fd00::1"), ["a"]),
         new NodeFlowsRefused("node-1", Seen),
         new NodeFailsReset("node-1", Seen),
         new NodeForget("node-1", Seen),

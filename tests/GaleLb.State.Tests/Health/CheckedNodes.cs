@@ -41,6 +41,9 @@ internal sealed class CheckedNodes
     /// <summary>What a replica finds on a node for a service.</summary>
     public Func<string, string, string, Finding> Finds { get; set; } = (_, _, _) => Finding.Passes;
 
+    /// <summary>The replicas whose check of "web" fails at second addresses.</summary>
+    public string[] FailAtSecond { get; set; } = [];
+
     public void Run(double seconds)
     {
         for (int step = 0; step < seconds * 10; step++)
@@ -62,6 +65,7 @@ internal sealed class CheckedNodes
         return new Heartbeat(node.Name, node.Definition!.Describe(node.Instance), ServingStatus.Serving, failing, $"seen by {replica}")
         {
             IsCheck = true,
+            Second = node.SecondPlace is { } second ? new(second.Address, FailAtSecond.Contains(replica) ? ["web"] : []) : null,
             ChecksIndex = Simulation.State.Services.Values.Where(s => Finds(replica, node.Name, s.Name) == Finding.Nothing)
                 .Select(s => s.CheckChange.Value - 1).Append(Simulation.State.FindChecksIndex().Value).Min(),
             ForwardsNothing = replica.StartsWith("witness", StringComparison.Ordinal),

@@ -165,6 +165,8 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
     public ImmutableArray<string> Draining { get; set; } = [];
     public ImmutableArray<string>? PassedTrials { get; set; }
     public uint? Load { get; set; }
+
+    public SecondReport? Second { get; set; }
     public bool Silent { get; set; }
 
     /// <summary>False for a node of an earlier release.</summary>
@@ -179,5 +181,5 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
             Name,
             new NodeDescription(Instance, Address, Port, Weight, NodeDescription.Canonical(Services)) { MaxConnections = MaxConnections },
             Status, NodeDescription.Canonical(NotServing), "")
-        { Load = Load, Draining = Draining, PassedTrials = PassedTrials };
+        { Load = Load, Draining = Draining, PassedTrials = PassedTrials, Second = Second };
 }

@@ -84,7 +84,8 @@ public sealed class KeyTableTests
     public void DefinedNode_EachKey_IsPinnedStoredAndCompared() => Verify(
         NodeKeys.Defined, NodeKeys.Defined.Blank, RoundTrip,
         new(1, "name", "", "db-1"),
-        new(2, "ip", "0.0.0.0", Address));
+        new(2, "ip", "0.0.0.0", Address),
+        new(3, "second_ip", "", Address));
 
     [Fact]
     public void Source_EachKey_IsPinnedStoredAndCompared() => Verify(

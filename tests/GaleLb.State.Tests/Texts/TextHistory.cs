@@ -76,6 +76,12 @@ internal sealed class TextHistory
             Do(new ReplaceService(web));
             _cluster.Pass("web");
         }
+        if (_cluster.State.StateVersion >= StateVersions.SecondAddresses)
+        {
+            Do(new NodeSecondAddress("node-1", Seen("node-1"), IPAddress.Parse("fd00::1"), ["web"]));
+            Do(new NodeSecondAddress("node-1", Seen("node-1"), IPAddress.Parse("fd00::1"), []));
+        }
+
         if (_cluster.State.StateVersion >= StateVersions.Findings)
         {
             Do(new RecordFinding(new("node_silent", "web", "node-1", "", ""), IsRaised: true, "why"));

@@ -1,0 +1,84 @@
+using System.Net;
+using GaleLb.State.Commands;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.State.Tests.Health;
+
+public sealed class SecondAddressHealthTests
+{
+    private static readonly IPAddress Six = IPAddress.Parse("fd00::1");
+
+    private readonly HealthSimulation _cluster = new HealthSimulation().AddRoutable(1);
+
+    [Fact]
+    public void Decide_SecondAddressComesFailsAndGoes_ChangesNoRing()
+    {
+        var services = _cluster.State.Services;
+
+        Report("web", "unknown").SecondNotServing.Should().Equal("web");
+        Report().SecondNotServing.Should().BeEmpty();
+        _cluster["n1"].Second = null;
+
+        _cluster.Run(2).Record("n1").SecondPlace.Should().BeNull();
+        _cluster.State.Services.Should().BeSameAs(services);
+        _cluster.Proposed.OfType<NodeSecondAddress>().Should().HaveCount(3);
+    }
+
+    [Fact]
+    public void Decide_BesideAnEarlierRelease_IgnoresItUntilTheVersionIsRaised()
+    {
+        HealthSimulation cluster = new(StateVersions.SecondAddresses - 1);
+        cluster.Add("n1", "10.0.0.1").Second = new(Six, []);
+
+        cluster.Run(5).Ring("web").Should().Equal("n1");
+        cluster.Proposed.OfType<NodeSecondAddress>().Should().BeEmpty();
+        cluster.Apply(new RaiseStateVersion(StateVersions.SecondAddresses));
+        cluster.Run(6).Record("n1").SecondPlace.Should().NotBeNull();
+    }
+
+    [Fact]
+    public void Decide_OneProcessForEachVersion_BothStayNodesWithOneAddress()
+    {
+        Report().SecondPlace.Should().NotBeNull();
+
+        _cluster.Add("n1-six", $"{Six}").Second = new(IPAddress.Parse("10.0.0.1"), []);
+
+        _cluster.Run(10).Ring("web").Should().Equal("n1", "n1-six");
+        _cluster.State.Nodes.Values.Should().OnlyContain(node => node.SecondPlace == null);
+        _cluster.Proposed.OfType<NodeSecondAddress>().Should().ContainSingle();
+    }
+
+    [Fact]
+    public void Decide_ResultForAPortThatIsStillChanging_DoesNotCount()
+    {
+        Report();
+        _cluster["n1"].ChecksIndex = _cluster.State.FindChecksIndex().Value;
+        _cluster.Apply(new ReplaceService(Cluster.Web with { TargetPort = 9 }));
+
+        Report("web").SecondNotServing.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("lb-3", "lb-1", false)]
+    [InlineData("lb-3", "lb-1 lb-2", true)]
+    [InlineData("witness", "witness", false)]
+    [InlineData("witness", "lb-1", false)]
+    [InlineData("witness", "lb-1 witness", true)]
+    public void Combine_NewSecondAddressOfADefinedNode_NeedsAMajority(string third, string failing, bool isOut)
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, 1) { Replicas = ["lb-1", "lb-2", third], FailAtSecond = failing.Split(' ') };
+        nodes.Simulation.Apply(new DefineNode(nodes.Simulation.Record("n1").Definition! with { SecondAddress = Six }));
+        nodes.Simulation.Record("n1").SecondNotServing.Should().Equal("web");
+
+        nodes.Run(5);
+
+        nodes.Simulation.Record("n1").SecondNotServing.Contains("web").Should().Be(isOut);
+        nodes.Simulation.Ring("web").Should().Equal("n1");
+    }
+
+    private NodeRecord Report(params string[] failing)
+    {
+        _cluster["n1"].Second = new(Six, NodeDescription.Canonical([.. failing]));
+        return _cluster.Run(2).Record("n1");
+    }
+}
