@@ -24,6 +24,7 @@ enum gale_limit {
 	GALE_ALLOWED_MAX = 524288,    /* twice as many as a table has, so that all can be replaced at once */
 	GALE_ALLOWED_EXCEPT = 0x8000, /* added to the service id in allowed_clients: networks without client_limits */
 	GALE_MEMBERS_MAX = 65536,
+	GALE_SECOND_OF = 0x1000000, /* as a limit in node_limits, plus the index that counts the flows of this second address */
 	GALE_PATHS_MAX = 32768,
 	GALE_PROBES_MAX = 16384,
 	GALE_STATS_MAX = 32,		    /* reasons in the map stats; more_stats has the others */

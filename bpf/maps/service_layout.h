@@ -146,7 +146,7 @@ struct gale_service_policy {
 
 /* Value of service_members (HASH by 65,536 times first_id, plus a position from 0): a node of a service with least_connections. */
 struct gale_member {
-	__u32 node_index;
+	__u32 node_index; /* the upper half has the index of the node's second address, or 0 */
 	__u32 weight;
 };
 

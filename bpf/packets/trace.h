@@ -93,6 +93,12 @@ static __always_inline void trace_node(__u32 node_index)
 		scratch->packet.node_index = node_index;
 }
 
+/* The upper half of wanted is the index of the node's second address, or 0. */
+static __always_inline int trace_has_node(__u32 wanted, __u32 node_index)
+{
+	return (__u16)wanted == node_index || (node_index && wanted >> 16 == node_index);
+}
+
 /* Addresses and ports as far as they can be read, all zero of what is not IP. Returns the IP packet's length. */
 static __always_inline __u32 trace_parse(void *data, void *end, int headerless, struct gale_flow_key *key, __u8 *tcp_flags)
 {
@@ -176,7 +182,7 @@ static __always_inline int trace_matches(const struct gale_trace_filter *filter,
 		return 0;
 	if (filter->service_id != GALE_TRACE_ANY && filter->service_id != packet->service_id)
 		return 0;
-	if (filter->node_index != GALE_TRACE_ANY && filter->node_index != packet->node_index)
+	if (filter->node_index != GALE_TRACE_ANY && !trace_has_node(filter->node_index, packet->node_index))
 		return 0;
 	if (filter->protocol && filter->protocol != came->protocol)
 		return 0;

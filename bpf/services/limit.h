@@ -74,7 +74,7 @@ __attribute__((noinline)) int limit_count_node(__u32 node_index, __u32 slot, __u
 	if (!settings || !counts)
 		return 0;
 	is_swept = (__u64)slot + 1 < counts->next;
-	limit = change && limits_are_counted(settings) ? bpf_map_lookup_elem(&node_limits, &node_index) : NULL;
+	limit = change && limits_are_counted(settings) ? limit_lookup(&node_index) : NULL;
 	if (limit) {
 		atomic_add(&limit->connections, change);
 		if (is_swept)
@@ -93,7 +93,7 @@ __attribute__((noinline)) int limit_count(__u32 node_index, __u32 slot, __u32 be
 /* Adds TCP handshakes to the count of a node. */
 static __always_inline void limit_hold(__u32 node_index, __s64 handshakes)
 {
-	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
+	struct gale_node_limit *limit = limit_lookup(&node_index);
 
 	if (limit && !is_explaining())
 		atomic_add(&limit->connections, handshakes);
@@ -115,7 +115,7 @@ static __always_inline __s64 limit_free(const struct gale_node_limit *limit, __s
  */
 __attribute__((noinline)) int node_is_full(__u32 node_index, __u32 own)
 {
-	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
+	struct gale_node_limit *limit = limit_lookup(&node_index);
 	__s64 handshakes, free;
 
 	if (!limit || !limit->limit)
@@ -138,7 +138,7 @@ __attribute__((noinline)) int node_is_full(__u32 node_index, __u32 own)
 /* Whether a client must wait with its connection: during a flood of SYNs, more handshakes begin than the node has room for. */
 __attribute__((noinline)) int node_lets_wait(__u32 node_index)
 {
-	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
+	struct gale_node_limit *limit = limit_lookup(&node_index);
 	__s64 handshakes;
 
 	if (!limit || !limit->limit || !limit->crowded_ms)

@@ -95,11 +95,24 @@ static __always_inline struct gale_flow_slot *tally_slot(__u64 slot)
 	return set ? (struct gale_flow_slot *)set + (slot & 31) : NULL;
 }
 
+/* Returns the counts of a node. Both of its addresses share them, so this replaces the index of a second address by that of the first. */
+static __always_inline struct gale_node_limit *limit_lookup(__u32 *node_index)
+{
+	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, node_index);
+	__u32 first = limit ? *(volatile __u32 *)&limit->limit : 0;
+
+	if (first < GALE_SECOND_OF)
+		return limit;
+	*node_index = first - GALE_SECOND_OF;
+	return bpf_map_lookup_elem(&node_limits, node_index);
+}
+
 __attribute__((noinline)) int tally_node(__u32 first_id, __u32 node_index, int change, __u32 counts)
 {
 	struct gale_tally_key key = {};
 
 	tally_key(&key, first_id, 0, node_index, 0);
+	limit_lookup(&key.subject[1]);
 	tally_add(&node_tallies, &key, change, counts);
 	return 0;
 }

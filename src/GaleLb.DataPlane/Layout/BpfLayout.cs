@@ -283,6 +283,7 @@ public partial struct GaleMachine
 [StructLayout(LayoutKind.Explicit, Size = 8)]
 public partial record struct GaleMember
 {
+    /// <summary>the upper half has the index of the node's second address, or 0</summary>
     [FieldOffset(0)] public uint NodeIndex;
     [FieldOffset(4)] public uint Weight;
 }
@@ -850,6 +851,8 @@ public static class GaleLimit
     /// <summary>added to the service id in allowed_clients: networks without client_limits</summary>
     public const int AllowedExcept = 32768;
     public const int MembersMax = 65536;
+    /// <summary>as a limit in node_limits, plus the index that counts the flows of this second address</summary>
+    public const int SecondOf = 16777216;
     public const int PathsMax = 32768;
     public const int ProbesMax = 16384;
     /// <summary>reasons in the map stats; more_stats has the others</summary>
