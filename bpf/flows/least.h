@@ -33,10 +33,14 @@ static __always_inline __u64 least_rank(__u32 node_index, __u32 weight, __u32 fi
 
 	if (!opening || !passes || !weight)
 		return RANK_NONE;
+	tally_key(&key, first_id, 0, (__u16)node_index, 0);
+	/* The ring for the packet's IP version has one of the node's two addresses. */
+	if (node_index >> 16 && ring_lacks(opening->service.ring, (__u16)node_index))
+		node_index >>= 16;
+	node_index = (__u16)node_index;
 	/* While a table is being written, the list may have nodes that the ring has not. */
 	if (ring_lacks(opening->service.ring, node_index))
 		return RANK_NONE;
-	tally_key(&key, first_id, 0, node_index, 0);
 	tally = bpf_map_lookup_elem(&node_tallies, &key);
 	open = tally ? tally_open(tally, passes) : 0;
 	rank = ((open < LEAST_OPEN_MAX ? open + 1 : LEAST_OPEN_MAX) << LOAD_FRACTION) / weight << RANK_LOAD | node_index;

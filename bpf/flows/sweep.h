@@ -46,8 +46,8 @@ static __always_inline int slot_is_removed(const struct gale_flow_slot *slot, __
 static __always_inline void sweep_count(const struct gale_flow_slot *slot, __u32 slot_number)
 {
 	__u32 node_index = slot->node_index, state;
-	struct gale_node_limit *limit = bpf_map_lookup_elem(&node_limits, &node_index);
 	struct gale_node *node = bpf_map_lookup_elem(&nodes, &node_index);
+	struct gale_node_limit *limit = limit_lookup(&node_index);
 
 	if (!limit || !node || node->generation != slot->node_generation)
 		return;

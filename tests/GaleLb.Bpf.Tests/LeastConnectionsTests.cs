@@ -46,6 +46,33 @@ public sealed class LeastConnectionsTests(PacketRig rig) : IClassFixture<PacketR
         Clients(0, 70).Select(client => _service.Send(client, flags, protocol)).Should().Equal(nodes);
     }
 
+    [RootTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Connections_NodesWithTwoAddresses_CountTogetherAndShareTheLimit(bool isSwept)
+    {
+        _service.Begin(Least, [100, 100]);
+        rig.Map("config").TryLookUp(0u, out GaleConfig config);
+        rig.PutConfig(config with { Flags = config.Flags & ~GaleConfigFlag.PoliciesOnly });
+        rig.Map("service_policies").Update(1u, Least with { FirstId = 1, Members = 2 });
+        for (uint n = 0; n < 2; n++)
+        {
+            rig.Map("service_members").Update((1 << 16) | n, new GaleMember { NodeIndex = ((World.FirstSix + n) << 16) | n, Weight = 100 });
+            rig.Map("node_limits").Update(n, new GaleNodeLimit { Limit = 8 });
+            rig.Map("node_limits").Update(World.FirstSix + n, new GaleNodeLimit { Limit = GaleLimit.SecondOf + n });
+        }
+
+        ILookup<int, IPEndPoint> ofSix = Clients(0, 10, ipv4: false).ToLookup(_service.Connect);
+        ofSix[1].ToList().ForEach(_service.Close);
+        if (isSwept)
+            _service.Sweep();
+
+        Counts(Clients(10, 5).Select(_service.Connect), 2).Should().Equal(0, 5);
+        Clients(20, 10, ipv4: false).Select(_service.Connect).Count(node => node >= 0).Should().Be(6);
+        rig.Map("node_limits").TryLookUp(0u, out GaleNodeLimit limit);
+        (limit.Swept >> 32).Should().Be(isSwept ? 5ul : 0);
+    }
+
     [RootFact]
     public void Node_ReturnsToTheRing_GetsAllNewConnectionsUntilItHasAsMany()
     {

@@ -19,11 +19,14 @@ public sealed record FlowFilter(IPNetwork? Client, ImmutableArray<ServiceId> Ser
     public static ImmutableArray<string> AllStates { get; } =
         [.. Enum.GetValues<GaleFlowState>().Where(s => s != GaleFlowState.None).Select(SnakeCase.Of)];
 
+    /// <summary>The index of the second address of <see cref="Node"/>, whose flows match too.</summary>
+    public NodeIndex? SecondNode { get; init; }
+
     internal bool Matches(in GaleFlowKey key, in GaleFlow flow)
     {
         if (Protocol is { } protocol && key.Protocol != (byte)protocol)
             return false;
-        if (Node is { } node && flow.NodeIndex != node.Value)
+        if (Node is { } node && flow.NodeIndex != node.Value && flow.NodeIndex != SecondNode?.Value)
             return false;
         if (!Services.IsEmpty && !Services.Contains(new ServiceId(flow.ServiceId)))
             return false;

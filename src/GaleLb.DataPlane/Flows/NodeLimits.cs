@@ -15,17 +15,22 @@ internal sealed class NodeLimits(BpfMappedArray memory, BpfMappedArray givenUp) 
 {
     private bool _isWholePass;
 
+    /// <summary>At first, an earlier process may have written entries for second addresses.</summary>
+    private bool _hasSeconds = true;
+
     /// <summary>Whether the programs count connections.</summary>
     public bool AreCounted { get; set; }
 
     /// <summary>Writes the limits of a table. Returns how many have changed.</summary>
     public int Write(ImmutableArray<NodeRow> nodes)
     {
-        if (!AreCounted && !nodes.Any(node => node.MaxConnections > 0))
+        bool isEmpty = !AreCounted && !_hasSeconds;
+        _hasSeconds = nodes.Any(node => node.SecondOf is not null);
+        if (isEmpty && !_hasSeconds && !nodes.Any(node => node.MaxConnections > 0))
             return 0;
         uint[] wanted = new uint[memory.Count];
         foreach (NodeRow node in nodes)
-            wanted[node.Index.Value] = node.MaxConnections;
+            wanted[node.Index.Value] = node.SecondOf is { } first ? (uint)(GaleLimit.SecondOf + first.Value) : node.MaxConnections;
         Span<GaleNodeLimit> present = All;
         int changed = 0;
         for (int i = 0; i < wanted.Length; i++)

@@ -50,15 +50,18 @@ public static class Planner
     private static ImmutableArray<MapOperation> Plan(
         MapImage image, ForwardingTable table, LocalBinding binding, ReadOnlySpan<GaleNode> nodes, long nowMs, long graceMs)
     {
-        Dictionary<RingId, RingSlot> slots = AssignRingSlots(image, table, nowMs, graceMs, out List<WriteRing> newRings);
-        ServiceKeys wanted = WantedServices(table, binding, slots);
+        SecondRings seconds = new(table, binding);
+        HashSet<RingId?> named = [.. table.Services.Select(service => service.Ring)];
+        RingRow[] rings = [.. table.Rings.Where(ring => named.Contains(ring.Id)), .. seconds.Rings];
+        Dictionary<RingId, RingSlot> slots = AssignRingSlots(image, rings, nowMs, graceMs, out List<WriteRing> newRings);
+        ServiceKeys wanted = WantedServices(table, binding, seconds, slots);
 
         List<int> changed = Differences(nodes, image.Nodes);
         bool someHolderChanges = false;
         foreach (int i in changed)
             someHolderChanges |= image.Nodes[i] != default && nodes[i].IsOtherThan(image.Nodes[i]);
         bool[] namedBefore = someHolderChanges ? NamedNodes(image) : NoNode;
-        bool[] namedAfter = someHolderChanges ? NamedNodes(table.Rings.Where(r => slots.ContainsKey(r.Id)).Select(r => r.Slots)) : NoNode;
+        bool[] namedAfter = someHolderChanges ? NamedNodes(rings.Select(r => r.Slots)) : NoNode;
 
         (List<MapOperation> before, List<MapOperation> unblock) = PlanBlocks(image, table);
         if (table.HashSeed != image.HashSeed)
@@ -179,19 +182,16 @@ public static class Planner
 
     /// <summary>Finds the index of each used ring: one that already has this content, or a free one.</summary>
     private static Dictionary<RingId, RingSlot> AssignRingSlots(
-        MapImage image, ForwardingTable table, long nowMs, long graceMs, out List<WriteRing> newRings)
+        MapImage image, RingRow[] rings, long nowMs, long graceMs, out List<WriteRing> newRings)
     {
-        HashSet<RingId> named = [.. table.Services.Where(s => s.Ring is not null).Select(s => s.Ring!.Value)];
         Dictionary<RingContent, RingSlot> present = [];
         foreach ((RingSlot slot, ImmutableArray<NodeIndex> content) in image.Rings)
             present[RingContent.Of(content)] = slot;
         Dictionary<RingId, RingSlot> slots = [];
         newRings = [];
         int next = 0;
-        foreach (RingRow ring in table.Rings)
+        foreach (RingRow ring in rings)
         {
-            if (!named.Contains(ring.Id))
-                continue;
             if (ring.Slots.Length != GaleLimit.RingSlots)
                 throw new PlanException($"ring {ring.Id.Value} has {ring.Slots.Length} slots, not {GaleLimit.RingSlots}");
 
@@ -227,12 +227,13 @@ public static class Planner
 
     /// <summary>Returns a message for each service that does not get an address, a port or its scheduler on this replica.</summary>
     public static ImmutableArray<string> Overlaps(ForwardingTable table, LocalBinding binding) =>
-        [.. ServiceKeys.Of(table, binding, _ => default).Warnings, .. new ServicePolicies(table).Warnings];
+        [.. ServiceKeys.Of(table, binding, (_, _) => default).Warnings, .. new ServicePolicies(table).Warnings];
 
-    private static ServiceKeys WantedServices(ForwardingTable table, LocalBinding binding, Dictionary<RingId, RingSlot> slots) =>
-        ServiceKeys.Of(table, binding, row => new GaleService
+    private static ServiceKeys WantedServices(
+        ForwardingTable table, LocalBinding binding, SecondRings seconds, Dictionary<RingId, RingSlot> slots) =>
+        ServiceKeys.Of(table, binding, (row, family) => new GaleService
         {
-            Ring = RingSlotOf(row, slots),
+            Ring = RingSlotOf(row, seconds.Of(row, family), slots),
             ServiceId = row.Id.Value,
             TargetPort = new Be16(row.IsRange ? (ushort)(row.TargetPort - row.Port) : row.TargetPort),
             Forwarding = row.Forwarding,
@@ -240,9 +241,9 @@ public static class Planner
             Flags = FlagsOf(row),
         });
 
-    private static uint RingSlotOf(ServiceRow row, Dictionary<RingId, RingSlot> slots)
+    private static uint RingSlotOf(ServiceRow row, RingId? id, Dictionary<RingId, RingSlot> slots)
     {
-        if (row.Ring is not { } ring)
+        if (id is not { } ring)
             return GaleLimit.RingNone;
         return slots.TryGetValue(ring, out RingSlot slot)
             ? (uint)slot.Value

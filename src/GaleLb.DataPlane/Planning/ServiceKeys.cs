@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
@@ -35,13 +36,12 @@ internal sealed class ServiceKeys
         : [.. _warnings, $"{_leftOut} addresses of services get nothing here: the kernel's maps hold {GaleLimit.ServicesMax} addresses "
         + "with their ports"];
 
-    /// <param name="valueOf">Creates the map value of a service.</param>
-    public static ServiceKeys Of(ForwardingTable table, LocalBinding binding, Func<ServiceRow, GaleService> valueOf)
+    /// <param name="valueOf">Creates the map value of a service for the clients of an IP version.</param>
+    public static ServiceKeys Of(ForwardingTable table, LocalBinding binding, Func<ServiceRow, AddressFamily, GaleService> valueOf)
     {
         ServiceKeys keys = new();
         foreach (ServiceRow row in table.Services.OrderBy(row => row.Address is null))
         {
-            GaleService value = valueOf(row);
             ImmutableArray<ushort> reserved = binding.ReservedPortsOf(row);
             foreach (IPAddress address in row.Address is null ? binding.SelfAddresses : [row.Address])
             {
@@ -57,6 +57,7 @@ internal sealed class ServiceKeys
                         + "this machine's own, where the ports of gale-lb and protected_ports stay with the machine");
                 }
 
+                GaleService value = valueOf(row, address.AddressFamily);
                 keys.Add(row, address, value with { Flags = value.Flags | flags });
             }
         }

@@ -13,6 +13,7 @@ internal sealed class ServicePolicies
 
     private readonly Dictionary<ServiceId, GaleServicePolicy> _policies = [];
     private readonly Dictionary<MemberKey, GaleMember> _members = [];
+    private ILookup<NodeIndex, NodeRow>? _seconds;
 
     public ServicePolicies(ForwardingTable table)
     {
@@ -74,8 +75,14 @@ internal sealed class ServicePolicies
             return 0;
         }
 
+        _seconds ??= table.Nodes.Seconds();
         for (ushort n = 0; n < nodes.Length; n++)
-            _members.Add(new MemberKey(n, first.Id), new GaleMember { NodeIndex = nodes[n].Node.Value, Weight = nodes[n].Weight });
+        {
+            uint second = _seconds[nodes[n].Node].FirstOrDefault()?.Index.Value ?? 0u;
+            _members.Add(
+                new MemberKey(n, first.Id), new GaleMember { NodeIndex = (second << 16) | nodes[n].Node.Value, Weight = nodes[n].Weight });
+        }
+
         return (ushort)nodes.Length;
     }
 }

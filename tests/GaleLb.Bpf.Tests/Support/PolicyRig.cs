@@ -21,6 +21,8 @@ internal sealed class PolicyRig(PacketRig rig)
             rig, weights.Length, slot => (ushort)(slot % weights.Length), flags: GaleConfigFlag.Limits | GaleConfigFlag.PoliciesOnly,
             ports: ports);
         rig.IgnoreWaits();
+        using (BpfMappedArray limits = rig.Map("node_limits").MapMemory())
+            limits.Bytes.Clear();
         BpfMap services = rig.Map("services");
         foreach (GaleServiceKey key in services.Keys<GaleServiceKey>())
         {
