@@ -222,6 +222,9 @@ public sealed record NextHopStatus(NodeIndex Node, string Name, bool Resolved, s
 {
     /// <summary>Why the node gets no packets of L2 services, as a clause about it; null if it does.</summary>
     public string? L2Obstacle { get; init; }
+
+    /// <summary>Why the second address of the node has no next hop; null if it has one, or if there is no such address.</summary>
+    public string? SecondProblem { get; init; }
 }
 
 /// <summary>The counters of the packet programs since they were first attached.</summary>

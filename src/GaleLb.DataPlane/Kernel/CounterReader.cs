@@ -14,10 +14,11 @@ internal static class CounterReader
         ImmutableArray<ReasonCounter> reasons = [.. Enum.GetValues<GaleReason>().Select(r => ReadReason(maps, r))];
         if (table is null)
             return new Counters(reasons, [], [], sweeper);
+        ILookup<NodeIndex, NodeRow> seconds = table.Nodes.Seconds();
         return new Counters(
             reasons,
             [.. table.Nodes.Present().Select(
-                n => new NodeCounter(n.Index, n.Name, ReadTraffic(maps.NodeStats, n.Index.Value))
+                n => new NodeCounter(n.Index, n.Name, ReadNode(maps, n, seconds[n.Index]))
                 {
                     Open = n.MaxConnections > 0 ? maps.Limits.ReadOpen(n.Index) : null,
                 })],
@@ -51,6 +52,9 @@ internal static class CounterReader
     }
 
     public static ulong ReadPackets(KernelMaps maps, GaleReason reason) => ReadSum(maps, reason).Packets;
+
+    private static TrafficCounter ReadNode(KernelMaps maps, NodeRow first, IEnumerable<NodeRow> second) =>
+        second.Aggregate(ReadTraffic(maps.NodeStats, first.Index.Value), (sum, n) => sum.Plus(ReadTraffic(maps.NodeStats, n.Index.Value)));
 
     private static ReasonCounter ReadReason(KernelMaps maps, GaleReason reason)
     {

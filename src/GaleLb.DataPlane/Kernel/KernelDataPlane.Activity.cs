@@ -23,7 +23,10 @@ public sealed partial class KernelDataPlane
 
         if (rows.Length > 0)
             FindFlows(rows, activity);
-        return rows.Zip(activity).ToDictionary(node => node.First.Key, node => node.Second);
+        return rows.Zip(activity).GroupBy(node => node.First.Key, node => node.Second).ToDictionary(
+            node => node.Key,
+            node => node.Aggregate((one, other) => new NodeActivity(
+                one.HasConnections || other.HasConnections, one.HasDatagramFlows || other.HasDatagramFlows, one.Packets + other.Packets)));
     }
 
     private void FindFlows(NodeRow[] rows, NodeActivity[] activity)

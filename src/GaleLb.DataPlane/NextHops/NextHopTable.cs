@@ -211,7 +211,11 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
         return _status = new(() =>
         {
             Dictionary<NodeIndex, NextHopResolution> resolutions = entries.ToDictionary(e => e.Node.Index, e => e.Resolution);
-            return [.. entries.Select(e => e.Node).Present().Select(node => StatusOf(node, resolutions[node.Index]))];
+            ILookup<NodeIndex, NodeRow> seconds = entries.Select(e => e.Node).Seconds();
+            return [.. entries.Select(e => e.Node).Present().Select(node => StatusOf(node, resolutions[node.Index]) with
+            {
+                SecondProblem = seconds[node.Index].Select(second => resolutions[second.Index].Problem).FirstOrDefault(),
+            })];
         });
     }
 

@@ -25,7 +25,7 @@ internal static class TraceRecords
             Address = address,
             Mask = mask,
             ServiceId = filter.Service is { } service ? (uint)service.Value : GaleLimit.TraceAny,
-            NodeIndex = filter.Node is { } node ? (uint)node.Value : GaleLimit.TraceAny,
+            NodeIndex = filter.Node is { } node ? ((uint)filter.SecondNode.Value << 16) | node.Value : GaleLimit.TraceAny,
             OneIn = Math.Max(1, filter.OneIn),
             Port = new Be16(filter.Port),
             Protocol = filter.Protocol,

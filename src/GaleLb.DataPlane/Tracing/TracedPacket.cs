@@ -33,6 +33,9 @@ public sealed record PacketFilter(
 {
     public static PacketFilter Everything { get; } = new(Range: null, Port: 0, Protocol: 0, Service: null, Node: null, [], OneIn: 1);
 
+    /// <summary>The index of the second address of <see cref="Node"/>, whose packets match too; 0 for none.</summary>
+    public NodeIndex SecondNode { get; init; }
+
     /// <summary>All reasons that packets can be filtered by.</summary>
     public static ImmutableArray<string> AllReasons { get; } = [.. Enum.GetValues<Layout.GaleReason>().Select(SnakeCase.Of)];
 }
