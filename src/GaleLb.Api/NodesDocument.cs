@@ -20,6 +20,14 @@ public sealed partial record NodeDocument : AnswerDocument
     public string Address { get; set; } = "";
     public int Port { get; set; }
 
+    /// <summary>The node's address in the other IP version. Absent if it has none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? SecondAddress { get; set; }
+
+    /// <summary>The services that have not passed their check at second_address, and send no clients there.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? SecondNotServing { get; set; }
+
     /// <summary>Whether an operator defined the node, and the replicas check it. Other nodes run gale-node.</summary>
     public bool Defined { get; set; }
     public string State { get; set; } = "";

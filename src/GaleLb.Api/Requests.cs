@@ -52,4 +52,9 @@ public sealed partial record ClientLimitsFields;
 
 /// <param name="Address">The node's IP address, within the allowed networks.</param>
 public sealed partial record NodeRequest(
-    [property: JsonPropertyOrder(-2)] string? Name, [property: JsonPropertyOrder(-1)] string? Address);
+    [property: JsonPropertyOrder(-2)] string? Name, [property: JsonPropertyOrder(-1)] string? Address)
+{
+    /// <summary>The node's address in the other IP version, within the allowed networks. Not for nodes of groups.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? SecondAddress { get; set; }
+}

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GaleLb.Api;
 
 /// <summary>The replicated state at a log index. Times are replicated times.</summary>
@@ -92,6 +94,14 @@ public sealed partial record NodeStateDocument
 
     /// <summary>The node's address. Null, like place and generation, after another node has taken it over.</summary>
     public string? Address { get; set; }
+
+    /// <summary>The node's address in the other IP version. Absent if it has none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? SecondAddress { get; set; }
+
+    /// <summary>The services that have not passed their check at second_address, and send no clients there.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? SecondNotServing { get; set; }
 
     /// <summary>The node's index in the BPF maps.</summary>
     public int? Place { get; set; }

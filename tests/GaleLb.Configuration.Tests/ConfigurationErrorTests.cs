@@ -194,6 +194,7 @@ public sealed class ConfigurationErrorTests
         { "node", "ip", "'eth0'", "\"eth0\" is not an IP address" },
         { "node", "service_port", "99999", $"99999 is out of range; {Port}" },
         { "node", "weight", "1001", "1001 is out of range; expected an integer from 0 to 1000" },
+        { "node", "second_ip", "\"off\"", "expected \"auto\", \"none\" or an IP address" },
         { "node", "max_connections", "0", "0 is out of range; expected an integer from 1 to 1000000" },
         { "node", "services", "'web'", "\"web\" is a string; expected a list of service names" },
         { "node", "services", "['web', 'web']", "[1]: web is listed twice" },

@@ -285,6 +285,7 @@ public sealed class ConfigurationValueTests
             [node]
             name = "node-1"
             ip = "10.0.0.11"
+            second_ip = "fd00::11"
             service_port = 8000
             weight = 0
             max_connections = 500
@@ -319,6 +320,7 @@ public sealed class ConfigurationValueTests
             {
                 Name = "node-1",
                 Ip = IPAddress.Parse("10.0.0.11"),
+                SecondIp = IPAddress.Parse("fd00::11"),
                 ServicePort = 8000,
                 MaxConnections = 500,
                 Services = ["web", "dns"],

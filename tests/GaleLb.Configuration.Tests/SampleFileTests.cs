@@ -59,7 +59,7 @@ public sealed class SampleFileTests
         options.LoadBalancers.Should().Equal(
             new LoadBalancerAddress("192.168.1.2", 8082), new LoadBalancerAddress("192.168.1.3", 8082),
             new LoadBalancerAddress("192.168.1.4", 8082));
-        options.Node.Should().BeEquivalentTo(new NodeIdentityOptions { Weight = 100 });
+        options.Node.Should().BeEquivalentTo(new NodeIdentityOptions { Weight = 100, FindsSecondIp = true });
         options.HealthCheck.Should().BeEquivalentTo(
             new HealthCheckOptions { Interval = TimeSpan.FromSeconds(2), Timeout = TimeSpan.FromSeconds(1) });
         options.Forwarding.Should().BeEquivalentTo(new NodeForwardingOptions());

@@ -127,6 +127,7 @@ public sealed class SettingsWriterTests
         port = 8443
         weight = 50
         max_connections = 1000
+        second_ip = "fd00::21"
         services = ["cache", "web"]
         other_services = ["elsewhere"]
 

@@ -30,13 +30,16 @@ internal static class NodeCommand
     {
         Argument<string> name = new("NAME") { Description = "The node's name" };
         Argument<string> address = new("ADDRESS") { Description = "The node's IP address" };
+        Option<string?> second = new("--second-ip") { Description = "The node's address in the other IP version", HelpName = "IP" };
         KeyOptions<NodeParameters> keys = new(NodeKeys.Parameters.Keys);
         const string description = "Add a node that does not run gale-node, or change it; the replicas check its services";
         return globals.HandleWrite(
-            keys.AddTo(new Command("add", description) { name, address }),
+            keys.AddTo(new Command("add", description) { name, address, second }),
             parsed => ApiRequest.Of(
                 HttpMethod.Put, $"nodes/{Uri.EscapeDataString(parsed.GetRequiredValue(name))}",
-                keys.Fill(new NodeRequest(null, parsed.GetRequiredValue(address)) { Services = [] }, parsed),
+                keys.Fill(
+                    new NodeRequest(null, parsed.GetRequiredValue(address)) { Services = [], SecondAddress = parsed.GetValue(second) },
+                    parsed),
                 CliJson.Default.NodeRequest));
     }
 

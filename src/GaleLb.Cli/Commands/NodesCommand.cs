@@ -109,14 +109,17 @@ internal static class NodesCommand
         ConnectionCommands.WriteMissing(n.CountedBy ?? [], output);
     }
 
-    private static string Address(NodeDocument n)
+    private static string Address(NodeDocument n) =>
+        n.SecondAddress is { } second ? $"{Address(n.Address, n.Port)},{Address(second, n.Port)}" : Address(n.Address, n.Port);
+
+    private static string Address(string address, int port)
     {
-        if (n.Address.Length == 0)
+        if (address.Length == 0)
             return "-";
-        if (n.Port == 0)
-            return n.Address;
-        bool isIPv6 = n.Address.Contains(':', StringComparison.Ordinal);
-        return isIPv6 ? $"[{n.Address}]:{n.Port}" : $"{n.Address}:{n.Port}";
+        if (port == 0)
+            return address;
+        bool isIPv6 = address.Contains(':', StringComparison.Ordinal);
+        return isIPv6 ? $"[{address}]:{port}" : $"{address}:{port}";
     }
 
     internal static Cell State(NodeDocument n)
@@ -154,8 +157,10 @@ internal static class NodesCommand
     {
         string left = n.BlacklistedMsLeft is { } ms ? $"for another {Quantity.Milliseconds(ms)}" : "";
         string failing = n.NotServing.Count > 0 ? $"does not serve {string.Join(" and ", n.NotServing)}" : "";
+        string second = n.SecondNotServing is [_, ..] names ? $"does not serve {string.Join(" and ", names)} at {n.SecondAddress}" : "";
         string draining = n.DrainRequests.Count > 0 ? $"asks to drain {string.Join(" and ", n.DrainRequests)}" : "";
         return string.Join(
-            ", ", new[] { n.Reason ?? "", left, failing, draining, n.CheckFailure ?? "", n.Warning ?? "" }.Where(t => t.Length > 0));
+            ", ",
+            new[] { n.Reason ?? "", left, failing, second, draining, n.CheckFailure ?? "", n.Warning ?? "" }.Where(t => t.Length > 0));
     }
 }

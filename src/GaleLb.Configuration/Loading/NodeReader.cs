@@ -3,6 +3,7 @@ using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.Configuration.Schema;
 using GaleLb.Configuration.Toml;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.Configuration.Loading;
 
@@ -27,6 +28,11 @@ internal static class NodeReader
         {
             node.Error(NodeSchema.Node.Services,
                 $"names {node.Get(NodeSchema.Node.Services).Length} services; expected at most {ServicesMax}, or none for all");
+        }
+
+        if (node.Get(NodeSchema.Node.Ip) is { } ip && SecondReport.Check(ip, node.Get(NodeSchema.Node.SecondIp).Address) is { } wrong)
+        {
+            node.Error(NodeSchema.Node.SecondIp, wrong.Message);
         }
 
         CheckHealthCheck(check);

@@ -42,7 +42,8 @@ internal static class NodeSections
             if (section.IsGiven(NodeKeys.Ip))
             {
                 CheckLimit(section, node, services);
-                CheckAddress(section, node.Address, quorum, security);
+                CheckAddress(section, NodeKeys.Ip, node.Address, quorum, security);
+                CheckSecondAddress(section, node, quorum, security);
                 nodes.Add((node, section));
                 if (nodes.Count == ForwardingTable.NodesMax)
                 {
@@ -72,7 +73,8 @@ internal static class NodeSections
 
         if (NodeCollision.Find(services.Select(s => s.Options), nodes.Select(n => n.Node)) is { } collision)
         {
-            nodes.Last(n => ReferenceEquals(n.Node, collision.Node)).Section.Error(NodeKeys.Ip, collision.Message);
+            nodes.Last(n => ReferenceEquals(n.Node, collision.Node)).Section.Error(
+                collision.Address.Equals(collision.Node.Address) ? NodeKeys.Ip : NodeKeys.SecondIp, collision.Message);
         }
 
         localNodes.Check(nodes, services);
@@ -91,6 +93,10 @@ internal static class NodeSections
         else if (given.Length > 1)
         {
             section.Error(given[1], $"cannot be used with {given[0].Name}; expected one of them");
+        }
+        else if (given[0] != NodeKeys.Ip && section.IsWritten(NodeKeys.SecondIp))
+        {
+            section.Error(NodeKeys.SecondIp, $"cannot be used with {given[0].Name}, which gives a node for each address");
         }
         else if (given[0] != NodeKeys.Dns)
         {
@@ -118,25 +124,37 @@ internal static class NodeSections
         }
     }
 
-    private static void CheckAddress(SectionValues section, IPAddress address, SectionValues quorum, SectionValues security)
+    private static void CheckSecondAddress(SectionValues section, NodeDefinition node, SectionValues quorum, SectionValues security)
+    {
+        if (SecondReport.Check(node.Address, node.SecondAddress) is { } wrong)
+        {
+            section.Error(NodeKeys.SecondIp, wrong.Message);
+        }
+        else if (node.SecondAddress is { } second)
+        {
+            CheckAddress(section, NodeKeys.SecondIp, second, quorum, security);
+        }
+    }
+
+    private static void CheckAddress(SectionValues section, INamedKey key, IPAddress address, SectionValues quorum, SectionValues security)
     {
         if (address.IsIPv6LinkLocal)
         {
             section.Error(
-                NodeKeys.Ip,
+                key,
                 $"{address} is a link-local address, which is not unique; expected another address of the node");
         }
 
         if (IPAddress.IsLoopback(address))
         {
             IEnumerable<IPAddress> replicas = quorum.Get(LoadBalancerSchema.Quorum.Addresses).Select(replica => replica.Ip);
-            section.Error(NodeKeys.Ip, LocalNodeLimits.ExplainLoopback(address, replicas));
+            section.Error(key, LocalNodeLimits.ExplainLoopback(address, replicas));
         }
 
         ImmutableArray<IPNetwork> allowed = security.Get(LoadBalancerSchema.Security.AllowedNodes);
         if (!allowed.IsEmpty && !allowed.Any(network => network.Contains(address)))
         {
-            section.Error(NodeKeys.Ip,
+            section.Error(key,
                 $"{address} is in none of the networks of {security.PathOf(LoadBalancerSchema.Security.AllowedNodes)}; expected an "
                 + $"address in {string.Join(" or ", allowed)}");
         }

@@ -82,11 +82,11 @@ internal static class PoolSections
             section.Error(Keys.Addresses, item,
                 $"{listed} is a source address ({quorum.PathOf(LoadBalancerSchema.Quorum.Addresses)}); {expected}");
         }
-        else if (nodes.FirstOrDefault(node => Has(node.Address)) is { } node)
+        else if (nodes.FirstOrDefault(node => node.Addresses.Any(Has)) is { } node)
         {
             // No error, because an export has such a node if a command has added it after the pool.
             section.Warn(Keys.Addresses, item,
-                $"{node.Address} is the address of node \"{node.Name}\", so it is never assigned; {expected}");
+                $"{node.Addresses.First(Has)} is the address of node \"{node.Name}\", so it is never assigned; {expected}");
         }
 
         bool Has(IPAddress address) => range.Contains(IpKey.Of(address));

@@ -70,6 +70,6 @@ internal sealed class QuorumEntryRules(InterfaceSections interfaces, SectionValu
             return null;
         if (services.FirstOrDefault(service => service.Options.Addresses.Contains(address)) is { } taken)
             return $"an address of service \"{taken.Options.Name}\"";
-        return nodes.FirstOrDefault(node => node.Address.Equals(address)) is { } found ? $"the address of node \"{found.Name}\"" : null;
+        return nodes.FirstOrDefault(n => n.Addresses.Contains(address)) is { } found ? $"the address of node \"{found.Name}\"" : null;
     }
 }

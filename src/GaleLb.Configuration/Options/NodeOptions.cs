@@ -35,6 +35,12 @@ public sealed record NodeIdentityOptions
     /// <summary>Null to let the system choose.</summary>
     public IPAddress? Ip { get; init; }
 
+    /// <summary>The address in the other IP version; null if none is named.</summary>
+    public IPAddress? SecondIp { get; init; }
+
+    /// <summary>Whether the node looks for that address itself.</summary>
+    public bool FindsSecondIp { get; init; }
+
     /// <summary>0 for the target port of each service.</summary>
     public ushort ServicePort { get; init; }
     public int Weight { get; init; }

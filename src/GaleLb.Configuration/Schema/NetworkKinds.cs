@@ -17,6 +17,18 @@ internal static class NetworkKinds
     public static readonly ValueKind<IPAddress?> OptionalAddress = new(Address.Name,
         (TomlValue value, string path, ConfigurationReport report, out IPAddress? result) => ReadAddress(value, path, report, out result));
 
+    public static readonly ValueKind<(IPAddress? Address, bool IsAutomatic)> SecondAddress = new("\"auto\", \"none\" or an IP address",
+        (TomlValue value, string path, ConfigurationReport report, out (IPAddress? Address, bool IsAutomatic) result) =>
+        {
+            result = (null, value is TomlString { Value: "auto" });
+            if (value is TomlString text && IPAddress.TryParse(text.Value, out _))
+            {
+                return ReadAddress(value, path, report, out result.Address);
+            }
+
+            return value is TomlString { Value: "auto" or "none" } || ValueKinds.Fail(value, path, report, SecondAddress!.Name);
+        });
+
     public static readonly ValueKind<ImmutableArray<IPAddress>> SourceAddresses =
         ValueKinds.ListOf(Address, "a list of IP addresses such as [\"10.0.0.2\"]");
 

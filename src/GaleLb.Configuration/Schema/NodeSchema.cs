@@ -28,6 +28,11 @@ internal static class NodeSchema
         public static readonly ConfigurationKey<IPAddress?> Ip = Section.Key("ip", NetworkKinds.OptionalAddress, "the system's choice",
             (o, v) => o with { Ip = v }, "Address of this node. Heartbeats come from it, and traffic goes to it.");
 
+        public static readonly ConfigurationKey<(IPAddress? Address, bool IsAutomatic)> SecondIp = Section.Key("second_ip",
+            NetworkKinds.SecondAddress, "\"auto\"", (o, v) => o with { SecondIp = v.Address, FindsSecondIp = v.IsAutomatic },
+            "Address of this node in the other IP version, for such clients of services with forwarding \"l4\". \"auto\" takes one from "
+            + "the interface of ip while such a service has an address of that version (docs/operations/forwarding.md).");
+
         public static readonly ConfigurationKey<ushort> ServicePort = Section.Key("service_port", ValueKinds.Port,
             "the service's target port", (o, v) => o with { ServicePort = v },
             "Port on which this node serves. It applies to services without target_port.");
