@@ -44,7 +44,8 @@ internal sealed class MachineAddresses(
         {
             AddressUsers users = UsersIn(state);
             IEnumerable<(IpKey Address, string? Machine)> found = users.MachinesIn(pool).Select(a => (a, users.FindMachine(a))).Concat(
-                settings.Nodes.Select(node => (Address: IpKey.Of(node.Address), Machine: (string?)$"the address of node '{node.Name}'"))
+                settings.Nodes.SelectMany(
+                        n => n.Addresses, (n, at) => (Address: IpKey.Of(at), Machine: (string?)$"the address of node '{n.Name}'"))
                     .Where(node => pool.Contains(node.Address)));
             if (found.FirstOrDefault(item => state.Pools.FindContaining(item.Address) is null) is { Machine: not null } first)
                 return (pool.Name, $"{first.Address.ToAddress()} is {first.Machine}; expected only addresses that no machine has");

@@ -22,6 +22,7 @@ internal static class FindingCode
 
     // From the configuration and from controllers.
     public const string FamilyWithoutNode = "family_without_node";
+    public const string SecondAddressFailing = "second_address_failing";
     public const string AddressOnOtherInterface = "address_on_other_interface";
     public const string AddressWithoutService = "address_without_service";
     public const string SourceAddressShared = "source_address_shared";

@@ -65,7 +65,8 @@ internal sealed record PacketExplanation(
             };
         }
 
-        string full = Node is { MaxConnections: > 0 } limited ? $", or {limited.Name} has its {limited.MaxConnections} connections" : "";
+        NodeRow? counted = Node?.SecondOf is { } first ? table.Nodes.FirstOrDefault(row => row.Index == first) : Node;
+        string full = counted is { MaxConnections: > 0 } limited ? $", or {limited.Name} has its {limited.MaxConnections} connections" : "";
         return new PacketExplanation(
             verdict, service?.Name, verdict == "forward" ? node : null, verdict == "forward" ? port : null, Slot: null, KnownFlow,
             [asked, $"The cluster state gives another result. It may have just changed{full}:", .. Why]);
@@ -153,6 +154,15 @@ internal sealed record PacketExplanation(
                 return Result("refuse", found);
             }
         }
+        if (found.Forwarding == ForwardingMode.L4)
+        {
+            ILookup<NodeIndex, NodeRow> seconds = table.Nodes.Where(n => n.Address.AddressFamily == destination.AddressFamily).Seconds();
+            if (seconds[choices.First().Node.Index].FirstOrDefault(n => n.FailingServices.Contains(found.Id)) is { } failing)
+                why.Add($"The ring selects {failing.Name}, but the check at its second address {failing.Address} has not passed.");
+            choices = choices.Select(
+                p => (p.Slot, seconds[p.Node.Index].FirstOrDefault(n => !n.FailingServices.Contains(found.Id), p.Node)));
+        }
+
         // NAT cannot translate between IPv4 and IPv6.
         (int slot, NodeRow? node) = choices.FirstOrDefault(
             p => found.Forwarding != ForwardingMode.L4 || p.Node.Address.AddressFamily == destination.AddressFamily);
@@ -177,7 +187,9 @@ internal sealed record PacketExplanation(
         {
             why.Add($"The service's target_port {found.TargetPort} was set: it wins over {node.Name}'s service_port {node.Port}.");
         }
-        NextHopStatus? hop = nextHops.FirstOrDefault(h => h.Node == node.Index);
+        NextHopStatus? hop = nextHops.FirstOrDefault(h => h.Node == (node.SecondOf ?? node.Index));
+        if (hop is not null && node.SecondOf is not null)
+            hop = hop with { Resolved = hop.SecondProblem is null, Problem = hop.SecondProblem };
         if (hop is { Resolved: false })
         {
             why.Add($"This replica has no route to {node.Name}: {hop.Problem}. The packet is dropped and counted.");

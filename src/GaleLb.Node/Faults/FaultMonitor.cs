@@ -14,7 +14,7 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Replicas accept heartbeats of 512 KiB, of which the names of services can take 384.</summary>
+    /// <summary>Replicas accept heartbeats of 640 KiB, of which the names of services can take 513.</summary>
     private const int BytesMax = 64 << 10;
     private const int QuestionsAtOnce = 32;
 

@@ -20,14 +20,14 @@ internal sealed class ConfigurationFindings(
     private readonly FamilyFindings _families = new(options);
     private (object Services, MachineView Machine, ImmutableArray<IPAddress> Unused)? _seen;
     private Finding[] _ofServices = [];
+    private object? _nodes;
 
     public IEnumerable<Finding> Read()
     {
         if (!options.Forwards || state() is not { IsBootstrapped: true } now)
             return [];
-        // A change of the nodes in a ring changes the records of its services too.
         (object Services, MachineView Machine, ImmutableArray<IPAddress> Unused) input = (now.Services, machine(), unused());
-        if (_seen != input)
+        if (_seen != input || !ReferenceEquals(_nodes, now.Nodes))
         {
             _ofServices =
             [
@@ -35,7 +35,7 @@ internal sealed class ConfigurationFindings(
                 .. options.RoutesAddresses ? [] : ServiceAddressFindings.OnOtherInterfaces(now, input.Machine, options.PublicInterfaces),
                 .. ServiceAddressFindings.WithoutService(now, input.Unused),
             ];
-            _seen = input;
+            (_seen, _nodes) = (input, now.Nodes);
         }
 
         return _lasting.Of(_ofServices.Concat(SourceAddressFindings.Find(options, now, input.Machine, members())))

@@ -7,7 +7,9 @@ using GaleLb.State.Services;
 namespace GaleLb.LoadBalancer.Findings.Paths;
 
 /// <summary>The path from an address of a service through this replica to a node.</summary>
-/// <param name="Address">Null for <em>self</em>. Probes of L4 have none either, because the node never sees it.</param>
+/// <param name="Address">
+/// Null for <em>self</em>. Probes of L4 have none either, because the node never sees it, except those of a second address.
+/// </param>
 internal readonly record struct ClientPath(string Service, IPAddress? Address, string Node)
 {
     /// <summary>Stands for the paths to all nodes of the same address.</summary>
@@ -24,13 +26,21 @@ internal readonly record struct ClientPath(string Service, IPAddress? Address, s
         if (service.Forwarded.Forwarding != ForwardingMode.L4)
             return service.Endpoints.Select(endpoint => new ClientPath(service.Name, endpoint.Address, node.Name));
         bool hasIpVersion = service.Endpoints.Any(e => e.Address is null || e.Address.AddressFamily == node.Place!.Address.AddressFamily);
-        return hasIpVersion ? [new ClientPath(service.Name, null, node.Name)] : [];
+        IEnumerable<ClientPath> paths = hasIpVersion ? [new ClientPath(service.Name, null, node.Name)] : [];
+        IPAddress? ofSecond = service.UsesSecondOf(node)
+            ? service.Definition.Addresses.FirstOrDefault(address => address.AddressFamily == node.SecondPlace!.Address.AddressFamily)
+            : null;
+        return ofSecond is null ? paths : paths.Append(new ClientPath(service.Name, ofSecond, node.Name));
     }
 
     public static IEnumerable<ClientPath> Probed(ClusterState state, string service, string node) =>
         state.FindService(service) is { } serviceRecord && state.FindNode(node) is { } nodeRecord ? Probed(serviceRecord, nodeRecord) : [];
 
     public bool IsProbed(ClusterState state) => Probed(state, Service, Node).Contains(this);
+
+    /// <summary>Whether the path leads to the second address of its node.</summary>
+    public bool IsToSecond(ClusterState state) => state.FindService(Service)?.Forwarded.Forwarding == ForwardingMode.L4
+        && Address is not null && Address.AddressFamily == state.FindNode(Node)?.SecondPlace?.Address.AddressFamily;
 
     public Finding Describe(string code, string message) =>
         new(code, message) { Service = Service, Node = Node, Subject = Address?.ToString() ?? "" };

@@ -5,6 +5,7 @@ using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.LoadBalancer.Findings.Paths;
 
@@ -82,6 +83,7 @@ internal sealed class PathMonitor(
     /// <summary>The paths of the clients for which a probed path stands.</summary>
     private static IEnumerable<ClientPath> OfClients(ClientPath probed, ClusterState state) => probed.Address is null
         ? state.Services[probed.Service].Endpoints.Select(endpoint => probed with { Address = endpoint.Address })
+            .Where(path => !path.IsToSecond(state))
         : [probed];
 
     /// <summary>Suspect and bypassed paths are probed in every round, doubted ones soon, and the others in turn.</summary>
@@ -111,8 +113,10 @@ internal sealed class PathMonitor(
             if (rows[path.Service].FirstOrDefault(row => path.Address?.Equals(row.Address) != false) is not { } service)
                 return;
             bool isOfGroup = state.Services[path.Service].Definition.Group.Length > 0;
-            outcomes[index].Outcome =
-                await _probes.RunAsync(service, state.Nodes[path.Node], isOfGroup, _suspects.ContainsKey(path)).WaitAsync(stopped);
+            NodeRecord node = state.Nodes[path.Node];
+            if (path.IsToSecond(state))
+                node = node with { Place = node.SecondPlace };
+            outcomes[index].Outcome = await _probes.RunAsync(service, node, isOfGroup, _suspects.ContainsKey(path)).WaitAsync(stopped);
         });
         return outcomes;
     }
@@ -172,6 +176,9 @@ internal sealed class PathMonitor(
 
     private PathState? Judge(ClientPath path, ClusterState state)
     {
+        // A bypass would take the node from the clients of its first address too.
+        if (path.IsToSecond(state))
+            return null;
         bool isBypassed = IsBypassed(path, state);
         if (_suspects.GetValueOrDefault(path) is not { Outcome.StopsAll: true } suspect)
             return isBypassed ? PathState.Works : null;
