@@ -124,6 +124,7 @@ internal sealed class HeartbeatRegistry(
             Load = observation.HasLoad ? observation.Load : null,
             ChecksIndex = observation.HasChecksIndex ? observation.ChecksIndex : null,
             PassedTrials = observation.RunsTrials ? [.. observation.PassedTrials] : null,
+            Second = SecondAddresses.Read(observation.SecondAddress, observation.SecondNotServing),
             IsCheck = observation.Check,
             Unreached = [.. observation.Unreached],
             Silent = [.. observation.Silent],

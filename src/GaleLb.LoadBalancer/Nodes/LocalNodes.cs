@@ -51,6 +51,18 @@ internal sealed class LocalNodes(
     public HashSet<IPAddress> GuardedAddresses() =>
         [.. sharing.Balancers.Where(b => b.IsKnown).SelectMany(b => b.IsShared ? b.Addresses : [b.Address])];
 
+    /// <summary>Returns why a node cannot have a member's address as its second one; null if it can, or if that is no member's.</summary>
+    public string? FindObstacleOfSecond(ClusterState state, NodeDefinition node, IPAddress second)
+    {
+        OwnPorts ownPorts = ownPortsIn(state);
+        if (!ownPorts.IsOfMember(second))
+            return null;
+        // The rules for nodes on such machines look at the first address.
+        if (!ownPorts.IsOfMember(node.Address) || state.Addresses.ContainsKey(IpKey.Of(second)))
+            return $"{second} is an address of a replica; expected one of the node's own";
+        return FindExposures(state, node with { Address = second }, ServicesIn(state)).FirstOrDefault();
+    }
+
     /// <summary>Returns the present nodes at <see cref="GuardedAddresses"/>.</summary>
     public IEnumerable<NodeDefinition> GuardedNodes(ClusterState state) =>
         GuardedAddresses().SelectMany(state.NodesAt).Select(OwnPorts.Describe);

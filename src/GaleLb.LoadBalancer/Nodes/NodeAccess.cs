@@ -15,8 +15,8 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <param name="tokens">Null: none is asked for.</param>
 internal sealed class NodeAccess(IReadOnlyCollection<IPNetwork>? allowed, IEnumerable<string>? tokens, Refusals refusals)
 {
-    /// <summary>A heartbeat names up to 512 services of 253 characters, three times.</summary>
-    public const int MessageBytesMax = 512 << 10;
+    /// <summary>A heartbeat names up to 512 services of 253 characters, four times.</summary>
+    public const int MessageBytesMax = 640 << 10;
 
     private readonly ImmutableArray<byte[]>? _expected = tokens is null
         ? null

@@ -20,7 +20,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <param name="isAllowed">Whether this replica may connect to a node at this address.</param>
 /// <param name="turn">The position of this replica among all, from 0 to less than 1: the checks of the replicas take turns.</param>
 /// <param name="lag">How far this process is behind with received data.</param>
-internal sealed class NodeChecker(
+internal sealed partial class NodeChecker(
     ClusterMachine machine, HeartbeatRegistry heartbeats, ServiceProbe probe, Func<IPAddress, bool> isAllowed, Func<double> turn,
     Func<TimeSpan> lag, TimeProvider time, ILogger<NodeChecker> log)
     : PeriodicWork(RoundThread.Interval, time, log)
@@ -77,6 +77,7 @@ internal sealed class NodeChecker(
             foreach (CheckedNode node in _nodes.Values)
             {
                 StartDue(node, stop);
+                StartDueAtSecond(node, stop);
                 if (Now >= node.ReportAt)
                     Report(node);
             }
@@ -264,6 +265,7 @@ internal sealed class NodeChecker(
             string.Join("; ", failing.Select(s => s.Last?.Detail).Where(detail => detail?.Length > 0).Distinct().Take(3)))
         {
             IsCheck = true,
+            Second = ReportOfSecond(node),
             PassedTrials = [.. node.Services.Where(s => s is { IsTrial: true, Last.Outcome: CheckOutcome.Passed }).Select(s => s.Service)],
             ChecksIndex = counted.Where(s => s.IsAwaited).Select(s => s.AwaitedBy - 1).Append(_checksIndex).Min(),
             ForwardsNothing = ForwardsNothing,
@@ -304,6 +306,7 @@ internal sealed class NodeChecker(
             if (known is null)
                 _nodes[record.Name] = known = new CheckedNode();
             (known.Record, known.Services, known.Served) = (record, [.. services], [.. own.Select(s => s.Name)]);
+            known.AtSecond = FollowSecond(known, own);
             // The leader counts no result for a changed service until it has a report that knows of the change.
             if (own.Any(service => service.CheckChange.Value > formerIndex))
                 known.ReportAt = TimeSpan.Zero;
@@ -421,6 +424,9 @@ internal sealed class NodeChecker(
         public NodeDescription Description => _description ??= Record.Definition!.Describe(Record.Instance);
 
         public ImmutableArray<CheckedService> Services { get; set; } = [];
+
+        /// <summary>The checks at its second address.</summary>
+        public ImmutableArray<CheckedService> AtSecond { get; set; } = [];
 
         /// <summary>The names of its services, also of those without a check.</summary>
         public string[] Served { get; set; } = [];

@@ -1,3 +1,4 @@
+using System.Net;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -11,10 +12,12 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// The configuration that nodes request before their first heartbeat. It has a new version after each relevant change; the
 /// versions of other replicas differ.
 /// </summary>
-internal sealed class NodeConfig(ClusterMachine machine)
+/// <param name="readAllowed">Returns the networks in which nodes may be; null for all.</param>
+internal sealed class NodeConfig(ClusterMachine machine, Func<IReadOnlyCollection<IPNetwork>?>? readAllowed = null)
 {
     private readonly Lock _gate = new();
     private ClusterState? _described;
+    private IReadOnlyCollection<IPNetwork>? _allowed;
     private GetConfigResponse _current = new();
 
     /// <summary>Not to be changed: others read it too.</summary>
@@ -25,6 +28,8 @@ internal sealed class NodeConfig(ClusterMachine machine)
             ClusterState state = machine.State;
             lock (_gate)
             {
+                if (readAllowed?.Invoke() is var allowed && !ReferenceEquals(allowed, _allowed))
+                    (_allowed, _described) = (allowed, null);
                 if (ReferenceEquals(state.Services, _described?.Services) && ReferenceEquals(state.NodeHealth, _described?.NodeHealth)
                     && state.StateVersion == _described?.StateVersion)
                 {
@@ -32,6 +37,7 @@ internal sealed class NodeConfig(ClusterMachine machine)
                 }
                 // A new ring also changes the service record. Nodes do not need to know.
                 GetConfigResponse next = Describe(state, _current.ConfigVersion);
+                next.AllowedNetworks.AddRange((allowed ?? []).Distinct().Select(network => network.ToString()));
                 if (!next.Equals(_current))
                 {
                     next.ConfigVersion++;

@@ -14,9 +14,9 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <summary>The gRPC service for nodes. It receives heartbeats and answers each of them.</summary>
 internal sealed class NodeService(
     ClusterMachine machine, HeartbeatRegistry observations, LocalNodes localNodes, NodeDeparture departure, LeaderContact contact,
-    EarlierNodeWarnings earlier) : Rpc.V1.NodeService.NodeServiceBase
+    EarlierNodeWarnings earlier, SecondAddresses seconds) : Rpc.V1.NodeService.NodeServiceBase
 {
-    private readonly NodeConfig _config = new(machine);
+    private readonly NodeConfig _config = new(machine, () => seconds.Allowed);
     private readonly ReportedFaults _faults = new(machine);
 
     public IEnumerable<string> Warnings => earlier.Warnings;
@@ -40,11 +40,12 @@ internal sealed class NodeService(
         string? name = null;
         GetConfigResponse? config = null;
         using ReportedFaults.Reporter faults = _faults.Open();
+        SecondAddressFilter filter = new(seconds);
         try
         {
             await foreach (HeartbeatRequest request in requests.ReadAllAsync(ended.Token))
             {
-                Heartbeat heard = Validate(request, source, ref name);
+                Heartbeat heard = filter.Filter(Validate(request, source, ref name), machine.State);
                 observations.Hear(heard);
                 HeartbeatResponse answer = observations.Answer(heard, request.Sequence);
                 faults.Take(request, answer);
@@ -52,6 +53,7 @@ internal sealed class NodeService(
                     earlier.Take(request, config = current);
                 answer.ConfigVersion = current.ConfigVersion;
                 departure.Complete(answer, heard);
+                filter.Complete(answer, heard, machine.State);
                 // A write that is cancelled resets the stream, and its status is lost.
                 ended.Token.ThrowIfCancellationRequested();
                 await responses.WriteAsync(answer, ended.Token);
@@ -112,11 +114,23 @@ internal sealed class NodeService(
             throw Invalid("address", obstacle);
         return new Heartbeat(request.Node, description, (State.Health.ServingStatus)request.Status, notServing, Cut(request.Detail))
         {
+            Second = ReadSecond(request),
             Load = request.HasLoad ? request.Load : null,
             ChecksIndex = request.HasChecksIndex ? request.ChecksIndex : null,
             PassedTrials = request.Trials is { } trials ? [.. trials.Passed.Where(machine.State.Services.ContainsKey).Distinct()] : null,
             Draining = [.. notServing.Intersect(request.Draining)],
         };
+    }
+
+    private static SecondReport? ReadSecond(HeartbeatRequest request)
+    {
+        if (request.SecondAddress.Length == 0)
+            return null;
+        SecondReport second = SecondAddresses.Read(request.SecondAddress, request.SecondNotServing)
+            ?? throw Invalid(SecondReport.Field, $"an IPv4 or IPv6 address expected, not \"{Cut(request.SecondAddress)}\"");
+        return NodeDescription.CheckServices("second_not_serving", second.NotServing) is { } wrong
+            ? throw Invalid(wrong.Field, wrong.Message)
+            : second;
     }
 
     /// <summary>Shortens the text for display. A text that is too long is no reason to reject a node.</summary>

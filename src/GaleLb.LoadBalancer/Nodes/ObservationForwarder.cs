@@ -159,6 +159,8 @@ internal sealed class ObservationForwarder(
             Count = 1,
             RunsTrials = heard.Heartbeat.PassedTrials is not null,
             PassedTrials = { heard.Heartbeat.PassedTrials ?? [] },
+            SecondAddress = heard.Heartbeat.Second?.Address.ToString() ?? "",
+            SecondNotServing = { heard.Heartbeat.Second?.NotServing ?? [] },
             Check = heard.Heartbeat.IsCheck,
             ForwardsNothing = heard.Heartbeat.ForwardsNothing,
         };

@@ -29,8 +29,9 @@ internal static class CapacityExplanation
 
         ILookup<NodeIndex, PortUse> uses = capacity.Ports
             .Where(use => use.Protocol == service.Protocol && use.Port == (service.IsRange ? found.NodePort : service.PortAt(use.Node, 0)))
-            .ToLookup(use => use.Node.Index);
-        if (uses[node.Index].FirstOrDefault() is not { Share: >= Capacity.WarningShare } own)
+            .Where(use => use.Node.Address.AddressFamily == node.Address.AddressFamily)
+            .ToLookup(use => use.Node.SecondOf ?? use.Node.Index);
+        if (uses[node.SecondOf ?? node.Index].FirstOrDefault() is not { Share: >= Capacity.WarningShare } own)
             return (found, null);
         string used = $"{own.Used} of the {own.Ports} source ports towards {node.Name} are in use.";
         if (!own.IsExhausted)

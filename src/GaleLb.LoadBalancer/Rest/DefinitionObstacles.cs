@@ -60,9 +60,14 @@ internal sealed class DefinitionObstacles(
     }
 
     /// <inheritdoc cref="Find(ServiceDefinition)"/>
-    public Problem? Find(NodeDefinition node, bool isOfOperator) =>
-        !node.Address.Equals(state().FindNode(node.Name)?.Definition?.Address)
-        && nodes.FindObstacle(node.Address, isOfOperator) is { } obstacle
-            ? Problem.Invalid($"nodes.{node.Name}.ip", obstacle)
+    public Problem? Find(NodeDefinition node, bool isOfOperator)
+    {
+        NodeDefinition? present = state().FindNode(node.Name)?.Definition;
+        if (!node.Address.Equals(present?.Address) && nodes.FindObstacle(node.Address, isOfOperator) is { } obstacle)
+            return Problem.Invalid($"nodes.{node.Name}.ip", obstacle);
+        bool isInEffect = isOfOperator && node.Addresses.SequenceEqual(present?.Addresses ?? []);
+        return !isInEffect && nodes.FindObstacleOfSecond(node, isOfOperator) is { } ofSecond
+            ? Problem.Invalid($"nodes.{node.Name}.second_ip", ofSecond)
             : null;
+    }
 }

@@ -28,7 +28,8 @@ internal static class ListFilter
         ClusterState state = current();
         Func<string, bool> hasState = OfWords(request, "state", States);
         Func<NodeRecord, bool> isFound = Search<NodeRecord>(
-            request, node => [node.Name, node.Place?.Address.ToString(), ReasonOf(node, current()), .. node.Services, .. node.NotServing]);
+            request,
+            n => [n.Name, .. n.Places.Select(place => $"{place.Address}"), ReasonOf(n, current()), .. n.Services, .. n.NotServing]);
         string service = request.Query["service"].ToString();
         if (service.Length > 0 && state.FindService(service) is null)
             throw Problem.NotFound("service", service, state.Services.Keys);

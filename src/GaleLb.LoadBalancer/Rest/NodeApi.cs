@@ -128,6 +128,8 @@ internal sealed class NodeApi(
         {
             Id = node.Name,
             Address = node.Place?.Address.ToString() ?? "",
+            SecondAddress = node.SecondPlace?.Address.ToString(),
+            SecondNotServing = node.SecondPlace is null ? null : node.SecondNotServing,
             Port = node.Port,
             Defined = node.IsDefined,
             State = Word(node.State),

@@ -15,6 +15,11 @@ internal sealed class NodeRequestParser(NodeAccess access, LocalNodes localNodes
     public string? FindObstacle(IPAddress address, bool isOfOperator) =>
         localNodes.FindObstacle(state(), address, isOfOperator) ?? access.FindObstacle(address);
 
+    /// <summary>Returns why a node cannot have its second address; null if it can, or has none.</summary>
+    public string? FindObstacleOfSecond(NodeDefinition node, bool isOfOperator) => isOfOperator || node.SecondAddress is null
+        ? new SecondAddresses(access, localNodes).FindObstacle(state(), node)
+        : "a node of a group has one address; expected a node for each";
+
     /// <summary>Reads the request for a single node. A changed node keeps its owner.</summary>
     public NodeDefinition Read(string id, NodeRequest body)
     {
@@ -37,12 +42,20 @@ internal sealed class NodeRequestParser(NodeAccess access, LocalNodes localNodes
         {
             Name = id,
             Address = address,
+            SecondAddress = ReadSecond(body.SecondAddress),
             Services = NodeDescription.Canonical(parameters.Services),
         };
         if (node.Check() is { } wrong)
             throw Problem.Invalid(wrong.Field, wrong.Message);
         if (FindObstacle(address, isOfOperator) is { } obstacle)
             throw Problem.Invalid("address", obstacle);
+        if (node.SecondAddress is not null && state().StateVersion < StateVersions.SecondAddresses)
+            throw Problem.TooNew(SecondReport.Field);
+        if (FindObstacleOfSecond(node, isOfOperator) is { } ofSecond)
+            throw Problem.Invalid(SecondReport.Field, ofSecond);
         return state().StateVersion >= StateVersions.DefinedNodes ? node : throw Problem.TooNew("address");
     }
+
+    private static IPAddress? ReadSecond(string? text) => text is null ? null : RequestValues.ReadAddress(text)
+        ?? throw Problem.Invalid(SecondReport.Field, $"an IP address such as \"fd00::21\" expected, not \"{text}\"");
 }

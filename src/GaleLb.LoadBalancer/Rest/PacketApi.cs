@@ -66,7 +66,10 @@ internal sealed class PacketApi(
         [.. TableQuery.Services(request, table).Select(s => s.Id)],
         TableQuery.Node(request, table)?.Index,
         TableQuery.Protocol(request),
-        TableQuery.Word(request, "state", FlowFilter.AllStates));
+        TableQuery.Word(request, "state", FlowFilter.AllStates))
+    {
+        SecondNode = TableQuery.SecondOfNode(request, table),
+    };
 
     private IResult Explain(HttpRequest request)
     {

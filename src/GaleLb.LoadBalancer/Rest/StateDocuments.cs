@@ -68,6 +68,8 @@ internal static class StateDocuments
         Id = node.Name,
         Instance = node.Instance.ToString(),
         Address = node.Place?.Address.ToString(),
+        SecondAddress = node.SecondPlace?.Address.ToString(),
+        SecondNotServing = node.SecondPlace is null ? null : node.SecondNotServing,
         Place = node.Place?.Index.Value,
         Generation = node.Place?.Generation.Value,
         Port = node.Port,

@@ -62,6 +62,10 @@ internal static class TableQuery
             : table.Nodes.Where(n => n.Name == name).Present().FirstOrDefault() ?? throw Problem.NotFound("node", name);
     }
 
+    /// <summary>Returns the index of that node's second address; null if there is none.</summary>
+    public static NodeIndex? SecondOfNode(HttpRequest request, ForwardingTable table) =>
+        Node(request, table) is { } node ? table.Nodes.FirstOrDefault(row => row.SecondOf == node.Index)?.Index : null;
+
     public static string? Word(HttpRequest request, string key, ImmutableArray<string> known)
     {
         string text = request.Query[key].ToString();

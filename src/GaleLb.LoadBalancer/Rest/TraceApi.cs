@@ -60,7 +60,10 @@ internal sealed class TraceApi(TableReconciler tables, IDataPlane dataPlane, Eve
         service = services.IsEmpty ? null : services[0].Name;
         return new PacketFilter(
             range, (ushort)port, (byte?)protocol ?? 0, services.Length == 1 ? services[0].Id : null, node?.Index, Reasons(request),
-            (uint)oneIn);
+            (uint)oneIn)
+        {
+            SecondNode = TableQuery.SecondOfNode(request, table) ?? default,
+        };
     }
 
     /// <summary>Reads names of reasons, separated by commas. "all" includes packets that are for no service.</summary>

@@ -31,6 +31,32 @@ public sealed class LocalNodesTests
         (await cluster.PutAsync("plain", Node("b", Balancer, "port = 82"))).Should().HaveCount(expected ? 0 : 1);
     }
 
+    [Theory]
+    [InlineData(8, "10.98.2.50", null)]
+    [InlineData(8, Balancer, "address of a replica")]
+    [InlineData(8, "192.0.2.50", "allowed_nodes")]
+    [InlineData(8, "fd98:2::51", "same IP version")]
+    [InlineData(8, "six", "an IP address")]
+    [InlineData(7, "10.98.2.50", "version")]
+    public async Task Define_WithASecondAddress_NeedsAnAllowedOneAndNoGroup(uint version, string second, string? refusal)
+    {
+        await using TenantCluster cluster = await CreateAsync(version: version);
+        cluster.Api.Access.Allowed = [IPNetwork.Parse("10.98.0.0/16"), IPNetwork.Parse("fd98:2::/64")];
+        string file = Node("a", "fd98:2::50", $"second_ip = '{second}'");
+        if (refusal is null)
+            (await cluster.PutAsync("plain", file)).Should().ContainSingle();
+
+        ApiAnswer[] answers =
+        [
+            await cluster.SendAsync("operator", "PUT", "nodes/a", $$"""{"address":"fd98:2::50","second_address":"{{second}}"}"""),
+            await ApplyAsync(cluster, file),
+        ];
+
+        (await cluster.SendAsync("operator", "GET", "nodes/a"))["second_address"].Should().Be(refusal is null ? second : null);
+        if (refusal is not null)
+            answers.Should().AllSatisfy(answer => answer["detail"].Should().Contain(refusal));
+    }
+
     [Fact]
     public async Task Define_BesideAnEarlierRelease_IsRefused()
     {

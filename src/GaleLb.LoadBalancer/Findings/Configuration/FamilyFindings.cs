@@ -20,12 +20,23 @@ internal sealed class FamilyFindings(DataPlaneOptions options)
         Dictionary<(RingInput, AddressFamily), bool> known = _hasNode;
         _hasNode = [];
         ILookup<AddressFamily, NodeRecord>? nodes = null;
+        ILookup<AddressFamily, NodeRecord> seconds =
+            state.Nodes.Values.Where(node => node.SecondPlace is not null).ToLookup(node => node.SecondPlace!.Address.AddressFamily);
+        ILookup<(string, AddressFamily), NodeRecord> failing = state.Nodes.Values.Where(node => node.SecondPlace is not null)
+            .SelectMany(node => node.SecondNotServing, (node, service) => (node, service))
+            .ToLookup(pair => (pair.service, pair.node.SecondPlace!.Address.AddressFamily), pair => pair.node);
         List<Finding> findings = [];
         foreach (ServiceRecord service in state.Services.Values.Where(IsL4WithNodes))
         {
             foreach (IPAddress address in service.Definition.Addresses.DistinctBy(a => a.AddressFamily))
             {
-                if (!HasNode(service, address.AddressFamily))
+                // Where each IP version has nodes of its own, the server of a gale-node need not listen on both.
+                bool hasOwnNodes = HasNode(service, address.AddressFamily);
+                NodeRecord[] avoided =
+                    [.. failing[(service.Name, address.AddressFamily)].Where(n => service.HasInRing(n) && (n.IsDefined || !hasOwnNodes))];
+                if (avoided.Length > 0)
+                    findings.Add(Failing(address, avoided) with { Service = service.Name, Subject = address.ToString() });
+                if (!hasOwnNodes && !seconds[address.AddressFamily].Any(service.HasInRing))
                     findings.Add(WithoutNode(address) with { Service = service.Name, Subject = address.ToString() });
                 else if (options.SourceNat && !Sources(machine).Any(source => source.AddressFamily == address.AddressFamily))
                     findings.Add(WithoutSource(address) with { Service = service.Name, Subject = address.ToString() });
@@ -53,8 +64,17 @@ internal sealed class FamilyFindings(DataPlaneOptions options)
 
     private static Finding WithoutNode(IPAddress address) => new(
         FindingCode.FamilyWithoutNode,
-        $"Clients of {address} fail, because no node in use has an {VersionOf(address)} address and L4 keeps the IP version. Add "
-        + $"nodes by their {VersionOf(address)} addresses, use L2 or L3, or remove the address from the service.")
+        $"Clients of {address} fail, because no node in use has an {VersionOf(address)} address and L4 keeps the IP version. Give "
+        + "the nodes one within allowed_nodes (second_ip), use L2 or L3, or remove the address from the service.")
+    {
+        IsOfCluster = true,
+    };
+
+    private static Finding Failing(IPAddress address, NodeRecord[] nodes) => new(
+        FindingCode.SecondAddressFailing,
+        $"Clients of {address} are not sent to {nodes[0].Name} at {nodes[0].SecondPlace!.Address}"
+        + (nodes.Length > 1 ? $" and to {nodes.Length - 1} more" : "")
+        + $", because the check fails there. Let the server listen on {VersionOf(address)} too, and admit that in its firewall.")
     {
         IsOfCluster = true,
     };

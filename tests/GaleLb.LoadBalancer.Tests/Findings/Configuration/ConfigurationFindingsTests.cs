@@ -40,6 +40,23 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _side.DisposeAsync();
 
     [Fact]
+    public void Read_SecondAddress_IsNamedWhileItFailsAndNoNodeIsOfThatVersion()
+    {
+        AddService("fd98:1::50");
+        _side.Apply(new RaiseStateVersion(StateVersions.SecondAddresses));
+
+        Report();
+        Lasting().Should().BeEmpty();
+        Report("web");
+        Lasting().Should().ContainSingle().Which.Code.Should().Be(FindingCode.SecondAddressFailing);
+        AddNode("c", "fd98:2::13", "web");
+        Lasting().Should().BeEmpty();
+
+        void Report(params ImmutableArray<string> failing) =>
+            _side.Apply(new NodeSecondAddress("a", _side.Node("a").LastChange, IPAddress.Parse("fd98:2::11"), failing));
+    }
+
+    [Fact]
     public void Read_AddressOfAVersionThatNoNodeHas_IsNamedAfterTheDelayUntilOneServes()
     {
         AddService("fd98:1::50");

@@ -84,6 +84,8 @@ function facts(node) {
       "Address",
       node.address && `${node.address}${node.port ? `, port ${node.port}` : ""}${node.resolved ? "" : ", not reached by this replica"}`,
     ],
+    ["Second address", node.second_address],
+    ["Failing there for", !!node.second_not_serving?.length && links(node.second_not_serving)],
     ["Health checks", [node.defined && "by the replicas", node.check_failure].filter(Boolean).join("; ")],
     ["Failing for", node.not_serving.length > 0 && links(node.not_serving)],
     ["Services", node.services.length > 0 ? links(node.services) : "all that do not list other nodes"],

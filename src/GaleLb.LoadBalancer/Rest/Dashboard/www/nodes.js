@@ -15,7 +15,7 @@ const states = ["routable", "failing", "probing", "draining", "blacklisted", "do
 const columns = [
   { title: "Node", sort: "name", show: (node) => nodeLink(node.id) },
   { title: "State", sort: "state", show: stateBadges },
-  { title: "Address", class: "wide", sort: "address", show: (node) => node.address },
+  { title: "Address", class: "wide", sort: "address", show: (node) => [node.address, node.second_address].filter(Boolean).join(", ") },
   {
     title: "Reason",
     class: "widest text",

@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.Checks;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+using GaleLb.State.Services;
+using Microsoft.Extensions.Logging;
+
+namespace GaleLb.LoadBalancer.Nodes;
+
+/// <content>Repeats the checks at the second addresses of nodes. The results decide only about the clients of that IP version.</content>
+internal sealed partial class NodeChecker
+{
+    /// <summary>A service without a result stays as the cluster has it.</summary>
+    private static SecondReport? ReportOfSecond(CheckedNode node)
+    {
+        return node.Record.SecondPlace is { } second ? new(second.Address, [.. node.AtSecond.Where(Fails).Select(s => s.Service)]) : null;
+
+        bool Fails(CheckedService service) =>
+            service.State is { } state ? state == CheckOutcome.Failed : node.Record.SecondNotServing.Contains(service.Service);
+    }
+
+    /// <summary>Returns the checks for the ports that clients use. The first address alone decides about a change of them.</summary>
+    private static ImmutableArray<CheckedService> FollowSecond(CheckedNode node, ServiceRecord[] own)
+    {
+        if (node.Record is not { SecondPlace.Address: var address, ForwardedPort: var port })
+            return [];
+        Dictionary<string, CheckedService> running = node.AtSecond.ToDictionary(service => service.Service);
+        ILookup<string, TimeSpan> turns = node.Services.ToLookup(service => service.Service, service => service.NextAt);
+        ServiceDefinition[] withHeader = [.. own.Select(service => service.Forwarded).Where(service => service.ProxyProtocol)];
+        return [.. own.Where(s => s.UsesSecond(address) && s.Forwarded.EffectiveCheck is not null).Select(s => Plan(s.Forwarded))];
+
+        CheckedService Plan(ServiceDefinition service)
+        {
+            ServiceCheck check = service.EffectiveCheck!;
+            IPEndPoint target = new(address, check.Port != 0 ? check.Port : service.PortOn(port));
+            CheckedService next = new(service.Name, check, target, state: null)
+            {
+                ExpectsHeader = withHeader.Any(sender => sender.ExpectsHeaderAt(target.Port, port)),
+                IsTcp = service.Protocol == Protocol.Tcp,
+                NextAt = turns[service.Name].FirstOrDefault(),
+            };
+            return running.GetValueOrDefault(service.Name) is { } same && (same.Check, same.Probe) == (check, next.Probe) ? same : next;
+        }
+    }
+
+    private void StartDueAtSecond(CheckedNode node, CancellationToken stop)
+    {
+        if (node.AtSecond.IsEmpty)
+            return;
+        TimeSpan now = Now;
+        foreach (IGrouping<(ProbeTarget Probe, long IntervalMs), CheckedService> equal in
+            node.AtSecond.Where(s => !s.IsRunning && s.NextAt <= now).GroupBy(s => (s.Probe, s.Check.IntervalMs)))
+        {
+            TimeSpan next = now + UntilNext(node.Record.Name, equal.Key.IntervalMs);
+            foreach (CheckedService service in equal)
+                (service.IsRunning, service.NextAt) = (true, next);
+            _ = CheckSecondAsync(node, equal.Key.Probe, [.. equal], stop);
+        }
+    }
+
+    private async Task CheckSecondAsync(CheckedNode node, ProbeTarget target, CheckedService[] services, CancellationToken stop)
+    {
+        try
+        {
+            CheckResult result = isAllowed(target.EndPoint.Address)
+                ? await RunAsync(target)
+                : new(CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
+            // A failure during a delay of this process may be its own.
+            if (stop.IsCancellationRequested || (result.Outcome != CheckOutcome.Passed && lag() > PauseTolerantClock.LagMax))
+                return;
+            lock (_gate)
+            {
+                if (Array.FindAll(services, service => TakeAtSecond(node, service, result)).Length > 0)
+                    Report(node);
+            }
+        }
+        catch (Exception error)
+        {
+            Log.LogWarning(error, "The check of service {Service} at {Target} could not run", services[0].Service, target.EndPoint);
+        }
+        finally
+        {
+            lock (_gate)
+                Array.ForEach(services, service => service.IsRunning = false);
+        }
+    }
+
+    /// <summary>Returns whether the state has changed. The first address alone decides about drains and fallbacks.</summary>
+    private bool TakeAtSecond(CheckedNode node, CheckedService service, CheckResult result)
+    {
+        bool fallsBack = result.IsRefusal && service.Check.HasFallback
+            && node.Services.Any(first => first.Service == service.Service && first.Last is { IsRefusal: true });
+        CheckOutcome? before = service.State;
+        service.Take(fallsBack || result.Outcome == CheckOutcome.Draining ? result with { Outcome = CheckOutcome.Passed } : result);
+        if (service.State is null)
+            service.NextAt = Now + AwaitedInterval;
+        if (before != service.State)
+            LogChange($"{node.Record.Name} at {service.Target.Address}", [service], result);
+        return before != service.State;
+    }
+}

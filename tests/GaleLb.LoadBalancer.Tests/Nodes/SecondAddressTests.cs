@@ -1,0 +1,73 @@
+using System.Net;
+using GaleLb.Checks;
+using GaleLb.LoadBalancer.Findings.Paths;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.LoadBalancer.Tests.Nodes;
+
+public sealed class SecondAddressTests : IAsyncDisposable
+{
+    private static readonly IPAddress Six = IPAddress.Parse("fd98:2::11"), OfService = IPAddress.Parse("fd98:2::50");
+
+    private readonly ControlledGroup _group = new(workers: 0);
+
+    public SecondAddressTests()
+    {
+        Side.Access.Allowed = [IPNetwork.Parse("10.98.2.0/24"), IPNetwork.Parse("fd98:2::/64")];
+        Side.Apply(new AddService(new("web", [OfService], 80, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 80)));
+    }
+
+    private NodeSide Side => _group.Side;
+
+    public ValueTask DisposeAsync() => _group.DisposeAsync();
+
+    [Theory]
+    [InlineData("10.98.2.11", "fd98:2::11", "")]
+    [InlineData("fd98:2::11", "10.98.2.11", "")]
+    [InlineData("10.98.2.11", "fd98:3::11", "*allowed_nodes*")]
+    [InlineData("10.98.2.11", "::1", "*loopback*")]
+    [InlineData("10.98.2.11", "fe80::1%1", "*link-local*")]
+    [InlineData("10.98.2.11", "::ffff:10.98.2.12", "*IPv6 form*")]
+    [InlineData("10.98.2.11", "10.98.2.12", "*same IP version*")]
+    [InlineData("10.98.2.11", "fd98:2::50", "*service 'web'*")]
+    [InlineData("fd98:2::11", "10.98.2.1", "*address of a replica*")]
+    public async Task Heartbeat_WithASecondAddress_RegistersTheNodeAndOnlyAnAllowedAddress(string first, string second, string reason)
+    {
+        TestStream<HeartbeatRequest> requests = new();
+        TestStream<HeartbeatResponse> answers = new();
+        await _group.RunAsync(0.2);
+        await requests.WriteAsync(new() { Node = "n", Instance = 1, Status = ServingStatus.Serving, SecondAddress = second });
+        requests.Complete();
+
+        await Side.Service.Heartbeat(requests, answers, new TestCall(first));
+        await _group.RunAsync(1);
+
+        Side.Node("n").Places.Select(place => $"{place.Address}").Should().Equal(reason.Length == 0 ? [first, second] : new[] { first });
+        if (reason.Length > 0)
+            (await answers.ReadAsync()).Reason.Should().Match(reason);
+    }
+
+    [Fact]
+    public async Task Checks_OneServerListensOnOneVersion_KeepOnlyItsOtherClientsAway()
+    {
+        bool listens = false;
+        Side.Checker.Probe = (target, _) =>
+            Task.FromResult(listens || !target.EndPoint.Equals(new IPEndPoint(Six, 80)) ? CheckResult.Passed : ControlledGroup.Refused);
+        Side.Apply(new DefineNode(new NodeDefinition("a", IPAddress.Parse("10.98.2.11"), 0, 100, []) { SecondAddress = Six }));
+
+        await _group.RunAsync(10);
+        Side.Node("a").SecondNotServing.Should().Equal("web");
+        Side.State.Services.Values.Should().OnlyContain(service => service.HasInRing(Side.Node("a")));
+        ClientPath.Probed(Side.State, "web", "a").Should().BeEmpty();
+
+        listens = true;
+        await _group.RunAsync(10);
+        ClientPath.Probed(Side.State, "web", "a").Single().IsToSecond(Side.State).Should().BeTrue();
+        _group.RestartChecker();
+        await _group.RunAsync(3, () => Side.Node("a").SecondNotServing.Should().BeEmpty());
+    }
+}
