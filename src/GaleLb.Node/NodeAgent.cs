@@ -8,6 +8,7 @@ using GaleLb.Node.Forwarding;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Node.Hosting;
 using GaleLb.Node.Load;
+using GaleLb.Node.SecondAddress;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using Grpc.Core;
@@ -81,6 +82,7 @@ internal sealed class NodeAgent(
         });
         await using NodeChecks checks = new(options, time, TakeReport, log.Write);
         await using TrialChecks trials = new(options, time, log.Write);
+        await using SecondAddressMonitor second = new(new(options, time, log.Write), options.HealthCheck.Interval, time);
         await using FaultMonitor faults = new(options, host, time, log.Write);
         try
         {
@@ -91,7 +93,7 @@ internal sealed class NodeAgent(
                 (int index, TimeSpan delay) = _selector.Next();
                 if (!await WaitAsync(delay, stop))
                     return false;
-                if (await ServeAsync(options.LoadBalancers[index], checks, trials, faults, giveUp.Token))
+                if (await ServeAsync(options.LoadBalancers[index], checks, trials, second, faults, giveUp.Token))
                     return true;
             }
         }
@@ -120,7 +122,8 @@ internal sealed class NodeAgent(
     /// Uses one replica, from connecting to the end of the stream. Returns true if it has confirmed that this node has left.
     /// </summary>
     private async Task<bool> ServeAsync(
-        LoadBalancerAddress replica, NodeChecks checks, TrialChecks trials, FaultMonitor faults, CancellationToken giveUp)
+        LoadBalancerAddress replica, NodeChecks checks, TrialChecks trials, SecondAddressMonitor second, FaultMonitor faults,
+        CancellationToken giveUp)
     {
         try
         {
@@ -146,7 +149,7 @@ internal sealed class NodeAgent(
             // Configure the host first, because the check may use the service addresses, and replicas may route packets here afterwards.
             TakeServices(own, config.Services);
             Channel<NodeEvent> events = Channel.CreateUnbounded<NodeEvent>();
-            ServiceReport report = await CheckAsync(checks, trials, config, own, events, giveUp);
+            ServiceReport report = await CheckAsync(checks, trials, second, config, own, events, giveUp);
             using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = client.Heartbeat(
                 metadata, cancellationToken: giveUp);
             HeartbeatSession session = new(interval, report, _isLeaving);
@@ -182,7 +185,7 @@ internal sealed class NodeAgent(
 
             HeartbeatRequest Form(Beat beat) => identity.Form(
                 beat, _load.Read(), faults.Take(channel.RemoteAddress!, isNewStream: beat.Sequence == 1),
-                trials.Read());
+                trials.Read(), second.Latest);
 
             Task<GetConfigResponse> AskConfigAsync(CancellationToken cancellationToken) => time.CallAsync(
                 _connectTimeout * 2,
@@ -214,7 +217,7 @@ internal sealed class NodeAgent(
                 {
                     GetConfigResponse next = await AskConfigAsync(ended.Token);
                     TakeServices(own, next.Services);
-                    await CheckAsync(checks, trials, next, own, events, ended.Token);
+                    await CheckAsync(checks, trials, second, next, own, events, ended.Token);
                     config = next;
                 }
                 catch (Exception e) when (ended.IsCancellationRequested && e is OperationCanceledException or RpcException)
@@ -242,10 +245,12 @@ internal sealed class NodeAgent(
 
     /// <summary>Starts the checks of a configuration, and returns the first report for it. All reports go to a stream's events.</summary>
     private async Task<ServiceReport> CheckAsync(
-        NodeChecks checks, TrialChecks trials, GetConfigResponse config, IPAddress own, Channel<NodeEvent> events,
-        CancellationToken cancellation)
+        NodeChecks checks, TrialChecks trials, SecondAddressMonitor second, GetConfigResponse config, IPAddress own,
+        Channel<NodeEvent> events, CancellationToken cancellation)
     {
-        await Task.WhenAll(checks.UseAsync(config.Services, own, cancellation), trials.UseAsync(config.Trials, own, cancellation));
+        await Task.WhenAll(
+            checks.UseAsync(config.Services, own, cancellation), trials.UseAsync(config.Trials, own, cancellation),
+            second.UseAsync(config, own, cancellation));
         lock (_reporting)
         {
             // Results that have arrived meanwhile name the former index. They must not reach a new stream, nor be the last of an old one.

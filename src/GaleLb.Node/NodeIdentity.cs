@@ -1,6 +1,7 @@
 using GaleLb.Configuration.Options;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.Node;
 
@@ -16,7 +17,8 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
 
     /// <param name="load">Null if the load is unknown or not needed.</param>
     /// <param name="faults">Null if the replica already has them.</param>
-    public HeartbeatRequest Form(Beat beat, uint? load = null, HostFaults? faults = null, TrialResults? trials = null)
+    public HeartbeatRequest Form(
+        Beat beat, uint? load = null, HostFaults? faults = null, TrialResults? trials = null, SecondReport? second = null)
     {
         HeartbeatRequest request = new()
         {
@@ -32,6 +34,8 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
             ChecksIndex = beat.Report.ChecksIndex,
             Faults = faults,
             Trials = trials,
+            SecondAddress = second?.Address.ToString() ?? "",
+            SecondNotServing = { second?.NotServing ?? [] },
         };
         if (load is { } value)
             request.Load = value;
