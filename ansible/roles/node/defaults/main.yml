@@ -8,6 +8,9 @@ gale_service_port: 8080
 # A node's share of new connections is its weight's share of all weights.
 gale_node_weight: 100
 
+# The node's address in the other IP version: an address, "none", or "auto" for one of the interface that has its first address.
+gale_node_second_ip: auto
+
 # Keys of [health_check], as { http: "http://127.0.0.1:8080/health", fall: 3 }. By default a TCP connection to the service's port.
 gale_health_check:
   tcp: "{{ gale_service_port }}"
