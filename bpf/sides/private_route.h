@@ -8,6 +8,7 @@
 
 #include "packets/machine.h"
 #include "packets/stats.h"
+#include "services/lease.h"
 
 struct {
 	__uint(type, BPF_MAP_TYPE_LPM_TRIE);
@@ -111,7 +112,8 @@ static __always_inline int redirect_to_client(struct __sk_buff *skb, const struc
 	if (unlikely(route))
 		return redirect_by_route(route, flow);
 	if (unlikely(machine_has(&flow->destination)))
-		return machine_has(&flow->source) ? redirect_to_loopback() : skb_enter(skb, settings, settings->public_ifindex);
+		return machine_has(&flow->source) ? redirect_to_loopback()
+						  : skb_enter(skb, settings, service_ifindex(settings, &flow->source));
 	if (is_in_private_subnet(&flow->destination))
 		return bpf_redirect_neigh(settings->private_ifindex, NULL, 0, 0);
 	return bpf_redirect_neigh(settings->public_ifindex, NULL, 0, 0);
