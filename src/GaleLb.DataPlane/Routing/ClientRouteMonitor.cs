@@ -12,6 +12,7 @@ namespace GaleLb.DataPlane.Routing;
 internal sealed class ClientRouteMonitor(RoutingSides sides, Action<ClientRoutePlan> write, TimeProvider time) : IDisposable
 {
     private static readonly TimeSpan Retry = TimeSpan.FromSeconds(1), Refresh = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan SummaryRefresh = TimeSpan.FromSeconds(10);
 
     /// <summary>The pauses bound the share of a processor that endless changes take.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20), PauseByRoute = TimeSpan.FromMicroseconds(10);
@@ -61,7 +62,10 @@ internal sealed class ClientRouteMonitor(RoutingSides sides, Action<ClientRouteP
         _notifications.Dispose();
     }
 
-    private TimeSpan UntilRead => (_routesChanged ? PauseByRoute * _routes.Count : Refresh) - time.GetElapsedTime(_readAt);
+    private TimeSpan UntilRead => (_routesChanged ? PauseByRoute * _routes.Count : QuietTime) - time.GetElapsedTime(_readAt);
+
+    /// <summary>A few changes of a large table can remove all routes of one uplink.</summary>
+    private TimeSpan QuietTime => _summarizedChanges > 0 && sides.Public.Length > 1 ? SummaryRefresh : Refresh;
 
     private void Run()
     {

@@ -115,6 +115,8 @@ internal sealed class ClientRouting
     private bool IsFoundByKernel(Prefix service, Prefix client, RouteEntry route, Link link)
     {
         bool isOnlyPublic = _sides.Public is [int only] && only == link.Ifindex;
+        if (isOnlyPublic && route.IsSummary)
+            return true;
         bool mayLeadElsewhere = !isOnlyPublic && _tables.SummarizedInterfaces.Any(ifindex => ifindex != link.Ifindex);
         if (!IsIPv6)
             return !(route.IsSummary && mayLeadElsewhere);

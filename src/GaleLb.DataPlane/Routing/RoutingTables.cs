@@ -23,7 +23,7 @@ internal sealed class RoutingTables
         _lengths = own.Select(r => (r.Table, r.Destination.Length)).Distinct().OrderDescending().ToLookup(r => r.Table, r => r.Length);
         Sources = [default, .. _rules.Select(r => r.From), .. own.Select(r => r.Source)];
         Destinations = [default, .. _rules.Select(r => r.To), .. own.Select(r => r.Destination)];
-        Subnets = own.Where(r => r is { Table: RouteEntry.MainTable, Destination.Length: > 0, Hops: [{ Gateway: null }] })
+        Subnets = own.Where(r => r is { Type: RouteType.Unicast, Destination.Length: > 0, Hops: [{ Gateway: null }] })
             .ToLookup(r => r.Hops[0].Ifindex, r => r.Destination);
         SummarizedInterfaces = [.. own.Where(r => r.IsSummary).SelectMany(r => r.Hops).Select(hop => hop.Ifindex)];
     }
@@ -75,6 +75,9 @@ internal sealed class RoutingTables
             if (length > destination.Length)
                 continue;
             RouteEntry[] found = [.. _routes[(table, destination.Cut(length))].Where(Applies)];
+            // A summary stands for longer prefixes, which an unreachable default route does not hide.
+            if (Array.Exists(found, route => route.IsSummary) && found[0].Type != RouteType.Unicast)
+                return Array.FindAll(found, route => route.IsSummary);
             if (found.Length > 0)
                 return found;
         }

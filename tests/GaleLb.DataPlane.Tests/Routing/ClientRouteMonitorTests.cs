@@ -55,6 +55,20 @@ public sealed class ClientRouteMonitorTests : IDisposable
         _plan.Flags.Should().Be(flags);
     }
 
+    [RootTheory]
+    [InlineData("route add ::/0 via fd02::2")]
+    [InlineData("route add unreachable ::/0")]
+    public void Find_LargeTableOnTheOnlyPublicInterface_LeavesTheGatewayToTheKernel(string lastResort)
+    {
+        IEnumerable<string> table = Enumerable.Range(0, RouteCollector.GroupMax + 1)
+            .Select(n => $"route add 2001:db8:{n:x}::/48 via fd01::{2 + (n % 2)} proto 186");
+        using ClientRouteMonitor monitor = Start(string.Join("; ", table.Append(lastResort)));
+
+        ClientHop hop = monitor.Find(null, IPAddress.Parse("2001:db8:1::1")).Single();
+
+        (hop.Link.Name, hop.IsFoundByKernel).Should().Be(("pub", true));
+    }
+
     [RootFact]
     public void Start_NextHopsWithWeights_DividesTheHashes()
     {
