@@ -68,10 +68,10 @@ internal sealed partial class MovingAddresses
             .Select(own => new IPNetwork(own.Address, own.PrefixLength))
             .Union(routed.Where(subnet => subnet.BaseAddress is { IsIPv6LinkLocal: false, IsIPv6Multicast: false }));
         bool hasLink = segment.HasLink(_requests);
-        // Addresses and routes may go with the link. Its service addresses belong to no other interface then.
-        if (!hasLink && last is not null)
-            found = last.Subnets.Union(found);
-        ImmutableArray<IPNetwork> subnets = [.. found.Take(SubnetsMax)];
+        // Addresses and routes may go with the link, and return later than it. Its service addresses belong to no other interface then.
+        IEnumerable<IPNetwork> kept = (last?.Subnets ?? [])
+            .Where(former => !hasLink || found.All(subnet => subnet.BaseAddress.AddressFamily != former.BaseAddress.AddressFamily));
+        ImmutableArray<IPNetwork> subnets = [.. kept.Union(found).Take(SubnetsMax)];
         if (hasLink && last is { HasLink: false })
             AnnounceAgain(segment);
         return last?.HasLink == hasLink && last.Subnets.SequenceEqual(subnets) ? last : new PublicNetwork(segment.Name, hasLink, subnets);

@@ -74,6 +74,10 @@ public sealed class SeveralSegmentsTests : IDisposable
         _lab.Balancer.Ip(["link set pub1 down", "route add 10.78.0.0/24 dev pub0"]);
         Wait.Until(() => InterfaceOf("10.78.0.1").Subnets.Contains(IPNetwork.Parse("10.78.0.0/24")), "the routes were read again");
         InterfaceOf(Six).Should().BeEquivalentTo(new { Interface = "pub1", HasLink = false });
+
+        _lab.Balancer.Ip("link set pub1 up");
+        Wait.Until(() => InterfaceOf(Six).HasLink, "the link is back, without its routes");
+        InterfaceOf(Six).Interface.Should().Be("pub1");
     }
 
     [RootFact]
