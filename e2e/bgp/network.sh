@@ -46,7 +46,7 @@ route() { # HOST NETWORK [IPV4-DESTINATION IPV6-DESTINATION]
 mountpoint -q /sys/fs/bpf || mount -t bpf bpf /sys/fs/bpf
 host router
 on router sysctl -qew net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1 net.ipv{4,6}.fib_multipath_hash_policy=1 \
-	net.bridge.bridge-nf-call-{ip,ip6,arp}tables=0
+	net.bridge.bridge-nf-call-{ip,ip6,arp}tables=0 net.ipv4.conf.{all,default}.send_redirects=0
 network outside 192.0.2. 2001:db8:c::
 network uplink1 203.0.113. 2001:db8::
 network uplink2 198.18.0. 2001:db8:2::
