@@ -52,7 +52,7 @@ public sealed class RoutedPageTests
         await WaitForPathsAsync(0, 0);
 
         // The decision outlasts all processes, although the nodes are back.
-        await site.GalectlAsync("services set web --announce-after 1h");
+        await BgpSite.GalectlAsync("services set web --announce-after 1h");
         site.StartServer(Four);
         site.StartServer(Six);
         Daemon.KillTogether(site.Replica(1), site.Replica(2), site.Replica(3));
@@ -62,7 +62,7 @@ public sealed class RoutedPageTests
         await site.WaitForFindingAsync("address_withdrawn", $"{Four.Address}");
         (await PathsAsync(Four.Address)).Should().Be(0);
 
-        await site.GalectlAsync("services set web --withdraw-after default");
+        await BgpSite.GalectlAsync("services set web --withdraw-after default");
         await WaitForPathsAsync(3, 3);
         await WaitForAnswersAsync();
     }

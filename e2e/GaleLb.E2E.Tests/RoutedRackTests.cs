@@ -95,9 +95,9 @@ public sealed class RoutedRackTests
         await PlugAsync(3, plugged: true, "eth0", "eth1");
         await ContinueAsync(paths: 3);
 
-        await site.GalectlAsync("cluster drain 10.0.3.2 --force");
+        await BgpSite.GalectlAsync("cluster drain 10.0.3.2 --force");
         await ContinueAsync(paths: 2);
-        await site.GalectlAsync("cluster undrain 10.0.3.2");
+        await BgpSite.GalectlAsync("cluster undrain 10.0.3.2");
         await ContinueAsync(paths: 3);
 
         (await site.Replica(3).TerminateAsync()).Should().Be(0);

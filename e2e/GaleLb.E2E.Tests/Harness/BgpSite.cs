@@ -96,7 +96,7 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
         return Start(space, $"frr-{space.Name}", "unshare", "--mount", Repository.Script("bgp/frr.sh"), "run", home);
     }
 
-    public Task<string> GalectlAsync(string command) => Command.SucceedAsync(
+    public static Task<string> GalectlAsync(string command) => Command.SucceedAsync(
         "nsenter", [$"--net={Topology.Replica(1).Path}", "env", "GALECTL_TIMEOUT=1m", Repository.Binary("galectl"), .. command.Split(' ')]);
 
     public Task WaitForFindingAsync(string code, string words) => Eventually.HoldsAsync($"{code} names {words}", async () =>

@@ -84,7 +84,7 @@ internal sealed class FitnessMonitor(
                 all = all.Add(member.Id, networks);
         }
 
-        return all.IsEmpty ? ClusterNetworks.None : new ClusterNetworks(all);
+        return all.IsEmpty ? ClusterNetworks.None : ClusterNetworks.None.With(all);
 
         ReplicaFitness? LastOf(MemberId member) =>
             network.Directory.Find(member)?.Introduction is { } last ? _read.GetValue(last, FitnessCodec.Read) : null;

@@ -9,7 +9,7 @@ public sealed partial class AddressLeases
     /// <summary>By then, the introductions say the same as a replica's last request, or it is no member any more.</summary>
     private static readonly TimeSpan ReportLifetime = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<MemberId, PublicNetworks> _reported = [];
+    private readonly SortedDictionary<MemberId, PublicNetworks> _reported = [];
     private ClusterNetworks _networks = ClusterNetworks.None;
 
     /// <summary>The interfaces in the last introductions of all members, also of failed ones. Requests have newer ones.</summary>
@@ -21,9 +21,9 @@ public sealed partial class AddressLeases
             _reported[request.From] = networks;
         else
             _reported.Remove(request.From);
-        foreach (MemberId member in _reported.Keys)
+        foreach (MemberId member in _reported.Keys.ToArray())
         {
-            if (!_asked.ContainsKey(member) || now > _asked[member].At + ReportLifetime)
+            if (!_asked.TryGetValue(member, out (TimeSpan At, bool, bool) asked) || now > asked.At + ReportLifetime)
                 _reported.Remove(member);
         }
 

@@ -10,11 +10,11 @@ namespace GaleLb.State.Addresses;
 /// a replica with several interfaces has a subnet for it. Replicas with one interface bind none: a provider may move addresses between
 /// their subnets.
 /// </remarks>
-public sealed class ClusterNetworks(ImmutableDictionary<MemberId, PublicNetworks> replicas)
+public sealed class ClusterNetworks(ImmutableSortedDictionary<MemberId, PublicNetworks> replicas)
 {
     private readonly PublicNetworks[] _binding = [.. replicas.Values.Where(networks => networks.AreSeveral)];
 
-    public static ClusterNetworks None { get; } = new(ImmutableDictionary<MemberId, PublicNetworks>.Empty);
+    public static ClusterNetworks None { get; } = new(ImmutableSortedDictionary<MemberId, PublicNetworks>.Empty);
 
     /// <summary>Whether any replica has several public interfaces. Otherwise each one that is ready serves all addresses.</summary>
     public bool AreSeveral => _binding.Length > 0;

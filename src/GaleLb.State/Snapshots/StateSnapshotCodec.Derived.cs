@@ -20,7 +20,10 @@ public static partial class StateSnapshotCodec
             tally = tally.With(null, node);
             if (node.SecondPlace is { } second
                 && (node.Place is null || SecondReport.Check(node.Place.Address, second.Address) is not null))
+            {
                 throw codec.Bad($"node '{node.Name}' cannot have the second address {second.Address}");
+            }
+
             foreach (NodePlace place in node.Places)
                 holders.Add(new(IpKey.Of(place.Address), node.Name));
         }

@@ -504,6 +504,7 @@ public class PacketRig : IDisposable
         16 => Bytes(map.Keys<GaleAddress>()),
         20 => Bytes(map.Keys<GaleServiceKey>()),
         24 => Bytes(map.Keys<GaleRangeKey>()),
+        32 => Bytes(map.Keys<GaleRouteKey>()),
         40 => Bytes(map.Keys<GaleFlowKey>()),
         int size => throw new InvalidOperationException($"keys of {size} bytes"),
     };
@@ -518,6 +519,7 @@ public class PacketRig : IDisposable
         16 => map.Delete(MemoryMarshal.Read<GaleAddress>(key)),
         20 => map.Delete(MemoryMarshal.Read<GaleServiceKey>(key)),
         24 => map.Delete(MemoryMarshal.Read<GaleRangeKey>(key)),
+        32 => map.Delete(MemoryMarshal.Read<GaleRouteKey>(key)),
         40 => map.Delete(MemoryMarshal.Read<GaleFlowKey>(key)),
         int size => throw new InvalidOperationException($"keys of {size} bytes"),
     };
