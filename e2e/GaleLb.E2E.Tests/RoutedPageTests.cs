@@ -14,7 +14,7 @@ public sealed class RoutedPageTests
         + "check = { interval = '500ms', timeout = '500ms' }\n";
 
     [RoutingFact]
-    public async Task Service_LosesTheNodeOfOneVersion_NoRouteLeadsToThatAddress()
+    public async Task Service_LosesTheServerOfOneVersion_NoRouteLeadsToThatAddress()
     {
         await using var site = new BgpSite("sites", replicas: 1, nodeRack: 1);
         await site.StartAsync(_ => Anycast + "[data_plane]\nsource_addresses = ['10.0.1.51', 'fd00:1::51']\n");
@@ -51,14 +51,14 @@ public sealed class RoutedPageTests
         site.Server(Six).Kill();
         await WaitForPathsAsync(0, 0);
 
-        // The decision outlasts all processes, although the nodes are back.
+        // The decision outlasts all processes, although the node is back.
         await BgpSite.GalectlAsync("services set web --announce-after 1h");
         site.StartServer(Four);
         site.StartServer(Six);
         Daemon.KillTogether(site.Replica(1), site.Replica(2), site.Replica(3));
         Array.ForEach([1, 2, 3], site.StartReplica);
-        await Eventually.HoldsAsync("the nodes are back", async () =>
-            await site.Api(1).IsReadyAsync() && (await site.Api(1).StatusAsync()).Routable == 2);
+        await Eventually.HoldsAsync("the node is back", async () =>
+            await site.Api(1).IsReadyAsync() && (await site.Api(1).StatusAsync()).Routable == 1);
         await site.WaitForFindingAsync("address_withdrawn", $"{Four.Address}");
         (await PathsAsync(Four.Address)).Should().Be(0);
 

@@ -133,7 +133,7 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
 
     private string NodeAddress(IPEndPoint service) => service.Equals(Four) ? $"10.0.{nodeRack}.11" : $"fd00:{nodeRack}::11";
 
-    /// <summary>Adds what the page leaves to the installation. Each IP version has its own node, so that it can fail alone.</summary>
+    /// <summary>Adds what the page leaves to the installation. The node has a server for each IP version.</summary>
     private string Complete(string file, int replica)
     {
         const string Section = "[data_plane]\n";
@@ -146,11 +146,9 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
             data_directory = "{_directory}/lb-{replica}"
             addresses = [{string.Join(", ", All.Select(n => $"{{ ip = '10.0.{n}.2', port = 9090 }}"))}]
             [[nodes]]
-            name = "four"
+            name = "node-1"
             ip = "{NodeAddress(Four)}"
-            [[nodes]]
-            name = "six"
-            ip = "{NodeAddress(Six)}"
+            second_ip = "{NodeAddress(Six)}"
             """;
     }
 

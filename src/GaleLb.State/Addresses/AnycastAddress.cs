@@ -34,5 +34,6 @@ public sealed record AnycastAddress(IPAddress Address, ImmutableArray<ServiceRec
     private static bool Withdraws(ServiceRecord service) => service.Definition.WithdrawAfterMs > 0;
 
     private bool HasVersion(ServiceRecord service, NodeRecord node) =>
-        service.Forwarded.Forwarding != ForwardingMode.L4 || node.Place!.Address.AddressFamily == Address.AddressFamily;
+        service.Forwarded.Forwarding != ForwardingMode.L4 || node.Place!.Address.AddressFamily == Address.AddressFamily
+        || service.UsesSecondOf(node);
 }

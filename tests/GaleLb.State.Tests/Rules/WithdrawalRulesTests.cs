@@ -64,6 +64,19 @@ public sealed class WithdrawalRulesTests
         cluster.Apply(new SetWithdrawal(Four, IsWithdrawn: true)).IsOk.Should().BeFalse("it has a node");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Announce_VersionOfASecondAddress_FollowsTheCheckThere(bool passes)
+    {
+        Cluster cluster = With(Anycast);
+        cluster.Route("dual", "10.0.0.1");
+        cluster.Apply(new NodeSecondAddress("dual", cluster.Seen("dual"), IPAddress.Parse("fd00::1"), passes ? [] : ["web"]))
+            .IsOk.Should().BeTrue();
+
+        cluster.Apply(new SetWithdrawal(Six, IsWithdrawn: false)).IsOk.Should().Be(passes);
+    }
+
     [Fact]
     public void HasNode_GuardKeepsFailedNodes_TheyDoNotCount()
     {
