@@ -17,7 +17,8 @@ public sealed class RoutedPageTests
     public async Task Service_LosesTheServerOfOneVersion_NoRouteLeadsToThatAddress()
     {
         await using var site = new BgpSite("sites", replicas: 1, nodeRack: 1);
-        await site.StartAsync(_ => Anycast + "[data_plane]\nsource_addresses = ['10.0.1.51', 'fd00:1::51']\n");
+        await site.StartAsync(
+            _ => Anycast + "[data_plane]\nsource_addresses = ['10.0.1.51', 'fd00:1::51']\nannounce_source_addresses = true\n");
         await site.StartBirdAsync(1, Bird());
         await site.StartRouterAsync();
         await WaitForPathsAsync(1, 1);

@@ -113,9 +113,6 @@ public static class StateVersions
     /// <summary>All replicas can have nodes on their own machines.</summary>
     public const uint SharedMachines = 8;
 
-    /// <summary>With BGP, all replicas announce the source addresses that they hold outside their private segment.</summary>
-    public const uint RoutedSources = 8;
-
     /// <summary>A service can have its addresses withdrawn while it has no node.</summary>
     public const uint Withdrawals = 8;
 

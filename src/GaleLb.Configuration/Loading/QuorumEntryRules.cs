@@ -23,11 +23,23 @@ internal sealed class QuorumEntryRules(InterfaceSections interfaces, SectionValu
             quorum.Error(Key, "has only witnesses; expected at least one balancer");
         else if (!quorum.Get(LoadBalancerSchema.Quorum.IsWitness))
             CheckKeyOfDataPlane();
+        CheckAnnouncement();
         for (int i = 0; i < _entries.Length; i++)
         {
             if (!_entries[i].SourceAddresses.IsEmpty)
                 CheckSources(i, services, nodes);
         }
+    }
+
+    private void CheckAnnouncement()
+    {
+        ConfigurationKey<bool> key = LoadBalancerSchema.DataPlane.AnnounceSourceAddresses;
+        if (!dataPlane.Get(key) || quorum.Get(LoadBalancerSchema.Quorum.IsWitness))
+            return;
+        if (interfaces.Public.Failover != AddressFailover.Bgp)
+            dataPlane.Warn(key, "is not used, because failover is not \"bgp\"");
+        else if (dataPlane.Get(LoadBalancerSchema.DataPlane.SourceAddresses).IsEmpty && _entries.All(e => e.SourceAddresses.IsEmpty))
+            dataPlane.Warn(key, "is not used, because there are no source_addresses");
     }
 
     private void CheckKeyOfDataPlane()

@@ -39,6 +39,11 @@ internal static partial class LoadBalancerSchema
             + "\"arp\" or \"bgp\", set a different unused address on each replica. Open connections then continue if their replica fails. "
             + "The replica's entry in load_balancer_quorum.addresses can name them instead.");
 
+        public static readonly ConfigurationKey<bool> AnnounceSourceAddresses = Section.Key("announce_source_addresses",
+            ValueKinds.Boolean, "false", (o, v) => o with { AnnounceSourceAddresses = v },
+            "For failover \"bgp\": whether this replica also announces the source addresses that it holds outside the subnets of its "
+            + "private interface (docs/operations/bgp.md). Set it on all balancers if they are in several racks.");
+
         public static readonly ConfigurationKey<bool> SharedMachines = Section.Key("shared_machines", ValueKinds.Boolean, "false",
             (o, v) => o with { SharedMachines = v },
             "Whether nodes and containers can be on the machines of balancers (docs/operations/shared-machines.md). Moving addresses "

@@ -128,7 +128,8 @@ public sealed partial class KernelDataPlane : IDataPlane
         {
             _routed = new RoutedAddresses(options.CopyFlows ? RoutedAddresses.LifetimeWithSources : options.DeadMan);
             rollback.OnFailure(_routed.Dispose);
-            _routedSources = options.CopyFlows ? new RoutedSources(options.SourceAddresses, _privateLink, network) : null;
+            if (options is { CopyFlows: true, AnnounceSourceAddresses: true })
+                _routedSources = new RoutedSources(options.SourceAddresses, _privateLink, network);
             rollback.OnFailure(() => _routedSources?.Dispose());
         }
 

@@ -96,6 +96,9 @@ public record ForwardingOptions
     /// <summary>For L4: limits the MSS in SYN packets to the MTU of the interfaces towards the client and the node.</summary>
     public bool ClampMss { get; init; }
 
+    /// <summary>With BGP, the routing daemon also gets the held source addresses that are outside the private subnets.</summary>
+    public bool AnnounceSourceAddresses { get; init; }
+
     /// <summary>
     /// For L3: the networks from which the outer source address of each flow is chosen, at most one of each family. Empty: the address of
     /// the private interface.

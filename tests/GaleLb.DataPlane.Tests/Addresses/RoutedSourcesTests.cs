@@ -17,16 +17,17 @@ public sealed class RoutedSourcesTests : IDisposable
     public void Dispose() => _lab.Dispose();
 
     [RootTheory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Hold_SourceOfAnotherRack_IsProbedOnlyWithBgp(bool usesBgp)
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void Hold_SourceOfAnotherRack_IsAnnouncedAndProbedOnlyWithBgpAndTheKey(bool usesBgp, bool hasKey)
     {
-        using KernelDataPlane plane = _lab.StartDataPlane(
-            _lab.Options(XdpMode.Tc) with { MovesAddresses = true, CopyFlows = true, RoutesAddresses = usesBgp, SourceAddresses = [Own] });
+        DataPlaneOptions copying = _lab.Options(XdpMode.Tc) with { MovesAddresses = true, CopyFlows = true, SourceAddresses = [Own] };
+        using KernelDataPlane plane = _lab.StartDataPlane(copying with { RoutesAddresses = usesBgp, AnnounceSourceAddresses = hasKey });
 
         _lab.Balancer.Do(() => plane.HoldAddresses(Leases(TimeSpan.FromHours(1), Own, Taken)));
 
-        plane.SourcesFor(new NodeIndex(1), Lab.NodeOne).Should().Equal(usesBgp ? [Own, Taken] : [Own]);
+        plane.SourcesFor(new NodeIndex(1), Lab.NodeOne).Should().Equal(usesBgp && hasKey ? [Own, Taken] : [Own]);
     }
 
     [RootFact]

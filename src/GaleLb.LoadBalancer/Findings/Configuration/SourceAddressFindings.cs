@@ -17,7 +17,7 @@ internal static class SourceAddressFindings
         if (!options.CopyFlows)
             return [];
         Introduction[] balancers = [.. members.Where(member => !member.Witness)];
-        bool areAnnounced = options.RoutesAddresses && state.StateVersion >= StateVersions.RoutedSources;
+        bool areAnnounced = options.RoutesAddresses && options.AnnounceSourceAddresses;
         return Shared(options, balancers).Concat(
             areAnnounced ? BesideNodes(options, state, machine, balancers) : Immovable(options, state, machine, balancers));
     }
@@ -66,8 +66,9 @@ internal static class SourceAddressFindings
         if (!options.SourceAddresses.All(IsOnSegment) || !state.Services.Values.Any(s => s.Forwarded.Forwarding == ForwardingMode.L4))
             return [];
         string remedy = options.RoutesAddresses
-            ? "Finish the upgrade of all replicas, so that they announce it."
-            : "Put all replicas and source addresses into one subnet, remove source_addresses, or use L3 or BGP.";
+            ? "Set data_plane.announce_source_addresses = true on all replicas, and export these routes (docs/operations/bgp.md)."
+            : "Put all replicas and source addresses into one subnet, remove source_addresses, use L3, or use BGP with "
+                + "data_plane.announce_source_addresses.";
         return state.Addresses.Values.Where(a => a.IsSource && !IsOnSegment(a.Address)).Join(
             balancers, source => source.Home.Value, home => home.MemberId, (source, home) => new Finding(
                 FindingCode.SourceAddressCannotMove,

@@ -155,16 +155,16 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("10.98.2", "10.98.3.2", StateVersions.RoutedSources, "Nodes in 10.98.2.0/24")]
-    [InlineData("10.98.2", "10.98.2.2", StateVersions.RoutedSources, null)]
-    [InlineData("10.98.4", "10.98.3.2", StateVersions.RoutedSources, null)]
-    [InlineData("10.98.4", "10.98.3.2", StateVersions.RoutedSources - 1, "Finish the upgrade")]
-    public void Read_RacksWithBgp_NamesOnlyWhatRoutesCannotMove(string rack, string theirs, uint version, string? message)
+    [InlineData("10.98.2", "10.98.3.2", true, "Nodes in 10.98.2.0/24")]
+    [InlineData("10.98.2", "10.98.2.2", true, null)]
+    [InlineData("10.98.4", "10.98.3.2", true, null)]
+    [InlineData("10.98.4", "10.98.3.2", false, "announce_source_addresses = true")]
+    public void Read_RacksWithBgp_NamesOnlyWhatRoutesCannotMove(string rack, string theirs, bool announces, string? message)
     {
         IPAddress other = IPAddress.Parse(theirs);
         _options = _options with { CopyFlows = true, RoutesAddresses = true, SourceAddresses = [IPAddress.Parse($"{rack}.201")] };
         SetInterface("priv", $"{rack}.1/24");
-        _side.Apply(new RaiseStateVersion(version));
+        _options = _options with { AnnounceSourceAddresses = announces };
         _side.Apply(new SetSourceAddresses(new MemberId(2), [other]));
         _members.Add(new() { MemberId = 2, OwnAddresses = { ByteString.CopyFrom(other.GetAddressBytes()) } });
 
