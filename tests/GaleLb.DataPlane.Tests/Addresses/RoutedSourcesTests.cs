@@ -31,11 +31,11 @@ public sealed class RoutedSourcesTests : IDisposable
     }
 
     [RootFact]
-    public void Apply_AddressesOnTheSegment_AreNeverAnnounced()
+    public void Apply_SubnetsAndOnLinkRoutes_OnlySubnetsKeepAddressesBack()
     {
         IPAddress far = IPAddress.Parse("fd79::1");
-        IPAddress[] all = [Own, far, .. "10.72.0.51 fd72::51 fd78::51".Split(' ').Select(IPAddress.Parse)];
-        _lab.Balancer.Ip("route add fd78::/64 dev priv0", $"route add 10.79.0.0/24 via {Lab.NodeOne}", "route add fd79::/64 dev pub0");
+        IPAddress[] all = [Own, far, .. "10.72.0.51 fd72::51 fd77::51".Split(' ').Select(IPAddress.Parse)];
+        _lab.Balancer.Ip("route add fd79::/64 dev priv0");
         using RoutedSources sources = Open();
         _lab.Balancer.Ip("address flush dev priv0", "address add fd77::1/64 dev priv0");
         _lab.Balancer.Do(() => sources.Follow(ReadNetwork()));
