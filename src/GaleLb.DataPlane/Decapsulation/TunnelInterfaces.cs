@@ -35,9 +35,9 @@ public static class TunnelInterfaces
     public static ImmutableArray<TunnelInterface> Choose(NetworkSnapshot network, IPAddress own, IReadOnlySet<int> routed)
     {
         ILookup<int, InterfaceAddress> addresses = network.Addresses.ToLookup(address => address.Ifindex);
-        bool hasRoutedAddress = network.Links.Any(link => HasOwn(link) && ReceivesNothing(link));
+        bool hasRoutedAddress = network.Links.Any(link => HasOwn(link) && ReceivesNothing(network, link));
         ImmutableArray<TunnelInterface>.Builder chosen = ImmutableArray.CreateBuilder<TunnelInterface>();
-        foreach (Link link in network.Links.Where(link => !ReceivesNothing(link)))
+        foreach (Link link in network.Links.Where(link => !ReceivesNothing(network, link)))
         {
             if (HasOwn(link))
                 chosen.Add(new(link.Name, link.Ifindex, TunnelRole.Addressed));
@@ -53,9 +53,6 @@ public static class TunnelInterfaces
 
         bool SharesSubnet(Link link) => addresses[link.Ifindex].Any(address => address.HasInSubnet(own));
 
-        bool ReceivesNothing(Link link) =>
-            link.Kind == "bridge" ? !network.PortsOf(link).Any() : link is { Ifindex: LoopbackIndex } or { Kind: "dummy" or "vrf" };
-
         bool IsUplink(Link link)
         {
             if (!link.IsUp || !addresses.Contains(link.Ifindex) || network.Find(link.Master) is { Kind: not "vrf" })
@@ -67,24 +64,47 @@ public static class TunnelInterfaces
         }
     }
 
-    /// <summary>Returns the interfaces of all paths of the kernel's route from one address to another.</summary>
+    /// <summary>Returns the interfaces of all paths of the kernel's route from the node to a replica.</summary>
+    /// <remarks>
+    /// If a real interface has the node's address, a default route counts only if it uses that interface. Otherwise a public interface
+    /// would take tunnel packets whenever the private one loses its route.
+    /// </remarks>
     /// <exception cref="Native.BpfException">The kernel cannot be asked.</exception>
-    public static HashSet<int> OfRoute(NetlinkSocket socket, IPAddress? source, IPAddress destination)
+    public static HashSet<int> OfRoute(NetlinkSocket socket, NetworkSnapshot network, IPAddress own, IPAddress replica)
     {
         const int FlagsOffset = 24; // rtm_flags, behind struct nlmsghdr
         const uint WholeRoute = 0x2000; // RTM_F_FIB_MATCH
-        if (Route.Ask(socket.Request, destination, source: source) is not { Type: RouteType.Unicast } one)
+        IPAddress? source = own.AddressFamily == replica.AddressFamily ? own : null;
+        HashSet<int> all = [];
+        bool isDefault = false;
+        if (Route.Ask(AskForWholeRoute, replica, source: source) is not { Type: RouteType.Unicast } whole)
             return [];
-        HashSet<int> all = [one.Ifindex];
-        Route.Ask(AskForWholeRoute, destination, source: source);
-        return all;
+        // A route by a next-hop object may name no interface.
+        if (all.Count == 0)
+            all.Add(whole.Ifindex != 0 ? whole.Ifindex : Route.Ask(socket.Request, replica, source: source).Ifindex);
+        int[] addressed =
+        [
+            .. network.Addresses.Where(address => own.Equals(address.Address)).Select(address => address.Ifindex)
+                .Where(index => network.Find(index) is { } link && !ReceivesNothing(network, link)),
+        ];
+        return isDefault && addressed.Length > 0 && !all.Overlaps(addressed) ? [] : all;
 
-        void AskForWholeRoute(byte[] request, NetlinkSocket.Receiver _, string what)
+        void AskForWholeRoute(byte[] request, NetlinkSocket.Receiver receive, string what)
         {
             BinaryPrimitives.WriteUInt32LittleEndian(request.AsSpan(FlagsOffset), WholeRoute);
-            socket.Request(request, (in NetlinkMessage message) => AddPaths(message, all), what);
+            socket.Request(request, Read, what);
+
+            void Read(in NetlinkMessage message)
+            {
+                receive(message);
+                AddPaths(message, all);
+                isDefault = message.Payload is [_, 0, ..]; // rtm_dst_len
+            }
         }
     }
+
+    private static bool ReceivesNothing(NetworkSnapshot network, Link link) =>
+        link.Kind == "bridge" ? !network.PortsOf(link).Any() : link is { Ifindex: LoopbackIndex } or { Kind: "dummy" or "vrf" };
 
     private static void AddPaths(in NetlinkMessage message, HashSet<int> interfaces)
     {

@@ -38,7 +38,7 @@ internal sealed class KernelTunnelHost : ITunnelHost
         }
         HashSet<int> routed = [];
         foreach (IPAddress replica in replicas)
-            routed.UnionWith(TunnelInterfaces.OfRoute(socket, own.AddressFamily == replica.AddressFamily ? own : null, replica));
+            routed.UnionWith(TunnelInterfaces.OfRoute(socket, present, own, replica));
         return TunnelInterfaces.Choose(present, own, routed);
     });
 

@@ -34,16 +34,27 @@ public sealed class TunnelInterfacesTests
     }
 
     [RootTheory]
-    [InlineData("10.5.0.1", "10.6.0.1")]
-    [InlineData("fd05::1", "fd06::1")]
-    public void OfRoute_SeveralPaths_HasAllOfThem(string reachable, string unreachable)
+    [InlineData("-4", "10.4.0.1", "10.5.0.1")]
+    [InlineData("-6", "fd04::1", "fd05::1")]
+    public void OfRoute_RoutesChange_HasAllPathsButNoUnrelatedDefaultRoute(string version, string own, string replica)
     {
+        const string One = "nexthop via inet6 fe80::1 dev one", Two = "nexthop via inet6 fe80::2 dev two";
         using NetworkNamespace node = new($"galedp-{Environment.ProcessId % 10000}-paths");
         node.Ip("link add one index 21 type veth peer name two index 22", "link set one up", "link set two up");
-        node.Ip($"route add {reachable} nexthop via inet6 fe80::1 dev one nexthop via inet6 fe80::2 dev two");
         using NetlinkSocket socket = node.Do(NetlinkSocket.OpenForChanges);
 
-        TunnelInterfaces.OfRoute(socket, null, IPAddress.Parse(reachable)).Should().BeEquivalentTo([21, 22]);
-        TunnelInterfaces.OfRoute(socket, null, IPAddress.Parse(unreachable)).Should().BeEmpty();
+        After($"address add {own} dev one nodad").Should().BeEmpty();
+        After($"route add default {One} {Two}").Should().BeEquivalentTo([21, 22]);
+        After($"route replace default {Two}").Should().BeEmpty();
+        After($"route add {replica} {Two}").Should().Equal(22);
+        After($"route delete {replica}").Should().BeEmpty();
+        node.Ip("link set lo up", $"address add {own} dev lo nodad");
+        After("address flush dev one scope global").Should().Equal(22);
+
+        HashSet<int> After(string change)
+        {
+            node.Run("ip", [version, .. change.Split(' ')]);
+            return TunnelInterfaces.OfRoute(socket, NetworkSnapshot.Read(socket), IPAddress.Parse(own), IPAddress.Parse(replica));
+        }
     }
 }
