@@ -18,7 +18,7 @@ public enum DecapsulationHook
     Xdp,
     Tc,
 
-    /// <summary>TC, which does not interrupt the link of a NIC as native XDP can. Before Linux 6.6, XDP.</summary>
+    /// <summary>TC, which does not interrupt the link of a NIC as native XDP can. Before Linux 6.6, generic XDP.</summary>
     PreferTc,
 }
 
@@ -53,10 +53,12 @@ public sealed class Decapsulator : IDisposable
     /// <param name="wanted">Interfaces without Ethernet headers (WireGuard, TUN) always use TC.</param>
     /// <param name="warnings">Receives warnings, for example that only generic XDP is available.</param>
     /// <exception cref="DataPlaneException">No privilege, a kernel too old, or another XDP program is on the interface.</exception>
-    public static Decapsulator Attach(Link device, DecapsulationHook wanted, List<string> warnings)
+    public static Decapsulator Attach(Link device, DecapsulationHook wanted, List<string> warnings) =>
+        Attach(device, wanted, Environment.OSVersion.Version, warnings);
+
+    internal static Decapsulator Attach(Link device, DecapsulationHook wanted, Version kernel, List<string> warnings)
     {
         HostRequirements.Check();
-        Version kernel = Environment.OSVersion.Version;
         bool hasTc = kernel >= HostRequirements.TcLinkFloor;
         if (device.IsHeaderless)
         {
@@ -67,6 +69,10 @@ public sealed class Decapsulator : IDisposable
         else if (wanted == DecapsulationHook.Tc)
         {
             HostRequirements.CheckTcLink(kernel);
+        }
+        else if (wanted == DecapsulationHook.PreferTc && !hasTc)
+        {
+            return Attach(device, XdpMode.Generic, warnings);
         }
         else if (wanted == DecapsulationHook.Xdp || !hasTc)
         {

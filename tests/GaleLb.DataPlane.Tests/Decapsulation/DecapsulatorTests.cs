@@ -31,6 +31,16 @@ public sealed class DecapsulatorTests
         XdpAttachment.Query(link.Ifindex).Any.Should().BeFalse();
     });
 
+    [RootTheory]
+    [InlineData(DecapsulationHook.PreferTc, XdpMode.Generic)]
+    [InlineData(DecapsulationHook.Auto, XdpMode.Native)]
+    public void Attach_KernelWithoutTcLinks_IsNativeUnlessTcIsPreferred(DecapsulationHook wanted, XdpMode expected) => InNode(link =>
+    {
+        using Decapsulator program = Decapsulator.Attach(link, wanted, new Version(6, 1), []);
+
+        program.Mode.Should().Be(expected);
+    });
+
     [RootFact]
     public void Attach_WhereAnotherProgramIs_ReportsAnErrorAndLeavesIt() => InNode(link =>
     {
