@@ -27,7 +27,7 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
     public ImmutableArray<(string Path, int Before, int Now)> Settings => [.. _attached.Values.SelectMany(one => one.Settings)];
 
     /// <summary>Why an interface that the replicas' packets take is not set up; null if all are.</summary>
-    private string? Failure => _failures.Where(one => one.Key.Role != TunnelRole.Possible).Select(one => one.Value).FirstOrDefault();
+    private string? Failure => _failures.Where(one => IsNeeded(one.Key)).Select(one => one.Value).FirstOrDefault();
 
     /// <summary>Notes replicas. The routes to them show where their packets arrive.</summary>
     public void AddReplicas(params IEnumerable<IPAddress> addresses) =>
@@ -103,6 +103,10 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
         if (!_isAbandoned)
             TakeOff();
     }
+
+    /// <summary>If an interface has the node's address, a route by another one may carry only heartbeats.</summary>
+    private bool IsNeeded(TunnelInterface device) =>
+        device.Role == (_interfaces.Any(one => one.Role == TunnelRole.Addressed) ? TunnelRole.Addressed : TunnelRole.Routed);
 
     private void Use(ImmutableArray<TunnelInterface> interfaces)
     {

@@ -87,10 +87,12 @@ public sealed class FaultMonitorTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(TunnelRole.Routed, "eth1 cannot take l3 packets: it has another program")]
-    [InlineData(TunnelRole.Possible, null)]
-    public async Task Take_SecondInterfaceRefusesTheProgram_IsAFaultIfARouteUsesIt(TunnelRole role, string? expected)
+    [InlineData(TunnelRole.Routed, TunnelRole.Routed, "eth1 cannot take l3 packets: it has another program")]
+    [InlineData(TunnelRole.Routed, TunnelRole.Possible, null)]
+    [InlineData(TunnelRole.Addressed, TunnelRole.Routed, null)]
+    public async Task Take_SecondInterfaceRefusesTheProgram_IsAFaultIfItIsNeeded(TunnelRole first, TunnelRole role, string? expected)
     {
+        _tunnels.Role = first;
         _tunnels.Others.Add(new("eth1", 9, role));
         _tunnels.Refusing.Add("eth1");
         Start(new() { Mode = NodeForwardingMode.L3 }, Service("l3"));

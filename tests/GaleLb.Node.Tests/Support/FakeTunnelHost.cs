@@ -17,6 +17,9 @@ internal sealed class FakeTunnelHost : ITunnelHost
     /// <summary>The interface index, which changes when the interface is recreated.</summary>
     public int Index { get; set; } = 2;
 
+    /// <summary>The role of the interface in <see cref="Interfaces"/>.</summary>
+    public TunnelRole Role { get; set; } = TunnelRole.Addressed;
+
     public List<string> Steps { get; } = [];
 
     /// <summary>The number of times that the program was attached to an interface. It can be read while a node is running.</summary>
@@ -32,7 +35,7 @@ internal sealed class FakeTunnelHost : ITunnelHost
 
     public ImmutableArray<TunnelInterface> InterfacesFor(IPAddress own, IEnumerable<IPAddress> replicas) =>
         Interfaces.TryGetValue(own, out string? name)
-            ? [new(name, Index, TunnelRole.Addressed), .. Others]
+            ? [new(name, Index, Role), .. Others]
             : throw new HostNetworkException($"{own} is on no interface");
 
     public IUnwrapper Attach(string device, DecapsulationHook hook)
