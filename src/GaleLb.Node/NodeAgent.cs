@@ -146,6 +146,7 @@ internal sealed class NodeAgent(
 
             IPAddress own = options.Node.Ip ?? channel.LocalEndPoint!.Address;
             Progress.Expect(options.HealthCheck.Timeout);
+            host.AddReplica(channel.RemoteAddress!);
             // Configure the host first, because the check may use the service addresses, and replicas may route packets here afterwards.
             TakeServices(own, config.Services);
             Channel<NodeEvent> events = Channel.CreateUnbounded<NodeEvent>();

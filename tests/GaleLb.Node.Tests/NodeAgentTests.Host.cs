@@ -118,6 +118,22 @@ public sealed partial class NodeAgentTests
         await UntilAllIsServedAsync(node, first);
     }
 
+    [Fact]
+    public async Task RunAsync_ReplicaHasAHostName_ItsRouteCountsFromTheStart()
+    {
+        _first.Config.Services.Add(
+            new ServiceConfig { Name = "web", Protocol = "udp", TargetPort = 53, Forwarding = "l3", Addresses = { "203.0.113.10" } });
+        await using Running node = Start(TestOptions.Create() with
+        {
+            LoadBalancers = [new("localhost", (ushort)_first.Port)],
+            Forwarding = new NodeForwardingOptions { Mode = NodeForwardingMode.L3 },
+        });
+
+        await _first.NextAsync();
+
+        _tunnels.FirstReplicas.Should().Equal(IPAddress.Loopback);
+    }
+
     /// <summary>This happens after <c>ifdown</c> and <c>ifup</c> of a VLAN, which are too fast for the stream to be interrupted.</summary>
     [Fact]
     public async Task RunAsync_InterfaceRecreatedUnderTheStream_UnwrapsThereAgain()

@@ -78,7 +78,7 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
 
     private async Task<HostFault[]> FindAsync(IPAddress replica)
     {
-        (IPAddress own, (ServiceConfig Service, string? Fault)[] services) = host.Inspect(replica);
+        (IPAddress own, (ServiceConfig Service, string? Fault)[] services) = host.Inspect();
         string?[] answers = new string?[services.Length];
         await Parallel.ForAsync(
             0, services.Length, new ParallelOptions { MaxDegreeOfParallelism = QuestionsAtOnce, CancellationToken = _stop.Token },

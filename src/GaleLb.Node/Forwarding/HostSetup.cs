@@ -24,6 +24,13 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
     /// <summary>Ends the keeper of an earlier process, and returns what it has kept; null if there is none.</summary>
     public Func<HostChanges?> TakeOver { get; init; } = () => null;
 
+    /// <summary>Notes the address of a connected replica, of which the file may have only the host name.</summary>
+    public void AddReplica(IPAddress address)
+    {
+        lock (_gate)
+            tunnel.AddReplicas(address);
+    }
+
     /// <summary>Configures the host, as far as the configuration has changed or failed the last time.</summary>
     /// <param name="own">The address of this node, to which replicas send packets.</param>
     /// <param name="services">The services of the cluster.</param>
@@ -96,11 +103,10 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
     /// <summary>Finds out whether the host is prepared for the services of the last <see cref="Hold"/>, by whatever means.</summary>
     /// <returns>The node's address, and its L2 and L3 services, each with a cause and remedy if the host is not prepared.</returns>
     /// <exception cref="HostNetworkException">The kernel cannot be asked.</exception>
-    public (IPAddress Own, (ServiceConfig Service, string? Fault)[] Services) Inspect(IPAddress replica)
+    public (IPAddress Own, (ServiceConfig Service, string? Fault)[] Services) Inspect()
     {
         using Lock.Scope scope = _gate.EnterScope();
         HashSet<IPAddress> missing = [.. _direct.SelectMany(NodeServiceAddresses.Of).Distinct().Where(address => !IsLocal(address))];
-        tunnel.AddReplicas(replica);
         Dictionary<IPAddress, string> wrapped = tunnel.FindFaults(
             _own, [.. _direct.Where(service => service.Forwarding == "l3").SelectMany(NodeServiceAddresses.Of)], _lastLogged);
         return (_own, [.. _direct.Select(service => (service, FaultOf(service)))]);

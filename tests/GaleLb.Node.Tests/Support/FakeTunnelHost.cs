@@ -33,10 +33,16 @@ internal sealed class FakeTunnelHost : ITunnelHost
     /// <summary>The interfaces that refuse the program.</summary>
     public HashSet<string> Refusing { get; } = [];
 
-    public ImmutableArray<TunnelInterface> InterfacesFor(IPAddress own, IEnumerable<IPAddress> replicas) =>
-        Interfaces.TryGetValue(own, out string? name)
+    /// <summary>The replicas that were known when the interfaces were first chosen.</summary>
+    public IPAddress[]? FirstReplicas { get; private set; }
+
+    public ImmutableArray<TunnelInterface> InterfacesFor(IPAddress own, IEnumerable<IPAddress> replicas)
+    {
+        FirstReplicas ??= [.. replicas];
+        return Interfaces.TryGetValue(own, out string? name)
             ? [new(name, Index, Role), .. Others]
             : throw new HostNetworkException($"{own} is on no interface");
+    }
 
     public IUnwrapper Attach(string device, DecapsulationHook hook)
     {
