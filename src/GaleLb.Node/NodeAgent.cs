@@ -185,7 +185,7 @@ internal sealed class NodeAgent(
                 TakeFailure(replica, $"{replica}: {cause}");
 
             HeartbeatRequest Form(Beat beat) => identity.Form(
-                beat, _load.Read(), faults.Take(channel.RemoteAddress!, isNewStream: beat.Sequence == 1),
+                beat, _load.Read(), faults.Take(isNewStream: beat.Sequence == 1),
                 trials.Read(), second.Latest);
 
             Task<GetConfigResponse> AskConfigAsync(CancellationToken cancellationToken) => time.CallAsync(

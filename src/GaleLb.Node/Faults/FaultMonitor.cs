@@ -31,13 +31,13 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
 
     /// <summary>Returns the faults for a heartbeat, and starts the next search when it is due. Not thread-safe.</summary>
     /// <returns>Null if the stream already has the result of the last search, or if there has been no fault.</returns>
-    public HostFaults? Take(IPAddress replica, bool isNewStream)
+    public HostFaults? Take(bool isNewStream)
     {
         (HostFaults? before, _sent) = (_sent, _latest);
         if (Searching.IsCompleted && (_searchedAt is not { } last || time.GetElapsedTime(last) >= Interval))
         {
             _searchedAt = time.GetTimestamp();
-            Searching = Task.Run(() => SearchAsync(replica));
+            Searching = Task.Run(SearchAsync);
         }
         return isNewStream || !ReferenceEquals(before, _sent) ? _sent : null;
     }
@@ -49,12 +49,12 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
         _stop.Dispose();
     }
 
-    private async Task SearchAsync(IPAddress replica)
+    private async Task SearchAsync()
     {
         HostFault[] found = [];
         try
         {
-            found = await FindAsync(replica);
+            found = await FindAsync();
             _stop.Token.ThrowIfCancellationRequested();
             LogChanges(found);
             _failure = "";
@@ -76,7 +76,7 @@ internal sealed class FaultMonitor(NodeOptions options, HostSetup host, TimeProv
         _latest = new HostFaults { Items = { found.TakeWhile(fault => (bytes += fault.CalculateSize()) <= BytesMax) } };
     }
 
-    private async Task<HostFault[]> FindAsync(IPAddress replica)
+    private async Task<HostFault[]> FindAsync()
     {
         (IPAddress own, (ServiceConfig Service, string? Fault)[] services) = host.Inspect();
         string?[] answers = new string?[services.Length];

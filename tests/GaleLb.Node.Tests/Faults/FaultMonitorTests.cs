@@ -107,7 +107,7 @@ public sealed class FaultMonitorTests : IAsyncLifetime
         await ExpectAsync("*lacks*");
         _reported = new();
         await ExpectAsync("*lacks*");
-        _monitor.Take(_replica, isNewStream: false).Should().BeNull();
+        _monitor.Take(isNewStream: false).Should().BeNull();
 
         _network.Addresses.Add((Address, "lo"));
         await ExpectAsync(null);
@@ -217,9 +217,9 @@ public sealed class FaultMonitorTests : IAsyncLifetime
     private async Task<HostFaults> SearchAsync()
     {
         _time.Advance(FaultMonitor.Interval);
-        _monitor.Take(_replica, isNewStream: false);
+        _monitor.Take(isNewStream: false);
         await _monitor.Searching.WaitAsync(Watchdog);
-        return _reported = _monitor.Take(_replica, isNewStream: false) ?? _reported;
+        return _reported = _monitor.Take(isNewStream: false) ?? _reported;
     }
 
     private async Task ExpectAsync(string? detail, HostFaultKind kind = HostFaultKind.Unprepared)
