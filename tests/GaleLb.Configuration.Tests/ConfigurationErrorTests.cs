@@ -113,6 +113,7 @@ public sealed class ConfigurationErrorTests
         + "\"off\"" },
         { "data_plane", "established_flows", "10", "10 is out of range; expected an integer from 1024 to 33554432" },
         { "data_plane", "half_open_flows", "1e6", "1000000 is a float; expected an integer from 1024 to 33554432" },
+        { "data_plane", "announce_source_addresses", "'on'", "\"on\" is a string; expected true or false" },
         { "data_plane", "shared_machines", "'on'", "\"on\" is a string; expected true or false" },
         { "data_plane", "clamp_mss", "'on'", "\"on\" is a string; expected true or false" },
         { "data_plane", "source_nat", "false", "false is a boolean; expected \"on\" or \"off\"" },
