@@ -53,7 +53,7 @@ public sealed class LargePacketTests
             ],
             [Tables.Ring(0, 0)], [Tables.Node(0, node)])));
         Wait.Until(() => lab.Balancer.Do(() => plane.Status).NextHops.All(h => h.Resolved), "the node resolved");
-        using NetlinkSocket netlink = lab.Nodes[0].Do(NetlinkSocket.OpenForChanges);
+        using NetlinkSocket netlink = lab.Nodes[0].Do(() => NetlinkSocket.OpenForChanges());
         Link device = NetworkSnapshot.Read(netlink).Find("eth0")!;
         using Decapsulator program = lab.Nodes[0].Do(() => Decapsulator.Attach(device, DecapsulationHook.Auto, []));
         program.Hold(node, [Service.Address]);

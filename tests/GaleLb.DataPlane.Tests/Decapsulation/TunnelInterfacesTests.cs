@@ -41,7 +41,7 @@ public sealed class TunnelInterfacesTests
         const string One = "nexthop via inet6 fe80::1 dev one", Two = "nexthop via inet6 fe80::2 dev two";
         using NetworkNamespace node = new($"galedp-{Environment.ProcessId % 10000}-paths");
         node.Ip("link add one index 21 type veth peer name two index 22", "link set one up", "link set two up");
-        using NetlinkSocket socket = node.Do(NetlinkSocket.OpenForChanges);
+        using NetlinkSocket socket = node.Do(() => NetlinkSocket.OpenForChanges());
 
         After($"address add {own} dev one nodad").Should().BeEmpty();
         After($"route add default {One} {Two}").Should().BeEquivalentTo([21, 22]);
