@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
@@ -24,6 +26,11 @@ internal static class CommandGuard
         {
             if (service.HasAsLast(node))
                 return t.Conflict($"node '{node.Name}' is the last one of service '{service.Name}'; set force to do it anyway", "force");
+            if (!UsesSecond(service, node))
+                continue;
+            IEnumerable<NodeRecord> others = state.Nodes.Values.Where(other => other.Name != node.Name);
+            if (RefuseLossOfVersion(t, service.Exchange(node, after: null, t.Now), others, node.SecondPlace!.Address) is { } refusal)
+                return refusal;
         }
 
         return null;
@@ -41,6 +48,12 @@ internal static class CommandGuard
         }
 
         Renames renames = state.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, state) : Renames.None;
+        // A definition may always take the second address of a gale-node.
+        NodeRecord[] withSecond =
+        [
+            .. before.Nodes.Values.Where(
+                node => node.SecondPlace is not null && state.FindNode(node.Name) is not { IsDefined: false, SecondPlace: null }),
+        ];
         foreach (ServiceRecord former in before.Services.Values)
         {
             if (state.FindService(renames.OfService(former.Name)) is not { } service || service.Pending is { IsNew: true })
@@ -53,8 +66,37 @@ internal static class CommandGuard
                     $"service '{service.Name}' would lose its last routable node; add new nodes first, or set force to do it anyway",
                     "force");
             }
+
+            IEnumerable<IPAddress> used = withSecond.Where(node => UsesSecond(former, node)).Select(node => node.SecondPlace!.Address);
+            foreach (IPAddress second in used.DistinctBy(address => address.AddressFamily))
+            {
+                if (RefuseLossOfVersion(t, service, state.Nodes.Values, second) is { } refusal)
+                    return refusal;
+            }
         }
 
         return null;
+    }
+
+    /// <summary>Returns the refusal if none of the nodes takes over the clients that a second address has served.</summary>
+    private static CommandAnswer? RefuseLossOfVersion(Transition t, ServiceRecord service, IEnumerable<NodeRecord> nodes, IPAddress second)
+    {
+        if (!service.UsesSecond(second) || nodes.Any(Serves))
+            return null;
+        string version = second.AddressFamily == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
+        return t.Conflict($"service '{service.Name}' would lose its last node for {version} clients; set force to do it anyway", "force");
+
+        bool Serves(NodeRecord node) =>
+            node.Place?.Address.AddressFamily == second.AddressFamily ? Uses(service, node) : UsesSecond(service, node);
+    }
+
+    private static bool UsesSecond(ServiceRecord service, NodeRecord node) => service.UsesSecondOf(node) && Uses(service, node);
+
+    /// <summary>A service that uses only one node chooses it at the end of the entry, so all candidates count.</summary>
+    private static bool Uses(ServiceRecord service, NodeRecord node)
+    {
+        if (service.Regular.Nodes + service.Backups.Nodes == 0)
+            return service.CanServe(node);
+        return service.HasAsRegular(node) || (service.IsOnBackup && service.HasAsBackup(node));
     }
 }

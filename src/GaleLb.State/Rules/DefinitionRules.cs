@@ -83,6 +83,7 @@ internal static class DefinitionRules
         ImmutableArray<string> added = [.. t.State.ServicesOf(node).Select(s => s.Name).Where(s => node.Passes(s) && !before.Passes(s))];
         if (node.Phase == NodePhase.Routable && !added.IsEmpty)
             t.PutNode(node, node with { NotServing = NodeDescription.Canonical(node.NotServing.AddRange(added)) });
+        SecondAddressRules.Await(t, t.State.Nodes[before.Name], t.State.ServicesOf(node).Where(service => !service.Includes(before)));
     }
 
     /// <summary>Checks a definition, except for its services and for other defined nodes.</summary>

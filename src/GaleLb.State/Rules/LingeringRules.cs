@@ -17,10 +17,12 @@ internal static class LingeringRules
         if (flows == NodeFlows.Refuse)
             return;
         ServiceDefinition[] own = [.. t.State.ServicesOf(node).Select(service => service.Definition)];
+        // A gale-node usually gives up its second address because the machine has lost it.
+        bool mayBeGone = left == node.SecondPlace && (!node.IsDefined || !node.SecondNotServing.IsEmpty);
         LingeringPlace place = new(node.Name, node.Group, left, node.ForwardedPort, t.Index)
         {
             Until = EndOfGrace(t.State, node, own),
-            MovesDatagrams = flows == NodeFlows.KeepConnections
+            MovesDatagrams = flows == NodeFlows.KeepConnections || mayBeGone
                 || own.Any(service => service.Protocol == Protocol.Udp && node.Failing.Contains(service.Name)),
             DirectPorts = [.. own.Where(service => service.Forwarding != ForwardingMode.L4).Select(service => service.Port).Distinct()],
         };

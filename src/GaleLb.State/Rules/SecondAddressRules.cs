@@ -4,6 +4,7 @@ using GaleLb.State.Commands;
 using GaleLb.State.Events;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 using GaleLb.State.Texts;
 
 namespace GaleLb.State.Rules;
@@ -14,7 +15,7 @@ internal static class SecondAddressRules
     /// <summary>Reported addresses leave this many indexes to new nodes.</summary>
     private const int IndexesReserved = 1024;
 
-    /// <summary>Whether a gale-node can have the second address that it reports.</summary>
+    /// <summary>Whether a gale-node can have the second address that it reports. It can take that of a gale-node that is down.</summary>
     public static bool CanClaim(ClusterState state, NodeRecord node, IPAddress address)
     {
         if (address.Equals(node.SecondPlace?.Address))
@@ -22,7 +23,7 @@ internal static class SecondAddressRules
         if (node.Place is null || SecondReport.Check(node.Place.Address, address) is not null)
             return false;
         int free = ForwardingTable.NodesMax - state.NodeIndexNext + state.NodeIndexesFree.Count;
-        return free > IndexesReserved && !state.NodesAt(address).Any();
+        return free > IndexesReserved && state.NodesAt(address).All(holder => holder.Yields(address) && holder.Phase == NodePhase.Down);
     }
 
     public static CommandAnswer Apply(Transition t, NodeRecord node, NodeSecondAddress command)
@@ -33,6 +34,8 @@ internal static class SecondAddressRules
             return t.Conflict($"node '{node.Name}' is defined by an operator", "node");
         if (command.Address is not null && !CanClaim(t.State, node, command.Address))
             return t.Conflict($"node '{node.Name}' cannot have the second address {command.Address}", SecondReport.Field);
+        if (command.Address is not null && !command.Address.Equals(node.SecondPlace?.Address))
+            TakeFromOthers(t, command.Address);
         node = Set(t, node, command.Address);
         if (command.Address is null || command.NotServing.SequenceEqual(node.SecondNotServing))
             return t.Ok();
@@ -57,10 +60,35 @@ internal static class SecondAddressRules
             return t.Conflict($"the nodes have {ForwardingTable.NodesMax - 1} addresses, which is the maximum", SecondReport.Field);
         TakeFromOthers(t, address);
         node = Set(t, node, address);
-        ImmutableArray<string> awaited =
-            [.. t.State.ServicesOf(node).Where(s => s.UsesSecond(address) && s.Forwarded.EffectiveCheck is not null).Select(s => s.Name)];
-        t.PutNode(node, node with { SecondNotServing = awaited });
+        Await(t, node, t.State.ServicesOf(node));
         return t.Ok();
+    }
+
+    /// <summary>Keeps the clients of a service from the second addresses that it has not used so far, until they are checked.</summary>
+    /// <param name="former">Null if the service is new.</param>
+    public static void AwaitService(Transition t, string name, ServiceRecord? former)
+    {
+        ServiceRecord service = t.State.Services[name];
+        NodeRecord[] added = [.. t.State.Nodes.Values.Where(node => Checks(service, node) && IsAdded(node))];
+        if (added.Length == 0)
+            return;
+        t.PutService(service with { CheckChange = t.Index });
+        foreach (NodeRecord node in added)
+            Await(t, node, [service]);
+
+        // A newly listed node that counts as draining stands in with both addresses, so that a replaced list leaves no gap.
+        bool IsAdded(NodeRecord node) =>
+            former?.UsesSecond(node.SecondPlace!.Address) != true || (!former.Includes(node) && !node.DrainRequests.Contains(name));
+    }
+
+    /// <summary>Keeps the clients of these services from the second address of a node, until it has passed their checks.</summary>
+    public static void Await(Transition t, NodeRecord node, IEnumerable<ServiceRecord> services)
+    {
+        string[] awaited = [.. services.Where(service => Checks(service, node)).Select(service => service.Name)];
+        if (awaited.Length == 0)
+            return;
+        ImmutableArray<string> all = [.. node.SecondNotServing.Where(t.State.Services.ContainsKey).Union(awaited)];
+        t.PutNode(node, node with { SecondNotServing = NodeDescription.Canonical(all) });
     }
 
     public static void TakeFromOthers(Transition t, IPAddress address)
@@ -83,6 +111,12 @@ internal static class SecondAddressRules
             RegistrationRules.Retire(t, left, node.Name);
         t.Record(EventKind.NodeChanged, node.Name, new(TextCode.SecondAddressChanged, Describe(left), Describe(place)));
         return after;
+    }
+
+    private static bool Checks(ServiceRecord service, NodeRecord node)
+    {
+        bool isUsed = node.SecondPlace is { } second && service.UsesSecond(second.Address) && service.Includes(node);
+        return isUsed && service.Forwarded.EffectiveCheck is not null;
     }
 
     private static StateText Describe(NodePlace? place) => place?.Address.ToString() ?? (StateText)TextCode.NoAddress;

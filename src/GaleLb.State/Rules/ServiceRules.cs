@@ -34,6 +34,7 @@ internal static class ServiceRules
             SlowStart = definition.SlowStartMs > 0 ? new SlowStart { EmptyAt = t.Now } : SlowStart.None,
         };
         t.PutService(ServiceCheckRules.Await(t, before: null, added).Count(t.State.Nodes.Values));
+        SecondAddressRules.AwaitService(t, definition.Name, former: null);
         DepartureRules.Follow(t, definition.Name, former: null);
         t.Record(EventKind.ServiceAdded, definition.Name, definition.Describe());
         return t.Ok();
@@ -62,6 +63,7 @@ internal static class ServiceRules
             changed = changed.Relist(service, t.State.Nodes, t.Now);
         t.PutService(changed);
         ServiceCheckRules.AwaitListed(t, service);
+        SecondAddressRules.AwaitService(t, definition.Name, service);
         DepartureRules.Follow(t, definition.Name, service);
         FindingRules.Follow(t, definition.Name);
         t.Record(EventKind.ServiceChanged, definition.Name, definition.Describe());

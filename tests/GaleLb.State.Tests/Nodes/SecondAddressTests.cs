@@ -2,6 +2,8 @@ using System.Net;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Preview;
+using GaleLb.State.Services;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Tests.Nodes;
@@ -10,6 +12,8 @@ public sealed class SecondAddressTests
 {
     private static readonly NodeDefinition Dual =
         new("a", IPAddress.Parse("10.0.1.1"), 0, 100, []) { SecondAddress = IPAddress.Parse("fd00::1") };
+
+    private static readonly IPAddress Reported = IPAddress.Parse("fd00::99");
 
     private readonly Cluster _cluster = Cluster.Bootstrapped().WithRoutable(1);
     private readonly NodePlace _second;
@@ -52,6 +56,7 @@ public sealed class SecondAddressTests
     [Fact]
     public void Apply_RenameRemovalAndRestore_KeepThePlace()
     {
+        Report("node-1", Reported);
         ClusterState saved = _cluster.State;
 
         ApplyFile(Dual with { Name = "b" });
@@ -67,6 +72,7 @@ public sealed class SecondAddressTests
     [Fact]
     public void Apply_AddressesChangeRoles_KeepsBothPlaces()
     {
+        Report("node-1", Reported);
         NodePlace first = _cluster.Node("a").Place!;
 
         ApplyFile(Dual with { Address = Dual.SecondAddress!, SecondAddress = Dual.Address });
@@ -124,6 +130,100 @@ public sealed class SecondAddressTests
             return new(name, both[0], (ushort)random.Next(2), 100, []) { SecondAddress = random.Next(4) == 0 ? null : both[1] };
         }
     }
+
+    [Theory]
+    [InlineData("none", false)]
+    [InlineData("failing", false)]
+    [InlineData("backup", false)]
+    [InlineData("second", true)]
+    [InlineData("separate", true)]
+    public void Guard_LastWorkingSecondAddress_NeedsForceOrAnotherNode(string other, bool isAllowed)
+    {
+        _cluster.Route("b", other == "separate" ? "fd00::7" : "10.0.1.7");
+        if (other is "failing" or "backup" or "second")
+            Report("b", Reported, other == "failing" ? ["web"] : []);
+        if (other == "backup")
+            _cluster.Apply(new ReplaceService(Cluster.Web with { BackupNodes = ["b"] }));
+        ApplySettings omit = new(_cluster.State.Baseline with { Nodes = [Dual with { SecondAddress = null }] }, [], false, Force: false);
+
+        Command[] commands = [omit, new DrainNode("a", Force: false), omit with { Force = true }, new DrainNode("a", Force: true)];
+
+        commands.Select(command => CommandPreview.Of(_cluster.State, new CommandEnvelope(command)).Answer.IsOk)
+            .Should().Equal(isAllowed, isAllowed, true, true);
+    }
+
+    [Fact]
+    public void Apply_NodeAtTheLastSecondAddressOfAGaleNode_TakesItWithoutForce()
+    {
+        Report("node-1", Reported);
+        ApplyFile();
+
+        ApplyFile(new NodeDefinition("b", Reported, 0, 100, []));
+
+        _cluster.State.NodesAt(Reported).Single().Name.Should().Be("b");
+    }
+
+    [Fact]
+    public void Table_SecondAddressVanishesOrIsRemovedWhileFailing_MovesDatagrams()
+    {
+        Report("node-1", Reported);
+        Report("a", Dual.SecondAddress, "web");
+
+        Report("node-1", address: null);
+        ApplyFile(Dual with { SecondAddress = null });
+
+        _cluster.Table().Nodes.Where(row => row.IsFormer).Select(row => row.Flows)
+            .Should().Equal(NodeFlows.KeepConnections, NodeFlows.KeepConnections);
+    }
+
+    [Fact]
+    public void Claim_SecondAddressOfAnotherGaleNode_SucceedsOnceThatIsDown()
+    {
+        Report("node-1", Reported);
+        _cluster.Route("b", "10.0.1.7");
+        Report("b", Reported).IsOk.Should().BeFalse();
+
+        _cluster.Down("node-1");
+        Report("b", Reported);
+
+        _cluster.State.NodesAt(Reported).Single().Name.Should().Be("b");
+    }
+
+    [Theory]
+    [InlineData("service")]
+    [InlineData("address")]
+    [InlineData("list")]
+    public void Apply_ServiceBeginsToUseASecondAddress_AwaitsItsCheck(string added)
+    {
+        ServiceDefinition shop = Cluster.Service("shop", 81, "192.0.2.50", "fd00::50");
+        if (added != "service")
+        {
+            _cluster.Apply(new AddService(
+                added == "list" ? shop with { Nodes = new([new("node-1")]) } : Cluster.Service("shop", 81, "192.0.2.50")));
+            _cluster.Pass("shop");
+        }
+
+        _cluster.Node("a").SecondNotServing.Should().BeEmpty();
+
+        _cluster.Apply(added == "service" ? new AddService(shop) : (Command)new ReplaceService(shop));
+
+        _cluster.Node("a").SecondNotServing.Should().Equal("shop");
+        _cluster.State.Services["shop"].CheckChange.Should().Be(_cluster.State.AppliedIndex);
+    }
+
+    [Fact]
+    public void Define_FurtherService_AwaitsItsCheckAtTheSecondAddress()
+    {
+        _cluster.Apply(new DefineNode(Dual with { Services = ["web"] }));
+        _cluster.Apply(new AddService(Cluster.Service("shop", 81, "fd00::50")));
+
+        _cluster.Apply(new DefineNode(Dual));
+
+        _cluster.Node("a").SecondNotServing.Should().Equal("shop");
+    }
+
+    private CommandAnswer Report(string node, IPAddress? address, params string[] failing) =>
+        _cluster.Apply(new NodeSecondAddress(node, _cluster.Seen(node), address, [.. failing]));
 
     private void ApplyFile(params NodeDefinition[] nodes) =>
         _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { Nodes = [.. nodes] }, [], Prune: false, Force: false))
