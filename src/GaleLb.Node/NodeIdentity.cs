@@ -36,6 +36,7 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
             Trials = trials,
             SecondAddress = second?.Address.ToString() ?? "",
             SecondNotServing = { second?.NotServing ?? [] },
+            SecondIsAutomatic = second is not null && Options.SecondIp is null,
         };
         if (load is { } value)
             request.Load = value;

@@ -40,7 +40,10 @@ internal sealed class SecurityModule : IAsyncDisposable
         else if (Tls is null)
             nodes = [.. privateSide.Subnets];
         Nodes = new NodeAccess(
-            nodes, options.NodeTokenFile is { } shown ? TokenFile.Read(shown).Select(line => line.Text) : null, Refusals);
+            nodes, options.NodeTokenFile is { } shown ? TokenFile.Read(shown).Select(line => line.Text) : null, Refusals)
+        {
+            FollowsInterface = options.AllowedNodes.IsEmpty && Tls is null,
+        };
         _certificates = Tls is null ? null : Watch(Tls, identity.Endpoint.Address, time, _log);
     }
 

@@ -58,9 +58,22 @@ internal sealed class LocalNodes(
         if (!ownPorts.IsOfMember(second))
             return null;
         // The rules for nodes on such machines look at the first address.
-        if (!ownPorts.IsOfMember(node.Address) || state.Addresses.ContainsKey(IpKey.Of(second)))
+        BalancerMachine[] holders = [.. sharing.Balancers.Where(balancer => node.Addresses.Intersect(balancer.Addresses).Any())];
+        bool isOnTwoMachines = holders.Length > 0 && holders.All(balancer => node.Addresses.Except(balancer.Addresses).Any());
+        if (isOnTwoMachines || !ownPorts.IsOfMember(node.Address) || state.Addresses.ContainsKey(IpKey.Of(second)))
             return $"{second} is an address of a replica; expected one of the node's own";
         return FindExposures(state, node with { Address = second }, ServicesIn(state)).FirstOrDefault();
+    }
+
+    /// <summary>Returns what cannot work at the second address of a node, if that is on the machine of a balancer.</summary>
+    public IEnumerable<string> FindConflictsOfSecond(NodeDefinition node, IEnumerable<ServiceDefinition> services)
+    {
+        if (node.SecondAddress is not { } second || !sharing.Balancers.Any(balancer => balancer.Addresses.Contains(second)))
+            return [];
+        return _limits.FindConflicts(
+            node with { Address = second },
+            services.Where(service => service.Addresses.IsEmpty || service.Addresses.Any(a => a.AddressFamily == second.AddressFamily)),
+            isPublic: dataPlane.SelfAddresses.Contains(second) || (options.OneInterface && FindBalancer(node.Address) is not null));
     }
 
     /// <summary>Returns the present nodes at <see cref="GuardedAddresses"/>.</summary>
@@ -85,7 +98,7 @@ internal sealed class LocalNodes(
             && Find(OwnPorts.Describe(present), ServicesIn(state)).Contains(conflict);
 
         IEnumerable<string> Find(NodeDefinition node, IEnumerable<ServiceDefinition> with) =>
-            FindBeyondLimits(node, with).Concat(FindExposures(state, node, with));
+            FindBeyondLimits(node, with).Concat(FindExposures(state, node, with)).Concat(FindConflictsOfSecond(node, with));
     }
 
     /// <summary>Names nodes that cannot work, and that were not refused.</summary>

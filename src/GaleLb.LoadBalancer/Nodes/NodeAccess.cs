@@ -25,6 +25,9 @@ internal sealed class NodeAccess(IReadOnlyCollection<IPNetwork>? allowed, IEnume
     /// <summary>The networks in which nodes may be. Null: anywhere.</summary>
     public IReadOnlyCollection<IPNetwork>? Allowed { get; set; } = allowed;
 
+    /// <summary>Whether these are the subnets of this replica's interface. Other replicas may then allow further ones.</summary>
+    public bool FollowsInterface { get; set; }
+
     public Status Check(HttpContext context)
     {
         IPAddress caller = CallerAddress.Normalize(context.Connection.RemoteIpAddress)!;

@@ -45,7 +45,7 @@ internal sealed class NodeService(
         {
             await foreach (HeartbeatRequest request in requests.ReadAllAsync(ended.Token))
             {
-                Heartbeat heard = filter.Filter(Validate(request, source, ref name), machine.State);
+                Heartbeat heard = filter.Filter(Validate(request, source, ref name), request.SecondIsAutomatic, machine.State);
                 observations.Hear(heard);
                 HeartbeatResponse answer = observations.Answer(heard, request.Sequence);
                 faults.Take(request, answer);

@@ -29,8 +29,12 @@ internal sealed class OwnPorts(
         .Select(Describe).Select(FindObstacle).OfType<string>().Take(1);
 
     /// <summary>Returns a node that has an address as a definition, also if it sends heartbeats.</summary>
-    public static NodeDefinition Describe(NodeRecord node) =>
-        new(node.Name, node.Place!.Address, node.Port, node.Weight, node.Services) { Group = node.Group };
+    public static NodeDefinition Describe(NodeRecord node) => new(node.Name, node.Place!.Address, node.Port, node.Weight, node.Services)
+    {
+        Group = node.Group,
+        // That of a gale-node is no obstacle to a change: the node loses it instead.
+        SecondAddress = node.IsDefined ? node.SecondPlace?.Address : null,
+    };
 
     public bool IsOfMember(IPAddress address)
     {

@@ -14,22 +14,26 @@ internal sealed class SecondAddressFilter(SecondAddresses rules)
 
     private (IPAddress First, IPAddress? Second, ushort Port)? _claim;
     private string? _obstacle;
+    private bool _isWarning;
     private int _heartbeats;
 
-    public Heartbeat Filter(Heartbeat heard, ClusterState state)
+    /// <param name="isAutomatic">Whether the node has found its second address by itself.</param>
+    public Heartbeat Filter(Heartbeat heard, bool isAutomatic, ClusterState state)
     {
         NodeDescription node = heard.Description;
         (IPAddress, IPAddress? Second, ushort) claim = (node.Address, heard.Second?.Address, node.Port);
         if (!claim.Equals(_claim) || ++_heartbeats == HeartbeatsPerLook)
         {
             (_claim, _heartbeats) = (claim, 0);
-            NodeDefinition described = new(heard.Node, node.Address, node.Port, node.Weight, node.Services);
-            _obstacle = rules.FindObstacle(state, described with { SecondAddress = claim.Second });
+            NodeDefinition described = new(heard.Node, node.Address, node.Port, node.Weight, node.Services) { SecondAddress = claim.Second };
+            string? separate = isAutomatic ? SecondAddresses.FindSeparateNode(state, described) : null;
+            _obstacle = separate ?? rules.FindObstacleOfClaim(state, described);
+            _isWarning = separate is null;
         }
 
         if (_obstacle is null)
             return heard;
-        return heard with { Second = null, Detail = heard.Detail.Length > 0 ? heard.Detail : $"warning: {Unused(_obstacle)}" };
+        return heard with { Second = null, Detail = heard.Detail.Length > 0 || !_isWarning ? heard.Detail : $"warning: {Unused(_obstacle)}" };
     }
 
     /// <summary>Tells the node why its second address is not used, unless the answer has another reason.</summary>

@@ -57,6 +57,32 @@ public sealed class LocalNodesTests
             answers.Should().AllSatisfy(answer => answer["detail"].Should().Contain(refusal));
     }
 
+    [Theory]
+    [InlineData(Balancer, 200)]
+    [InlineData("10.98.2.1", 422)]
+    [InlineData(Witness, 422)]
+    public async Task Define_SecondAddressOfABalancer_NeedsTheFirstOnTheSameMachine(string first, int status)
+    {
+        await using TenantCluster cluster = await CreateAsync();
+
+        (await ApplyAsync(cluster, Node("a", first, "second_ip = 'fd00::2'"))).Being(status);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Request_ServiceAtTheSecondAddressAndPortOfItsNode_RefusesTheLaterOne(bool isNodeFirst)
+    {
+        await using TenantCluster cluster = await CreateAsync();
+        (await SendAsync(isNodeFirst)).Being(200);
+
+        (await SendAsync(!isNodeFirst)).Being(422)["detail"].Should().Match("*fd00::2*its own node*");
+
+        Task<ApiAnswer> SendAsync(bool isNode) => isNode
+            ? cluster.SendAsync("operator", "PUT", "nodes/a", $$"""{"address":"{{Balancer}}","second_address":"fd00::2"}""")
+            : cluster.SendAsync("operator", "POST", "services", OwnNode.Replace(Balancer, "fd00::2"));
+    }
+
     [Fact]
     public async Task Define_BesideAnEarlierRelease_IsRefused()
     {

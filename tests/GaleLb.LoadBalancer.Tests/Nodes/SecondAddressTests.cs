@@ -70,4 +70,67 @@ public sealed class SecondAddressTests : IAsyncDisposable
         _group.RestartChecker();
         await _group.RunAsync(3, () => Side.Node("a").SecondNotServing.Should().BeEmpty());
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Checks_NewService_UsesTheSecondAddressOnlyAfterItHasPassed(bool listens)
+    {
+        Side.Checker.Probe = (target, _) =>
+            Task.FromResult(listens || !target.EndPoint.Equals(new IPEndPoint(Six, 81)) ? CheckResult.Passed : ControlledGroup.Refused);
+        Side.Apply(new DefineNode(new NodeDefinition("a", IPAddress.Parse("10.98.2.11"), 0, 100, []) { SecondAddress = Six }));
+        await _group.RunAsync(10);
+        bool wasUsed = false;
+
+        Side.Apply(new AddService(new("next", [OfService], 81, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 81)));
+        await _group.RunAsync(3, () => wasUsed |= Side.State.Services["next"].UsesSecondOf(Side.Node("a")));
+
+        wasUsed.Should().Be(listens);
+    }
+
+    [Theory]
+    [InlineData(true, false, false)]
+    [InlineData(true, true, true)]
+    [InlineData(false, false, true)]
+    public async Task Heartbeat_BesideASeparateNodeOfThatVersion_DropsOnlyANewAutomaticClaim(bool isAutomatic, bool hadIt, bool hasIt)
+    {
+        if (hadIt)
+            await ClaimAsync(isAutomatic);
+        Side.Apply(new DefineNode(new NodeDefinition("web-v6", IPAddress.Parse("fd98:2::12"), 0, 100, [])));
+
+        string reason = await ClaimAsync(isAutomatic);
+
+        (Side.Node("n").SecondPlace is not null).Should().Be(hasIt);
+        reason.Contains("'web-v6'", StringComparison.Ordinal).Should().Be(!hasIt);
+    }
+
+    [Theory]
+    [InlineData(true, true, true)]
+    [InlineData(true, false, false)]
+    [InlineData(false, true, false)]
+    public async Task Heartbeat_AtAReplicaWithoutThatVersion_KeepsAnAdmittedAddress(bool followsInterface, bool hadIt, bool hasIt)
+    {
+        if (hadIt)
+            await ClaimAsync(isAutomatic: true);
+        Side.Access.Allowed = [IPNetwork.Parse("10.98.2.0/24")];
+        Side.Access.FollowsInterface = followsInterface;
+
+        await ClaimAsync(isAutomatic: true);
+
+        (Side.Node("n").SecondPlace is not null).Should().Be(hasIt);
+    }
+
+    /// <summary>Sends a heartbeat on a new stream, and returns the reason in the answer.</summary>
+    private async Task<string> ClaimAsync(bool isAutomatic)
+    {
+        TestStream<HeartbeatRequest> requests = new();
+        TestStream<HeartbeatResponse> answers = new();
+        await _group.RunAsync(0.2);
+        await requests.WriteAsync(
+            new() { Node = "n", Instance = 1, Status = ServingStatus.Serving, SecondAddress = $"{Six}", SecondIsAutomatic = isAutomatic });
+        requests.Complete();
+        await Side.Service.Heartbeat(requests, answers, new TestCall("10.98.2.11"));
+        await _group.RunAsync(1);
+        return (await answers.ReadAsync()).Reason;
+    }
 }
