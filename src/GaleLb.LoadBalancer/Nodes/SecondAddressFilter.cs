@@ -25,7 +25,8 @@ internal sealed class SecondAddressFilter(SecondAddresses rules)
         if (!claim.Equals(_claim) || ++_heartbeats == HeartbeatsPerLook)
         {
             (_claim, _heartbeats) = (claim, 0);
-            NodeDefinition described = new(heard.Node, node.Address, node.Port, node.Weight, node.Services) { SecondAddress = claim.Second };
+            NodeDefinition described =
+                new(heard.Node, node.Address, node.Port, node.Weight, node.Services) { SecondAddress = claim.Second };
             string? separate = isAutomatic ? SecondAddresses.FindSeparateNode(state, described) : null;
             _obstacle = separate ?? rules.FindObstacleOfClaim(state, described);
             _isWarning = separate is null;
@@ -33,7 +34,8 @@ internal sealed class SecondAddressFilter(SecondAddresses rules)
 
         if (_obstacle is null)
             return heard;
-        return heard with { Second = null, Detail = heard.Detail.Length > 0 || !_isWarning ? heard.Detail : $"warning: {Unused(_obstacle)}" };
+        bool warns = _isWarning && heard.Detail.Length == 0;
+        return heard with { Second = null, Detail = warns ? $"warning: {Unused(_obstacle)}" : heard.Detail };
     }
 
     /// <summary>Tells the node why its second address is not used, unless the answer has another reason.</summary>
