@@ -76,7 +76,8 @@ public sealed class LocalNodesTests
         await using TenantCluster cluster = await CreateAsync();
         (await SendAsync(isNodeFirst)).Being(200);
 
-        (await SendAsync(!isNodeFirst)).Being(422)["detail"].Should().Match("*fd00::2*its own node*");
+        (await SendAsync(!isNodeFirst)).Being(422)["detail"]
+            .Should().Match(isNodeFirst ? "*fd00::2*its own node*" : "fd00::2 is an address of service*");
 
         Task<ApiAnswer> SendAsync(bool isNode) => isNode
             ? cluster.SendAsync("operator", "PUT", "nodes/a", $$"""{"address":"{{Balancer}}","second_address":"fd00::2"}""")

@@ -142,8 +142,8 @@ public sealed class SecondAddressTests
         _cluster.Route("b", other == "separate" ? "fd00::7" : "10.0.1.7");
         if (other is "failing" or "backup" or "second")
             Report("b", Reported, other == "failing" ? ["web"] : []);
-        if (other == "backup")
-            _cluster.Apply(new ReplaceService(Cluster.Web with { BackupNodes = ["b"] }));
+        ServiceDefinition web = other == "backup" ? Cluster.Web with { BackupNodes = ["b"] } : Cluster.Web;
+        _cluster.Apply(new ApplySettings(_cluster.State.Baseline with { Services = [web] }, [], Prune: false, Force: false));
         ApplySettings omit = new(_cluster.State.Baseline with { Nodes = [Dual with { SecondAddress = null }] }, [], false, Force: false);
 
         Command[] commands = [omit, new DrainNode("a", Force: false), omit with { Force = true }, new DrainNode("a", Force: true)];
