@@ -68,7 +68,7 @@ internal static class CommandGuard
             }
 
             IEnumerable<IPAddress> used = withSecond.Where(node => UsesSecond(former, node)).Select(node => node.SecondPlace!.Address);
-            foreach (IPAddress second in used.DistinctBy(address => address.AddressFamily))
+            foreach (IPAddress second in used.DistinctBy(address => address.AddressFamily == AddressFamily.InterNetwork))
             {
                 if (RefuseLossOfVersion(t, service, state.Nodes.Values, second) is { } refusal)
                     return refusal;
@@ -86,8 +86,9 @@ internal static class CommandGuard
         string version = second.AddressFamily == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
         return t.Conflict($"service '{service.Name}' would lose its last node for {version} clients; set force to do it anyway", "force");
 
-        bool Serves(NodeRecord node) =>
-            node.Place?.Address.AddressFamily == second.AddressFamily ? Uses(service, node) : UsesSecond(service, node);
+        bool Serves(NodeRecord node) => node.Place is { } first && first.Address.AddressFamily == second.AddressFamily
+            ? Uses(service, node)
+            : UsesSecond(service, node);
     }
 
     private static bool UsesSecond(ServiceRecord service, NodeRecord node) => service.UsesSecondOf(node) && Uses(service, node);
