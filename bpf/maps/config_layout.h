@@ -33,7 +33,7 @@ enum gale_config_flag {
 	GALE_CONFIG_ROUTES_ULA = 0x2000000,  /* so do those to fc00::/7 */
 	GALE_CONFIG_ROUTES_V6 = 0x4000000,   /* so do those to other IPv6 clients */
 	GALE_CONFIG_ROUTE_VIEWS = 0x8000000, /* some service addresses have their own view in client_routes */
-	GALE_CONFIG_RELAYS = 1048576,	  /* some leases have GALE_LEASE_RELAYED */
+	GALE_CONFIG_RELAYS = 1048576,	     /* some leases have GALE_LEASE_RELAYED */
 };
 
 /* What precedes gale_tc_public. */

@@ -20,9 +20,14 @@ internal sealed partial class MovingAddresses
     private volatile ILookup<int, IPNetwork>? _routes;
     private volatile bool _needsRoutes;
     private volatile bool _hasNetworkChanged;
+    private volatile ImmutableSortedDictionary<string, IPNetwork> _lostSubnets = ImmutableSortedDictionary<string, IPNetwork>.Empty;
     private PublicNetworks? _networks;
     private TimeSpan _networksAt;
     private bool _isRelaying;
+
+    public IEnumerable<string> SubnetWarnings => _lostSubnets.Select(lost =>
+        $"{lost.Key} has lost its subnet {lost.Value}, so answers cannot leave there; restore its address or route, or restart gale-lb "
+        + "if you have removed it on purpose");
 
     /// <summary>Whether service addresses move on more than one interface.</summary>
     private bool HasSeveral => _public.Length > 1 && !_flags.HasFlag(GaleLeaseFlag.Routed);
@@ -69,9 +74,16 @@ internal sealed partial class MovingAddresses
             .Union(routed.Where(subnet => subnet.BaseAddress is { IsIPv6LinkLocal: false, IsIPv6Multicast: false }));
         bool hasLink = segment.HasLink(_requests);
         // Addresses and routes may go with the link, and return later than it. Its service addresses belong to no other interface then.
-        IEnumerable<IPNetwork> kept = (last?.Subnets ?? [])
-            .Where(former => !hasLink || found.All(subnet => subnet.BaseAddress.AddressFamily != former.BaseAddress.AddressFamily));
+        IPNetwork[] kept =
+        [
+            .. (last?.Subnets ?? [])
+                .Where(former => !hasLink || found.All(subnet => subnet.BaseAddress.AddressFamily != former.BaseAddress.AddressFamily)),
+        ];
         ImmutableArray<IPNetwork> subnets = [.. kept.Union(found).Take(SubnetsMax)];
+        bool lacksSubnets = HasSeveral && hasLink && kept.Length > 0;
+        _lostSubnets = lacksSubnets ? _lostSubnets.SetItem(segment.Name, kept[0]) : _lostSubnets.Remove(segment.Name);
+        // Without any of its subnets, no answer leaves by this interface. Another replica should take its addresses.
+        hasLink &= !lacksSubnets || found.Any();
         if (hasLink && last is { HasLink: false })
             AnnounceAgain(segment);
         return last?.HasLink == hasLink && last.Subnets.SequenceEqual(subnets) ? last : new PublicNetwork(segment.Name, hasLink, subnets);

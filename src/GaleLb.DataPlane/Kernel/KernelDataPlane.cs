@@ -238,7 +238,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             string?[] failures =
             [
                 _moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure,
-                _routedSources?.Failure,
+                _routedSources?.Failure, .. _moving?.SubnetWarnings ?? [],
                 obstacle ?? _redirectErrors?.Warning, .. LinkWarnings(interfaces), _clientRoutes.Failure,
             ];
             DataPlaneStatus status;

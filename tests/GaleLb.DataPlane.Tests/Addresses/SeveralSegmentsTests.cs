@@ -76,8 +76,12 @@ public sealed class SeveralSegmentsTests : IDisposable
         InterfaceOf(Six).Should().BeEquivalentTo(new { Interface = "pub1", HasLink = false });
 
         _lab.Balancer.Ip("link set pub1 up");
-        Wait.Until(() => InterfaceOf(Six).HasLink, "the link is back, without its routes");
+        Wait.Until(() => !InterfaceOf(Six).HasLink && Warns("pub1 has lost its subnet"), "the link is back, without its routes");
+        _lab.Balancer.Ip("route add 10.73.0.0/24 dev pub1");
+        Wait.Until(() => InterfaceOf(Six).HasLink && Warns("pub1 has lost its subnet fd73::/64"), "one IP version is back");
         InterfaceOf(Six).Interface.Should().Be("pub1");
+
+        bool Warns(string text) => _lab.Balancer.Do(() => plane.Status).Warnings.Any(w => w.Contains(text, StringComparison.Ordinal));
     }
 
     [RootFact]
