@@ -75,7 +75,10 @@ internal sealed class RestModule : IAsyncDisposable
                 new ServiceNodeApi(states, cluster.Connections, open, nodes.Checks, nodes.Heartbeats) { Findings = options.Findings }.Map,
                 new ServiceStateApi(states, nodes.Checker, nodes.Heartbeats, options.Findings).Map,
                 new ClusterConnectionApi(states, cluster.Connections).Map,
-                new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, runner, options.Fitness).Map,
+                new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, runner, options.Fitness)
+                {
+                    IsRouted = plane.Options.RoutesAddresses,
+                }.Map,
                 new BlockApi(plane.DataPlane, states, runner).Map,
                 new HistoryApi(cluster.Machine, states, watches, slow).Map,
                 new PacketApi(cluster.Machine, plane.Tables, states, plane.DataPlane, plane.Options, plane.Capacity, slow).Map,

@@ -19,6 +19,9 @@ internal sealed class AddressApi(
     ReplicaIdentity identity, IReplica replica, PeerNetwork network, IDataPlane dataPlane, StateReader states, CommandRunner runner,
     Func<FitnessView> fitness)
 {
+    /// <summary>Whether all replicas serve all service addresses. The log may still name holders from a time with ARP.</summary>
+    public bool IsRouted { get; init; }
+
     public void Map(ApiRoutes routes)
     {
         routes.Map(ApiEndpoints.Addresses, request => states.ReadAsync(request, Addresses));
@@ -35,10 +38,12 @@ internal sealed class AddressApi(
         return Results.Json(
             states.Describe(state, new AddressesDocument
             {
-                Addresses = [.. ServiceAddresses.AndSources(state).Select(
-                    a => Describe(a.Value, state.Addresses.GetValueOrDefault(a.Key)))],
+                Addresses = [.. ServiceAddresses.AndSources(state).Select(a => Describe(a.Value, FindAssignment(a.Key)))],
             }),
             RestJson.Answers.AddressesDocument);
+
+        AddressAssignment? FindAssignment(IpKey address) =>
+            state.Addresses.GetValueOrDefault(address) is { } assigned && (assigned.IsSource || !IsRouted) ? assigned : null;
 
         AddressDocument Describe(IPAddress address, AddressAssignment? assigned) => new()
         {

@@ -32,8 +32,12 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
         Of(answer, before, after, isDryRun: true) with { Ending = CountEnding(before, after) };
 
     /// <summary>Returns only the connections that would end; null if none would.</summary>
-    public ChangesDocument? OfEnding(ClusterState before, ClusterState after) =>
-        CountEnding(before, after) is { Length: > 0 } ending ? new() { Changes = [], Ending = ending } : null;
+    public ChangesDocument? OfEnding(ClusterState before, ClusterState after)
+    {
+        EndingDocument[] ending = CountEnding(before, after);
+        string[] withdrawals = [.. ChangeOutcome.DescribeWithdrawals(before, after)];
+        return ending.Length + withdrawals.Length > 0 ? new() { Changes = [], Ending = ending, Notes = withdrawals } : null;
+    }
 
     public ChangesDocument Of(CommandAnswer answer, ClusterState? before, ClusterState? after, bool isDryRun = false) => new()
     {

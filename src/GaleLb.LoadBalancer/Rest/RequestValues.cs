@@ -43,6 +43,6 @@ internal static class RequestValues
             return null;
         return DurationText.TryParse(text, out TimeSpan duration) && duration > TimeSpan.Zero
             ? (long)duration.TotalMilliseconds
-            : throw Problem.Invalid(field, $"a duration with its unit, such as \"10m\" or \"1m30s\", expected; not \"{text}\"");
+            : throw Problem.Invalid(field, $"a duration above 0 with its unit, such as \"10m\" or \"1m30s\", expected; not \"{text}\"");
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
@@ -11,7 +12,12 @@ namespace GaleLb.State.Preview;
 /// <summary>Finds the effects of one entry that the differences of the definitions do not show.</summary>
 public static class ChangeOutcome
 {
-    /// <summary>Returns lines about renames, about the weights that apply, and about new choices of the scheduler first.</summary>
+    /// <summary>Returns a line for each address with withdraw_after that loses its last node.</summary>
+    public static IEnumerable<string> DescribeWithdrawals(ClusterState before, ClusterState after) => AnycastAddress.All(after)
+        .Where(address => !address.HasNode(after) && AnycastAddress.Find(before, address.Address)?.HasNode(before) == true)
+        .Select(address => $"{address.Address} loses its last node; with BGP, withdraw_after then ends its route and open connections");
+
+    /// <summary>Returns lines about renames, withdrawals, the weights that apply, and new choices of the scheduler first.</summary>
     public static IEnumerable<string> Describe(ClusterState before, ClusterState after, bool isDryRun)
     {
         Renames renames = after.StateVersion >= StateVersions.GracefulChanges ? Renames.Between(before, after) : Renames.None;
@@ -25,6 +31,8 @@ public static class ChangeOutcome
                 yield return $"node {node.Name}: {line}";
         }
 
+        foreach (string line in DescribeWithdrawals(before, after))
+            yield return line;
         ClusterState settled = isDryRun ? Settle(before, after) : after;
         foreach (ServiceRecord old in before.Services.Values.Where(s => s is { Definition.Scheduler: Scheduler.First, Chosen: not null }))
         {

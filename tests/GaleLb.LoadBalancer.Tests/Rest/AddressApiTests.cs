@@ -15,12 +15,7 @@ public sealed class AddressApiTests : IAsyncLifetime
 
     private ApiHarness _api = null!;
 
-    public async Task InitializeAsync()
-    {
-        _api = await ApiHarness.StartAsync();
-        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        (await _api.SendAsync("POST", "services", """{"name":"vip","port":443,"addresses":["192.0.2.1"]}""")).Being(200);
-    }
+    public Task InitializeAsync() => StartAsync(new ReplicaSetup());
 
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
@@ -33,6 +28,27 @@ public sealed class AddressApiTests : IAsyncLifetime
         address.GetProperty("services").EnumerateArray().Select(s => s.GetString()).Should().Equal("vip");
         address.GetProperty("holder").ValueKind.Should().Be(JsonValueKind.Null);
         address.GetProperty("is_here").GetBoolean().Should().BeFalse();
+    }
+
+    [Fact]
+    public async Task Get_WithBgpAfterArp_NamesNoHolder()
+    {
+        await _api.DisposeAsync();
+        await StartAsync(new ReplicaSetup(RoutesAddresses: true));
+        Assign();
+
+        (await Addresses()).Single().GetProperty("holder").ValueKind.Should().Be(JsonValueKind.Null);
+    }
+
+    [Fact]
+    public async Task DryRun_DrainOfTheLastNodeWithWithdrawal_NamesTheAddress()
+    {
+        (await _api.SendAsync("PUT", "services/vip", """{"port":443,"addresses":["192.0.2.1"],"withdraw_after":"5s"}""")).Being(200);
+        _api.WithRoutable(1);
+
+        ApiAnswer answer = await _api.SendAsync("POST", "nodes/node-1/drain?force=true&dry_run=true");
+
+        answer.Being(200).Json.GetProperty("report").GetProperty("notes")[0].GetString().Should().StartWith("192.0.2.1 loses its last");
     }
 
     [Fact]
@@ -150,6 +166,13 @@ public sealed class AddressApiTests : IAsyncLifetime
         api.DataPlane.HoldAddresses([new(source, TimeSpan.MaxValue, IsSource: true)]);
 
         (await api.GetMetricsAsync()).Should().Contain("galelb_service_address_held{address=\"192.0.2.9\"} 1\n");
+    }
+
+    private async Task StartAsync(ReplicaSetup setup)
+    {
+        _api = await ApiHarness.StartAsync(setup);
+        _api.Replica.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        (await _api.SendAsync("POST", "services", """{"name":"vip","port":443,"addresses":["192.0.2.1"]}""")).Being(200);
     }
 
     private void Assign() => _api.Replica.Apply(
