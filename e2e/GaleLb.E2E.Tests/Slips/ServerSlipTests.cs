@@ -45,7 +45,8 @@ public sealed class ServerSlipTests(ServerSlipFixture fixture, ITestOutputHelper
             { NamesNode = false },
         new("address-of-other-interface", "", "change --address 10.98.2.40", "change --address $vip", "address_on_other_interface")
             { NamesNode = false, Address = "10.98.2.40" },
-        new("wrong-target-port", "keys='--check port=8080'", "change --target-port 8008", "change --target-port 8080", "port_closed"),
+        new("wrong-target-port", "keys='--check port=8080'", "change --target-port 8008 --force", "change --target-port 8080",
+            "port_closed"),
         new("l3-without-tunnel", "mode=l2", "change --forwarding l3", "change --forwarding l2", "tunnel_silent"),
         new("l2-behind-router", "mode=l3 agent=l3 far=1", "change --forwarding l2", "change --forwarding l3") { Warning = "router 10." },
         new("misspelled-node", "", "change --node wbe-1 --force", "change --node all") { Warning = "there is no such node" },
