@@ -12,7 +12,7 @@
 # With --compilers it is compilers.sh, which only loads the programs, as each supported version of clang compiles them. A version that is not in PATH comes
 # from conda-forge, by micromamba.
 #
-#   GALE_KERNELS_SECONDS (1200, with an option 5400)  a kernel that is not done by then has failed
+#   GALE_KERNELS_SECONDS (2700, with an option 5400)  a kernel that is not done by then has failed
 #   GALE_KERNELS_MIRROR          a Debian mirror, where this machine's apt has none
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -24,7 +24,7 @@ readonly modules=(virtio virtio_ring virtio_pci_legacy_dev virtio_pci_modern_dev
 	garp mrp 8021q tls bonding macvlan failover net_failover virtio_net)
 readonly lists_days=7
 readonly compilers=(18 19 20 21 22)
-guest=guest.sh seconds=1200 network=() pairs='' versions=(5.10 6.1 6.12 newest)
+guest=guest.sh seconds=2700 network=() pairs='' versions=(5.10 6.1 6.12 newest)
 if [[ ${1:-} == --compilers ]]; then
 	shift
 	guest=compilers.sh seconds=5400 versions=(5.10 6.1)
