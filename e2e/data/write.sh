@@ -7,7 +7,8 @@
 # assigns service addresses to the replica, also of version 5. CHECKS=1 adds what version 7 brought: in the snapshot, a node has left UDP
 # services, and a new and a changed service wait for their checks; one has a policy and a dialogue, and one a group, which has
 # addresses of a pool. The log after it has their results, a confirmed failure and another claim.
-# SOURCES=1 adds what version 8 brought: in the log, a group's source defines a node from a file.
+# SOURCES=1 adds what version 8 brought: in the log, a group's source defines a node from a file. The snapshot has a reserved pool, a
+# bound group, a check with a fallback, a node with two addresses and a service with withdraw_after.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -52,6 +53,7 @@ protocol = "udp"
 port = ${PORTS:-10000}
 TOML
 [[ -z ${CHECKS:-} ]] || printf '[[pools]]\nname = "public"\naddresses = ["198.51.100.16/28", "2001:db8:1::/64"]\n' >>"$work/lb.toml"
+[[ -z ${SOURCES:-} ]] || printf '[[pools]]\nname = "reserved"\naddresses = ["198.51.100.32/28"]\nauto_assign = false\n' >>"$work/lb.toml"
 sed -i '/^clients_port/d' "$work/lb.toml"
 [[ -z ${FAILOVER:-} ]] || sed -i "/^\[public_interface\]/a failover = \"$FAILOVER\"" "$work/lb.toml"
 [[ -z ${CHECKS:-} ]] || sed -i '/^\[node_health\]/a min_routable = 1' "$work/lb.toml"
@@ -68,6 +70,13 @@ within 30 routable 2 || { tail "$work"/*log; exit 1; }
 api services --json '{"name":"dns","port":53,"protocol":"udp","addresses":["2001:db8::53"]}'
 api nodes/node-1/weight -X PUT --json '{"weight":50}'
 api 'blacklist?force=true' --json '{"node":"node-2","duration":"30d","reason":"a ban"}'
+if [[ -n ${SOURCES:-} ]]; then
+	api services --json '{"name":"spare","port":8445}'
+	(in_ns lb-1 "$bin/galectl" node add two-addresses 10.98.2.78 --second-ip fd98:2::78 --service spare) >/dev/null
+	api groups/bound -X PUT --json '{"services":[{"name":"site","port":8444,"addresses":["198.51.100.2","2001:db8::2"],"withdraw_after":"10s",
+		"check":{"type":"http","port":10256,"fallback_port":30080}}]}'
+	api groups/bound/binding -X PUT --json '{"controller":"6f1c0b52-3d0e-4c57-9a41-7be2d1c0a9e4:galelb.io/lb"}'
+fi
 if [[ -n ${CHECKS:-} ]]; then
 	# The node leaves the UDP services.
 	kill -KILL "${nodes[1]}"
@@ -80,6 +89,7 @@ if [[ -n ${CHECKS:-} ]]; then
 	api groups/team -X PUT --json '{"services":[{"name":"shop","port":8443,"scheduler":"least_connections"}]}'
 	claim '{"key":"freed","family":"ipv4"},{"key":"kept","family":"ipv6"}'
 	claim '{"key":"kept","family":"ipv6"}'
+	in_ns node-1 "$here/../http_node.py" node-1 10.98.2.11 8081 >"$work/server.log" 2>&1 &
 	# min_routable keeps the silent node, so the services wait for its results.
 	kill -STOP "${nodes[1]}"
 	api services --json '{"name":"mail","port":25}'
