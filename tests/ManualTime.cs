@@ -9,6 +9,7 @@ public sealed class ManualTime : TimeProvider
 
     /// <summary>The first timestamp. Like a real one it is not zero, and small enough for exact conversions to TimeSpan.</summary>
     private static readonly TimeSpan Uptime = TimeSpan.FromDays(1);
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
     private readonly List<ManualTimer> _timers = [];
@@ -57,7 +58,9 @@ public sealed class ManualTime : TimeProvider
             _wrong = by;
     }
 
-    /// <summary>Waits for a condition. It is checked again whenever a timer is set or ends.</summary>
+    /// <summary>
+    /// Waits for a condition. It is checked again whenever a timer is set or ends, and in between, since a result may follow its timer.
+    /// </summary>
     public async Task UntilAsync(Func<bool> condition)
     {
         while (true)
@@ -67,7 +70,7 @@ public sealed class ManualTime : TimeProvider
                 changed = _changed.Task;
             if (condition())
                 return;
-            await changed;
+            await Task.WhenAny(changed, Task.Delay(RecheckInterval));
         }
     }
 
