@@ -121,6 +121,9 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         (await Cluster.Api(1).RingAsync("second")).Keys.Should().BeEquivalentTo([.. others, "node-4"]);
 
         await Cluster.Api(1).WriteAsync(HttpMethod.Put, Service + Wait, Second(Closed));
+        (await Cluster.Api(2).RingAsync("second")).Keys.Should().HaveCount(4, "the port refuses on all nodes, so the change is held");
+
+        await Cluster.Api(1).WriteAsync(HttpMethod.Put, $"{Service}{Wait}&force=true", Second(Closed));
         (await Cluster.Api(2).RingAsync("second")).Keys.Should().BeEquivalentTo(others);
         await Cluster.Api(1).WriteAsync(HttpMethod.Delete, Service);
 

@@ -217,7 +217,7 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
 
         (await Cluster.Node(last).TerminateAsync()).Should().Be(0);
 
-        (await LoopbackAsync(last)).Should().NotContain($"{_direct.Address}/");
+        await ShouldGiveBackAsync(last, _direct.Address);
         await Cluster.WaitForRoutableAsync(5, Cluster.AllReplicas);
         (await ClientRequests.ManyAsync(_direct, 60))
             .Should().OnlyContain(answer => answer.Failure == null && answer.Node != $"node-{last}");
@@ -295,7 +295,7 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
 
         (await Cluster.Node(last).TerminateAsync()).Should().Be(0);
 
-        (await LoopbackAsync(last)).Should().NotContain($"{_tunnelled.Address}/");
+        await ShouldGiveBackAsync(last, _tunnelled.Address);
         await ShouldBeGoneAsync(program);
         await Cluster.WaitForRoutableAsync(5, Cluster.AllReplicas);
         (await ClientRequests.ManyAsync(_tunnelled, 60))
@@ -366,6 +366,10 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
             await test();
         },
         name);
+
+    /// <summary>A node keeps the address while connections of an earlier test are closing.</summary>
+    private static Task ShouldGiveBackAsync(int node, IPAddress address) =>
+        Eventually.HoldsAsync($"node-{node} gives {address} back", async () => !(await LoopbackAsync(node)).Contains($"{address}/"));
 
     private async Task ForgetPathsAsync()
     {
