@@ -368,7 +368,7 @@ public abstract class WireTests(ClusterFixture fixture, AddressFamily family) : 
         name);
 
     /// <summary>A node keeps the address while connections of an earlier test are closing.</summary>
-    private static Task ShouldGiveBackAsync(int node, IPAddress address) =>
+    private static Task<TimeSpan> ShouldGiveBackAsync(int node, IPAddress address) =>
         Eventually.HoldsAsync($"node-{node} gives {address} back", async () => !(await LoopbackAsync(node)).Contains($"{address}/"));
 
     private async Task ForgetPathsAsync()
