@@ -66,6 +66,8 @@ internal sealed class NodeConfig(ClusterMachine machine, Func<IReadOnlyCollectio
             ServiceConfig defined = Describe(service.Definition, state);
             if (service.Pending is { Former: not null } change)
                 (defined.FormerTargetPort, defined.FormerTargetPortSet) = (change.TargetPort, change.TargetPortSet);
+            else if (service.Pending is { IsNew: false })
+                (defined.FormerTargetPort, defined.FormerTargetPortSet) = (defined.TargetPort, defined.TargetPortSet);
             response.Services.Add(service.IsHeld ? Describe(service.Checked, state) : defined);
             if (service.IsHeld)
                 response.Trials.Add(defined);

@@ -46,7 +46,7 @@ internal static class CheckPlan
     }
 
     /// <summary>The ports to which pending changes would send clients, unless the check of their service uses them.</summary>
-    /// <param name="closed">New ports that have refused so far. They stay after the change has taken effect.</param>
+    /// <param name="closed">New ports that have refused so far. They stay after a change, unless it is forced.</param>
     public static ImmutableArray<PortTarget> NewPorts(
         NodeOptions options, IReadOnlyCollection<ServiceConfig> services, IPAddress own, ImmutableArray<PortTarget> checkedPorts,
         ImmutableArray<PortTarget> closed) =>
@@ -54,7 +54,7 @@ internal static class CheckPlan
         .. from service in Mine(options, services)
            where IsChecked(service) && service is { Forwarding: "l4", TargetPort: > 0 and <= ushort.MaxValue }
            let port = new PortTarget(service.Name, new IPEndPoint(own, PortOf(options.Node, service)))
-           where ChangesPort(options.Node, service) || closed.Contains(port)
+           where ChangesPort(options.Node, service) || (service.FormerTargetPort == 0 && closed.Contains(port))
            where !checkedPorts.Any(other => other.Service == port.Service && other.EndPoint.Equals(port.EndPoint))
            select port,
     ];

@@ -229,7 +229,7 @@ public sealed class HeldChangeTests : IAsyncLifetime
 
     [Theory]
     [InlineData(false, 80u)]
-    [InlineData(true, 0u)]
+    [InlineData(true, 81u)]
     public void Config_OfANewPort_NamesTheFormerOneUnlessItIsForced(bool force, uint former)
     {
         Put(Moved, force);
