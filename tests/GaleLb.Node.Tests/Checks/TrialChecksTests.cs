@@ -64,5 +64,9 @@ public sealed class TrialChecksTests
         trials.Read()!.Passed.Should().BeEmpty("the port still refuses after the change has taken effect");
         await trials.UseAsync([new(wrong) { FormerTargetPort = 0, TargetPort = port }], IPAddress.Loopback, CancellationToken.None);
         trials.Read()!.Passed.Should().Equal("wrong");
+        await trials.UseAsync([wrong], IPAddress.Loopback, CancellationToken.None);
+        trials.Read()!.Passed.Should().BeEmpty();
+        await trials.UseAsync([new(wrong) { FormerTargetPortSet = true }], IPAddress.Loopback, CancellationToken.None);
+        trials.Read()!.Passed.Should().Equal(["wrong"], "a forced change ends the tries");
     }
 }
