@@ -82,6 +82,12 @@ struct gale_link {
 	__u16 mtu;
 };
 
+/* A prefix of an IPv4 address, or of the first half of an IPv6 address, in network order. If both are 0, it has no client. */
+struct gale_network {
+	__u64 address;
+	__u64 host_mask;
+};
+
 /* Value of machine (ARRAY of one). The keys of own_addresses (HASH) are the addresses of both sides, and those added to lo. */
 struct gale_machine {
 	__u8 public_mac[6];
@@ -93,6 +99,9 @@ struct gale_machine {
 	__u64 endings[GALE_ENDING_WORDS]; /* of own_addresses; bits as in control_ports */
 
 	struct gale_link public_links[GALE_PUBLIC_LINKS_MAX]; /* in no order, with gaps: each keeps its element across restarts */
+
+	struct gale_network usual_v4[GALE_USUAL_NETWORKS_MAX]; /* clients whose answers need no look at client_routes */
+	struct gale_network usual_v6[GALE_USUAL_NETWORKS_MAX];
 };
 
 /* Value of config (ARRAY of one): settings that can change at run time. */
@@ -139,6 +148,7 @@ GALE_ASSERT_SIZE(gale_source_ports, 8200);
 GALE_ASSERT_SIZE(gale_config, 364);
 GALE_ASSERT_SIZE(gale_options, 60);
 GALE_ASSERT_SIZE(gale_link, 12);
-GALE_ASSERT_SIZE(gale_machine, 752);
+GALE_ASSERT_SIZE(gale_machine, 880);
+GALE_ASSERT_SIZE(gale_network, 16);
 
 #endif

@@ -39,13 +39,32 @@ static __always_inline __u32 route_hash(const struct gale_flow *flow)
 	return hash >> 16;
 }
 
+static __always_inline int is_in_usual_network(const struct gale_address *client, __u32 is_ipv4)
+{
+	__u64 head = is_ipv4 ? client->word[3] : client->word[0] | (__u64)client->word[1] << 32;
+	struct gale_machine *own = machine_lookup();
+	const struct gale_network *networks;
+
+	if (!own)
+		return 0;
+	networks = is_ipv4 ? own->usual_v4 : own->usual_v6;
+	for (int i = 0; i < GALE_USUAL_NETWORKS_MAX; i++) {
+		if ((head & ~networks[i].host_mask) == networks[i].address)
+			return 1;
+	}
+	return 0;
+}
+
 static __noinline struct gale_route_hop *route_lookup(const struct gale_flow *flow, __u32 is_ipv4, __u32 flags)
 {
 	struct gale_route_key key = { GALE_ROUTE_HEAD_BITS + 128, is_ipv4, GALE_ROUTE_VIEW_SOURCES, flow->source };
-	struct gale_route *route = flags & GALE_CONFIG_ROUTE_VIEWS ? bpf_map_lookup_elem(&client_routes, &key) : NULL;
+	struct gale_route *route;
 	__u64 position = 0;
 	__u32 hash;
 
+	if (is_in_usual_network(&flow->destination, is_ipv4))
+		return NULL;
+	route = flags & GALE_CONFIG_ROUTE_VIEWS ? bpf_map_lookup_elem(&client_routes, &key) : NULL;
 	key.view = route ? route->view : GALE_ROUTE_VIEW_COMMON;
 	key.address = flow->destination;
 	route = bpf_map_lookup_elem(&client_routes, &key);

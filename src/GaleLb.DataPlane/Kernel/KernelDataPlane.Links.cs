@@ -46,8 +46,8 @@ public sealed partial class KernelDataPlane
         ImmutableArray<Link> links = [.. _publicLinks.Select(Present)];
         KernelMaps maps = _programs.Maps;
         IPAddress[] addresses = MachineValue.Addresses(network, links, _privateLink);
-        maps.Machine.TryLookUp(0u, out GaleMachine former);
-        maps.WriteMachine(MachineValue.Build(links, Present(_privateLink), addresses, former), addresses);
+        maps.WriteOwnAddresses(addresses);
+        maps.ChangeMachine(former => MachineValue.Build(links, Present(_privateLink), addresses, former));
         maps.ChangeConfig(config => ConfigValue.WithPublic(config, links));
         if (links.Length == 1 || _hasTakenOver)
             WriteFirstMac();

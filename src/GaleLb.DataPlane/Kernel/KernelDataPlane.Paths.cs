@@ -116,8 +116,11 @@ public sealed partial class KernelDataPlane : IPathObserver
         (GaleAddress address, GaleAddress mask) = _options.PrivateSubnet;
         int length = (int)UInt128.PopCount(Prefix.Of(mask.ToIPAddress()).Bits);
         Prefix? subnet = length == 0 ? null : Prefix.Of(address.ToIPAddress()).Cut(length);
-        ClientRouteMap map = new(
-            maps.ClientRoutes, flags => maps.ChangeConfig(config => config with { Flags = (config.Flags & ~RouteFlags) | flags }));
+        ClientRouteMap map = new(maps.ClientRoutes, plan =>
+        {
+            maps.ChangeMachine(plan.WithUsualNetworks);
+            maps.ChangeConfig(config => config with { Flags = (config.Flags & ~RouteFlags) | plan.Flags });
+        });
         return new ClientRouteMonitor(new([.. _publicLinks.Select(link => link.Ifindex)], _privateLink.Ifindex, subnet), map.Write, _time);
     }
 

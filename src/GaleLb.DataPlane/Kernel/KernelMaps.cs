@@ -196,10 +196,16 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         SetFlag(GaleConfigFlag.ReplicaMacs, on: senders.Macs.Count > 0);
     }
 
-    public void WriteMachine(GaleMachine value, IEnumerable<IPAddress> addresses)
-    {
+    public void WriteOwnAddresses(IEnumerable<IPAddress> addresses) =>
         WriteKeys<GaleAddress>(OwnAddresses, [.. addresses.Select(GaleAddress.From)]);
-        Machine.Update(0u, value);
+
+    public void ChangeMachine(Func<GaleMachine, GaleMachine> change)
+    {
+        lock (_configuring)
+        {
+            Machine.TryLookUp(0u, out GaleMachine machine);
+            Machine.Update(0u, change(machine));
+        }
     }
 
     /// <summary>Frees the memory of retired rings.</summary>

@@ -263,7 +263,7 @@ public partial record struct GaleLink
 }
 
 /// <summary>Value of machine (ARRAY of one). The keys of own_addresses (HASH) are the addresses of both sides, and those added to lo.</summary>
-[StructLayout(LayoutKind.Explicit, Size = 752)]
+[StructLayout(LayoutKind.Explicit, Size = 880)]
 public partial struct GaleMachine
 {
     [FieldOffset(0)] public MacAddress PublicMac;
@@ -277,6 +277,9 @@ public partial struct GaleMachine
     [FieldOffset(48)] public InlineArray64<ulong> Endings;
     /// <summary>in no order, with gaps: each keeps its element across restarts</summary>
     [FieldOffset(560)] public InlineArray16<GaleLink> PublicLinks;
+    /// <summary>clients whose answers need no look at client_routes</summary>
+    [FieldOffset(752)] public InlineArray4<GaleNetwork> UsualV4;
+    [FieldOffset(816)] public InlineArray4<GaleNetwork> UsualV6;
 }
 
 /// <summary>Value of service_members (HASH by 65,536 times first_id, plus a position from 0): a node of a service with least_connections.</summary>
@@ -297,6 +300,14 @@ public partial record struct GaleMove
     [FieldOffset(8)] public ulong Moved;
     /// <summary>flows that did not fit into the new table</summary>
     [FieldOffset(16)] public ulong Lost;
+}
+
+/// <summary>A prefix of an IPv4 address, or of the first half of an IPv6 address, in network order. If both are 0, it has no client.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 16)]
+public partial record struct GaleNetwork
+{
+    [FieldOffset(0)] public ulong Address;
+    [FieldOffset(8)] public ulong HostMask;
 }
 
 /// <summary>Value of next_hops (ARRAY by node index): this replica's next hop to the node.</summary>
@@ -835,6 +846,7 @@ public static class GaleLimit
     public const int ServicesMax = 4096;
     public const int SourcesMax = 8;
     public const int PublicLinksMax = 16;
+    public const int UsualNetworksMax = 4;
     /// <summary>65,536 ports as bits of 64-bit words</summary>
     public const int PortWords = 1024;
     /// <summary>of source ports</summary>

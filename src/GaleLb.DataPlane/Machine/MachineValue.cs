@@ -32,6 +32,8 @@ internal static class MachineValue
             PrivateMtu = ushort.CreateSaturating(privateLink.Mtu),
             FixedSourceV4 = GaleAddress.From(FixedSources.V4),
             FixedSourceV6 = GaleAddress.From(FixedSources.V6),
+            UsualV4 = former.UsualV4,
+            UsualV6 = former.UsualV6,
         };
         foreach (IPAddress address in addresses)
         {

@@ -4,8 +4,8 @@ using GaleLb.DataPlane.Native;
 namespace GaleLb.DataPlane.Routing;
 
 /// <summary>Writes plans to the map client_routes. Not thread-safe.</summary>
-/// <param name="setFlags">Replaces <see cref="ClientRoutePlan.AllFlags"/> in the map config.</param>
-internal sealed class ClientRouteMap(BpfMap map, Action<GaleConfigFlag> setFlags)
+/// <param name="activate">Writes the flags and the usual networks of a plan, which decide who is looked up.</param>
+internal sealed class ClientRouteMap(BpfMap map, Action<ClientRoutePlan> activate)
 {
     /// <summary>Null if the map has the entries of an earlier process, or of a write that has failed.</summary>
     private ClientRoutePlan? _written;
@@ -25,8 +25,7 @@ internal sealed class ClientRouteMap(BpfMap map, Action<GaleConfigFlag> setFlags
                 map.Update(key, plan.Entries[key]);
         }
 
-        if (plan.Flags != before?.Flags)
-            setFlags(plan.Flags);
+        activate(plan);
         foreach (GaleRouteKey key in InOrder(present.Except(plan.Entries.Keys)).Reverse())
             map.Delete(key);
         _written = plan;

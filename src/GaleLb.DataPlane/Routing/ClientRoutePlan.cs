@@ -19,6 +19,8 @@ internal sealed class ClientRoutePlan
     private static readonly Prefix UniqueLocal = Prefix.Of([0xfc], 7), LinkLocal = Prefix.Of([0xfe, 0x80], 10);
     private static readonly Prefix Multicast = Prefix.Of([0xff], 8);
 
+    private readonly List<(bool IsIPv6, Prefix Network)> _usual = [];
+
     public ClientRoutePlan(params IEnumerable<ClientRouting> versions)
     {
         foreach (ClientRouting routing in versions)
@@ -32,6 +34,20 @@ internal sealed class ClientRoutePlan
     /// <summary>Why an IP version is left out; null if none is.</summary>
     public string? Warning { get; private set; }
 
+    /// <summary>Replaces the networks whose clients need no look-up.</summary>
+    public GaleMachine WithUsualNetworks(GaleMachine machine)
+    {
+        Fill(machine.UsualV4, isIPv6: false);
+        Fill(machine.UsualV6, isIPv6: true);
+        return machine;
+
+        void Fill(Span<GaleNetwork> elements, bool isIPv6)
+        {
+            elements.Clear();
+            _usual.Where(usual => usual.IsIPv6 == isIPv6).Select(usual => NetworkOf(usual.Network)).ToArray().CopyTo(elements);
+        }
+    }
+
     private void Add(ClientRouting routing)
     {
         Prefix[] sources = [.. routing.Sources], clients = [.. routing.Clients];
@@ -44,8 +60,8 @@ internal sealed class ClientRoutePlan
 
         (Prefix Source, Prefix Client, ClientHop[] Hops)[] choices =
             [.. from source in sources from client in clients select (source, client, routing.Choose(source, client))];
-        GaleConfigFlag flags = choices.Where(choice => !routing.IsUsual(choice.Client, choice.Hops))
-            .Aggregate(GaleConfigFlag.None, (all, choice) => all | FlagsOf(routing.IsIPv6, choice.Client));
+        HashSet<Prefix> exceptions = [.. choices.Where(c => !routing.IsUsual(c.Client, c.Hops)).Select(c => c.Client)];
+        GaleConfigFlag flags = exceptions.Aggregate(GaleConfigFlag.None, (all, client) => all | FlagsOf(routing.IsIPv6, client));
         if (flags == GaleConfigFlag.None)
             return;
         Flags |= sources.Length > 1 ? flags | GaleConfigFlag.RouteViews : flags;
@@ -54,7 +70,28 @@ internal sealed class ClientRoutePlan
             Entries[KeyOf(routing.IsIPv6, GaleRouteLimit.ViewSources, source)] = new GaleRoute { View = views[source] };
         foreach ((Prefix source, Prefix client, ClientHop[] hops) in choices)
             Entries[KeyOf(routing.IsIPv6, views[source], client)] = ValueOf(hops);
+        exceptions.UnionWith(choices.Where(choice => choice.Hops.Length == 0).Select(choice => choice.Client));
+        AddUsualNetworks(routing.IsIPv6, clients, exceptions);
     }
+
+    /// <summary>Takes the largest networks that contain no exception.</summary>
+    private void AddUsualNetworks(bool isIPv6, Prefix[] clients, HashSet<Prefix> exceptions)
+    {
+        const int LengthMax = 64, TriedMax = 64;
+        Prefix[] free =
+        [
+            .. clients.Except(exceptions).Where(client => client.Length <= LengthMax && FlagsOf(isIPv6, client) != GaleConfigFlag.None)
+                .OrderBy(client => (client.Length, client.Bits)).Take(TriedMax).Where(client => !exceptions.Any(client.Contains)),
+        ];
+        _usual.AddRange(free.Where(client => free.Count(other => other.Contains(client)) == 1)
+            .Take(GaleLimit.UsualNetworksMax).Select(client => (isIPv6, client)));
+    }
+
+    private static GaleNetwork NetworkOf(Prefix prefix) => new()
+    {
+        Address = BitConverter.ToUInt64(prefix.ToBytes()),
+        HostMask = ~BitConverter.ToUInt64(new Prefix(UInt128.MaxValue, 128).Cut(prefix.Length).ToBytes()),
+    };
 
     /// <summary>Routes to private IPv6 networks are common, and must not slow down the clients with global addresses.</summary>
     private static GaleConfigFlag FlagsOf(bool isIPv6, Prefix client)

@@ -56,6 +56,21 @@ public sealed class ClientRouteMonitorTests : IDisposable
     }
 
     [RootTheory]
+    [InlineData("route add 198.51.100.0/24 via 10.1.0.3", "198.0.0.0/8 10.1.0.0/24")]
+    [InlineData("route add blackhole 198.51.100.0/24", "10.1.0.0/24")]
+    [InlineData("rule add from 192.0.2.1 prohibit", "")]
+    public void Start_NoDefaultRoute_SparesPublicNetworksTheLookUp(string command, string networks)
+    {
+        Start($"route add 198.0.0.0/8 via 10.1.0.2; {command}").Dispose();
+
+        GaleMachine machine = _plan.WithUsualNetworks(default);
+
+        IEnumerable<string> usual = ((ReadOnlySpan<GaleNetwork>)machine.UsualV4).ToArray().Where(network => network.Address != 0)
+            .Select(network => $"{new IPAddress((long)network.Address)}/{ulong.PopCount(~network.HostMask)}");
+        string.Join(' ', usual).Should().Be(networks);
+    }
+
+    [RootTheory]
     [InlineData("route add ::/0 via fd02::2")]
     [InlineData("route add unreachable ::/0")]
     public void Find_LargeTableOnTheOnlyPublicInterface_LeavesTheGatewayToTheKernel(string lastResort)
