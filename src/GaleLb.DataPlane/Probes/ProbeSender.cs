@@ -37,7 +37,9 @@ internal sealed class ProbeSender(FrameSocket socket, BpfMappedArray answers, us
             if (_disposed || _freeSlots.Count < 2)
                 return Task.FromResult(new ProbeResult(ProbeAnswer.Unknown));
             Syn[] syns = [NewSyn(controlPort), NewSyn((ushort)(LowPortFirst + RandomNumberGenerator.GetInt32(LowPorts)))];
-            return _running[route] = Task.Run(() => RunAsync(route, syns));
+            // The caller's scheduler limits the share of the thread pool that probes take.
+            return _running[route] = Task.Factory
+                .StartNew(() => RunAsync(route, syns), CancellationToken.None, TaskCreationOptions.None, TaskScheduler.Current).Unwrap();
         }
     }
 

@@ -31,6 +31,10 @@ internal sealed class PathMonitor(
     private readonly ProbeDiagnosis _probes = new(observer, hasSourceNat);
     private Dictionary<ClientPath, SuspectPath> _suspects = [];
 
+    /// <summary>Hundreds of probes in the queue of the thread pool would delay each message of the replicas, and so end leases.</summary>
+    private readonly TaskScheduler _inTurn =
+        new ConcurrentExclusiveSchedulerPair(TaskScheduler.Default, maxConcurrencyLevel: 1, maxItemsPerTask: 8).ExclusiveScheduler;
+
     /// <summary>For the addresses that have suspects: another node that has passed its probes in the last round.</summary>
     private Dictionary<ClientPath, ClientPath> _working = [];
 
@@ -106,7 +110,7 @@ internal sealed class PathMonitor(
         if (outcomes.Length == 0)
             return outcomes;
         ILookup<string, ServiceRow> rows = table.Services.ToLookup(row => row.Name, StringComparer.Ordinal);
-        ParallelOptions limits = new() { MaxDegreeOfParallelism = SuspectsMax, CancellationToken = stop };
+        ParallelOptions limits = new() { MaxDegreeOfParallelism = SuspectsMax, TaskScheduler = _inTurn, CancellationToken = stop };
         await Parallel.ForAsync(0, outcomes.Length, limits, async (index, stopped) =>
         {
             ClientPath path = outcomes[index].Path;
