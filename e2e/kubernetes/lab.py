@@ -51,7 +51,7 @@ class Lab:
             for n, node in enumerate(example["nodes"], 1):
                 node["ip"] = self.prod.control_address(n)
         self.gale = Replicas(self.files, example if layout.api_behind_galelb else {}, one_file=layout.shared)
-        # Three replicas with ten times the ordinary share would starve the kube-proxies of a low priority, which then fail their checks.
+        # While hundreds of Services are created, replicas with ten times the ordinary share would starve the kube-proxies.
         self.gale.may_raise_priority = layout.workers < LARGE.workers
         if layout.chart:
             self.gale = Release(self.files, self.prod)

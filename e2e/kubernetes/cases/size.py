@@ -60,6 +60,7 @@ def many_services(run: Run) -> None:
         return run.gale.last_index() - first
 
     becomes("the log entries in 5 s, once all kube-proxies have caught up", count_new_entries, 0, seconds=90)
+    run.gale.raise_priority()
 
     times: dict[str, list[float]] = {"a node gets a further pod": [], "a node loses its pods": [], "a node gets its first pod": []}
     for n in (9, 111, 189):  # Local ones whose third worker is one of the PROMPT_WORKERS
