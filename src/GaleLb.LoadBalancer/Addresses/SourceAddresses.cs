@@ -78,7 +78,10 @@ internal sealed class SourceAddresses(
         // The state of the next attempt may be the same.
         if (refusal is not null)
             _seen = null;
-        if (refusal is not null && refusal != _refusal)
+        bool isNews = refusal is not null && refusal != _refusal;
+        if (isNews && result.Answer is null)
+            log.LogWarning("A change of this replica's source addresses was not committed ({Reason}); retrying", refusal);
+        else if (isNews)
             log.LogError("source_addresses cannot be used, so this replica takes no service addresses: {Reason}; retrying", refusal);
         _refusal = refusal;
     }
