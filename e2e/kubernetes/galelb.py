@@ -21,7 +21,6 @@ POOLS = {
     "small": ["10.98.9.241-10.98.9.242"],
     "foreign": ["10.98.9.250"],  # no cluster's token may use it
 }
-DEFAULT_NICE = -10
 DATA = f"/dev/shm/{PREFIX}data"  # a disk that compilers use may take seconds for a sync
 GROUPS = ("prod", "staging")
 ALLOWED_POOLS = ["public", "small"]
@@ -109,13 +108,6 @@ class Replicas(Program):
         self.may_raise_priority = True
         self.log_offsets = dict.fromkeys(REPLICAS, 0)
         self.tokens = {name: secrets.token_hex(16) for name in ("admin", *GROUPS)}
-
-    def raise_priority(self) -> None:
-        """Gives the replicas the priority that they take by default."""
-        for process in self.processes.values():
-            os.setpriority(os.PRIO_PGRP, process.pid, DEFAULT_NICE)
-            if (session := pathlib.Path(f"/proc/{process.pid}/autogroup")).exists():
-                session.write_text(str(DEFAULT_NICE))
 
     def command(self, n: int) -> list[object]:
         if not self.one_file:

@@ -54,6 +54,14 @@ def start(machine: str, log: pathlib.Path, *command: object, low_priority: bool 
             stderr=output, start_new_session=not low_priority, process_group=0 if low_priority else None)
 
 
+def raise_priority(process: subprocess.Popen[bytes]) -> None:
+    """Gives a program that has its own session the priority that gale-lb takes by default."""
+    nice = -10
+    os.setpriority(os.PRIO_PGRP, process.pid, nice)
+    if (session := pathlib.Path(f"/proc/{process.pid}/autogroup")).exists():
+        session.write_text(str(nice))
+
+
 def kill_processes(machine: str) -> None:
     for process in call("ip", "netns", "pids", PREFIX + machine).split():
         with contextlib.suppress(ProcessLookupError):

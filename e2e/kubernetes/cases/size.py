@@ -5,7 +5,7 @@ import time
 import clients
 from checks import becomes, expect, stays
 from lab import LARGE
-from network import REPLICAS
+from network import REPLICAS, raise_priority
 from rest import Json
 from services import LOCAL, Service, addresses_in
 from suite import Run, case
@@ -60,7 +60,10 @@ def many_services(run: Run) -> None:
         return run.gale.last_index() - first
 
     becomes("the log entries in 5 s, once all kube-proxies have caught up", count_new_entries, 0, seconds=90)
-    run.gale.raise_priority()
+    # A node gets connections only after its kube-proxy has answered, which would not compete with three replicas on a real machine.
+    prompt = [worker.proxy for worker in run.prod.workers if worker.proxy and not worker.low_priority]
+    for process in (*run.gale.processes.values(), *run.controllers.processes.values(), *prompt):
+        raise_priority(process)
 
     times: dict[str, list[float]] = {"a node gets a further pod": [], "a node loses its pods": [], "a node gets its first pod": []}
     for n in (9, 111, 189):  # Local ones whose third worker is one of the PROMPT_WORKERS
