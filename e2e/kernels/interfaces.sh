@@ -61,6 +61,31 @@ check_through "bonds of cards (802.3ad)" 802.3ad:802.3ad native "$cards"
 check_through "bonds of cards (active-backup)" active-backup:active-backup tc "$cards"
 check_through "bonds of cards (active-backup) on the private side" plain:active-backup native "$cards"
 
+# The public interfaces are a card and a VLAN on it, which has the same MAC address. The replica has only routes in the VLAN.
+on_a_trunk() {
+	local machine
+	GALE_CARDS=$cards "${topology[@]}" -d plain:plain replica 1 || return
+	for machine in lb-1 client; do ip -n "$prefix$machine" link add link pub name pub.20 up type vlan id 20 || return; done
+	ip -n "${prefix}client" address add 10.98.20.100/24 dev pub.20
+	ip -n "${prefix}client" address add fd98:20::100/64 dev pub.20 nodad
+	ip -n "${prefix}lb-1" route add 10.98.20.0/24 dev pub.20
+	ip -n "${prefix}lb-1" route add fd98:20::/64 dev pub.20
+	mkdir -p "$work/trunk"
+	shared_config | sed 's/"pub"/["pub", "pub.20"]/; s/"fd98:1::51"/&, "10.98.20.51", "fd98:20::51"/; s,/shared",/trunk",' >"$work/trunk.toml"
+	daemon lb-1 trunk "$root/bin/gale-lb" --config "$work/trunk.toml"
+	moves_trunk_bulk && is_unharmed
+}
+
+moves_trunk_bulk() {
+	local way address
+	for way in 10.98.{1,20}.51=node-1 '[fd98:'{1,20}'::51]=node-2'; do
+		address=${way%=*}
+		within 400 in_ns client curl -gfsS --max-time 10 "http://$address:8080/" || return
+		in_ns client timeout 300 python3 "$root/e2e/kernels/bulk.py" "${address//[][]/}" "${way#*=}" 1000000 || return
+	done
+}
+! is_selected trunk:plain || check "a card and its VLAN as public interfaces" on_a_trunk
+
 # A node may be behind another interface than the private one, to which XDP cannot redirect: the replica ends, and chooses TC when it is started again.
 by_another_way() {
 	GALE_CARDS=$cards "${topology[@]}" -d plain:plain replica 1 || return
