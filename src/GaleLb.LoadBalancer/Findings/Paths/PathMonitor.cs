@@ -110,7 +110,7 @@ internal sealed class PathMonitor(
         if (outcomes.Length == 0)
             return outcomes;
         ILookup<string, ServiceRow> rows = table.Services.ToLookup(row => row.Name, StringComparer.Ordinal);
-        ParallelOptions limits = new() { MaxDegreeOfParallelism = SuspectsMax, TaskScheduler = _inTurn, CancellationToken = stop };
+        ParallelOptions limits = new() { MaxDegreeOfParallelism = SuspectsMax, CancellationToken = stop };
         await Parallel.ForAsync(0, outcomes.Length, limits, async (index, stopped) =>
         {
             ClientPath path = outcomes[index].Path;
@@ -120,7 +120,9 @@ internal sealed class PathMonitor(
             NodeRecord node = state.Nodes[path.Node];
             if (path.IsToSecond(state))
                 node = node with { Place = node.SecondPlace };
-            outcomes[index].Outcome = await _probes.RunAsync(service, node, isOfGroup, _suspects.ContainsKey(path)).WaitAsync(stopped);
+            outcomes[index].Outcome = await Task.Factory.StartNew(
+                () => _probes.RunAsync(service, node, isOfGroup, _suspects.ContainsKey(path)), stopped, TaskCreationOptions.None, _inTurn)
+                .Unwrap().WaitAsync(stopped);
         });
         return outcomes;
     }

@@ -75,6 +75,25 @@ public sealed class ProbeFindingTests
     }
 
     [Fact]
+    public async Task Round_WhileProbesWait_SendsTheOthersOnOneThreadAtATime()
+    {
+        await using WatchedPaths paths = new(nodes: 20);
+        TaskCompletionSource allSent = new();
+        int threads = 0;
+        paths.BeforeAnswer = () =>
+        {
+            threads = Math.Max(threads, TaskScheduler.Current.MaximumConcurrencyLevel);
+            if (paths.Sent.Count == 20)
+                allSent.SetResult();
+            return allSent.Task;
+        };
+
+        (await paths.RunAsync(2).WaitAsync(TimeSpan.FromMinutes(1))).Should().BeEmpty();
+
+        threads.Should().Be(1);
+    }
+
+    [Fact]
     public async Task Round_FirstOneWithABypassedNode_KeepsItOut()
     {
         await using WatchedPaths paths = new();

@@ -66,6 +66,8 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
 
     public Func<NodeProbe, ProbeAnswer> Answers { get; set; } = _ => ProbeAnswer.Accepted;
 
+    public Func<Task> BeforeAnswer { get; set; } = () => Task.CompletedTask;
+
     public ImmutableArray<IPAddress?> Sources { get; set; } = [Source];
 
     /// <summary>The packets of each round that are no SYNs.</summary>
@@ -121,10 +123,11 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
 
     public ImmutableArray<IPAddress?> SourcesFor(NodeIndex node, IPAddress address) => Sources;
 
-    public Task<ProbeResult> ProbeAsync(NodeProbe probe)
+    public async Task<ProbeResult> ProbeAsync(NodeProbe probe)
     {
         Sent.Enqueue(probe);
-        return Task.FromResult(new ProbeResult(Answers(probe), Mss: 1460, Length: 1500));
+        await BeforeAnswer();
+        return new ProbeResult(Answers(probe), Mss: 1460, Length: 1500);
     }
 
     public ValueTask DisposeAsync() => Monitor.DisposeAsync();
