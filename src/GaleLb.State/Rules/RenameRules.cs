@@ -133,6 +133,7 @@ internal static class RenameRules
             {
                 IEnumerable<string> known = node.NotServing.Where(t.State.Services.ContainsKey);
                 t.PutNode(node, node with { NotServing = NodeDescription.Canonical([.. known, name]) });
+                SecondAddressRules.Await(t, t.State.Nodes[node.Name], [service]);
             }
         }
     }

@@ -4,6 +4,7 @@ using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Preview;
 using GaleLb.State.Services;
+using GaleLb.State.Settings;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Tests.Nodes;
@@ -220,6 +221,22 @@ public sealed class SecondAddressTests
         _cluster.Apply(new DefineNode(Dual));
 
         _cluster.Node("a").SecondNotServing.Should().Equal("shop");
+    }
+
+    [Fact]
+    public void Apply_RenamedServiceGetsTheNode_AwaitsItsCheckAtTheSecondAddress()
+    {
+        ClusterSettings file = _cluster.State.Baseline;
+        ServiceDefinition shop = Cluster.Service("shop", 81, "192.0.2.50", "fd00::50");
+        Add(shop with { Nodes = new([new("node-1")]) });
+        _cluster.Pass("shop");
+
+        Add(shop with { Name = "store" });
+
+        _cluster.Node("a").SecondNotServing.Should().Equal("store");
+
+        void Add(ServiceDefinition service) => _cluster.Apply(
+            new ApplySettings(file with { Services = [service, .. file.Services] }, [], Prune: false, Force: false)).IsOk.Should().BeTrue();
     }
 
     private CommandAnswer Report(string node, IPAddress? address, params string[] failing) =>
