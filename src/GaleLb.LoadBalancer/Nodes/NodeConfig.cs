@@ -64,10 +64,11 @@ internal sealed class NodeConfig(ClusterMachine machine, Func<IReadOnlyCollectio
         foreach (ServiceRecord service in state.Services.Values)
         {
             ServiceConfig defined = Describe(service.Definition, state);
-            if (service.Pending is { Former: not null } change)
+            (uint, bool) port = (defined.TargetPort, defined.TargetPortSet);
+            if (service.Pending is { Former: not null } change && (change.TargetPort, change.TargetPortSet) != port)
                 (defined.FormerTargetPort, defined.FormerTargetPortSet) = (change.TargetPort, change.TargetPortSet);
-            else if (service.Pending is { IsNew: false })
-                (defined.FormerTargetPort, defined.FormerTargetPortSet) = (defined.TargetPort, defined.TargetPortSet);
+            else if (service.Pending is { IsNew: false, Former: null })
+                (defined.FormerTargetPort, defined.FormerTargetPortSet) = port;
             response.Services.Add(service.IsHeld ? Describe(service.Checked, state) : defined);
             if (service.IsHeld)
                 response.Trials.Add(defined);

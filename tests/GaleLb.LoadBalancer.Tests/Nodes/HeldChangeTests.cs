@@ -237,6 +237,15 @@ public sealed class HeldChangeTests : IAsyncLifetime
         new NodeConfig(_group.Side.Machine).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(former);
     }
 
+    [Fact]
+    public void Config_OfANewCheckOnly_DoesNotLookLikeAForcedPort()
+    {
+        Put(_group.State.Services["s1"].Definition with { HealthCheck = new ServiceCheck { Port = 99 } });
+
+        _group.State.Services["s1"].Pending!.Former.Should().NotBeNull();
+        new NodeConfig(_group.Side.Machine).Current.Services.Single(service => service.Name == "s1").FormerTargetPort.Should().Be(0);
+    }
+
     private void Put(ServiceDefinition service, bool force = false, ushort[]? ports = null)
     {
         ClusterSettings wanted = new(new NodeHealthSettings(), [service])
