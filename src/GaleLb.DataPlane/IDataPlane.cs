@@ -107,6 +107,9 @@ public interface IDataPlane : IDisposable
     /// <exception cref="DataPlaneException">The kernel cannot run the program for it.</exception>
     long EndFlows(FlowFilter filter) => 0;
 
+    /// <summary>Null if no programs are loaded.</summary>
+    Connections.IConnectionRecords? ConnectionRecords => null;
+
     /// <summary>Copies flows from and to other replicas; null unless <see cref="DataPlaneOptions.CopyFlows"/> is set.</summary>
     Copies.IFlowCopier? Copier => null;
 
