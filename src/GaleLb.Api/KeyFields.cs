@@ -140,6 +140,12 @@ public sealed partial record ServiceRequest
     /// </summary>
     [KeyField("announce_after"), JsonPropertyOrder(23), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? AnnounceAfter { get; set; }
+
+    /// <summary>
+    /// Writes a record of each connection (docs/operations/connection-log.md). Default: false.
+    /// </summary>
+    [KeyField("log_connections"), JsonPropertyOrder(24), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? LogConnections { get; set; }
 }
 
 public sealed partial record CheckFields
@@ -381,6 +387,12 @@ public sealed partial record ServiceDocument
     /// </summary>
     [KeyField("announce_after"), JsonPropertyOrder(23)]
     public string AnnounceAfter { get; set; } = "30s";
+
+    /// <summary>
+    /// Writes a record of each connection (docs/operations/connection-log.md). Default: false.
+    /// </summary>
+    [KeyField("log_connections"), JsonPropertyOrder(24)]
+    public bool LogConnections { get; set; }
 }
 
 public sealed partial record ServiceStateDocument
@@ -398,6 +410,12 @@ public sealed partial record ServiceStateDocument
     /// </summary>
     [KeyField("announce_after"), JsonPropertyOrder(23)]
     public string AnnounceAfter { get; set; } = "30s";
+
+    /// <summary>
+    /// Writes a record of each connection (docs/operations/connection-log.md). Default: false.
+    /// </summary>
+    [KeyField("log_connections"), JsonPropertyOrder(24)]
+    public bool LogConnections { get; set; }
 }
 
 public sealed partial record NodeDocument

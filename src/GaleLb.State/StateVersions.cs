@@ -116,6 +116,9 @@ public static class StateVersions
     /// <summary>A service can have its addresses withdrawn while it has no node.</summary>
     public const uint Withdrawals = 8;
 
+    /// <summary>A service can have its connections logged.</summary>
+    public const uint ConnectionLog = 8;
+
     /// <summary>Findings are recorded as events, and a service can bypass a node that its clients cannot reach.</summary>
     public const uint Findings = 8;
 
@@ -144,6 +147,7 @@ public static class StateVersions
         (MemberDrains, "galectl cluster drain"),
         (PublicNetworks, "service addresses that follow the links of several public interfaces"),
         (Withdrawals, "withdraw_after and announce_after of services"),
+        (ConnectionLog, "log_connections of services"),
         (SecondAddresses, "nodes with an address of each IP version"),
         (ReservedPools, "auto_assign and namespaces of pools"),
         (SourceOwners, "sources of nodes whose commands name their owner"),

@@ -146,6 +146,9 @@ public sealed record ServiceRow(
 
     public ClientLimits? ClientLimits { get; init; }
 
+    /// <summary>Whether replicas write a record of each connection.</summary>
+    public bool LogConnections { get; init; }
+
     public bool Has(int port) => port >= Port && port <= LastPort;
 
     /// <summary>

@@ -88,6 +88,7 @@ public sealed class ForwardingTableBuilder
                     LeastConnections = defined.Scheduler == Scheduler.LeastConnections,
                     IdleTimeoutMs = defined.IdleTimeoutMs,
                     ClientLimits = defined.ClientLimits,
+                    LogConnections = defined.LogConnections,
                 });
             }
         }

@@ -70,6 +70,7 @@ internal static class ForwardingTableDigest
     private const byte ProxyProtocol = 0x20;
     private const byte Allow = 0x10;
     private const byte Policy = 0x08;
+    private const byte LogConnections = 0x04;
 
     /// <summary>Added to the flows of a node in the same way.</summary>
     private const byte MaxConnections = 0x80;
@@ -85,7 +86,8 @@ internal static class ForwardingTableDigest
         writer.U16(service.Port);
         writer.U8((byte)service.Protocol);
         writer.U8((byte)((byte)service.Forwarding | (service.TargetPortSet ? TargetPortSet : 0) | (service.IsRange ? Range : 0)
-            | (service.ProxyProtocol ? ProxyProtocol : 0) | (service.Allow.IsEmpty ? 0 : Allow) | (hasPolicy ? Policy : 0)));
+            | (service.ProxyProtocol ? ProxyProtocol : 0) | (service.Allow.IsEmpty ? 0 : Allow) | (hasPolicy ? Policy : 0)
+            | (service.LogConnections ? LogConnections : 0)));
         writer.U8((byte)service.Hash);
         writer.U16(service.TargetPort);
         writer.Bool(service.Ring is not null);

@@ -236,6 +236,13 @@ public static class ServiceKeys
         AppliesTo = s => s.WithdrawAfterMs > 0,
     });
 
+    public static readonly Key<ServiceDefinition> LogConnections = All.Add<bool>(new(
+        tag: 24, "log_connections", KeyKinds.Flag, s => s.LogConnections, (s, v) => s with { LogConnections = v })
+    {
+        Help = "Writes a record of each connection (docs/operations/connection-log.md).",
+        Since = StateVersions.ConnectionLog,
+    });
+
     private static DurationKind RouteHold => new(ServiceDefinition.RouteHoldMsMin, ServiceDefinition.RouteHoldMsMax);
 
     private static ListKind<IPAddress> AddressList =>

@@ -49,6 +49,9 @@ public sealed partial record ServiceDefinition
     /// <summary>The time with a node after which a withdrawn address is announced.</summary>
     public long AnnounceAfterMs { get; init; } = 30_000;
 
+    /// <summary>Whether replicas write a record of each connection.</summary>
+    public bool LogConnections { get; init; }
+
     /// <summary>The keys of the policy and of later state versions that differ from their defaults.</summary>
     public IEnumerable<Setting> Policy => ServiceKeys.All.Stored
         .Where(key => key.Since >= StateVersions.ServicePolicy && key.IsSetIn(this)).Select(key => new Setting(key.Name, key.TextIn(this)));

@@ -41,7 +41,8 @@ public sealed class KeyTableTests
         new(20, "check", "", ServiceCheck.Default),
         new(21, "client_limits", "", new ClientLimits(1, 2)),
         new(22, "withdraw_after", "0", 10_000L),
-        new(23, "announce_after", "30000", 60_000L));
+        new(23, "announce_after", "30000", 60_000L),
+        new(24, "log_connections", "false", true));
 
     [Fact]
     public void Check_EachKey_IsPinnedStoredAndCompared() => Verify(
