@@ -9,29 +9,15 @@
 #include "maps/clock.h"
 #include "maps/maps.h"
 #include "services/node.h"
-#include "packets/packet.h"
+#include "packets/cpu_memory.h"
 #include "services/ring.h"
 #include "packets/trace.h"
 
 enum {
-	ERROR_BUCKETS = 256,
 	ERROR_BURST_MS = 1000,
 	TOO_BIG_COST_MS = 4, /* 250 per second: a client needs one for each path to a service, and may share its address with many others */
 	UNREACHABLE_COST_MS = 20, /* 50 a second */
 };
-
-/* For each bucket, the time in milliseconds up to which its errors are used up: one value for unreachables, one for too big. */
-struct error_buckets {
-	__u32 until_ms[2][ERROR_BUCKETS];
-};
-
-/* The programs' own. */
-struct {
-	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
-	__uint(max_entries, 1);
-	__type(key, __u32);
-	__type(value, struct error_buckets);
-} error_limits SEC(".maps");
 
 /*
  * Counts an error if this bucket allows another one. A global function, so that the verifier checks it once instead of on each path that
@@ -39,13 +25,12 @@ struct {
  */
 __attribute__((noinline)) int error_spend(__u32 bucket, __u32 cost_ms)
 {
-	struct error_buckets *buckets;
-	__u32 zero = 0, now_ms, *until_ms, ahead;
+	struct cpu_memory *memory = cpu_memory();
+	__u32 now_ms, *until_ms, ahead;
 
-	buckets = bpf_map_lookup_elem(&error_limits, &zero);
-	if (!buckets || is_explaining())
+	if (!memory || is_explaining())
 		return 1;
-	until_ms = &buckets->until_ms[cost_ms == TOO_BIG_COST_MS][bucket % ERROR_BUCKETS];
+	until_ms = &memory->errors_until_ms[cost_ms == TOO_BIG_COST_MS][bucket % ERROR_BUCKETS];
 	now_ms = clock_ms();
 	ahead = *until_ms - now_ms;
 	if (ahead > ERROR_BURST_MS)

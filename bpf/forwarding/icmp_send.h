@@ -158,8 +158,7 @@ maybe_unused static __noinline int xdp_send_icmp_error(struct xdp_md *ctx, struc
 
 /*
  * Buffer for answers in TC, since the quote may be in several parts of the packet and the stack is too small. The quote is always at the
- * same position, directly after the headers. It is followed by as many bytes as the verifier assumes that the sum may read. Only the
- * programs use this map.
+ * same position, directly after the headers. It is followed by as many bytes as the verifier assumes that the sum may read.
  */
 struct error_answer {
 	__u8 headers[ERROR_IPV6];
@@ -167,18 +166,13 @@ struct error_answer {
 	__u8 zero[SUM_STEP];
 };
 
-struct {
-	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
-	__uint(max_entries, 1);
-	__type(key, __u32);
-	__type(value, struct error_answer);
-} answers SEC(".maps");
+_Static_assert(sizeof(struct error_answer) == ANSWER_BYTES, "cpu_memory has room for it");
 
 static __always_inline struct error_answer *error_answer(void)
 {
-	__u32 zero = 0;
+	struct cpu_memory *memory = cpu_memory();
 
-	return bpf_map_lookup_elem(&answers, &zero);
+	return memory ? (void *)memory->answer : NULL;
 }
 
 __attribute__((noinline)) int skb_error_sum(__u32 length)

@@ -6,25 +6,13 @@
 #ifndef GALELB_LOOP_H
 #define GALELB_LOOP_H
 
+#include "packets/cpu_memory.h"
 #include "packets/hook.h"
 #include "packets/trace.h"
 #include "services/lease.h"
 #include "services/ring.h"
 
-enum { RECENT_BITS = 10, RECENT_TTL = 0xff };
-
-/* Each word has the hash of a forwarded packet, with its TTL in the lowest byte. */
-struct recent_packets {
-	__u64 word[1 << RECENT_BITS];
-};
-
-/* By CPU, so that it costs little. A packet that returns has the same addresses and ports, so the NIC gives it to the same CPU. */
-struct {
-	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
-	__uint(max_entries, 1);
-	__type(key, __u32);
-	__type(value, struct recent_packets);
-} recent_packets SEC(".maps");
+enum { RECENT_TTL = 0xff };
 
 /*
  * Whether another replica has balanced the frame. Clients on its machine have its MAC address too. On shared machines, they send to the
@@ -75,14 +63,12 @@ static __always_inline __u64 packet_hash(struct public_md *ctx, const struct pac
 static __always_inline int has_returned(struct public_md *ctx, const struct packet *packet, __u32 flow_hash)
 {
 	__u64 hash = packet_hash(ctx, packet, flow_hash);
-	struct recent_packets *recent;
+	struct cpu_memory *memory = cpu_memory();
 	__u64 *word, own;
-	__u32 zero = 0;
 
-	recent = bpf_map_lookup_elem(&recent_packets, &zero);
-	if (!recent || is_explaining())
+	if (!memory || is_explaining())
 		return 0;
-	word = &recent->word[hash >> (64 - RECENT_BITS)];
+	word = &memory->recent_packets[hash >> (64 - RECENT_BITS)];
 	own = (hash & ~(__u64)RECENT_TTL) | packet->ttl;
 	if (unlikely((*word ^ own) <= RECENT_TTL && *word > own)) {
 		*word = 0;

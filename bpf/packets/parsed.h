@@ -11,24 +11,18 @@
 #ifndef GALELB_PARSED_H
 #define GALELB_PARSED_H
 
-#include "packets/packet.h"
+#include "packets/cpu_memory.h"
 
 enum parsed_index {
 	PARSED_ARRIVED = 0,
 	PARSED_QUOTED = 1, /* by the ICMP error that has arrived */
-	PARSED_COUNT = 2,
 };
-
-struct {
-	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
-	__uint(max_entries, PARSED_COUNT);
-	__type(key, __u32);
-	__type(value, struct packet);
-} parsed_packets SEC(".maps");
 
 static __always_inline struct packet *parsed_packet(__u32 index)
 {
-	return bpf_map_lookup_elem(&parsed_packets, &index);
+	struct cpu_memory *memory = cpu_memory();
+
+	return memory ? &memory->parsed[index] : NULL;
 }
 
 #endif

@@ -124,8 +124,7 @@ public class PacketRig : IDisposable
         _silenceMemory!.Bytes.Clear();
         _nodePorts!.Bytes.Clear();
         _droppedSyns!.Bytes.Clear();
-        foreach (string name in (string[])["error_limits", "recent_packets"])
-            _maps[name].UpdateBytes(new byte[sizeof(uint)], new byte[_maps[name].UserValueSize]);
+        _maps["cpu_memories"].UpdateBytes(new byte[sizeof(uint)], new byte[_maps["cpu_memories"].UserValueSize]);
         foreach ((string name, string key) in _touched)
             _maps[name].UpdateBytes(Convert.FromHexString(key), new byte[_maps[name].UserValueSize]);
         _touched.Clear();
