@@ -193,6 +193,10 @@ struct gale_end_request {
 	__u32 slot;    /* 32 * bucket + slot */
 	__u32 version; /* of that slot */
 	__u32 deletes; /* 1: delete the flow, and do not tell other replicas */
+
+	__u32 only_idle; /* 1: end it only if it is a connection whose idle timeout has passed, here and by the next two times */
+	__u32 idle_ms;	 /* the time since the last packet that other replicas know of */
+	__u32 known_ms;	 /* for so long, no replica can have seen a packet that is unknown */
 };
 
 /* What gale_end returns. */
@@ -200,6 +204,7 @@ enum gale_end_result {
 	GALE_END_GONE = 0,    /* the slot has another flow by now, or none */
 	GALE_END_DELETED = 1, /* also for handshakes and datagrams */
 	GALE_END_CLOSED = 2,
+	GALE_END_KEPT = 3, /* with only_idle: the flow is not known to be idle */
 };
 
 /*
@@ -211,7 +216,8 @@ struct gale_sweep {
 	__u64 flows; /* remaining confirmed flows that have not ended */
 	__u64 half_open;
 	__u64 expired;	   /* expired flows that were deleted */
-	__u64 orphans;	   /* half-open flows that expired after another flow had taken their port */
+	__u32 orphans;	   /* half-open flows that expired after another flow had taken their port */
+	__u32 idle;	   /* remaining connections whose idle timeout has passed, and which user space may end */
 	__u32 attended_ms; /* only in the second element: when gale_sweep last ran */
 	__u32 removed;	   /* with GALE_CONFIG_REMOVED: remaining flows whose service was removed */
 };
@@ -235,7 +241,7 @@ GALE_ASSERT_SIZE(gale_flow_addresses, 1536);
 GALE_ASSERT_SIZE(gale_proxy_starts, 128);
 GALE_ASSERT_SIZE(gale_proxy_check, 8);
 GALE_ASSERT_SIZE(gale_proxy_checks, 256);
-GALE_ASSERT_SIZE(gale_end_request, 12);
+GALE_ASSERT_SIZE(gale_end_request, 24);
 GALE_ASSERT_SIZE(gale_sweep, 48);
 GALE_ASSERT_SIZE(gale_node_ports, 16);
 
