@@ -62,6 +62,19 @@ static __always_inline __u32 copy_last_seen(const struct gale_copy *copy, __u8 s
 	return copy->flow.last_seen_ms + (!copy->copied || state_is_over(state) ? 0 : COPY_KEPT_MS);
 }
 
+/*
+ * The time stamp of a flow after a report. A connection keeps the time of a later packet that only this replica has seen, because the other
+ * one asks for it before it ends the connection as idle.
+ */
+static __always_inline __u32 copy_merge_seen(const struct gale_copy *copy, const struct gale_flow_slot *slot, __u32 now_ms)
+{
+	__u32 here_ms = slot_seen_ms(slot);
+	int is_open = slot->state == GALE_FLOW_ESTABLISHED || slot->state == GALE_FLOW_FIN;
+	int is_later = (__s32)(here_ms - copy->flow.last_seen_ms) > 0 && (__s32)(here_ms - now_ms) < LAST_SEEN_GRAIN_MS;
+
+	return copy->copied && is_open && is_later ? here_ms + COPY_KEPT_MS : copy_last_seen(copy, slot->state);
+}
+
 /* Whether the flow that was found by its node's key has the client of the copy. */
 static __always_inline int has_client(const struct gale_flow *found, const struct gale_flow_key *key)
 {
@@ -90,7 +103,7 @@ static __always_inline int copy_update(const struct flow_args *args, const struc
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
 	enum gale_port_mark mark = GALE_PORT_HELD;
 	struct gale_flow_slot *slot;
-	__u32 how = 0, last_seen_ms, *start;
+	__u32 how = 0, now_ms = clock_ms(), last_seen_ms, *start;
 	int error = 0, is_later;
 
 	if (!lock || !set)
@@ -125,7 +138,7 @@ static __always_inline int copy_update(const struct flow_args *args, const struc
 	}
 	if (!error) {
 		slot->proxy |= copy->proxy;
-		last_seen_ms = copy_last_seen(copy, slot->state);
+		last_seen_ms = copy_merge_seen(copy, slot, now_ms);
 		/* The time stamp of a copy is ahead, and must not stay so when the flow has ended. */
 		if ((slot->copied && copy->copied) || (__s32)(last_seen_ms - slot->last_seen_ms) > 0)
 			slot->last_seen_ms = last_seen_ms;
