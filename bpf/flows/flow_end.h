@@ -57,6 +57,35 @@ static __always_inline void flow_give_up(const struct gale_flow *flow)
 	flow_end(FLOW_ARGS_PACKET, flow->node_generation, (1 - from_node) * GALE_END_HEARD, from_node * GALE_END_HEARD);
 }
 
+/* Whether the ends of the flow that was found last are told of its idle timeout. A half-closed one may have lost its port to another. */
+static __always_inline int flow_ends_when_idle(const struct gale_config *settings, const struct flow_args *args, __u8 state)
+{
+	if (state != GALE_FLOW_ESTABLISHED && state != GALE_FLOW_FIN)
+		return 0;
+	return settings->on_node_failure == GALE_REFUSE_RESET && flow_has_port(args);
+}
+
+/* Ends a connection for its idle timeout, or notes that another replica has seen a later packet. Returns enum gale_end_result. */
+static __always_inline int flow_end_idle(const struct gale_end_request *request, const struct flow_args *args, struct gale_flow_slot *slot)
+{
+	__u32 service_id = slot->service_id, now_ms = clock_ms(), timeout_ms;
+	__u32 *of_service_ms = bpf_map_lookup_elem(&idle_timeouts, &service_id);
+	struct gale_config *settings = config_lookup();
+
+	if (!settings || !of_service_ms || slot->version != request->version)
+		return GALE_END_GONE;
+	timeout_ms = (*of_service_ms ? *of_service_ms : settings->timeout_ms[GALE_FLOW_ESTABLISHED]) + LAST_SEEN_GRAIN_MS;
+	if (!flow_ends_when_idle(settings, args, slot->state) || ms_since(slot->last_seen_ms, now_ms) <= timeout_ms)
+		return GALE_END_KEPT;
+	if (request->idle_ms <= timeout_ms) {
+		slot->last_seen_ms = now_ms - request->idle_ms;
+		return GALE_END_KEPT;
+	}
+	if (request->known_ms <= timeout_ms)
+		return GALE_END_KEPT;
+	return flow_end(FLOW_ARGS_END, slot->node_generation, GALE_END_ASKED, GALE_END_ASKED) ? GALE_END_GONE : GALE_END_CLOSED;
+}
+
 /* Ends or deletes a flow for user space. Returns enum gale_end_result. */
 static __always_inline int flow_end_requested(const struct gale_end_request *request)
 {
@@ -71,6 +100,8 @@ static __always_inline int flow_end_requested(const struct gale_end_request *req
 	args->slot = request->slot;
 	args->version = request->version;
 	args->port_index = slot->port_index;
+	if (request->only_idle)
+		return flow_end_idle(request, args, slot);
 	if (request->deletes || slot->protocol != IPPROTO_TCP || state_is_half_open(slot->state))
 		return flow_change_from(FLOW_ARGS_END, FLOW_DELETE, 0, 0) ? GALE_END_GONE : GALE_END_DELETED;
 	return flow_end(FLOW_ARGS_END, slot->node_generation, GALE_END_ASKED, GALE_END_ASKED) ? GALE_END_GONE : GALE_END_CLOSED;

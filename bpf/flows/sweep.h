@@ -17,6 +17,7 @@ enum {
 	UNATTENDED_MS = 30000, /* time without a run of gale_sweep, which normally runs every few seconds */
 	REST_MS = 5000,	       /* between two passes, since in a flood each packet opens a flow */
 	SETS_AN_OPENING = 4,
+	IDLE_KEPT_MS = 60000, /* after the timeout of a connection, user space has so long to ask the other replicas and end it */
 };
 
 static __always_inline int set_is_empty(const struct gale_flow_set *set)
@@ -90,10 +91,15 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 		if (timeout_ms > settings->timeout_ms[GALE_FLOW_FIN])
 			timeout_ms = settings->timeout_ms[GALE_FLOW_FIN];
 	}
+	if (ms_since(slot->last_seen_ms, now_ms) > timeout_ms && !is_removed && flow_ends_when_idle(settings, args, args->found.state)) {
+		timeout_ms += IDLE_KEPT_MS;
+		counts->idle += ms_since(slot->last_seen_ms, now_ms) <= timeout_ms;
+	}
 	if (ms_since(slot->last_seen_ms, now_ms) > timeout_ms) {
 		has_port = flow_has_port(args);
 		if (!flow_change_from(args_index, FLOW_EXPIRE, timeout_ms, now_ms)) {
-			*(has_port ? &counts->expired : &counts->orphans) += 1;
+			counts->expired += has_port;
+			counts->orphans += !has_port;
 			return 0;
 		}
 	}
