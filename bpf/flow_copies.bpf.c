@@ -92,16 +92,32 @@ static __always_inline int copy_reopens(const struct gale_flow_slot *slot, const
 }
 
 /*
+ * Why the flow in args->record has ended by a report. None if the other replica has written the record, because it had the source address
+ * until a moment ago: it says so, or it has seen a FIN or reset of the node that this one has not.
+ */
+static __always_inline enum gale_log_cause copy_cause(const struct flow_args *args, const struct gale_copy *copy)
+{
+	if (copy->copied)
+		return GALE_CAUSE_NONE;
+	if (copy->flow.node_generation == GALE_GENERATION_ENDED)
+		return GALE_CAUSE_ENDED;
+	if (copy->flow.fin_node && !args->record.flow.fin_node)
+		return GALE_CAUSE_NONE;
+	return copy->flow.state == GALE_FLOW_CLOSED ? GALE_CAUSE_CLIENT_RESET : GALE_CAUSE_CLOSED;
+}
+
+/*
  * Updates the flow that was found. Packets of one side may come here and those of the other side there, so what either has closed stays
  * closed. -ENOENT if the slot has another flow by now, or the client another one at the same port.
  */
-static __always_inline int copy_update(const struct flow_args *args, const struct gale_copy *copy)
+static __always_inline int copy_update(struct flow_args *args, const struct gale_copy *copy)
 {
 	const struct gale_flow *flow = &copy->flow;
 	__u32 slot_number = args->slot, number = slot_number >> SLOT_BITS;
 	struct flow_lock *lock = flow_lock(number);
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
 	enum gale_port_mark mark = GALE_PORT_HELD;
+	int logs;
 	struct gale_flow_slot *slot;
 	__u32 how = 0, now_ms = clock_ms(), last_seen_ms, *start;
 	int error = 0, is_later;
@@ -112,7 +128,12 @@ static __always_inline int copy_update(const struct flow_args *args, const struc
 		how = (flow->fin_client ? CLOSE_CLIENT_FIN : 0) | (flow->fin_node ? CLOSE_NODE_FIN : 0) |
 		      (flow->state == GALE_FLOW_CLOSED ? CLOSE_RESET : 0);
 	slot = slot_at(set, slot_number);
+	logs = slot_is_logged(slot) && log_read_slot(FLOW_ARGS_SWEEP, 0);
 	bpf_spin_lock(&lock->lock);
+	if (logs) {
+		logs = slot_is_open(slot);
+		args->record.flow.node_progress = slot->node_progress;
+	}
 	is_later = (__s32)(flow->created_ms - slot->created_ms) >= REOPENED_MS;
 	if (slot->version != args->version || slot->traits & GALE_FLOW_REPLACED) {
 		error = -ENOENT;
@@ -147,7 +168,10 @@ static __always_inline int copy_update(const struct flow_args *args, const struc
 		*mark_at(set->rank, slot_number) = flow_rank(slot->state, slot->last_seen_ms);
 		mark = port_mark(slot->state);
 	}
+	logs = logs && !error && !slot_is_open(slot);
 	bpf_spin_unlock(&lock->lock);
+	if (logs)
+		log_flow(FLOW_ARGS_SWEEP, copy_cause(args, copy), ORIGIN_COPY);
 	start = proxy_start(slot_number);
 	if (start && !error && copy->proxy)
 		*start = copy->proxy_start;
@@ -216,7 +240,7 @@ int gale_copy(struct __sk_buff *skb)
 		/* The client has opened another connection from the same port. The later one counts. */
 		if ((__s32)(copy->flow.created_ms - args->found.created_ms) < 0)
 			return 0;
-		flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, 0, 0);
+		flow_change_from(FLOW_ARGS_SWEEP, FLOW_DELETE, GALE_CAUSE_EVICTED, 0);
 	}
 	args->flow = copy->flow;
 	args->flow.last_seen_ms = copy_last_seen(copy, copy->flow.state);

@@ -37,6 +37,8 @@ struct gale_enums {
 	enum gale_trace_side trace_side;
 	enum gale_lease_flag lease_flag;
 	enum gale_xdp_ahead xdp_ahead;
+	enum gale_log_limit log_limit;
+	enum gale_log_cause log_cause;
 	struct gale_end_request end_request;
 };
 const struct gale_enums gale_enums SEC(".rodata.enums") = {};
@@ -80,9 +82,13 @@ int gale_sweep(struct __sk_buff *skb)
 SEC("tc")
 int gale_end(struct __sk_buff *skb)
 {
+	struct flow_args *args = flow_args(FLOW_ARGS_END);
 	struct gale_end_request request;
 
-	return bpf_skb_load_bytes(skb, sizeof(struct ethhdr), &request, sizeof(request)) ? GALE_END_GONE : flow_end_requested(&request);
+	if (!args || bpf_skb_load_bytes(skb, sizeof(struct ethhdr), &request, sizeof(request)))
+		return GALE_END_GONE;
+	args->ends_idle = request.only_idle;
+	return flow_end_requested(&request);
 }
 
 SEC("tc")

@@ -213,9 +213,9 @@ static __always_inline int port_set(const struct flow_args *args, enum gale_port
 }
 
 enum flow_change {
-	FLOW_ADVANCE = 0, /* sets the state, node_progress (shifted by 8) and the time, if the flow is half-open */
-	FLOW_CLOSE = 1,	  /* value: enum flow_close */
-	FLOW_DELETE = 2,
+	FLOW_ADVANCE = 0,  /* sets the state, node_progress (shifted by 8) and the time, if the flow is half-open */
+	FLOW_CLOSE = 1,	   /* value: enum flow_close */
+	FLOW_DELETE = 2,   /* value: enum gale_log_cause, also for FLOW_REPLACE */
 	FLOW_EXPIRE = 3,   /* deletes it if it has been idle for longer than value, in ms */
 	FLOW_REOPEN = 4,   /* sets a closed one to established again */
 	FLOW_WITHDRAW = 5, /* deletes it if its SYN has not been answered */
@@ -250,6 +250,44 @@ static __always_inline int change_deletes(__u32 change)
 	return change == FLOW_DELETE || change == FLOW_WITHDRAW || change == FLOW_ABANDON;
 }
 
+static __always_inline int change_may_end(__u32 change)
+{
+	return (1 << FLOW_CLOSE | 1 << FLOW_DELETE | 1 << FLOW_EXPIRE | 1 << FLOW_REPLACE) >> (change & 31) & 1;
+}
+
+/*
+ * Prepares the record for a change that may end the flow at args->slot.
+ * Writes args->record, log_origin and log_pending, for which flow_change_global has no stack.
+ */
+__attribute__((noinline)) int log_prepare(__u32 args_index, __u32 change, __u32 value)
+{
+	struct flow_args *args = flow_args(args_index);
+	__u32 cause, origin = ORIGIN_HERE;
+
+	if (!args || !log_read_slot(args_index, 0))
+		return 0;
+	if (args_index == FLOW_ARGS_END) {
+		cause = args->ends_idle ? GALE_CAUSE_EXPIRED : GALE_CAUSE_ENDED;
+	} else if (change == FLOW_EXPIRE) {
+		cause = flow_has_port(args) ? GALE_CAUSE_EXPIRED : GALE_CAUSE_EVICTED;
+	} else if (change != FLOW_CLOSE) {
+		cause = value;
+	} else if (args_index != FLOW_ARGS_PACKET) {
+		cause = GALE_CAUSE_NONE; /* gale_move repeats what has happened in the former table */
+	} else if (args->record.flow.node_generation == GALE_GENERATION_ENDED) {
+		cause = GALE_CAUSE_ENDED;
+	} else if (value & CLOSE_NODE_FIN) {
+		cause = value & CLOSE_RESET ? GALE_CAUSE_NODE_RESET : GALE_CAUSE_CLIENT_CLOSED;
+		origin = ORIGIN_NODE;
+	} else {
+		cause = value & CLOSE_RESET ? GALE_CAUSE_CLIENT_RESET : GALE_CAUSE_NODE_CLOSED;
+	}
+	args->record.cause = cause;
+	args->log_origin = origin;
+	args->log_pending = 1 + args_index;
+	return 0;
+}
+
 /*
  * The body of flow_change.
  * Reads args->slot, version and port_index. Changes the table, but not the copy in args->found.
@@ -257,15 +295,15 @@ static __always_inline int change_deletes(__u32 change)
 __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change, __u32 value, __u32 now_ms)
 {
 	struct flow_args *args = flow_args(args_index);
-	struct gale_config *settings = config_lookup();
+	struct gale_config *settings;
 	enum gale_port_mark mark = GALE_PORT_FREE;
 	__u32 number, slot_number, *changes, before, after, node_index;
 	struct gale_flow_slot *slot;
 	struct gale_flow_set *set;
 	struct flow_lock *lock;
-	int error = 0, marks = 0, may_report;
+	int error = 0, marks = 0, may_report, has_changed;
 
-	if (!args || !settings)
+	if (!args)
 		return -EINVAL;
 	slot_number = args->slot;
 	number = slot_number >> SLOT_BITS;
@@ -276,7 +314,12 @@ __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change,
 	changes = options.copy_flows ? bpf_map_lookup_elem(&flow_changes, &number) : NULL;
 
 	slot = slot_at(set, slot_number);
+	args->log_pending = 0;
+	if (unlikely(change_may_end(change) && slot_is_logged(slot)))
+		log_prepare(args_index, change, value);
 	bpf_spin_lock(&lock->lock);
+	if (unlikely(args->log_pending) && !slot_is_open(slot))
+		args->log_pending = 0;
 	before = slot->state;
 	node_index = slot->node_index;
 	if (slot->version != args->version) {
@@ -307,6 +350,7 @@ __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change,
 		slot->state = GALE_FLOW_ESTABLISHED;
 		slot->fin_client = 0;
 		slot->fin_node = 0;
+		slot->created_ms = now_ms;
 		slot->last_seen_ms = now_ms;
 		mark = GALE_PORT_HELD;
 		marks = 1;
@@ -335,14 +379,20 @@ __attribute__((noinline)) int flow_change_global(__u32 args_index, __u32 change,
 		*changes |= 1u << (slot_number & SLOT_MASK);
 	}
 	after = slot->protocol ? slot->state : GALE_FLOW_NONE;
+	if (unlikely(args->log_pending) && (error || slot_is_open(slot)))
+		args->log_pending = 0;
 	bpf_spin_unlock(&lock->lock);
-	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && !error && before != after)
+	settings = config_lookup(); /* only here, to save stack */
+	has_changed = !error && before != after;
+	if (unlikely(settings && settings->flags & GALE_CONFIG_LIMITS) && has_changed)
 		limit_count(node_index, slot_number, limit_state(node_index, before, slot_seen_ms(slot)), after);
 	/* The port of a deleted UDP flow waits for late answers too. */
 	if (after == GALE_FLOW_NONE && before >= GALE_FLOW_UDP_ONE_WAY && ms_since(slot->last_seen_ms, clock_ms()) < UDP_REPLY_WAIT_MS)
 		mark = GALE_PORT_HALF_OPEN;
 	if (marks && change != FLOW_ABANDON)
 		port_set(args, mark);
+	if (unlikely(args->log_pending))
+		log_flow(args->log_pending - 1, args->record.cause, args->log_origin);
 	return error;
 }
 

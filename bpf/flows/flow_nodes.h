@@ -264,21 +264,29 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 	return current;
 }
 
+/* Returns the hash of a flow's word. hash is that for the ring, and kind its enum gale_hash. */
+static __always_inline __u64 known_hash(const struct packet *packet, __u32 kind, __u32 hash)
+{
+	/* Combine the ports with the 32 bits into 64, instead of mixing them, to keep the number of possible values. */
+	__u64 own = hash_word(hash, (__u64)packet->key.source_port << 48 | (__u64)packet->key.destination_port << 32);
+
+	/* That hash is the same whichever service address the client calls. */
+	if (kind == GALE_HASH_SOURCE)
+		own = hash_address(own, &packet->key.destination);
+	return own;
+}
+
 /*
  * Returns the node of a packet, -1, or NODE_IS_HOST. hash selects the bucket, current is the node in the ring. The packet may be one that
  * an ICMP error quotes.
  */
 static __always_inline int flow_node(struct public_md *ctx, struct packet *packet, struct gale_service *service, __u32 hash, int current)
 {
-	/* Combine the ports with the 32 bits into 64, instead of mixing them, to keep the number of possible values. */
-	__u64 own = hash_word(hash, (__u64)packet->key.source_port << 48 | (__u64)packet->key.destination_port << 32);
+	__u64 own = known_hash(packet, service->hash, hash);
 	struct flow_opening *opening;
 	struct flow_node_set *set;
 	__u64 known;
 
-	/* That hash is the same whichever service address the client calls. */
-	if (service->hash == GALE_HASH_SOURCE)
-		own = hash_address(own, &packet->key.destination);
 	set = flow_node_set(packet, own);
 	if (!set)
 		return current;

@@ -222,7 +222,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		return -1;
 	node = node_lookup(flow->node_index);
 	if (!node || !node_takes(node, flow->node_generation, service->service_id, packet)) {
-		flow_change(FLOW_DELETE, 0, 0);
+		flow_change(FLOW_DELETE, is_syn(packet) ? GALE_CAUSE_NONE : GALE_CAUSE_ENDED, 0);
 		return is_opening(packet) ? -1 : GALE_DROP_NODE_REFUSED;
 	}
 	if (flow_leaves_port(flow))
@@ -233,14 +233,14 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 		 * forgotten. The node then frees the port, and the client's next SYN uses it again.
 		 */
 		if (flow->state != GALE_FLOW_SYN_SENT)
-			flow_change(FLOW_DELETE, 0, 0);
+			flow_change(FLOW_DELETE, GALE_CAUSE_CLIENT_RESET, 0);
 		return 0;
 	}
 	if (is_syn(packet))
 		count_handshake(flow->service_id, flow->node_index, STEP_REPEATED);
 	if (has_successor(packet, service, settings, flow)) {
 		/* If the node answers a SYN at this moment, the one that changes the flow first decides. */
-		if (flow_change(packet->key.protocol == IPPROTO_TCP ? FLOW_WITHDRAW : FLOW_DELETE, 0, 0) == -EEXIST)
+		if (flow_change(packet->key.protocol == IPPROTO_TCP ? FLOW_WITHDRAW : FLOW_DELETE, GALE_CAUSE_MOVED, 0) == -EEXIST)
 			return 0;
 		return -1;
 	}

@@ -13,6 +13,7 @@
 #define GALELB_FLOW_TABLE_H
 
 #include "flows/flow_find.h"
+#include "flows/log.h"
 
 /* Whether the IPv6 addresses of a slot begin like those in a client's key. */
 static __always_inline int high_words_match(struct gale_flow_addresses *addresses, __u32 index, const struct gale_flow_key *key)
@@ -173,7 +174,7 @@ static __always_inline struct flow_lock *flow_lock(__u32 number)
  * Takes a slot for the requested key: that of a flow with the same key, a free one, that of the oldest half-open flow, or that of a
  * lingering one. Until flow_write or flow_discard, the slot belongs to the caller. Returns 0 with the slot in args, -EEXIST if another
  * processor just opens this flow, -EBUSY if a first SYN would evict a young handshake, or -ENOSPC if no flow of the bucket is evictable.
- * Reads args->key, syn and flow.last_seen_ms. Writes args->slot and evicted.
+ * Reads args->key, syn and flow.last_seen_ms. Writes args->slot, evicted and record.
  */
 __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 {
@@ -224,6 +225,9 @@ __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 		if (slot->protocol) {
 			evicted = slot->state;
 			evicted_node = slot->node_index;
+			args->record.key.protocol = 0;
+			if (slot_is_open(slot))
+				slot_copy_key(slot, addresses, index, &args->record.key);
 		}
 		args->evicted = evicted;
 		*(volatile __u32 *)&slot->version += 1;
@@ -242,6 +246,8 @@ __attribute__((noinline)) int flow_reserve_global(__u32 args_index)
 		*mark_at(set->tag, index) = position.pattern;
 	}
 	bpf_spin_unlock(&lock->lock);
+	if (unlikely(evicted != GALE_FLOW_NONE && args->record.key.protocol && slot_is_logged(slot)))
+		log_evicted(args_index);
 	if (unlikely(settings->flags & GALE_CONFIG_LIMITS) && evicted != GALE_FLOW_NONE)
 		limit_count(evicted_node, args->slot, limit_state(evicted_node, evicted, slot_seen_ms(slot)), GALE_FLOW_NONE);
 	return result;

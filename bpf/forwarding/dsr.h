@@ -10,6 +10,7 @@
 #include "forwarding/encap.h"
 #include "flows/flow_nodes.h"
 #include "flows/flow_open.h"
+#include "flows/log_direct.h"
 #include "forwarding/loop.h"
 #include "forwarding/local_node.h"
 #include "forwarding/refuse.h"
@@ -68,23 +69,27 @@ static __always_inline int public_stateless(struct public_md *ctx, struct packet
 		return refuse(ctx, packet, GALE_DROP_TTL);
 	if (unlikely(settings->flags & GALE_CONFIG_DEAD_MAN)) {
 		if (choosing->key.protocol == IPPROTO_TCP && is_opening(choosing) && dead_man_expired(settings))
-			return refuse(ctx, packet, GALE_DROP_DEAD_MAN);
+			return refuse_client(ctx, packet, service, GALE_DROP_DEAD_MAN);
 	}
 	hash = hash_flow(&choosing->key, service->hash, settings->hash_seed);
+	if (unlikely(service->logs) && reason != GALE_FORWARDED_ICMP)
+		log_direct_begin(service->hash, hash);
 	node_index = flow_node(ctx, choosing, service, hash, stateless_choose(service, hash));
 	if (unlikely(node_index == NODE_IS_HOST))
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 	if (node_index < 0)
-		return refuse(ctx, packet, GALE_DROP_NO_NODES);
+		return refuse_client(ctx, packet, service, GALE_DROP_NO_NODES);
 	node = node_lookup(node_index);
 	if (!node || !(node->flags & GALE_NODE_VALID))
 		return refuse(ctx, packet, GALE_DROP_NODE_INVALID);
 	if (node->flags & GALE_NODE_REFUSE)
-		return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
+		return refuse_client(ctx, packet, service, GALE_DROP_NODE_REFUSED);
 	hop = next_hop_lookup(node_index);
 	/* Only the MAC address of an L2 packet determines its node. No tunnel leads to this machine. */
 	if (unlikely(!hop || (service->forwarding == GALE_FORWARD_L2 ? !next_hop_takes_l2(hop) : hop->is_local)))
-		return refuse(ctx, packet, GALE_DROP_UNRESOLVED);
+		return refuse_client(ctx, packet, service, GALE_DROP_UNRESOLVED);
+	if (unlikely(service->logs) && reason != GALE_FORWARDED_ICMP)
+		log_direct_packet(service->service_id, node_index);
 	if (service->forwarding == GALE_FORWARD_L3)
 		overhead = address_is_ipv4(&node->address) ? sizeof(struct iphdr) : sizeof(struct ipv6hdr);
 	if (unlikely(public_leaving_length(ctx, packet) + overhead > hop->mtu)) {

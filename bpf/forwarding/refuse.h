@@ -8,6 +8,7 @@
 #include "forwarding/split.h"
 #include "services/node.h"
 #include "packets/reset.h"
+#include "flows/log_refusal.h"
 #include "flows/source.h"
 #include "packets/stats.h"
 
@@ -84,6 +85,13 @@ static __noinline int refuse(struct public_md *ctx, struct packet *packet, __u32
 		return PUBLIC_DROP;
 	opening->packet = *packet;
 	return refuse_opening(ctx, reason);
+}
+
+/* Like refuse, for a reason that keeps a client from its service. */
+static __always_inline int refuse_client(struct public_md *ctx, struct packet *packet, const struct gale_service *service, __u32 reason)
+{
+	log_refusal(ctx, service, reason);
+	return refuse(ctx, packet, reason);
 }
 
 #endif

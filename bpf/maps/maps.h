@@ -215,6 +215,12 @@ struct flow_args {
 	/* Offsets in proxy_erase_multipath. In registers, the verifier of Linux 5.10 would follow each of their combinations. */
 	__u32 option_next;
 	__u32 option_erased;
+	struct gale_log_record record; /* being built */
+	struct gale_log_direct direct; /* likewise */
+	__u32 direct_known;	       /* the state of an L2 or L3 flow before its present packet, as in its word */
+	__u32 log_origin;	       /* enum log_origin: of record */
+	__u32 log_pending;	       /* 1 + the index of these arguments, while a change is to write record */
+	__u32 ends_idle;	       /* gale_end runs because of an idle timeout */
 };
 
 /*

@@ -74,7 +74,7 @@ struct gale_service {
 	__u8 forwarding;    /* enum gale_forwarding */
 	__u8 hash;	    /* enum gale_hash */
 	__u8 flags;	    /* enum gale_service_flag */
-	__u8 zero_end;
+	__u8 logs;	    /* 1: log_connections */
 };
 
 /*

@@ -7,39 +7,10 @@
 #define GALELB_LEASE_H
 
 #include "packets/hook.h"
-#include "maps/maps.h"
+#include "maps/leases.h"
 #include "services/node.h"
 #include "packets/machine.h"
 #include "packets/packet.h"
-
-enum { GALE_LEASES_MAX = 4096 };
-
-enum gale_lease_flag {
-	GALE_LEASE_KEEP = 1,	/* after its end the lease goes on until another machine claims the address */
-	GALE_LEASE_SOURCE = 2,	/* a NAT source address, on the private interface. Others than its replica only continue connections */
-	GALE_LEASE_ROUTED = 4,	/* clients come by routes. Without a lease, SYNs are dropped, since repeated ones reach another replica */
-	GALE_LEASE_LEAVING = 8, /* being handed over: this replica does not answer for it, but serves packets that still arrive */
-	GALE_LEASE_LOCAL_SOURCE = 16, /* a service address that is also the NAT source of its connections to nodes on this machine */
-	GALE_LEASE_RELAYED = 512,     /* not held, and without a link here. claimed_ns is the private MAC address of the holder */
-};
-
-/* Value of address_leases (HASH by address). It has every address that moves, also while another replica holds it. */
-struct gale_lease {
-	__u64 until_ns;	  /* CLOCK_BOOTTIME, which includes the time while the machine is suspended. 0: not held */
-	__u64 claimed_ns; /* when another machine last announced the address; 0: never since the value was written */
-	__u32 flags;	  /* enum gale_lease_flag */
-	__u32 ifindex;	  /* with several_public: the interface of a service address. 0: public_ifindex of config */
-};
-
-_Static_assert(sizeof(struct gale_lease) == 24, "gale_lease");
-
-struct {
-	__uint(type, BPF_MAP_TYPE_HASH);
-	__uint(max_entries, GALE_LEASES_MAX);
-	__uint(map_flags, BPF_F_NO_PREALLOC);
-	__type(key, struct gale_address);
-	__type(value, struct gale_lease);
-} address_leases SEC(".maps");
 
 enum {
 	ARP_REQUEST = 1,
@@ -94,19 +65,6 @@ static __always_inline __u32 service_ifindex(const struct gale_config *settings,
 	struct gale_lease *lease = options.several_public ? bpf_map_lookup_elem(&address_leases, address) : NULL;
 
 	return lease ? lease_ifindex(settings, lease) : settings->public_ifindex;
-}
-
-static __always_inline int lease_is_over(const struct gale_lease *lease)
-{
-	if (bpf_ktime_get_boot_ns() <= lease->until_ns)
-		return 0;
-	return !lease->until_ns || lease->claimed_ns || !(lease->flags & GALE_LEASE_KEEP);
-}
-
-/* Whether this replica must not tell anybody that it has the address. */
-static __always_inline int lease_is_silent(const struct gale_lease *lease)
-{
-	return lease->flags & GALE_LEASE_LEAVING || lease_is_over(lease);
 }
 
 /* Whether a client's packet must not open a flow, because its destination may be another replica's by now. */

@@ -70,7 +70,7 @@ static __always_inline int flow_refuse(struct gale_flow_key *key, struct gale_fl
 	count_handshake(flow->service_id, flow->node_index, STEP_REFUSED);
 	if (syn_is_retried(key, flow))
 		return GALE_DROP_NODE_REFUSED;
-	flow_change(FLOW_DELETE, 0, 0);
+	flow_change(FLOW_DELETE, GALE_CAUSE_NODE_RESET, 0);
 	return 0;
 }
 
@@ -105,7 +105,7 @@ static __noinline int flow_answer(struct packet *packet, struct gale_flow *flow)
 		return -1;
 	node = node_lookup(flow->node_index);
 	if (!node || !node_accepts(node, flow->node_generation)) {
-		flow_change(FLOW_DELETE, 0, 0);
+		flow_change(FLOW_DELETE, GALE_CAUSE_ENDED, 0);
 		return GALE_DROP_NODE_REFUSED;
 	}
 	if (packet->key.protocol == IPPROTO_UDP && !flow->node_datagrams)

@@ -47,7 +47,7 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
 		/*
 		 * The node may still send packets, and keep the port in TIME_WAIT. Without source NAT, the new flow needs the same port.
 		 */
-		flow_change(settings->flags & GALE_CONFIG_NO_SOURCE_NAT ? FLOW_DELETE : FLOW_REPLACE, 0, 0);
+		flow_change(settings->flags & GALE_CONFIG_NO_SOURCE_NAT ? FLOW_DELETE : FLOW_REPLACE, GALE_CAUSE_ENDED, 0);
 		return packet->key.protocol == IPPROTO_TCP || refused ? -1 : 0;
 	}
 	/* Another flow may use the source port by now. A late segment must not affect it. */
@@ -233,7 +233,7 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 	}
 	if (likely(!reason))
 		return 0;
-	*verdict = refuse(ctx, packet, reason);
+	*verdict = refuse_client(ctx, packet, service, reason);
 	return -1;
 }
 
@@ -387,6 +387,7 @@ static __always_inline int public_packet(struct public_md *ctx)
 				return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 			if (flow_has_ended(packet, public_length(ctx, packet, l3, end)))
 				return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
+			log_refusal(ctx, service, GALE_DROP_BLOCKED);
 			count_blocked(packet->block, packet->ip_length);
 			return PUBLIC_DROP;
 		}
@@ -395,6 +396,7 @@ static __always_inline int public_packet(struct public_md *ctx)
 				return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 			if (flow_has_ended(packet, public_length(ctx, packet, l3, end)))
 				return refuse(ctx, packet, GALE_DROP_NODE_REFUSED);
+			log_refusal(ctx, service, GALE_DROP_NOT_ALLOWED);
 			return public_exit(packet, GALE_DROP_NOT_ALLOWED, PUBLIC_DROP);
 		}
 		if (unlikely(public_is_for_tc(packet, cursor, end, settings->public_mtu)))
