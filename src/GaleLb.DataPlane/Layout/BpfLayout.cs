@@ -116,7 +116,7 @@ public partial struct GaleDepartures
 }
 
 /// <summary>What gale_end reads from its frame, behind the Ethernet header.</summary>
-[StructLayout(LayoutKind.Explicit, Size = 12)]
+[StructLayout(LayoutKind.Explicit, Size = 24)]
 public partial record struct GaleEndRequest
 {
     /// <summary>32 * bucket + slot</summary>
@@ -125,6 +125,12 @@ public partial record struct GaleEndRequest
     [FieldOffset(4)] public uint Version;
     /// <summary>1: delete the flow, and do not tell other replicas</summary>
     [FieldOffset(8)] public uint Deletes;
+    /// <summary>1: end it only if it is a connection whose idle timeout has passed, here and by the next two times</summary>
+    [FieldOffset(12)] public uint OnlyIdle;
+    /// <summary>the time since the last packet that other replicas know of</summary>
+    [FieldOffset(16)] public uint IdleMs;
+    /// <summary>for so long, no replica can have seen a packet that is unknown</summary>
+    [FieldOffset(20)] public uint KnownMs;
 }
 
 /// <summary>A flow in one direction: the new addresses and ports of its packets. The key of the other direction has them reversed: (destination, source, destination_port, source_port).</summary>
@@ -260,6 +266,44 @@ public partial record struct GaleLink
     [FieldOffset(0)] public uint Ifindex;
     [FieldOffset(4)] public MacAddress Mac;
     [FieldOffset(10)] public ushort Mtu;
+}
+
+/// <summary>Value of the HASH in log_direct, by the key of the client's packets: an L2 or L3 flow.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 72)]
+public partial record struct GaleLogDirect
+{
+    /// <summary>GALE_FLOW_CLOSED: it has its record</summary>
+    [FieldOffset(0)] public GaleFlow Flow;
+    /// <summary>selects its word in flow_nodes or datagram_nodes</summary>
+    [FieldOffset(64)] public ulong Hash;
+}
+
+/// <summary>A record of the ring buffer in log_buffer.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 112)]
+public partial record struct GaleLogRecord
+{
+    /// <summary>of the client's packets</summary>
+    [FieldOffset(0)] public GaleFlowKey Key;
+    /// <summary>before its end. A refusal has only service_id</summary>
+    [FieldOffset(40)] public GaleFlow Flow;
+    [FieldOffset(104)] public uint EndedMs;
+    [FieldOffset(108)] public GaleLogCause Cause;
+    /// <summary>of a refusal</summary>
+    [FieldOffset(109)] public GaleReason Reason;
+    /// <summary>1: see copied of gale_flow_slot</summary>
+    [FieldOffset(110)] public byte IsCopy;
+}
+
+/// <summary>Value of log_state (ARRAY of one).</summary>
+[StructLayout(LayoutKind.Explicit, Size = 53248)]
+public partial struct GaleLogState
+{
+    /// <summary>by service id. 1: its L4 flows give records</summary>
+    [FieldOffset(0)] public InlineArray4096<byte> Logs;
+    /// <summary>up to when the budget of a service for attempts is used up</summary>
+    [FieldOffset(4096)] public InlineArray4096<uint> SpentUntilMs;
+    /// <summary>the hash of a packet, above the time of its record</summary>
+    [FieldOffset(20480)] public InlineArray4096<ulong> Refusals;
 }
 
 /// <summary>Value of machine (ARRAY of one). The keys of own_addresses (HASH) are the addresses of both sides, and those added to lo.</summary>
@@ -499,6 +543,8 @@ public partial record struct GaleService
     [FieldOffset(16)] public ForwardingMode Forwarding;
     [FieldOffset(17)] public HashPolicy Hash;
     [FieldOffset(18)] public GaleServiceFlag Flags;
+    /// <summary>1: log_connections</summary>
+    [FieldOffset(19)] public byte Logs;
 }
 
 /// <summary>Key of services (HASH). A range of ports has one entry, with its first port and range = 1. An entry with protocol ICMP (1) or ICMPv6 (58) and port 0 means that the address belongs to a service.</summary>
@@ -581,7 +627,9 @@ public partial record struct GaleSweep
     /// <summary>expired flows that were deleted</summary>
     [FieldOffset(24)] public ulong Expired;
     /// <summary>half-open flows that expired after another flow had taken their port</summary>
-    [FieldOffset(32)] public ulong Orphans;
+    [FieldOffset(32)] public uint Orphans;
+    /// <summary>remaining connections whose idle timeout has passed, and which user space may end</summary>
+    [FieldOffset(36)] public uint Idle;
     /// <summary>only in the second element: when gale_sweep last ran</summary>
     [FieldOffset(40)] public uint AttendedMs;
     /// <summary>with GALE_CONFIG_REMOVED: remaining flows whose service was removed</summary>
@@ -761,6 +809,8 @@ public enum GaleEndResult : uint
     /// <summary>also for handshakes and datagrams</summary>
     Deleted = 1,
     Closed = 2,
+    /// <summary>with only_idle: the flow is not known to be idle</summary>
+    Kept = 3,
 }
 
 public enum GaleFlowDirection : byte
@@ -875,6 +925,40 @@ public static class GaleLimit
     public const int TraceAny = 2147483646;
     /// <summary>the node generation of flows that GaleLB has ended</summary>
     public const int GenerationEnded = 2147483645;
+}
+
+/// <summary>The event that has ended a flow. User space combines it with the flow's state and with the forwarding table.</summary>
+public enum GaleLogCause : byte
+{
+    /// <summary>no record: the connection goes on with another flow, or at another replica</summary>
+    None = 0,
+    /// <summary>the order of the FINs is unknown</summary>
+    Closed = 1,
+    ClientClosed = 2,
+    NodeClosed = 3,
+    ClientReset = 4,
+    /// <summary>for UDP: port unreachable</summary>
+    NodeReset = 5,
+    Expired = 6,
+    Evicted = 7,
+    /// <summary>by GaleLB</summary>
+    Ended = 8,
+    /// <summary>the client's packets go to another node</summary>
+    Moved = 9,
+    Refused = 10,
+}
+
+public static class GaleLogLimit
+{
+    public const int BufferBytes = 16777216;
+    /// <summary>L2 and L3 flows</summary>
+    public const int DirectMax = 524288;
+    /// <summary>that are remembered, so that a repeated packet gives no second record</summary>
+    public const int Refusals = 4096;
+    /// <summary>index in more_stats: records without room</summary>
+    public const int LostFull = 30;
+    /// <summary>the same for those beyond the budget of their service</summary>
+    public const int LostFlood = 31;
 }
 
 /// <summary>Also valid for a next hop that is not resolved.</summary>
@@ -1109,6 +1193,12 @@ public struct InlineArray384<T>
 
 [InlineArray(1024)]
 public struct InlineArray1024<T>
+{
+    private T _first;
+}
+
+[InlineArray(4096)]
+public struct InlineArray4096<T>
 {
     private T _first;
 }
