@@ -17,7 +17,7 @@ public enum ConnectionEnd : byte
     /// <summary>The node has answered no SYN, or no datagram.</summary>
     NodeSilent = 5,
 
-    /// <summary>The node has answered the SYN with a reset or an ICMP error.</summary>
+    /// <summary>The node has answered the SYN with a reset, or a datagram with port unreachable.</summary>
     NodeRefused = 6,
 
     /// <summary>The client has not completed the handshake. With L2 and L3, the node may not have answered.</summary>

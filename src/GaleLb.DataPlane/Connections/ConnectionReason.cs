@@ -5,7 +5,7 @@ public enum ConnectionReason : byte
 {
     None = 0,
 
-    /// <summary>The node was given up.</summary>
+    /// <summary>The node was given up: it has failed, or was banned.</summary>
     NodeFailed = 1,
 
     /// <summary>The node is no longer in the table, or has registered again.</summary>

@@ -1,5 +1,6 @@
 using System.Numerics;
 using GaleLb.DataPlane.Native;
+using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Copies;
 
@@ -104,6 +105,14 @@ internal sealed class DirectCopier(Func<string, BpfMappedArray> map, TimeSpan tc
             foreach (DirectFlow flow in flows)
                 Insert(flow, now);
         }
+    }
+
+    /// <summary>Whether the flow with this hash has only a copy here, because another replica has reported it.</summary>
+    public bool IsElsewhere(Protocol protocol, ulong hash)
+    {
+        int set = (int)(hash % DirectMaps.TcpSets) + (protocol == Protocol.Udp ? DirectMaps.TcpSets : 0);
+        lock (_gate)
+            return _maps is not null && Find(_maps.Copies(set), hash) >= 0 && Find(_maps.Own(set), hash) < 0;
     }
 
     /// <summary>Removes the copies that nobody has reported for their timeout. Call it regularly.</summary>

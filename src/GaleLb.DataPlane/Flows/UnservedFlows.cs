@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Runtime.InteropServices;
+using GaleLb.DataPlane.Connections;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Planning;
 using GaleLb.State.Blocks;
@@ -37,6 +38,26 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
         return key.Protocol == (byte)Protocol.Tcp && HasLostNode(flow, service);
     }
 
+    /// <summary>Why the table does not let a flow continue at its node, also for UDP.</summary>
+    /// <param name="node">Null if the table does not have it.</param>
+    public ConnectionReason ReasonOf(in GaleFlowKey key, NodeRow? node)
+    {
+        if (ServiceOf(key) is not { } service)
+            return ConnectionReason.ServiceRemoved;
+        if (_blocks.Contains(key.Source))
+            return ConnectionReason.ClientBlocked;
+        if (!IsAllowed(service, key.Source))
+            return ConnectionReason.ClientNotAllowed;
+        if (node is null)
+            return ConnectionReason.NodeRemoved;
+        bool losesDatagrams = node.Flows == NodeFlows.KeepConnections && key.Protocol == (byte)Protocol.Udp;
+        if (node.Flows != NodeFlows.Refuse && !losesDatagrams && !node.DepartedServices.Contains(service.Id))
+            return ConnectionReason.None;
+        if (node.IsFormer)
+            return ConnectionReason.NodeRemoved;
+        return node.Flows == NodeFlows.Refuse ? ConnectionReason.NodeFailed : ConnectionReason.NodeLeftService;
+    }
+
     private static bool EndsFlows(GaleNode before, GaleNode after)
     {
         bool servedFlows = before != default && !before.Flags.HasFlag(GaleNodeFlag.Refuse);
@@ -54,7 +75,7 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
         || (CollectionsMarshal.GetValueRefOrAddDefault(_allowed, service.Id, out _) ??= new Ranges(service.Allow)).Contains(client);
 
     /// <summary>By address and port, as for packets: a service may have had another id when the flow began.</summary>
-    private ServiceRow? ServiceOf(in GaleFlowKey key)
+    public ServiceRow? ServiceOf(in GaleFlowKey key)
     {
         (GaleAddress Address, ushort Port, byte Protocol) destination = (key.Destination, key.DestinationPort.Host, key.Protocol);
         if (!_services.TryGetValue(destination, out ServiceRow? service))

@@ -36,6 +36,7 @@ public sealed partial class KernelDataPlane
     {
         try
         {
+            _records.NoteDisconnect();
             return _ender.End(filter);
         }
         catch (BpfException e)
@@ -62,6 +63,7 @@ public sealed partial class KernelDataPlane
             int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
             UpdateReplicas(next);
             _directCopier.Use(next.Services.Any(row => row.Forwarding != ForwardingMode.L4));
+            _records.Follow(next, bound);
             Execute(plan, next);
             if (_mayHaveUnserved)
                 _ender.Follow(next, bound);

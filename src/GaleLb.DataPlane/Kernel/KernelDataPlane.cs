@@ -197,10 +197,11 @@ public sealed partial class KernelDataPlane : IDataPlane
         _direct = new DirectConnections(options.Timeouts.Established, time);
         _directCopier = new(MapPinned, options.Timeouts.Established, options.Timeouts.Udp, time) { HasSpoken = _direct.HasSpoken };
         rollback.OnFailure(_directCopier.Dispose);
+        _records = OpenRecords(rollback);
         _directCopier.Use(_image.Services.Values.Any(service => service.Forwarding != ForwardingMode.L4));
         _sweeper = new FlowSweeper(
             _programs.Sweep, maps.Sweep, maps.Limits, () => CounterReader.ReadPackets(maps, GaleReason.ForwardedL4), config.FlowSets, time,
-            ReleaseRings, ForgetRemoved, datagrams.Expire, FollowDirectConnections, _directCopier.Expire);
+            ReleaseRings, ForgetRemoved, datagrams.Expire, FollowDirectConnections, _directCopier.Expire, _records.Expire);
         if (options.PublicHook == PublicHook.Xdp)
         {
             _redirectErrors = RedirectErrors.Attach(
@@ -239,7 +240,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             [
                 _moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure,
                 _routedSources?.Failure, .. _moving?.SubnetWarnings ?? [],
-                obstacle ?? _redirectErrors?.Warning, .. LinkWarnings(interfaces), _clientRoutes.Failure,
+                obstacle ?? _redirectErrors?.Warning, .. LinkWarnings(interfaces), _clientRoutes.Failure, _records.Failure,
             ];
             DataPlaneStatus status;
             ForwardingTable? table;
@@ -440,6 +441,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _ender.Dispose();
         _copier?.Dispose();
         _sweeper.Dispose();
+        _records.Dispose();
         _directCopier.Dispose();
         _silenceMemory.Dispose();
         _nextHops.Dispose();

@@ -239,6 +239,7 @@ public static class Planner
             Forwarding = row.Forwarding,
             Hash = row.Hash,
             Flags = FlagsOf(row),
+            Logs = row.LogConnections ? (byte)1 : (byte)0,
         });
 
     private static uint RingSlotOf(ServiceRow row, RingId? id, Dictionary<RingId, RingSlot> slots)
