@@ -19,6 +19,7 @@ internal static class KernelChecks
         typeof(PacketCaseTestsInXdp), typeof(PacketCaseTestsInTc), typeof(PacketCaseTestsHeaderless), typeof(ExplainTests),
         typeof(TraceTestsInXdp), typeof(TraceTestsInTc), typeof(UnwrapTests), typeof(FragmentTestsInXdp), typeof(FragmentTestsInTc),
         typeof(ChecksumCompleteTestsInXdp), typeof(ChecksumCompleteTestsInTc), typeof(LoopTestsInXdp), typeof(LoopTestsInTc),
+        typeof(RecordTestsInXdp), typeof(DirectRecordTests),
     ];
 
     /// <summary>Each object once.</summary>
