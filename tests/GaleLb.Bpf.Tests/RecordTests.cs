@@ -156,6 +156,20 @@ public abstract class RecordTests(PacketRig rig)
         state.Bytes[1].Should().Be(0, "the programs need not write records any more");
     }
 
+    [RootFact]
+    public void Connection_OfAServiceThatHasAnotherIdNow_HasItsRecord()
+    {
+        using RecordRig log = new(rig);
+        log.Play("SsA");
+        log.Follow(log.Table with { Services = [.. log.Table.Services.Select(row => row with { Id = new ServiceId(2), Name = "www" })] });
+        log.Advance(TimeSpan.FromMinutes(1));
+        log.Records.Expire();
+
+        log.Play("Ff");
+
+        log.Take().Select(r => r.Service).Should().Equal("www");
+    }
+
     private static IPEndPoint[] EndsOf(ConnectionRecord r) =>
     [
         new(r.ClientAddress.ToIPAddress(), r.ClientPort), new(r.ServiceAddress.ToIPAddress(), r.ServicePort),

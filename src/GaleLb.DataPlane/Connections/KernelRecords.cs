@@ -68,7 +68,7 @@ internal sealed class KernelRecords(
             try
             {
                 OpenBuffer();
-                ImmutableHashSet<int> logged = [.. rows.Select(row => (int)row.Id.Value)];
+                ImmutableHashSet<int> logged = rows.Length == 0 ? [] : [.. rows.Select(row => (int)row.Id.Value), .. FormerIds(table)];
                 foreach (int id in logged)
                     Logs[id] = 1;
                 if (_logged?.SetEquals(logged) != true)
@@ -146,6 +146,10 @@ internal sealed class KernelRecords(
 
     private static BpfMap CreateDirect() => BpfMap.Create(
         BpfMapType.Hash, Direct, Unsafe.SizeOf<GaleFlowKey>(), Unsafe.SizeOf<GaleLogDirect>(), GaleLogLimit.DirectMax, NoPrealloc);
+
+    /// <summary>Logged ids that no service has now. The flows of a renamed service keep such an id.</summary>
+    private IEnumerable<int> FormerIds(ForwardingTable table) =>
+        Enumerable.Range(0, Logs.Length).Where(id => Logs[id] != 0).Except(table.Services.Select(row => (int)row.Id.Value));
 
     private void OpenBuffer()
     {
