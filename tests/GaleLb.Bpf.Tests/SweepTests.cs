@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
+using GaleLb.State.Forwarding;
 
 namespace GaleLb.Bpf.Tests;
 
@@ -80,6 +81,27 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
         Sweep().Expired.Should().Be(applies ? 1ul : 0);
         Add(3, LongAgo, state, service: Patient);
         Sweep().Expired.Should().Be(applies ? 0 : 1ul);
+    }
+
+    [RootTheory]
+    [InlineData(GaleFlowState.Established, RefusalPolicy.Reset, true, true)]
+    [InlineData(GaleFlowState.Fin, RefusalPolicy.Reset, true, true)]
+    [InlineData(GaleFlowState.Fin, RefusalPolicy.Reset, false, false)]
+    [InlineData(GaleFlowState.Established, RefusalPolicy.Drop, true, false)]
+    [InlineData(GaleFlowState.Closed, RefusalPolicy.Reset, true, false)]
+    [InlineData(GaleFlowState.Udp, RefusalPolicy.Reset, true, false)]
+    public void Sweep_TimeoutHasJustPassed_KeepsConnectionsWhoseEndsAreToBeTold(
+        GaleFlowState state, RefusalPolicy policy, bool hasPort, bool stays)
+    {
+        Begin();
+        rig.Map("config").TryLookUp(0u, out GaleConfig config);
+        rig.PutConfig(config with { OnNodeFailure = policy });
+        Add(1, HourMs + 1_000, state);
+        if (!hasPort)
+            rig.Table.RemovePort(rig.Flows(halfOpen: false).Single(f => f.Flow.Direction == GaleFlowDirection.Reverse).Key);
+
+        Sweep().Idle.Should().Be(stays ? 1u : 0);
+        Left().Should().Be(stays ? 1 : 0);
     }
 
     [RootFact]

@@ -73,6 +73,20 @@ internal sealed class FlowEnder : IDisposable
         }
     }
 
+    /// <summary>Ends one connection, and has both of its ends told. False if it is gone, or the request lets it continue.</summary>
+    public bool TryEnd(in GaleEndRequest request)
+    {
+        lock (_ending)
+        {
+            ObjectDisposedException.ThrowIf(_stopped, this);
+            if (RunProgram(request) != GaleEndResult.Closed)
+                return false;
+            _notices?.Add(request);
+            _wake.Set();
+            return true;
+        }
+    }
+
     public void Dispose()
     {
         lock (_ending)

@@ -82,16 +82,24 @@ internal sealed class FlowSweeper : IDisposable
         }
     }
 
+    /// <summary>Gets the first and the last bucket of each step that has met idle connections. Set before the start.</summary>
+    public Action<int, int>? FoundIdle { get; set; }
+
     public void Start() => _thread.Start();
 
     /// <summary>Begins another pass soon.</summary>
     public void Hurry() => _isDue = true;
 
-    public void Dispose()
+    public void Stop()
     {
         _stop.Set();
         if (_thread.IsAlive)
             _thread.Join();
+    }
+
+    public void Dispose()
+    {
+        Stop();
         _stop.Dispose();
     }
 
@@ -117,6 +125,8 @@ internal sealed class FlowSweeper : IDisposable
     {
         RunStep(_program);
         _counts.TryLookUp(0u, out GaleSweep walked);
+        if (walked.Idle != _seen.Idle)
+            FoundIdle?.Invoke((int)(_seen.Next >> SlotBits), (int)(walked.Next >> SlotBits));
         bool ended = walked.Next >= _end;
         if (ended)
         {
@@ -129,7 +139,7 @@ internal sealed class FlowSweeper : IDisposable
             _counters = _counters with
             {
                 Expired = _counters.Expired + (long)(walked.Expired - _seen.Expired),
-                Orphans = _counters.Orphans + (long)(walked.Orphans - _seen.Orphans),
+                Orphans = _counters.Orphans + (walked.Orphans - _seen.Orphans),
             };
             if (ended)
             {
