@@ -110,6 +110,9 @@ public interface IDataPlane : IDisposable
     /// <summary>Null if no programs are loaded.</summary>
     Connections.IConnectionRecords? ConnectionRecords => null;
 
+    /// <summary>Finds and ends idle connections; null if this replica forwards nothing.</summary>
+    IIdleFlows? Idle => null;
+
     /// <summary>Copies flows from and to other replicas; null unless <see cref="DataPlaneOptions.CopyFlows"/> is set.</summary>
     Copies.IFlowCopier? Copier => null;
 

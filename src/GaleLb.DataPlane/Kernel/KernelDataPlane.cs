@@ -226,6 +226,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             _programs.End, () => FlowTable.OpenPinned(_pins.Root, _flowSeed), () => _copier?.Sources,
             options.OnNodeFailure == RefusalPolicy.Reset ? new EndNotices(_publicLink.Name, _clientRoutes.Find, time) : null, time)
         { HeldAddresses = () => HeldAddresses };
+        Idle = FollowIdleFlows(config.FlowSets);
         _startWarnings = [.. warnings];
     }
 

@@ -373,8 +373,8 @@ public sealed class FlowCopierTests : IDisposable
     [RootFact]
     public void Copy_BetweenTwoReports_DoesNotExpire()
     {
-        using KernelDataPlane plane = Start(
-            options: o => o with { Timeouts = new FlowTimeoutOptions { Established = TimeSpan.FromSeconds(1) } });
+        FlowTimeoutOptions brief = new() { Established = TimeSpan.FromSeconds(1) };
+        using KernelDataPlane plane = Start(options: o => o with { Timeouts = brief, OnNodeFailure = RefusalPolicy.Drop });
         IFlowCopier copier = plane.Copier!;
         // So many that a pass over the table has seen most copies when it has removed the last flow of this replica.
         const int Flows = 100;
