@@ -95,6 +95,12 @@ internal sealed class AddressModule : IAsyncDisposable
                 Direct = direct,
             };
         }
+        if (plane.DataPlane.Idle is { } idle)
+        {
+            Idle = new IdleConnectionEnder(
+                idle, () => copier is null ? Membership.Empty : cluster.Replica.Status.Membership, cluster.Network, time,
+                logging.CreateLogger<IdleConnectionEnder>());
+        }
         bool onlyAnnounces = _announcer is not null && copier is null;
         if (options.Failover == AddressFailover.None || onlyAnnounces)
             return;
@@ -123,13 +129,16 @@ internal sealed class AddressModule : IAsyncDisposable
     /// <summary>Takes copies of other replicas' connections; null if they are not copied.</summary>
     public FlowReceiver? Copies { get; }
 
+    /// <summary>Null if this replica forwards no packets.</summary>
+    public IdleConnectionEnder? Idle { get; }
+
     public FitnessView Fitness => _fitness.View;
 
     public IEnumerable<string> Warnings => _warnings.Read();
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
-        new PeriodicWork?[] { _reach, _fitness, _warnings, _withdrawals, _sender, _holder, _announcer }.OfType<PeriodicWork>();
+        new PeriodicWork?[] { _reach, _fitness, _warnings, _withdrawals, _sender, _holder, _announcer, Idle }.OfType<PeriodicWork>();
 
     public void Start()
     {
@@ -181,6 +190,8 @@ internal sealed class AddressModule : IAsyncDisposable
     /// <summary>Before the data plane ends.</summary>
     private async Task StopSendingAsync()
     {
+        if (Idle is not null)
+            await Idle.DisposeAsync();
         if (Interlocked.Exchange(ref _sender, null) is { } sender)
             await sender.DisposeAsync();
     }

@@ -24,6 +24,9 @@ internal sealed class PeerService(
     /// <summary>Null if this replica takes no copies of flows.</summary>
     public FlowReceiver? Copies { get; init; }
 
+    /// <summary>Null if this replica forwards no packets.</summary>
+    public IdleConnectionEnder? Idle { get; init; }
+
     public LeaseHeartbeats? Leases { get; init; }
 
     public required NodeUseSurveyor NodeUse { get; init; }
@@ -236,6 +239,13 @@ internal sealed class PeerService(
             }
             await answers.WriteAsync(answer, context.CancellationToken);
         }
+    }
+
+    public override Task<IdleTimes> ReadIdleTimes(IdleQuery request, ServerCallContext context)
+    {
+        Caller(context);
+        return Task.FromResult(
+            Idle?.Answer(request) ?? throw new RpcException(new Status(StatusCode.FailedPrecondition, "this replica forwards no packets")));
     }
 
     /// <summary>The member id of the calling peer, which must be accepted.</summary>

@@ -62,6 +62,10 @@ public sealed class PeerServiceTests : IAsyncDisposable
     }
 
     [Fact]
+    public Task ReadIdleTimes_InAnotherMembersName_IsDenied() =>
+        IsDeniedAsync(() => _peers.ReadIdleTimes(new IdleQuery(), From("10.98.2.3", Second)));
+
+    [Fact]
     public async Task Call_InAnotherMembersName_IsDeniedAndCounted()
     {
         await IsDeniedAsync(() => _peers.Propose(new ProposeRequest(), From("10.98.2.3", Second)));

@@ -123,6 +123,9 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     public override Task<NodeUseList> ReadNodeUse(NodeUseRequest request, ServerCallContext context) =>
         Use is { } use ? Task.FromResult(use) : base.ReadNodeUse(request, context);
 
+    public override Task<IdleTimes> ReadIdleTimes(IdleQuery request, ServerCallContext context) =>
+        Task.FromResult((IdleTimes)Called(request));
+
     public override Task<ProposeResponse> Propose(ProposeRequest request, ServerCallContext context) =>
         Task.FromResult((ProposeResponse)Called(request));
 
