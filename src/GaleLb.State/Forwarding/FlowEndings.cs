@@ -33,6 +33,7 @@ internal sealed class FlowEndings(ClusterState state)
         {
             SecondOf = first.Index,
             DepartedServices = first.DepartedServices,
+            IsBanned = first.IsBanned,
         };
         if (node.SecondNotServing.IsEmpty)
             return row;
@@ -63,5 +64,5 @@ internal sealed class FlowEndings(ClusterState state)
             .Select(d => d.Service).Where(service => state.FindService(service)?.Definition.FlowGraceMs is not null),
     ];
 
-    private bool IsBanned(NodeRecord node) => state.Blacklist.GetValueOrDefault(node.Name) is { Ordered: true };
+    public bool IsBanned(NodeRecord node) => state.Blacklist.GetValueOrDefault(node.Name) is { Ordered: true };
 }

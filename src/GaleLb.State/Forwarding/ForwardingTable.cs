@@ -87,6 +87,9 @@ public sealed record NodeRow(NodeIndex Index, Generation Generation, string Name
     /// <summary>Whether the node has left this place. Packets do not depend on that, so it is not part of the digest.</summary>
     public bool IsFormer { get; init; }
 
+    /// <summary>Whether an operator has banned the node. This is not part of the digest either.</summary>
+    public bool IsBanned { get; init; }
+
     /// <summary>Distinguishes the places of one name. The present places of a node have its name as the key.</summary>
     public string Key => IsFormer ? KeyOfFormer(Name, Generation) : Name;
 

@@ -64,7 +64,8 @@ public sealed class ForwardingTableBuilder
     {
         bool hasSameRecords =
             ReferenceEquals(a.Nodes, b.Nodes) && ReferenceEquals(a.Services, b.Services) && ReferenceEquals(a.Retired, b.Retired);
-        return hasSameRecords && ReferenceEquals(a.Lingering, b.Lingering) && (a.HashSeed, a.StateVersion) == (b.HashSeed, b.StateVersion);
+        bool hasSameLists = ReferenceEquals(a.Lingering, b.Lingering) && ReferenceEquals(a.Blacklist, b.Blacklist);
+        return hasSameRecords && hasSameLists && (a.HashSeed, a.StateVersion) == (b.HashSeed, b.StateVersion);
     }
 
     internal static ImmutableArray<ServiceRow> ServiceRows(ClusterState state)
@@ -134,7 +135,7 @@ public sealed class ForwardingTableBuilder
             {
                 (NodeFlows flows, ImmutableArray<ServiceId> departed) = endings.Of(node);
                 Add(new NodeRow(node.Place.Index, node.Place.Generation, node.Name, node.Place.Address, node.ForwardedPort, flows)
-                { MaxConnections = node.MaxConnections, DepartedServices = departed });
+                { MaxConnections = node.MaxConnections, DepartedServices = departed, IsBanned = endings.IsBanned(node) });
                 if (node.SecondPlace is { } second)
                     Add(endings.SecondRow(node, second, first: rows[^1]));
             }

@@ -63,6 +63,7 @@ public sealed class NodeLifecycleCommandTests
         cluster.Node("node-1").Should().Match<NodeRecord>(n => n.Phase == NodePhase.Blacklisted && n.FlowsRefused);
         cluster.State.Blacklist["node-1"]
             .Should().Match<BlacklistEntry>(e => e.Ordered && e.Reason == "noisy" && e.Until == cluster.State.LogTime.Plus(7_000));
+        cluster.Table().Nodes.Where(row => row.IsBanned).Select(row => row.Name).Should().Equal("node-1");
     }
 
     [Fact]
