@@ -106,6 +106,19 @@ public abstract class RecordTests(PacketRig rig)
     }
 
     [RootFact]
+    public void Connection_OfABannedNode_SaysSo()
+    {
+        using RecordRig log = new(rig);
+        log.Play("SsA");
+        log.Follow(log.Table with { Nodes = [log.Table.Nodes[0] with { Flows = NodeFlows.Refuse, IsBanned = true }] });
+        rig.Map("nodes").Update(0u, new GaleNode { Generation = 1, Flags = GaleNodeFlag.Valid | GaleNodeFlag.Refuse });
+
+        log.Play("A");
+
+        log.Take().Select(r => (r.Node, r.Reason)).Should().Equal(("node-0", ConnectionReason.NodeBanned));
+    }
+
+    [RootFact]
     public void Flows_EvictedByThoseOfTheOtherFamily_HaveOneRecordEach()
     {
         using RecordRig log = new(rig);

@@ -5,7 +5,7 @@ public enum ConnectionReason : byte
 {
     None = 0,
 
-    /// <summary>The node was given up: it has failed, or was banned.</summary>
+    /// <summary>The node has failed, and was given up.</summary>
     NodeFailed = 1,
 
     /// <summary>The node is no longer in the table, or has registered again.</summary>
@@ -35,4 +35,5 @@ public enum ConnectionReason : byte
 
     /// <summary>This replica takes no new connections.</summary>
     DeadMan = 17,
+    NodeBanned = 18,
 }

@@ -55,6 +55,8 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
             return ConnectionReason.None;
         if (node.IsFormer)
             return ConnectionReason.NodeRemoved;
+        if (node.IsBanned)
+            return ConnectionReason.NodeBanned;
         return node.Flows == NodeFlows.Refuse ? ConnectionReason.NodeFailed : ConnectionReason.NodeLeftService;
     }
 
