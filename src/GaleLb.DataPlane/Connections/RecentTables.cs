@@ -22,6 +22,9 @@ internal sealed class RecentTables
     /// <summary>Replicas get the same request at slightly different times, and each ends the flows of the others too.</summary>
     private const uint DisconnectMs = 5_000;
 
+    /// <summary>Times wrap around, and only the first table is old. So a time that seems this far after another one is before it.</summary>
+    private const uint LaterMaxMs = 86_400_000;
+
     private readonly List<Entry> _tables = [];
     private uint? _disconnectedMs;
 
@@ -96,7 +99,7 @@ internal sealed class RecentTables
     private int IndexAt(uint atMs)
     {
         int index = _tables.Count - 1;
-        while (index > 0 && (int)(atMs - _tables[index].FromMs) < 0)
+        while (index > 0 && atMs - _tables[index].FromMs > LaterMaxMs)
             index--;
         return index;
     }
