@@ -30,6 +30,20 @@ public sealed class DirectRecordTests(PacketRig rig) : IClassFixture<PacketRig>
         (record.SourceAddress, record.SourcePort, record.NodePort).Should().Be((record.ClientAddress, record.ClientPort, (ushort)80));
     }
 
+    [RootTheory]
+    [InlineData(true, "node-0")]
+    [InlineData(false, "node-100")]
+    public void Flows_OfAnL3Service_HaveOneRecordEach(bool ipv4, string node)
+    {
+        using RecordRig log = new(rig, ForwardingMode.L3);
+        log.Play("SAFADD", ipv4: ipv4);
+        log.Advance(BeyondTimeouts);
+        GaleAddress client = GaleAddress.From(World.Client(ipv4, 1).Address);
+
+        log.Take().Select(r => (r.End, r.Node, r.SourceAddress))
+            .Should().Equal((ConnectionEnd.Closed, node, client), (ConnectionEnd.IdleTimeout, node, client));
+    }
+
     [RootFact]
     public void Connection_OlderThanTheSetting_HasARecordButAStraySegmentHasNone()
     {

@@ -59,7 +59,7 @@ internal sealed class RecordRig : IDisposable
     }
 
     /// <summary>Sends a packet for each letter: Syn, Ack, Fin, Reset or Datagram. Those of the client are capitals.</summary>
-    /// <returns>The client's last packet that has reached a node.</returns>
+    /// <returns>With L4, the client's last packet that has reached a node.</returns>
     public ParsedFrame? Play(string packets, int number = 1, bool ipv4 = true, uint sequence = 1)
     {
         IPEndPoint client = World.Client(ipv4, number);
@@ -82,6 +82,8 @@ internal sealed class RecordRig : IDisposable
 
             (uint verdict, byte[] frame) = _rig.Run(
                 GaleObject.XdpPublic, PacketBuilder.Build(client, World.Vip(ipv4), protocol, flags, sequence: sequence));
+            if (Table.Services[0].Forwarding != ForwardingMode.L4)
+                continue;
             if (Verdict.Name(GaleObject.XdpPublic, verdict) == Verdict.Redirect && !ParsedFrame.From(frame).Destination.Equals(client))
                 _atNode[client] = ParsedFrame.From(frame);
         }
