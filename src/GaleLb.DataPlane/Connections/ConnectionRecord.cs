@@ -24,7 +24,7 @@ public readonly record struct ConnectionRecord
 
     public ushort ServicePort { get; init; }
 
-    /// <summary>The name, also of a node that was just removed. Null without a node, or if this process has never known it.</summary>
+    /// <summary>The name, also of a node that was just removed. Null without a node, or if it was removed earlier.</summary>
     public string? Node { get; init; }
 
     /// <summary>Zero if no node was chosen.</summary>
