@@ -15,7 +15,7 @@ public sealed record GroupDocument : AnswerDocument
     /// <summary>Includes the nodes of its sources.</summary>
     public IReadOnlyList<string> Nodes { get; set; } = [];
 
-    /// <summary>Its entries of nodes with dns or file.</summary>
+    /// <summary>Its entries of nodes with host, dns or file.</summary>
     public IReadOnlyList<string> Sources { get; set; } = [];
 
     /// <summary>The identity of the controller that it is bound to; null if there is none.</summary>

@@ -113,6 +113,9 @@ public static class StateVersions
     /// <summary>All replicas can have nodes on their own machines.</summary>
     public const uint SharedMachines = 8;
 
+    /// <summary>A source of nodes can be a host name, which all replicas resolve.</summary>
+    public const uint HostNames = 8;
+
     /// <summary>A service can have its addresses withdrawn while it has no node.</summary>
     public const uint Withdrawals = 8;
 
@@ -149,6 +152,7 @@ public static class StateVersions
         (Withdrawals, "withdraw_after and announce_after of services"),
         (ConnectionLog, "log_connections of services"),
         (SecondAddresses, "nodes with an address of each IP version"),
+        (HostNames, "host of nodes"),
         (ReservedPools, "auto_assign and namespaces of pools"),
         (SourceOwners, "sources of nodes whose commands name their owner"),
         (GroupBindings, "groups that are bound to their Kubernetes cluster"),

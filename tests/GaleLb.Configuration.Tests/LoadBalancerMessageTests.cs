@@ -86,7 +86,7 @@ public sealed class LoadBalancerMessageTests
 
     /// <summary>The items take the place of "…", and each has its number in place of "#".</summary>
     [Theory]
-    [InlineData("nodes = […]", "{ name = 'n#', dns = 'a' },", 64, "nodes[64].name: is one section with dns or file too many*")]
+    [InlineData("nodes = […]", "{ name = 'n#', dns = 'a' },", 64, "nodes[64].name: is one section with host, dns or file too many*")]
     [InlineData("nodes = [{ name = '…', dns = 'a' }]", "n", 200, "nodes[0].name: has 201 characters; expected at most 200*")]
     [InlineData(Db + "dns = 'a'\nname_servers = […]", "'10.0.5.#',", 8, "*.name_servers: has 9 servers; expected at most 8")]
     [InlineData(Db + "dns = '…'", "a", 63, "nodes[0].dns: * is not one*")]

@@ -50,7 +50,7 @@ internal static class NodeSections
                     section.Error(NodeKeys.Name, $"is one node too many; expected at most {ForwardingTable.NodesMax - 1}");
                 }
             }
-            else if (section.IsGiven(NodeKeys.Dns) || section.IsGiven(NodeKeys.File))
+            else if (section.IsGiven(NodeKeys.Host) || section.IsGiven(NodeKeys.Dns) || section.IsGiven(NodeKeys.File))
             {
                 NodeSource source = parameters.CopyTo(origin with { Name = name });
                 CheckLimit(section, source.Define(IPAddress.Loopback, source.Port, source.Weight), services);
@@ -66,7 +66,7 @@ internal static class NodeSections
                 {
                     section.Error(
                         NodeKeys.Name,
-                        $"is one section with dns or file too many; expected at most {NodeSource.SourcesMax}");
+                        $"is one section with host, dns or file too many; expected at most {NodeSource.SourcesMax}");
                 }
             }
         }
@@ -84,11 +84,11 @@ internal static class NodeSections
     /// <summary>Checks that exactly one key says where the nodes are.</summary>
     private static void CheckOrigin(SectionValues section, ImmutableArray<IPEndPoint> servers)
     {
-        INamedKey[] origins = [NodeKeys.Ip, NodeKeys.Dns, NodeKeys.File];
+        INamedKey[] origins = [NodeKeys.Ip, NodeKeys.Host, NodeKeys.Dns, NodeKeys.File];
         INamedKey[] given = [.. origins.Where(section.IsWritten)];
         if (given.Length == 0)
         {
-            section.Error(NodeKeys.Ip, "is missing; expected an IP address, or dns or file");
+            section.Error(NodeKeys.Ip, "is missing; expected an IP address, or host, dns or file");
         }
         else if (given.Length > 1)
         {
@@ -100,11 +100,15 @@ internal static class NodeSections
         }
         else if (given[0] != NodeKeys.Dns)
         {
-            INamedKey[] keys =
-                [NodeKeys.NameServers, NodeKeys.Family, NodeKeys.Hold];
+            if (section.IsWritten(NodeKeys.NameServers))
+            {
+                section.Error(NodeKeys.NameServers, "is only for dns, which is missing");
+            }
+
+            INamedKey[] keys = given[0] == NodeKeys.Host ? [] : [NodeKeys.Family, NodeKeys.Hold];
             foreach (INamedKey key in keys.Where(section.IsWritten))
             {
-                section.Error(key, "is only for dns, which is missing");
+                section.Error(key, "is only for dns or host, which are missing");
             }
         }
         else if (servers.Length > NodeSource.NameServersMax)

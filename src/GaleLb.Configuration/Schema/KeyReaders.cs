@@ -17,7 +17,8 @@ internal static class KeyReaders
         {
             // The name of a service or node is part of each of its lines in the digest.
             bool isCompared = key.InDigest != InDigest.Never || key.IsRequired;
-            section.Key(key.Name, Of(key.Kind), KeyValues.DescribeDefault(key), key.Help, inDigest: isCompared);
+            ValueKind<object> kind = ReferenceEquals(key, NodeKeys.Ip) ? NetworkKinds.NodeAddress.Boxed() : Of(key.Kind);
+            section.Key(key.Name, kind, KeyValues.DescribeDefault(key), key.Help, inDigest: isCompared);
         }
 
         return section;
@@ -54,6 +55,7 @@ internal static class KeyReaders
         TextForm.Name => TextKinds.ServiceName,
         TextForm.NodePattern => TextKinds.BackupNode,
         TextForm.DnsName => NetworkKinds.DnsName,
+        TextForm.HostName => NetworkKinds.HostName,
         TextForm.FilePath => TextKinds.FilePath,
         TextForm.SecretFile => CheckDialogueKinds.SecretFile,
         _ => CheckDialogueKinds.Text,

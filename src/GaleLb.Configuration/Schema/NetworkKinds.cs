@@ -40,6 +40,20 @@ internal static class NetworkKinds
     public static readonly ValueKind<string> DnsName =
         TextKinds.Text("a name in DNS such as \"db.example.com\"", t => TextKinds.IsHostName(t) && !IPAddress.TryParse(t, out _));
 
+    public static readonly ValueKind<string> HostName = new("a host name such as \"db1\"",
+        (TomlValue value, string path, ConfigurationReport report, [MaybeNullWhen(false)] out string result) =>
+            ReadHostName(value, path, report, HostName!.Name, out result));
+
+    /// <summary>The ip of a node, where users also try a name.</summary>
+    public static readonly ValueKind<IPAddress> NodeAddress = new(Address.Name,
+        (TomlValue value, string path, ConfigurationReport report, [MaybeNullWhen(false)] out IPAddress result) =>
+        {
+            result = null;
+            return value is TomlString { Value: var text } && TextKinds.IsHostName(text) && char.IsAsciiLetter(text[0])
+                ? ValueKinds.Fail(value, path, report, $"an address, or host = \"{text}\" in place of ip", "is not an IP address")
+                : ReadAddress(value, path, report, out result);
+        });
+
     /// <summary>An address, with a port if it is not that of DNS.</summary>
     public static readonly ValueKind<IPEndPoint> NameServer =
         ValueKinds.Text<IPEndPoint>("an address such as \"10.0.0.53\" or \"127.0.0.1:8600\"", TryParseNameServer);
@@ -218,7 +232,7 @@ internal static class NetworkKinds
         }
         else if (table.TryGet("hostname", out TomlEntry? hostname))
         {
-            complete &= ReadHostName(hostname.Value, path + ".hostname", report, out host);
+            complete &= ReadHostName(hostname.Value, path + ".hostname", report, "a host name such as \"lb-0.local\"", out host);
         }
         else
         {
@@ -236,9 +250,8 @@ internal static class NetworkKinds
         return complete;
     }
 
-    private static bool ReadHostName(TomlValue value, string path, ConfigurationReport report, out string host)
+    private static bool ReadHostName(TomlValue value, string path, ConfigurationReport report, string expected, out string host)
     {
-        const string expected = "a host name such as \"lb-0.local\"";
         host = "";
         if (value is not TomlString text)
         {

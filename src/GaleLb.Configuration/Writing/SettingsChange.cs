@@ -7,7 +7,7 @@ namespace GaleLb.Configuration.Writing;
 public sealed record SettingsChange(FileEntry? Before, FileEntry? After)
 {
     /// <summary>The keys that say most about a new service or node.</summary>
-    private static readonly string[] Leading = ["ip", "dns", "file", "addresses", "port", "protocol"];
+    private static readonly string[] Leading = ["ip", "host", "dns", "file", "addresses", "port", "protocol"];
 
     public FileEntry Entry => After ?? Before!;
 

@@ -34,6 +34,12 @@ internal sealed class GroupRequestParser(
                 content, FileEntry.Nodes, read.Nodes, node => node.Name,
                 node => obstacles.Find(node, isOfOperator: false) is { } no ? throw no : node),
         };
+        if (scope is not null && read.Sources.FirstOrDefault(source => source.IsHost) is { } host)
+        {
+            throw Problem.Invalid(
+                $"nodes.{host.Name}.host", "a token that is limited to a group cannot use the replicas' host names; expected dns or ip");
+        }
+
         return scope is not null && read.Sources.FirstOrDefault(source => source.IsFile) is { } source
             ? throw Problem.Invalid($"nodes.{source.Name}.file", "a token that is limited to a group cannot read files; expected dns or ip")
             : content;

@@ -22,7 +22,7 @@ public static class NodeKeys
     public static readonly Key<NodeDefinition> Name = Defined.Add<string>(new(
         tag: 1, "name", new TextKind(TextForm.Name), n => n.Name, (n, v) => n with { Name = v })
     {
-        Help = "Name of the node, unique in the cluster. With dns or file, the names of the nodes begin with it.",
+        Help = "Name of the node, unique in the cluster. With host, dns or file, the names of the nodes begin with it.",
         IsRequired = true,
         InDigest = InDigest.Never,
     });
@@ -31,7 +31,7 @@ public static class NodeKeys
         tag: 2, "ip", KeyKinds.Address, n => n.Address, (n, v) => n with { Address = v })
     {
         Help = "Address of the node. It must be in allowed_nodes of [security]. Nodes with different ports can share an address.",
-        WhenOmitted = "needed without dns and file",
+        WhenOmitted = "needed without host, dns and file",
         InDigest = InDigest.Always,
     });
 
@@ -44,8 +44,17 @@ public static class NodeKeys
         WhenOmitted = "none",
     });
 
+    public static readonly Key<NodeSource> Host = Source.Add<string>(new(
+        tag: 8, "host", new TextKind(TextForm.HostName), n => n.IsHost ? n.Location : "", (n, v) => n with { Location = v, IsHost = true })
+    {
+        Help = "Host name, instead of ip. The replicas resolve it as other programs do, with /etc/hosts and search domains, and must "
+            + "agree (docs/operations/discovery.md). Each address becomes a node.",
+        Since = StateVersions.HostNames,
+        WhenOmitted = "none",
+    });
+
     public static readonly Key<NodeSource> Dns = Source.Add<string>(new(
-        tag: 2, "dns", new TextKind(TextForm.DnsName), n => n.IsFile ? "" : n.Location,
+        tag: 2, "dns", new TextKind(TextForm.DnsName), n => n.IsDns ? n.Location : "",
         (n, v) => n with { Location = v, UsesMachineServers = true })
     {
         Help = "Complete name in DNS with the addresses of several nodes, instead of ip (docs/operations/discovery.md). Its A and AAAA "
@@ -68,15 +77,15 @@ public static class NodeKeys
         new ChoiceKind(new("both", (long)SourceFamily.Both), new("ipv4", (long)SourceFamily.IPv4), new("ipv6", (long)SourceFamily.IPv6)),
         n => (long)n.Family, (n, v) => n with { Family = (SourceFamily)v })
     {
-        Help = "Addresses of dns that become nodes.",
+        Help = "Addresses of host or dns that become nodes.",
         Since = StateVersions.DnsOptions,
     });
 
     public static readonly Key<NodeSource> Hold = Source.Add<long>(new(
         tag: 5, "hold", new DurationKind(0, NodeSource.HoldMsMax), n => n.HoldMs, (n, v) => n with { HoldMs = v })
     {
-        Help = "Time for which an address of dns still gets connections after it has left the answers. For name servers that give only "
-            + "some of the addresses in each answer.",
+        Help = "Time for which an address of host or dns still gets connections after it has left the answers. For name servers that "
+            + "give only some of the addresses in each answer.",
         Since = StateVersions.DnsOptions,
     });
 

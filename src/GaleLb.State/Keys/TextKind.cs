@@ -15,6 +15,7 @@ public enum TextForm
     /// <summary>The name of a node, or its beginning followed by <c>*</c>.</summary>
     NodePattern,
     DnsName,
+    HostName,
     FilePath,
 
     /// <summary>The name of a file in the directory of secrets.</summary>

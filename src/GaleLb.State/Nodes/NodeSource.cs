@@ -6,7 +6,7 @@ using GaleLb.State.Keys;
 
 namespace GaleLb.State.Nodes;
 
-/// <summary>The addresses of a name in DNS that become nodes.</summary>
+/// <summary>The addresses of a name that become nodes.</summary>
 public enum SourceFamily : byte
 {
     Both,
@@ -15,10 +15,10 @@ public enum SourceFamily : byte
 }
 
 /// <summary>
-/// A name in DNS or a file with the addresses of nodes. The leader defines a node for each address, and follows changes.
+/// A host name, a name in DNS or a file with the addresses of nodes. The leader defines a node for each address, and follows changes.
 /// </summary>
 /// <param name="Name">The beginning of the names of its nodes.</param>
-/// <param name="Location">The name in DNS, or the path of the file.</param>
+/// <param name="Location">The name, or the path of the file.</param>
 /// <param name="NameServers">The only servers that are asked for the name; empty for a file, and for those of the machine.</param>
 /// <param name="Port">As in <see cref="NodeDefinition"/>, for addresses without a port of their own.</param>
 public sealed record NodeSource(
@@ -39,21 +39,33 @@ public sealed record NodeSource(
     /// <summary>The leader asks the name servers of its own machine for the name.</summary>
     public bool UsesMachineServers { get; init; }
 
+    /// <summary>The replicas resolve the name as other programs on their machines do.</summary>
+    public bool IsHost { get; init; }
+
     public SourceFamily Family { get; init; }
 
-    /// <summary>How long an address still counts after answers from DNS have begun to leave it out.</summary>
+    /// <summary>How long an address still counts after the answers have begun to leave it out.</summary>
     public long HoldMs { get; init; }
 
     /// <summary>The limits of the caller that gave a group this source. They apply to the addresses that DNS returns later.</summary>
     public TargetLimits Limits { get; init; } = TargetLimits.Default;
 
-    public bool IsFile => NameServers.IsEmpty && !UsesMachineServers;
+    public bool IsDns => !NameServers.IsEmpty || UsesMachineServers;
+
+    public bool IsFile => !IsDns && !IsHost;
 
     /// <summary>The first state version that can store this source.</summary>
     public uint StateVersionMin =>
         Math.Max(NodeKeys.Source.StateVersionMinOf(this), Define(IPAddress.Loopback, Port, Weight).StateVersionMin);
 
     internal bool HasDnsOptions => UsesMachineServers || Family != SourceFamily.Both || HoldMs != 0;
+
+    private string LocationKey => this switch
+    {
+        { IsHost: true } => "host",
+        { IsDns: true } => "dns",
+        _ => "file",
+    };
 
     /// <summary>Returns the invalid field and the reason; null if the source can be stored.</summary>
     public (string Field, string Message)? Check()
@@ -63,11 +75,13 @@ public sealed record NodeSource(
         if (Name.Length > NameMax)
             return ("name", $"the nodes of a source begin with its name, so it has at most {NameMax} characters, not {Name.Length}");
         if (Location.Length is 0 or > NameRules.TextMax)
-            return (IsFile ? "file" : "dns", $"1 to {NameRules.TextMax} characters expected, not {Location.Length}");
+            return (LocationKey, $"1 to {NameRules.TextMax} characters expected, not {Location.Length}");
+        if (IsHost && IsDns)
+            return ("host", "cannot be used with dns or name_servers");
         if (UsesMachineServers && !NameServers.IsEmpty)
             return ("name_servers", "either a list or the name servers of the machine expected");
         if (IsFile && HasDnsOptions)
-            return (HoldMs != 0 ? "hold" : "family", "is only for dns");
+            return (HoldMs != 0 ? "hold" : "family", "is only for dns or host");
         if (NodeKeys.Source.FindFault(this) is { } beyondLimits)
             return beyondLimits;
         return Limits.Check() is { } limits ? ("dns", limits) : Define(IPAddress.Loopback, Port, Weight).Check();

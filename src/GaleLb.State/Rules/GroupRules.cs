@@ -113,7 +113,7 @@ internal static class GroupRules
 
         int others = t.State.Groups.Values.Where(other => other != group).Sum(other => other.Sources.Length);
         return others + sources.Length > NodeSource.SourcesMax
-            ? t.Conflict($"all groups together can have at most {NodeSource.SourcesMax} nodes with dns or file", "nodes") : null;
+            ? t.Conflict($"all groups together can have at most {NodeSource.SourcesMax} nodes with host, dns or file", "nodes") : null;
     }
 
     private static CommandAnswer Remove(Transition t, GroupCommand command)

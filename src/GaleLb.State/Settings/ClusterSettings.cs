@@ -90,7 +90,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
                 return ($"nodes.{node.Name}.services", $"no service is named '{unknown}'");
         }
         if (Sources.Length > NodeSource.SourcesMax)
-            return ("nodes", $"at most {NodeSource.SourcesMax} nodes with dns or file are possible, not {Sources.Length}");
+            return ("nodes", $"at most {NodeSource.SourcesMax} nodes with host, dns or file are possible, not {Sources.Length}");
         foreach (NodeSource source in Sources)
         {
             if (source.Check() is { } wrong)

@@ -48,7 +48,7 @@ public sealed class SourceOptionsTests
     {
         (Plain with { UsesMachineServers = true }).Check()!.Value.Field.Should().Be("name_servers");
         (Plain with { HoldMs = -1 }).Check()!.Value.Field.Should().Be("hold");
-        (Plain with { NameServers = [], Family = SourceFamily.IPv4 }).Check().Should().Be(("family", "is only for dns"));
+        (Plain with { NameServers = [], Family = SourceFamily.IPv4 }).Check().Should().Be(("family", "is only for dns or host"));
     }
 
     private static ClusterSettings With(NodeSource source) => new(new NodeHealthSettings(), [Cluster.Web]) { Sources = [source] };
