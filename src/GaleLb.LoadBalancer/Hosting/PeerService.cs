@@ -31,6 +31,8 @@ internal sealed class PeerService(
 
     public required NodeUseSurveyor NodeUse { get; init; }
 
+    public required HostResolver Hosts { get; init; }
+
     public required TrafficMeter Traffic { get; init; }
 
     public required LocalConnections Connections { get; init; }
@@ -187,6 +189,12 @@ internal sealed class PeerService(
     {
         Caller(context);
         return Task.FromResult(NodeUse.ReadHere());
+    }
+
+    public override Task<HostAddresses> ResolveHost(HostQuery request, ServerCallContext context)
+    {
+        Caller(context);
+        return Hosts.AnswerAsync(request, context.CancellationToken);
     }
 
     public override async Task<AddressLeaseResponse> LeaseAddresses(AddressLeaseRequest request, ServerCallContext context)

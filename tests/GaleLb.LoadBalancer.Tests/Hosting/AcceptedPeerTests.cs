@@ -41,6 +41,7 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
         {
             Leases = _leases,
             NodeUse = _side.NodeUse,
+            Hosts = _side.Nodes.Hosts,
             Traffic = _side.Traffic,
             Connections = null!,
             Checks = _side.Nodes.Checks,

@@ -38,6 +38,7 @@ public sealed class PeerServiceTests : IAsyncDisposable
             NullLogger<PeerService>.Instance)
         {
             NodeUse = null!,
+            Hosts = null!,
             Traffic = null!,
             Connections = null!,
             Checks = null!,
@@ -83,6 +84,7 @@ public sealed class PeerServiceTests : IAsyncDisposable
         await IsDeniedAsync(() => _peers.ListChecks(new CheckListRequest(), From("10.98.2.3", Second)), times: 13);
         await IsDeniedAsync(() => _peers.ReadNodeUse(new NodeUseRequest(), From("10.98.2.3", Second)), times: 14);
         await IsDeniedAsync(() => _peers.LeaseAddresses(new AddressLeaseRequest(), From("10.98.2.3", Second)), times: 15);
+        await IsDeniedAsync(() => _peers.ResolveHost(new HostQuery(), From("10.98.2.3", Second)), times: 16);
     }
 
     [Fact]

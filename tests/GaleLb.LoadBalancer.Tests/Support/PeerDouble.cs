@@ -126,6 +126,9 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     public override Task<IdleTimes> ReadIdleTimes(IdleQuery request, ServerCallContext context) =>
         Task.FromResult((IdleTimes)Called(request));
 
+    public override Task<HostAddresses> ResolveHost(HostQuery request, ServerCallContext context) =>
+        Task.FromResult((HostAddresses)Called(request));
+
     public override Task<ProposeResponse> Propose(ProposeRequest request, ServerCallContext context) =>
         Task.FromResult((ProposeResponse)Called(request));
 
