@@ -148,6 +148,10 @@ public sealed class SettingsWriterTests
         hold = "1m"
 
         [[nodes]]
+        name = "hosted"
+        host = "db1"
+
+        [[nodes]]
         name = "listed"
         file = "/etc/gale-lb/nodes"
 

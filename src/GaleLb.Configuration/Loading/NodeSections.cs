@@ -61,6 +61,11 @@ internal static class NodeSections
                         $"has {name.Length} characters; expected at most {NodeSource.NameMax}, because addresses follow it");
                 }
 
+                if (source.ShortNameHint is { } hint && !section.IsWritten(NodeKeys.NameServers))
+                {
+                    section.Warn(NodeKeys.Dns, $"has no domain; {hint}. If the name is complete, end it with a dot");
+                }
+
                 sources.Add(source);
                 if (sources.Count == NodeSource.SourcesMax + 1)
                 {

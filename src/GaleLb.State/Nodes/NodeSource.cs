@@ -54,6 +54,11 @@ public sealed record NodeSource(
 
     public bool IsFile => !IsDns && !IsHost;
 
+    /// <summary>Advice if dns has a name without a domain, which few name servers know; otherwise null.</summary>
+    public string? ShortNameHint => IsDns && !Location.Contains('.', StringComparison.Ordinal)
+        ? $"dns uses neither /etc/hosts nor search domains, but host = \"{Location}\" does"
+        : null;
+
     /// <summary>The first state version that can store this source.</summary>
     public uint StateVersionMin =>
         Math.Max(NodeKeys.Source.StateVersionMinOf(this), Define(IPAddress.Loopback, Port, Weight).StateVersionMin);

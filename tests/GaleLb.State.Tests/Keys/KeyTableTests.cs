@@ -97,7 +97,8 @@ public sealed class KeyTableTests
         new(4, "family", "both", 2L),
         new(5, "hold", "0", 60_000L),
         new(6, "file", "", "/nodes"),
-        new(7, "limits", new TargetLimits(false, false, []), new TargetLimits(true, false, Networks)));
+        new(7, "limits", new TargetLimits(false, false, []), new TargetLimits(true, false, Networks)),
+        new(8, "host", "", "db1"));
 
     [Theory]
     [InlineData(false)]

@@ -47,6 +47,7 @@ public sealed class SourceOptionsTests
     public void Check_OptionsThatMakeNoSense_NamesTheKey()
     {
         (Plain with { UsesMachineServers = true }).Check()!.Value.Field.Should().Be("name_servers");
+        (Plain with { IsHost = true }).Check()!.Value.Field.Should().Be("host");
         (Plain with { HoldMs = -1 }).Check()!.Value.Field.Should().Be("hold");
         (Plain with { NameServers = [], Family = SourceFamily.IPv4 }).Check().Should().Be(("family", "is only for dns or host"));
     }

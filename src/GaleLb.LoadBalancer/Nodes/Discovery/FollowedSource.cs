@@ -6,7 +6,8 @@ using GaleLb.State.Nodes;
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>
-/// A source of nodes with its last good answer, which stays while there is no other. Only <see cref="Problem"/> is thread-safe.
+/// A source of nodes with its last good answer, which stays while there is no other. Only <see cref="Problem"/> and
+/// <see cref="Warning"/> are thread-safe.
 /// </summary>
 /// <param name="group">The owner of the source; empty for the configuration files.</param>
 internal sealed class FollowedSource(string group, NodeSource source, ISourceReader reader)
@@ -27,13 +28,14 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
     private TimeSpan _answeredAt;
     private volatile string? _problem;
     private volatile string? _refusal;
+    private volatile string? _remark;
 
     public string Group => group;
 
     public NodeSource Source => source;
 
     /// <summary>Only DNS sources of groups have limits, because only the operator adds other ones.</summary>
-    public TargetLimits Limits { get; } = group.Length == 0 || source.IsFile ? TargetLimits.None : source.Limits;
+    public TargetLimits Limits { get; } = group.Length == 0 || !source.IsDns ? TargetLimits.None : source.Limits;
 
     public ISourceReader Reader => reader;
 
@@ -47,6 +49,8 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
 
     /// <summary>Why the source or some of its nodes cannot be used; null if all is well.</summary>
     public string? Problem => _problem ?? _refusal;
+
+    public string? Warning => Problem ?? _remark;
 
     /// <summary>Returns the nodes of this source that have a weight.</summary>
     public ImmutableArray<NodeDefinition> Present(ClusterState state) =>
@@ -69,7 +73,7 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
             _refused.Clear();
             _refusal = null;
         }
-        (_nodes, _problem, _answeredAt) = (usable.ToDictionary(node => node.Name), problem, now);
+        (_nodes, _problem, _remark, _answeredAt) = (usable.ToDictionary(node => node.Name), problem, answer.Remark, now);
         _missingSince = Gone(state).Where(node => node.Weight > 0)
             .ToDictionary(node => node.Name, node => _missingSince.GetValueOrDefault(node.Name, now));
 

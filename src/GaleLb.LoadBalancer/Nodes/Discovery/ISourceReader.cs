@@ -18,6 +18,9 @@ internal sealed record SourceAnswer(ImmutableArray<NodeDefinition> Nodes, TimeSp
 {
     /// <summary>Why a part of the source could not be read; null if all of it could.</summary>
     public string? Problem { get; init; }
+
+    /// <summary>A warning although the nodes are complete. It raises no alert.</summary>
+    public string? Remark { get; init; }
 }
 
 /// <summary>A source cannot be read, or has no usable answer.</summary>

@@ -10,13 +10,13 @@ using GaleLb.State.Nodes;
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>
-/// Reads names in DNS and files with the addresses of nodes, and defines, drains and removes these nodes. Only the leader does this. Each
+/// Reads names and files with the addresses of nodes, and defines, drains and removes these nodes. Only the leader does this. Each
 /// source has rounds of its own, so that none delays another. So have the places of the nodes that files and groups have removed.
 /// </summary>
 /// <param name="findObstacle">Returns why a node cannot be used; null if it can.</param>
 internal sealed class SourceFollower(
-    IReplica replica, ClusterMachine machine, CommandProposer proposer, NodeUseSurveyor surveyor, Func<ClusterState, OwnPorts> ownPortsIn,
-    Func<NodeDefinition, string?> findObstacle, TimeProvider time, ILogger<SourceFollower> log)
+    IReplica replica, ClusterMachine machine, CommandProposer proposer, NodeUseSurveyor surveyor, HostResolver hosts,
+    Func<ClusterState, OwnPorts> ownPortsIn, Func<NodeDefinition, string?> findObstacle, TimeProvider time, ILogger<SourceFollower> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
     /// <summary>The origin of a command is this text and the name of its source.</summary>
@@ -32,9 +32,10 @@ internal sealed class SourceFollower(
     /// <summary>The rounds that may still run, also of sources that are no longer followed.</summary>
     private volatile Task[] _running = [];
 
-    /// <summary>What is wrong with the sources, if this replica leads, and which nodes have lost their source.</summary>
-    public IEnumerable<string> Warnings =>
-        Problems.Where(source => source.Problem is not null).Select(Describe).Concat(_ownerless.Warnings(machine.State));
+    /// <summary>What is wrong with the sources, and which nodes have lost their source. A follower knows only about host names.</summary>
+    public IEnumerable<string> Warnings => machine.State.OwnedSources
+        .Select(owned => (owned.Source.Name, Problem: FindWarning(owned.Group, owned.Source)))
+        .Where(source => !string.IsNullOrEmpty(source.Problem)).Select(Describe).Concat(_ownerless.Warnings(machine.State));
 
     /// <summary>Each source with what is wrong with it, if this replica leads.</summary>
     public IEnumerable<(string Name, string? Problem)> Problems => _followed.Select(followed => (followed.Source.Name, followed.Problem));
@@ -67,7 +68,7 @@ internal sealed class SourceFollower(
         FollowedSource[] before = _followed;
         _followed = !replica.IsLeading ? [] : [.. machine.State.OwnedSources.Select(
             owned => before.FirstOrDefault(f => (f.Group, f.Source) == owned)
-                ?? new FollowedSource(owned.Group, owned.Source, ReaderOf(owned.Source)))];
+                ?? new FollowedSource(owned.Group, owned.Source, ReaderOf(owned.Group, owned.Source)))];
         foreach (FollowedSource followed in _followed.Where(f => f.Work.IsCompleted))
             followed.Work = Task.Run(() => FollowAsync(followed, stop), stop);
         _running = [.. _running.Where(work => !work.IsCompleted).Union(_followed.Select(followed => followed.Work))];
@@ -89,13 +90,21 @@ internal sealed class SourceFollower(
         }
     }
 
-    private ISourceReader ReaderOf(NodeSource source) => source.IsFile
-        ? new FileReader(source, Time)
-        : new DnsReader(source, MachineServers(), DnsTimeout);
+    private ISourceReader ReaderOf(string group, NodeSource source) => source switch
+    {
+        { IsHost: true } => new HostReader(group, source, hosts, () => FindWarning(group, source)),
+        { IsDns: true } => new DnsReader(source, MachineServers(), DnsTimeout),
+        _ => new FileReader(source, Time),
+    };
+
+    private string? FindWarning(string group, NodeSource source) =>
+        _followed.FirstOrDefault(f => f.Group == group && f.Source.Name == source.Name) is { } followed
+            ? followed.Warning
+            : hosts.FindLastQuery(group, source)?.Warning;
 
     private async Task FollowAsync(FollowedSource followed, CancellationToken stop)
     {
-        string? before = followed.Problem;
+        string? before = followed.Warning;
         try
         {
             ClusterState state = machine.State;
@@ -111,9 +120,9 @@ internal sealed class SourceFollower(
             Log.LogError(error, "Following the source {Source} failed; retrying", followed.Source.Name);
             followed.Fail("an unexpected error occurred; the leader's log has it", Now);
         }
-        if (followed.Problem is { } problem && problem != before)
+        if (followed.Warning is { } problem && problem != before)
             Log.LogWarning("{Problem}", Describe((followed.Source.Name, problem)));
-        else if (followed.Problem is null && before is not null)
+        else if (followed.Warning is null && before is not null)
             Log.LogInformation("nodes {Source}: the source works again", followed.Source.Name);
     }
 
@@ -129,7 +138,7 @@ internal sealed class SourceFollower(
         }
         catch (SourceException error)
         {
-            followed.Fail(error.Message, Now);
+            followed.Fail(followed.Source.ShortNameHint is { } hint ? $"{error.Message}; {hint}" : error.Message, Now);
         }
     }
 

@@ -305,6 +305,14 @@ public sealed class SourceFollowerTests : IDisposable
         _dns.Questions.Should().Be(2, "the answers for both families are still valid");
     }
 
+    [Fact]
+    public async Task Round_ShortNameWithoutAddress_PointsToHost()
+    {
+        await using NodeSide side = await FollowAsync(Dns("db1"));
+
+        side.Sources.Warnings.Should().ContainMatch("*db1 has no address; *host = \"db1\" does");
+    }
+
     private string Dns(string name) => $"dns = '{name}'\nname_servers = ['{_dns.Address}']";
 
     /// <summary>The address is in the name.</summary>

@@ -1,0 +1,101 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.LoadBalancer.Peers;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.LoadBalancer.Nodes.Discovery;
+
+/// <summary>
+/// Finds the nodes of a host name, on which the replicas must agree. Witnesses and replicas that are down do not count. Nor does one that
+/// finds only loopback addresses, as Debian gives them for the machine's own name.
+/// </summary>
+/// <param name="warning">Returns the present warning about the source, for the status of the other replicas.</param>
+internal sealed class HostReader(string group, NodeSource source, HostResolver resolver, Func<string?> warning) : ISourceReader
+{
+    private const int ShownMax = 4;
+
+    /// <summary>The resolver gives no time to live.</summary>
+    private static readonly TimeSpan ValidFor = TimeSpan.FromSeconds(5);
+
+    /// <summary>The members that have disagreed. Without this, the restart of one would move the nodes to the others' addresses.</summary>
+    private ulong[] _disagreeing = [.. resolver.FindLastQuery(group, source)?.Disagreeing ?? []];
+
+    public async Task<SourceAnswer?> ReadAsync(ImmutableArray<NodeDefinition> present, CancellationToken stop)
+    {
+        HostQuery query = new()
+        {
+            Group = group,
+            Source = source.Name,
+            Host = source.Location,
+            Family = (uint)source.Family,
+            Warning = warning() ?? "",
+            Disagreeing = { _disagreeing },
+        };
+        ReplicaAnswer<HostAddresses>[] answers = await resolver.AskAllAsync(query, stop);
+        Found[] all = [.. answers.Where(one => one.Answer is not null).Select(one => new Found(one.Replica, one.Answer!))];
+        Member[] awaited =
+            [.. answers.Where(one => one.Answer is null && _disagreeing.Contains(one.Replica.Id.Value)).Select(one => one.Replica)];
+        string? loopback = DescribeLoopback([.. all.Where(one => one.Loopback.Length > 0)]);
+        Found[] counted = [.. all.Where(one => one.Addresses.Length > 0 || one.Failure.Length > 0)];
+        if (counted.Length == 0)
+            throw new SourceException(loopback ?? $"no balancer is there to resolve {source.Location}");
+
+        IPAddress[] agreed = Agree(counted, awaited);
+        if (awaited.Length > 0 && !agreed.ToHashSet().SetEquals(present.Select(node => node.Address)))
+        {
+            throw new SourceException(
+                $"the replicas have resolved {source.Location} differently, so its nodes stay until {awaited[0].Address} answers again or "
+                + "is removed");
+        }
+        _disagreeing = [];
+        return new SourceAnswer([.. agreed.Select(at => source.Define(at, source.Port, source.Weight))], ValidFor) { Remark = loopback };
+    }
+
+    /// <summary>Returns the addresses that all have found.</summary>
+    /// <exception cref="SourceException">The replicas disagree, or all have failed.</exception>
+    private IPAddress[] Agree(Found[] counted, Member[] awaited)
+    {
+        Found[] resolved = [.. counted.Where(one => one.Addresses.Length > 0)];
+        if (resolved.Length == 0)
+            throw new SourceException($"{source.Location} cannot be resolved: {Describe(counted)}");
+        if (counted.All(one => one.Addresses.SequenceEqual(resolved[0].Addresses)))
+            return resolved[0].Addresses;
+        if (resolved.Any(one => !one.Addresses.SequenceEqual(resolved[0].Addresses)))
+            _disagreeing = [.. resolved.Select(one => one.Replica).Concat(awaited).Select(member => member.Id.Value)];
+        throw new SourceException($"the replicas resolve {source.Location} differently, so its nodes stay: {Describe(counted)}");
+    }
+
+    private string? DescribeLoopback(Found[] found) => found.Length == 0
+        ? null
+        : $"{source.Location} is {List([.. found.SelectMany(one => one.Loopback).Distinct()])} at {Replicas(found)}; loopback addresses "
+        + "are left out, so give the name the server's own address in /etc/hosts there";
+
+    private static string Describe(Found[] found) => string.Join("; ", found
+        .GroupBy(one => one.Failure + string.Join<IPAddress>(' ', one.Addresses))
+        .Select(same => $"{same.First().Text} at {Replicas(same)}"));
+
+    private static string Replicas(IEnumerable<Found> found) =>
+        string.Join(" and ", found.Select(one => one.Replica.Address).Order(StringComparer.Ordinal));
+
+    private static string List(IPAddress[] addresses) =>
+        string.Join(", ", addresses.Take(ShownMax)) + (addresses.Length > ShownMax ? $" and {addresses.Length - ShownMax} more" : "");
+
+    /// <summary>The answer of a replica, in a fixed order.</summary>
+    private sealed class Found(Member replica, HostAddresses answer)
+    {
+        public Member Replica => replica;
+
+        public string Failure { get; } = answer.Failure;
+
+        public IPAddress[] Addresses { get; } = [.. Parse(answer).Where(address => !IPAddress.IsLoopback(address))];
+
+        public IPAddress[] Loopback { get; } = [.. Parse(answer).Where(IPAddress.IsLoopback)];
+
+        public string Text => Failure.Length > 0 ? $"\"{Failure}\"" : List(Addresses);
+
+        private static IEnumerable<IPAddress> Parse(HostAddresses answer) =>
+            answer.Addresses.Distinct().Order(StringComparer.Ordinal).Select(IPAddress.Parse);
+    }
+}
