@@ -49,6 +49,7 @@ CONFIG
 	if [[ ${GALE_SERVICES:-default} == default ]]; then
 		[[ -z ${GALE_NAME_SERVER:-} ]] ||
 			printf '\n[[nodes]]\nname = "found"\ndns = "nodes.example"\nname_servers = ["%s"]\n' "$GALE_NAME_SERVER"
+		[[ -z ${GALE_NODE_HOST:-} ]] || printf '\n[[nodes]]\nname = "db"\nhost = "%s"\n' "$GALE_NODE_HOST"
 		return
 	fi
 	echo 'tunnel_sources = ["10.99.0.0/16", "fd99::/64"]'
