@@ -90,6 +90,9 @@ public static class StateVersions
     /// <summary>A check can keep a node whose health port refuses connections.</summary>
     public const uint CheckFallbacks = 8;
 
+    /// <summary>The timeout of a check can be longer than its interval.</summary>
+    public const uint LongCheckTimeouts = 8;
+
     /// <summary>Services, nodes and settings are encoded with tags.</summary>
     public const uint TaggedFields = 8;
 
@@ -147,6 +150,7 @@ public static class StateVersions
         (DnsOptions, "hold, family and the default name_servers of nodes from DNS"),
         (HeldChanges, "services that keep their check and port while no node passes the new ones"),
         (CheckFallbacks, "fallback_port, refusal_grace and port_optional of checks"),
+        (LongCheckTimeouts, "checks whose timeout is longer than their interval"),
         (MemberDrains, "galectl cluster drain"),
         (PublicNetworks, "service addresses that follow the links of several public interfaces"),
         (Withdrawals, "withdraw_after and announce_after of services"),

@@ -210,7 +210,7 @@ public sealed class ConfigurationErrorTests
         { "health_check", "exec", "['/bin/true', 1]", "[1]: 1 is an integer; expected text" },
         { "health_check", "interval", "'10ms'", "\"10ms\" is out of range; expected a duration from \"100ms\" to \"1h\"" },
         { "health_check", "fall", "0", "0 is out of range; expected an integer from 1 to 100" },
-        { "health_check", "timeout", "'3s'", "timeout (3s) is longer than interval (2s)" },
+        { "health_check", "timeout", "3", "3 is an integer" },
         { "load", "http", "'127.0.0.1:80'", "is not one; expected an address such as" },
         { "load", "exec", "[]", "[] names no program" },
         { "forwarding", "mode", "'l4'", "\"l4\" is not known; expected \"none\" or \"l2\" or \"l3\"" },

@@ -131,9 +131,6 @@ public sealed class ConfigurationRuleTests
         "[[services]]\nname = 'web'\nport = 80\ncheck = { type = 'http', status = 'ok' }\n",
         "services[0].check.status: \"ok\" is not one; expected a status from 100 to 599")]
     [InlineData(
-        "[[services]]\nname = 'web'\nport = 80\ncheck = { timeout = '3s' }\n",
-        "services[0].check.timeout: from 10 ms to the interval of 2000 ms expected, not 3000 ms")]
-    [InlineData(
         "[[services]]\nname = 'dns'\nport = 53\nprotocol = 'udp'\ncheck = { expect = 'x' }\n",
         "services[0].check.port: a port is expected, because the service has no single TCP port")]
     [InlineData("[[nodes]]\nname = 'a'\n", "lb.toml:7:1: nodes[0].ip: is missing; expected an IP address")]

@@ -7,8 +7,8 @@ namespace GaleLb.Configuration.Tests;
 public sealed class NodeMessageTests
 {
     [Theory]
-    [InlineData("health_check.interval = '500ms'", "health_check.interval: timeout (1s) is longer than interval (500ms)*")]
-    [InlineData("health_check.timeout = '3s'", "health_check.timeout: timeout (3s) is longer than interval (2s)*")]
+    [InlineData("health_check.interval = '500ms'", null)]
+    [InlineData("health_check.timeout = '3s'", null)]
     [InlineData("health_check = { interval = '500ms', timeout = 1 }", "*.timeout: 1 is an integer*")]
     [InlineData("health_check = { interval = 5, timeout = '3s' }", "*.interval: 5 is an integer*")]
     [InlineData("health_check.tcp = true", "*.tcp: true is a boolean*")]

@@ -62,19 +62,8 @@ internal static class NodeReader
         }
     }
 
-    private static void CheckHealthCheck(SectionValues check)
-    {
+    private static void CheckHealthCheck(SectionValues check) =>
         CheckOneOf(check, "tcp, http and exec", NodeSchema.HealthCheck.Tcp, NodeSchema.HealthCheck.Http, NodeSchema.HealthCheck.Exec);
-        ConfigurationKey<TimeSpan> timeout = NodeSchema.HealthCheck.Timeout, interval = NodeSchema.HealthCheck.Interval;
-        if (!check.IsWrong(timeout) && !check.IsWrong(interval) && check.Get(timeout) > check.Get(interval))
-        {
-            ConfigurationKey written = check.IsGiven(timeout) ? timeout : interval;
-            check.Error(written,
-                $"timeout ({DurationText.Format(check.Get(timeout))}) is longer than interval "
-                + $"({DurationText.Format(check.Get(interval))}); "
-                + "expected one check to end before the next begins");
-        }
-    }
 
     private static void CheckForwarding(SectionValues forwarding, SectionValues loadBalancer)
     {

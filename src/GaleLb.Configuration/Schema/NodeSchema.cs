@@ -68,7 +68,7 @@ internal static class NodeSchema
             (o, v) => o with { Interval = v }, "Interval between checks.");
 
         public static readonly ConfigurationKey<TimeSpan> Timeout = Section.Key("timeout", ValueKinds.Duration("10ms", "1h"), "\"1s\"",
-            (o, v) => o with { Timeout = v }, "Time after which a check without a result has failed. At most interval.");
+            (o, v) => o with { Timeout = v }, "Time after which a check without a result has failed. It can be longer than interval.");
 
         public static readonly ConfigurationKey<int> Fall = Section.Key("fall", ValueKinds.Integer(1, 100), "1",
             (o, v) => o with { Fall = v },

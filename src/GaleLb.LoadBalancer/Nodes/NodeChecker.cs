@@ -202,7 +202,7 @@ internal sealed partial class NodeChecker(
     private void NoteUseOfPort(CheckedService service, CheckResult? result)
     {
         if (service.Check is { PortOptional: true } check && result is { Outcome: CheckOutcome.Passed, IsRefusal: false })
-            _portInUseUntil[service.Service] = Now + TimeSpan.FromMilliseconds((check.Fall * check.IntervalMs) + check.TimeoutMs);
+            _portInUseUntil[service.Service] = Now + TimeSpan.FromMilliseconds((check.Fall * check.PeriodMsMax) + check.TimeoutMs);
     }
 
     private async Task<CheckResult> RunAsync(ProbeTarget target)

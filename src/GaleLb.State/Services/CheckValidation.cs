@@ -17,7 +17,7 @@ internal static class CheckValidation
     /// <summary>Stored answers have the field of the first fault, so the order of released rules never changes.</summary>
     public static Fault? FindFault(ServiceCheck check) =>
         InValues(check) ?? InTexts(check) ?? InType(check) ?? InSteps(check) ?? InRequest(check) ?? InQuery(check)
-        ?? InFileNames(check) ?? InFiles(check) ?? CheckKeys.Interval.Check(check) ?? InTimes(check) ?? CheckKeys.All.FindFault(check)
+        ?? InFileNames(check) ?? InFiles(check) ?? CheckKeys.Interval.Check(check) ?? CheckKeys.All.FindFault(check)
         ?? InFallback(check);
 
     private static Fault? InFallback(ServiceCheck check) => check switch
@@ -167,8 +167,4 @@ internal static class CheckValidation
     }
 
     private static bool HasMark(string text) => text.Contains(ServiceCheck.PasswordMark, StringComparison.Ordinal);
-
-    private static Fault? InTimes(ServiceCheck check) => check.TimeoutMs > check.IntervalMs
-        ? ("timeout", $"from 10 ms to the interval of {check.IntervalMs} ms expected, not {check.TimeoutMs} ms")
-        : null;
 }

@@ -130,6 +130,9 @@ public sealed record ServiceCheck
     public long IntervalMs { get; init; } = 2_000;
     public long TimeoutMs { get; init; } = 1_000;
 
+    /// <summary>The time from one check of a silent node to the next. A check does not begin before the last one has ended.</summary>
+    public long PeriodMsMax => Math.Max(IntervalMs, TimeoutMs);
+
     /// <summary>The number of passed checks in a row after which the node gets connections.</summary>
     public byte Rise { get; init; } = 2;
 
@@ -153,8 +156,8 @@ public sealed record ServiceCheck
         CheckKeys.All.Keys.Where(key => key.Kind is TextKind { Form: TextForm.SecretFile } && key.IsSetIn(this))
             .Select(key => (key.Name, key.TextIn(this)));
 
-    /// <summary>Whether the check needs more than state version 6 can store, and than the nodes of its release can run.</summary>
-    public bool IsExtended => CheckKeys.All.StateVersionMinOf(this) > StateVersions.Checks;
+    /// <summary>Whether the check has more than state version 6 and the nodes of its release know. Its times do not count.</summary>
+    public bool IsExtended => CheckKeys.All.StateVersionMinOf(this with { TimeoutMs = IntervalMs }) > StateVersions.Checks;
 
     /// <summary>The first state version that can store this check.</summary>
     public uint StateVersionMin => Math.Max(StateVersions.Checks, CheckKeys.All.StateVersionMinOf(this));

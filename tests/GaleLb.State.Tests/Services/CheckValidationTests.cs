@@ -26,6 +26,19 @@ public sealed class CheckValidationTests
     }
 
     [Theory]
+    [InlineData(2_000, 2_000, StateVersions.Checks)]
+    [InlineData(2_000, 2_001, StateVersions.LongCheckTimeouts)]
+    [InlineData(999, 1_000, StateVersions.LongCheckTimeouts)]
+    public void Check_TimeoutBeyondTheInterval_NeedsNewReplicasButNoNewNodes(long interval, long timeout, uint version)
+    {
+        ServiceCheck check = Tcp with { IntervalMs = interval, TimeoutMs = timeout };
+
+        Accepts(check);
+        (Cluster.Web with { HealthCheck = check }).StateVersionMin.Should().Be(version);
+        check.IsExtended.Should().BeFalse();
+    }
+
+    [Theory]
     [InlineData(99, 200, 0, "status: * not 99-200")]
     [InlineData(600, 600, 0, "status: * not 600")]
     [InlineData(300, 200, 0, "status: * not 300-200")]
@@ -128,7 +141,7 @@ public sealed class CheckValidationTests
     [InlineData(99, 10, 1, 1, "interval")]
     [InlineData(3_600_001, 10, 1, 1, "interval")]
     [InlineData(100, 9, 1, 1, "timeout")]
-    [InlineData(100, 101, 1, 1, "timeout")]
+    [InlineData(100, 3_600_001, 1, 1, "timeout")]
     [InlineData(100, 100, 0, 1, "rise")]
     [InlineData(100, 100, 101, 1, "rise")]
     [InlineData(100, 10, 1, 0, "fall")]
@@ -142,7 +155,7 @@ public sealed class CheckValidationTests
     {
         Refuses(Tcp with { Path = "/ready", Rise = 0 }, "type: *");
         Refuses(Tcp with { CaFile = "../ca" }, "type: *");
-        Refuses(Tcp with { TimeoutMs = 3_000, Fall = 0 }, "timeout: *");
+        Refuses(Tcp with { TimeoutMs = 3_600_001, Fall = 0 }, "timeout: *");
         (Cluster.Web with { BackupNodes = ["*"], SlowStartMs = 1 }).Check()!.Value.Field.Should().Be("backup_nodes");
         (Cluster.Web with { Failback = false, IdleTimeoutMs = 1 }).Check()!.Value.Field.Should().Be("failback");
     }
