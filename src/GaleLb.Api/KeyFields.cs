@@ -285,6 +285,18 @@ public sealed partial record CheckFields
     /// <summary>Whether nodes can pass although port has never answered. Needs fallback_port or refusal_grace. Default: false.</summary>
     [KeyField("port_optional"), JsonPropertyOrder(26), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? PortOptional { get; set; }
+
+    /// <summary>For postgresql.</summary>
+    [KeyField("database"), JsonPropertyOrder(27), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Database { get; set; }
+
+    /// <summary>For postgresql.</summary>
+    [KeyField("tls"), JsonPropertyOrder(28), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Tls { get; set; }
+
+    /// <summary>For postgresql.</summary>
+    [KeyField("login"), JsonPropertyOrder(29), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Login { get; set; }
 }
 
 public sealed partial record ClientLimitsFields

@@ -96,7 +96,7 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         {
             if (target.ExpectsHeader && !connection.IsUdp)
                 await connection.SendAsync(ProxyHeader.Local);
-            if (target.Check.UsesTls)
+            if (target.Check.BeginsWithTls)
                 await connection.EncryptAsync(TlsOptions.For(target, credentials));
             return await (target.Check.Type switch
             {

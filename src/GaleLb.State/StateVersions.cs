@@ -93,6 +93,8 @@ public static class StateVersions
     /// <summary>The timeout of a check can be longer than its interval.</summary>
     public const uint LongCheckTimeouts = 8;
 
+    public const uint PostgreSqlChecks = 8;
+
     /// <summary>Services, nodes and settings are encoded with tags.</summary>
     public const uint TaggedFields = 8;
 
@@ -151,6 +153,7 @@ public static class StateVersions
         (HeldChanges, "services that keep their check and port while no node passes the new ones"),
         (CheckFallbacks, "fallback_port, refusal_grace and port_optional of checks"),
         (LongCheckTimeouts, "checks whose timeout is longer than their interval"),
+        (PostgreSqlChecks, "checks of type postgresql"),
         (MemberDrains, "galectl cluster drain"),
         (PublicNetworks, "service addresses that follow the links of several public interfaces"),
         (Withdrawals, "withdraw_after and announce_after of services"),

@@ -95,6 +95,11 @@ public sealed class SettingsWriterTests
         check = { port = 10256, refusal_grace = "5m" }
 
         [[services]]
+        name = "pooler"
+        port = 7003
+        check = { type = "postgresql", user = "probe", database = "shop", tls = true, login = false, timeout = "5s" }
+
+        [[services]]
         name = "media"
         addresses = ["203.0.113.11"]
         port = "10000-10999"

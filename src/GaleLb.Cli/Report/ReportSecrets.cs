@@ -22,7 +22,7 @@ internal static partial class ReportSecrets
     private static readonly string[] Harmless =
     [
         "type", "port", "host", "verify", "status", "drain_status", "interval", "timeout", "rise", "fall", "method", "query_type",
-        "fallback_port", "refusal_grace", "port_optional",
+        "fallback_port", "refusal_grace", "port_optional", "tls", "login",
     ];
 
     /// <summary>Events whose cause can describe a check.</summary>

@@ -55,6 +55,7 @@ internal static class CheckMessages
         (config.Query, config.QueryType, config.User) = (check.Query, check.QueryType, check.User);
         (config.PasswordFile, config.CaFile) = (check.PasswordFile, check.CaFile);
         (config.CertFile, config.KeyFile) = (check.CertFile, check.KeyFile);
+        (config.Database, config.Tls, config.SkipsLogin) = (check.Database, check.Tls, !check.Login);
         return config;
     }
 }

@@ -14,7 +14,7 @@ public static class CheckKeys
         c => (long)c.Type, (c, v) => c with { Type = (CheckType)v })
     {
         Help = "Kind of check. \"tcp\" connects, \"tls\" also shakes hands, and \"udp\" sends a datagram; all three can have a dialogue. "
-            + "\"http\" and \"https\" send a request, \"dns\" a query, and \"mysql\" logs in.",
+            + "\"http\" and \"https\" send a request, \"dns\" a query, and \"mysql\" and \"postgresql\" log in.",
         InDigest = InDigest.Always,
     });
 
@@ -43,7 +43,7 @@ public static class CheckKeys
     public static readonly Key<ServiceCheck> Verify = All.Add<bool>(new(
         tag: 5, "verify", KeyKinds.Flag, c => c.Verify, (c, v) => c with { Verify = v })
     {
-        Help = "Whether the certificate must be valid, for https and tls.",
+        Help = "Whether the certificate must be valid, for checks with TLS.",
         AppliesTo = c => c.UsesTls,
     });
 
@@ -92,7 +92,8 @@ public static class CheckKeys
     public static readonly Key<ServiceCheck> Expect = All.Add<string>(new(
         tag: 9, "expect", KeyKinds.Text, c => c.Expect, (c, v) => c with { Expect = v })
     {
-        Help = "Text that the answer must contain; for http and https, its body. For mysql, a value in the result of query.",
+        Help = "Text that the answer must contain; for http and https, its body. For mysql and postgresql, a value in the result "
+            + "of query.",
         ValueSince = c => c.IsHttp ? StateVersions.ExtendedChecks : 1,
         WhenOmitted = "none",
         AppliesTo = c => c.Type != CheckType.Dns,
@@ -109,10 +110,10 @@ public static class CheckKeys
     public static readonly Key<ServiceCheck> Query = All.Add<string>(new(
         tag: 13, "query", KeyKinds.Text, c => c.Query, (c, v) => c with { Query = v })
     {
-        Help = "Name to look up, which dns requires. For mysql, a statement that must succeed.",
+        Help = "Name to look up, which dns requires. For mysql and postgresql, a statement that must succeed.",
         Since = StateVersions.ExtendedChecks,
         WhenOmitted = "none",
-        AppliesTo = c => c.Type is CheckType.Dns or CheckType.MySql,
+        AppliesTo = c => c.Type == CheckType.Dns || c.IsSql,
     });
 
     public static readonly Key<ServiceCheck> QueryType = All.Add<long>(new(
@@ -127,10 +128,35 @@ public static class CheckKeys
     public static readonly Key<ServiceCheck> User = All.Add<string>(new(
         tag: 15, "user", KeyKinds.Text, c => c.User, (c, v) => c with { User = v })
     {
-        Help = "User to log in as, which mysql requires. For http and https, the user of basic authentication.",
+        Help = "User to log in as, which mysql and postgresql require. For http and https, the user of basic authentication.",
         Since = StateVersions.ExtendedChecks,
         WhenOmitted = "none",
-        AppliesTo = c => c.IsHttp || c.Type == CheckType.MySql,
+        AppliesTo = c => c.IsHttp || c.IsSql,
+    });
+
+    public static readonly Key<ServiceCheck> Database = All.Add<string>(new(
+        tag: 27, "database", KeyKinds.Text, c => c.Database, (c, v) => c with { Database = v })
+    {
+        Help = "Database to connect to, for postgresql.",
+        Since = StateVersions.PostgreSqlChecks,
+        WhenOmitted = "the user's name",
+        AppliesTo = c => c.Type == CheckType.PostgreSql,
+    });
+
+    public static readonly Key<ServiceCheck> Tls = All.Add<bool>(new(
+        tag: 28, "tls", KeyKinds.Flag, c => c.Tls, (c, v) => c with { Tls = v })
+    {
+        Help = "Whether the connection must use TLS, for postgresql.",
+        Since = StateVersions.PostgreSqlChecks,
+        AppliesTo = c => c.Type == CheckType.PostgreSql,
+    });
+
+    public static readonly Key<ServiceCheck> Login = All.Add<bool>(new(
+        tag: 29, "login", KeyKinds.Flag, c => c.Login, (c, v) => c with { Login = v })
+    {
+        Help = "Whether the login must succeed, for postgresql. With false, it is enough that the server asks for a password.",
+        Since = StateVersions.PostgreSqlChecks,
+        AppliesTo = c => c.Type == CheckType.PostgreSql,
     });
 
     public static readonly Key<ServiceCheck> PasswordFile = All.Add<string>(new(
@@ -145,7 +171,7 @@ public static class CheckKeys
     public static readonly Key<ServiceCheck> CaFile = All.Add<string>(new(
         tag: 17, "ca_file", KeyKinds.SecretFile, c => c.CaFile, (c, v) => c with { CaFile = v })
     {
-        Help = "File with the authorities to trust (PEM), for https and tls.",
+        Help = "File with the authorities to trust (PEM), for checks with TLS.",
         Since = StateVersions.ExtendedChecks,
         WhenOmitted = "the authorities of the machine",
         AppliesTo = c => c.UsesTls,
@@ -154,7 +180,7 @@ public static class CheckKeys
     public static readonly Key<ServiceCheck> CertFile = All.Add<string>(new(
         tag: 18, "cert_file", KeyKinds.SecretFile, c => c.CertFile, (c, v) => c with { CertFile = v })
     {
-        Help = "File with a client certificate and its intermediate ones (PEM), for https and tls.",
+        Help = "File with a client certificate and its intermediate ones (PEM), for checks with TLS.",
         Since = StateVersions.ExtendedChecks,
         WhenOmitted = "none",
         AppliesTo = c => c.UsesTls,
@@ -228,5 +254,10 @@ public static class CheckKeys
     /// <summary>Both keys ask this, because either can have its default.</summary>
     private static uint SinceOfTimes(ServiceCheck check) => check.TimeoutMs > check.IntervalMs ? StateVersions.LongCheckTimeouts : 1;
 
-    private static uint SinceOf(CheckType type) => type <= CheckType.Https ? StateVersions.Checks : StateVersions.ExtendedChecks;
+    private static uint SinceOf(CheckType type) => type switch
+    {
+        <= CheckType.Https => StateVersions.Checks,
+        <= CheckType.MySql => StateVersions.ExtendedChecks,
+        _ => StateVersions.PostgreSqlChecks,
+    };
 }

@@ -18,7 +18,17 @@ internal static class CheckValidation
     public static Fault? FindFault(ServiceCheck check) =>
         InValues(check) ?? InTexts(check) ?? InType(check) ?? InSteps(check) ?? InRequest(check) ?? InQuery(check)
         ?? InFileNames(check) ?? InFiles(check) ?? CheckKeys.Interval.Check(check) ?? CheckKeys.All.FindFault(check)
-        ?? InFallback(check);
+        ?? InFallback(check) ?? InPostgreSql(check);
+
+    private static Fault? InPostgreSql(ServiceCheck check) => check switch
+    {
+        { Type: not CheckType.PostgreSql } => null,
+        { Login: false, Query: not "" } => ("query", "it cannot run with login = false; expected only one of them"),
+        { Login: false, PasswordFile: not "" } => ("password_file", "it has no effect with login = false; expected only one of them"),
+        _ when check.Database.Any(char.IsControl) => ("database", "a name without control characters expected"),
+        _ when check.Query.Contains('\0', StringComparison.Ordinal) => ("query", "a statement without a zero byte expected"),
+        _ => null,
+    };
 
     private static Fault? InFallback(ServiceCheck check) => check switch
     {
@@ -57,6 +67,8 @@ internal static class CheckValidation
     {
         if (CheckKeys.All.Keys.FirstOrDefault(key => key.IsSetIn(check) && !key.Applies(check)) is not { } wrong)
             return null;
+        if (check.Type == CheckType.PostgreSql && wrong.Applies(check with { Tls = true }))
+            return (wrong.Name, "it needs tls = true");
         string[] names =
             [.. ServiceCheck.Types.Where(type => wrong.Applies(check with { Type = type.Value })).Select(type => $"\"{type.Name}\"")];
         string types = names.Length == 1 ? $"type {names[0]}" : $"types {string.Join(", ", names[..^1])} and {names[^1]}";
@@ -134,7 +146,8 @@ internal static class CheckValidation
             ("query", $"a name that the server can resolve, such as \"example.com\", expected; not \"{check.Query}\""),
         { QueryTypeName: "" } => ("query_type", $"a known type of record expected, not {check.QueryType}"),
         { Type: CheckType.MySql, User: "" } => ("user", "the user to log in as is expected, because servers block clients that do not"),
-        { Type: CheckType.MySql, Query: "", Expect: not "" } => ("expect", "it needs query, which is missing"),
+        { Type: CheckType.PostgreSql, User: "" } => ("user", "the user to log in as is expected"),
+        { IsSql: true, Query: "", Expect: not "" } => ("expect", "it needs query, which is missing"),
         _ => null,
     };
 

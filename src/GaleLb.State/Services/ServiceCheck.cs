@@ -23,6 +23,9 @@ public enum CheckType : byte
 
     /// <summary>A login at MySQL or MariaDB succeeds.</summary>
     MySql = 6,
+
+    /// <summary>A login at PostgreSQL or PgBouncer succeeds.</summary>
+    PostgreSql = 7,
 }
 
 /// <summary>
@@ -59,7 +62,11 @@ public sealed record ServiceCheck
 
     public bool IsHttp => Type is CheckType.Http or CheckType.Https;
 
-    public bool UsesTls => Type is CheckType.Https or CheckType.Tls;
+    public bool IsSql => Type is CheckType.MySql or CheckType.PostgreSql;
+
+    public bool BeginsWithTls => Type is CheckType.Https or CheckType.Tls;
+
+    public bool UsesTls => BeginsWithTls || Tls;
 
     public bool HasDialogue => Type is CheckType.Tcp or CheckType.Tls or CheckType.Udp;
 
@@ -115,6 +122,15 @@ public sealed record ServiceCheck
 
     /// <summary>The user of a login, or of HTTP's basic authentication; empty for none.</summary>
     public string User { get; init; } = "";
+
+    /// <summary>The database of PostgreSQL; empty for the one with the user's name.</summary>
+    public string Database { get; init; } = "";
+
+    /// <summary>Whether the check demands TLS of PostgreSQL.</summary>
+    public bool Tls { get; init; }
+
+    /// <summary>False if it is enough that PostgreSQL begins the login.</summary>
+    public bool Login { get; init; } = true;
 
     /// <summary>The name of a file in the directory of secrets of the machine that checks; empty for none.</summary>
     public string PasswordFile { get; init; } = "";

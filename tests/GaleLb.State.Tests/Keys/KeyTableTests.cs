@@ -72,7 +72,10 @@ public sealed class KeyTableTests
         new(23, "fall", "3", 100L),
         new(24, "fallback_port", "0", 30_080L),
         new(25, "refusal_grace", "0", 300_000L),
-        new(26, "port_optional", "false", true));
+        new(26, "port_optional", "false", true),
+        new(27, "database", "", "shop"),
+        new(28, "tls", "false", true),
+        new(29, "login", "true", false));
 
     [Fact]
     public void ClientLimits_EachKey_IsPinnedStoredAndCompared() => Verify(

@@ -25,6 +25,24 @@ public sealed class CheckValidationTests
         Accepts(MySql with { User = "a:b" });
     }
 
+    [Fact]
+    public void Check_PostgreSql_RefusesKeysWithoutEffect()
+    {
+        ServiceCheck check = new() { Type = CheckType.PostgreSql, User = "check" };
+        check.StateVersionMin.Should().Be(StateVersions.PostgreSqlChecks);
+        Accepts(check with { Database = "shop", PasswordFile = "p", Query = "SELECT\n1", Expect = "1" });
+        Accepts(check with { Login = false, Tls = true, Host = "db", CaFile = "ca" });
+        Refuses(check with { User = "" }, "user: *");
+        Refuses(check with { Expect = "1" }, "expect: it needs query*");
+        Refuses(check with { CaFile = "ca" }, "ca_file: it needs tls = true");
+        Refuses(check with { Send = "a" }, "type: send is for *");
+        Refuses(check with { Login = false, Query = "SELECT 1" }, "query: *login = false*");
+        Refuses(check with { Login = false, PasswordFile = "p" }, "password_file: *login = false*");
+        Refuses(check with { Database = "a\0options" }, "database: *");
+        Refuses(check with { Query = "a\0" }, "query: *zero byte*");
+        Refuses(MySql with { Tls = true }, "type: tls is for the type \"postgresql\", not for \"mysql\"");
+    }
+
     [Theory]
     [InlineData(2_000, 2_000, StateVersions.Checks)]
     [InlineData(2_000, 2_001, StateVersions.LongCheckTimeouts)]
