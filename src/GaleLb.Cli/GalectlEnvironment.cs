@@ -12,6 +12,9 @@ internal sealed record GalectlEnvironment(
     /// <summary>Opens the input, for the answer to a question.</summary>
     public Func<TextReader> Input { get; init; } = () => TextReader.Null;
 
+    /// <summary>Opens the input as bytes, for a file in any encoding.</summary>
+    public Func<Stream> InputBytes { get; init; } = () => Stream.Null;
+
     /// <summary>The timeout for completions from the cluster.</summary>
     public TimeSpan CompletionPatience { get; init; } = TimeSpan.FromSeconds(1);
 
