@@ -41,19 +41,15 @@ internal static class BalancerMachines
         for (int i = 0; i < setup.Services.Count; i++)
         {
             ImportedService service = setup.Services[i];
-            // The same node cannot be both an ordinary one and a backup, and only L4 tells nodes apart by their ports.
-            bool hasPorts = service.Definition is { Forwarding: ForwardingMode.L4, IsRange: false };
-            HashSet<ushort> listed = [.. service.Servers.Where(server => server.Host == own).Select(PortOf)];
-            setup.Services[i] = service with { Servers = [.. service.Servers.Select(Replace).OfType<ImportedServer>()] };
-
-            ushort PortOf(ImportedServer server) => hasPorts && server.Port > 0 ? server.Port : service.Definition.Port;
+            HashSet<ushort> listed = [.. service.Servers.Where(server => server.Host == own).Select(service.PortOf)];
+            setup.Services[i] = service.Keeping([.. service.Servers.Select(Replace).OfType<ImportedServer>()]);
 
             ImportedServer? Replace(ImportedServer server)
             {
                 if (!IsLoopback(server.Host))
                     return server;
-                Action<SourceLine, string> report = server.IsBackup ? setup.Note : setup.Block;
-                if (own is not null && !listed.Contains(PortOf(server)))
+                Action<SourceLine, string> report = server.IsBackup && own is not null ? setup.ToDo : setup.Block;
+                if (own is not null && !listed.Contains(service.PortOf(server)))
                 {
                     report(server.At, $"{server.Host}: the server has become {own}, because all replicas must reach it; let it listen "
                         + "there, and add a node for each other machine that runs it");
@@ -80,6 +76,13 @@ internal static class BalancerMachines
             node => limits.FindConflicts(node.Item, settings.Services, isPublic: true).Select(why => ($"nodes[{node.Index}].ip", why)));
     }
 
+    /// <summary>VRRP works with two machines, and a quorum does not.</summary>
+    public static void NotePair(ImportedSetup setup)
+    {
+        if (setup.Vrrp is { } at && setup.Replicas.Count < LbTomlWriter.ReplicasMin)
+            setup.ToDo(at, "a pair of balancers needs a third machine or a witness to fail over; see docs/operations/witness.md");
+    }
+
     /// <summary>Notes what differs on shared machines.</summary>
     public static void NoteShared(ImportedSetup setup)
     {
@@ -87,7 +90,7 @@ internal static class BalancerMachines
         {
             if (service.Definition.Forwarding == ForwardingMode.L2)
             {
-                setup.Note(server.At, $"{server.Host}: with shared_machines, the holder does not put the service address on an interface; "
+                setup.ToDo(server.At, $"{server.Host}: with shared_machines, the holder does not put the service address on an interface; "
                     + "this machine needs it on lo, as every server with direct routing does");
             }
             else if (!service.Definition.Addresses.IsEmpty)

@@ -106,7 +106,7 @@ internal sealed class HaproxyChecks
     {
         if (server.Value(option) is not { } path || path == "@system-ca")
             return "";
-        _setup.Note(
+        _setup.ToDo(
             server.Given[option].At, $"{option} {path}: copy this file to /etc/gale-lb/secrets on all replicas, or the check fails");
         return Path.GetFileName(path);
     }

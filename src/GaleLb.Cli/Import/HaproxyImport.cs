@@ -27,7 +27,11 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
         foreach (HaproxyLine line in sections.Where(section => section.Kind == "global").SelectMany(section => section.Lines))
             HaproxyVocabulary.Global.Account(line.Words[0], line.At, setup);
         foreach (HaproxySection other in sections.Where(section => section.Kind is "log-forward" or "program"))
-            setup.Note(other.At, $"{other.Kind} {other.Name}: GaleLB has nothing like it, so it was left out");
+        {
+            Action<SourceLine, string> report = other.Kind == "program" ? setup.Note : setup.Block;
+            report(other.At, $"{other.Kind} {other.Name}: GaleLB has nothing like it, so it was left out");
+        }
+
         HaproxyImport import = new(sections, setup);
         foreach (HaproxySection front in sections.Where(section => section.Kind is "frontend" or "listen" && IsEnabled(section)))
             import.AddServices(front);
@@ -43,13 +47,12 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
         if (proxy.Lines.Exists(line => line.Words[0] is "server" or "server-template" or "default_backend" or "use_backend" or "redirect"
             || line.Words is ["http-request", "redirect" or "return", ..]))
         {
-            setup.Block(proxy.At, $"{proxy.Kind} {proxy.Name} has mode {mode} and was left out, because GaleLB does not read HTTP. If it "
-                + "needs no HTTP rules, set mode tcp and import again. Otherwise run HAProxy on the nodes");
+            setup.Block(proxy.At, $"{proxy.Kind} {proxy.Name} has mode {mode}: it was left out, because GaleLB does not read HTTP; "
+                + "set mode tcp, or run HAProxy on the nodes");
         }
         else
         {
-            setup.Note(
-                proxy.At, $"{proxy.Kind} {proxy.Name} has no servers and was left out; each replica has a dashboard on its api_port");
+            setup.Note(proxy.At, $"{proxy.Kind} {proxy.Name} has no servers: it was left out; see the dashboard on api_port");
         }
 
         return false;
@@ -89,7 +92,7 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
             return front;
         HaproxySection? back = _servers.FindBackend(chosen.Words[1]);
         if (back is null || !IsEnabled(back))
-            setup.Block(chosen.At, $"the backend {chosen.Words[1]} is missing or disabled, so its frontend was left out");
+            setup.Block(chosen.At, $"the backend {chosen.Words[1]} is missing or disabled: its frontend was left out");
         return back is not null && IsEnabled(back) ? back : null;
     }
 
@@ -197,6 +200,9 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
                 service = service.InOrder();
                 if (service.Servers.Any(server => server.MaxConnections > 0))
                     setup.Block(balance.At, "balance first: clients wait while the first server is full, and do not go to the next one");
+                break;
+            case not ("hash" or "rdp-cookie" or "uri" or "url_param" or "hdr"):
+                setup.Block(balance.At, $"balance {balance.Words[1]}: {ImportText.NotUnderstood}");
                 break;
             case string other:
                 setup.Note(balance.At, $"balance {other}: GaleLB does not read the data, so each connection of a client can reach another "

@@ -82,7 +82,7 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
             }
             else if (first[0] != '.')
             {
-                setup.Note(at, $"{first}: expected a section first, such as listen; it was left out");
+                setup.Block(at, $"{first}: expected a section first, such as listen; it was left out");
             }
         }
     }

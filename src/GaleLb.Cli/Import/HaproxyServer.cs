@@ -31,7 +31,7 @@ internal sealed record HaproxyServer(ImportedServer Imported, ImmutableDictionar
             return null;
         T? value = parse(given.Value);
         if (value is null)
-            setup.Block(given.At, $"{option} {given.Value}: this value was not understood, so the default applies");
+            setup.Block(given.At, $"{option} {given.Value}: {ImportText.NotUnderstood}");
         return value;
     }
 

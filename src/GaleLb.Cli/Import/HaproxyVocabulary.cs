@@ -31,6 +31,8 @@ internal static class HaproxyVocabulary
             insecure-* localpeer log log-* lua-* master-worker maxcomp* maxpipes maxzlibmem mworker-* nbproc nbthread no node noepoll
             nokqueue nopoll nosplice numa-* pidfile quiet server-state-* set-dumpable spread-checks max-spread-checks ssl-* stats
             strict-limits thread-* tune.* uid ulimit-n unix-bind user zero-warning expose-* issuers-chain-path
+            busy-polling close-spread-time cluster-secret default-path grace h2-* harden.* limited-quic no-quic noevports nogetaddrinfo
+            noreuseport ocsp-update.* presetenv profiling.* resetenv set-var set-var-fmt setcap setenv stats-file trace unsetenv
             """)
         .Noted("maxconn maxconnrate maxsessrate maxsslconn maxsslrate fd-hard-limit", NoLimit);
 
@@ -42,7 +44,7 @@ internal static class HaproxyVocabulary
             backlog bind-process capture compression cookie declare description dynamic-cookie-key error-log-format errorfile* errorloc*
             external-check fullconn guid hash-type http-after-response http-error http-request http-response http-reuse
             http-send-name-header id log log-* max-keep-alive-queue monitor monitor-uri redirect req* retries retry-on rsp*
-            stats stick-table unique-id-* use-fcgi-app contimeout
+            stats stick-table unique-id-* use-fcgi-app contimeout grace timeout:client-hs
             option:abortonclose option:accept-* option:checkcache option:contstats option:disable-h2-upgrade option:dontlog*
             option:forceclose option:forwardfor option:forwarded option:h1-* option:http-* option:httpclose option:httplog option:httpslog
             option:idle-close-on-response option:independent-streams option:log* option:originalto
@@ -56,6 +58,7 @@ internal static class HaproxyVocabulary
         .Noted("source", "servers see the address of a replica; see source_addresses and source_nat in [data_plane]")
         .Noted("option:persist force-persist", "GaleLB sends no connection to a server that is down")
         .Noted("ignore-persist", "GaleLB makes no exception, so these clients stay with their server too")
+        .Noted("hash-balance-factor", "GaleLB keeps a client with its server however busy that is")
         .Noted("option:nolinger", "GaleLB resets no connection that one side closes")
         .Noted("timeout:client-fin timeout:server-fin", "GaleLB keeps a half-closed connection as long as an open one")
         .Noted("filter tcp-response", "GaleLB does not read the data of connections, so this is not applied")
@@ -66,7 +69,8 @@ internal static class HaproxyVocabulary
     public static readonly Vocabulary Bind = new Vocabulary()
         .Harmless($"backlog defer-accept guid id name nice process shards tfo thread transparent v4v6 v6only crl-file {TlsOptions}")
         .Noted("maxconn", NoLimit)
-        .Noted("interface namespace", "GaleLB serves on its one public interface")
+        .Noted("interface", "GaleLB serves on all interfaces of net_interface_public; list this one there, and see allow")
+        .Noted("namespace", "GaleLB uses the namespace in which it is started")
         .Noted("mss tcp-ut", "GaleLB does not end TCP itself; set this on the servers")
         .Blocking("accept-netscaler-cip", "GaleLB does not remove this header, so the servers get it");
 

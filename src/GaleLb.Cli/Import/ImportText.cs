@@ -10,7 +10,8 @@ namespace GaleLb.Cli.Import;
 /// <summary>Parses values that several formats have in common.</summary>
 internal static class ImportText
 {
-    public const string NoAddress = "is not an IP address; replace it with one and import again";
+    public const string NoAddress = "is not an IP address: replace it with one and import again";
+    public const string NotUnderstood = "this value was not understood, so the default applies";
 
     public static bool TryPort(string text, out ushort port) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port) && port > 0;
@@ -101,7 +102,7 @@ internal static class ImportText
         if (!TryAddress(host, out address))
             setup.Block(at, $"{host} {NoAddress}");
         else if (IPAddress.IsLoopback(address))
-            setup.Block(at, $"{address} serves programs on the load balancer itself; give them a service address, which works there too");
+            setup.Block(at, $"{address} serves programs on the load balancer itself: give them a service address, which works there too");
         return address is not null && !IPAddress.IsLoopback(address);
     }
 }

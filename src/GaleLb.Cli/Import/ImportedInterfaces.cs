@@ -27,7 +27,7 @@ internal static class ImportedInterfaces
             // The first interface also gets the addresses that are in no subnet.
             if (name != setup.PublicInterfaces[0])
             {
-                setup.Note(moving.At, $"{moving.Address}: GaleLB finds the interface by its subnets; on a replica without an address in "
+                setup.ToDo(moving.At, $"{moving.Address}: GaleLB finds the interface by its subnets; on a replica without an address in "
                     + $"this one, add a permanent route like ip route add {moving.Subnet?.ToString() ?? "SUBNET"} dev {name}");
             }
         }

@@ -6,36 +6,10 @@ using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Import;
 
-/// <summary>A line of an imported file.</summary>
+/// <summary>A line of an imported file. The number 0 stands for the whole file.</summary>
 internal readonly record struct SourceLine(string File, int Number)
 {
-    public override string ToString() => $"{File}:{Number}";
-}
-
-/// <summary>A setting that GaleLB does not have, and the consequence.</summary>
-/// <param name="IsBlocking">Whether clients would get no answer, reach the wrong servers, or be admitted although they were not.</param>
-internal sealed record ImportNote(SourceLine At, string Text, bool IsBlocking)
-{
-    private const int RepeatsMax = 20;
-
-    /// <summary>The word or the host before the first colon; empty if there is none.</summary>
-    public string Subject => Text[..Math.Max(0, Text.IndexOf(": ", StringComparison.Ordinal))];
-
-    public string Consequence => Text[Subject.Length..];
-
-    /// <summary>Returns the note with the lines of others that have the same consequence, and with their other subjects.</summary>
-    public ImportNote Joined(ImportNote[] others)
-    {
-        if (others.Length == 0)
-            return this;
-        IEnumerable<string> lines = others.Take(RepeatsMax)
-            .Select(other => other.Subject == Subject ? $"{other.At.Number}" : $"{other.At.Number} ({other.Subject})");
-        string more = others.Length > RepeatsMax ? $" and {others.Length - RepeatsMax} more" : "";
-        string noun = others.Length == 1 ? "line" : "lines";
-        return this with { Text = $"{Text}. Also in {noun} {string.Join(", ", lines)}{more}" };
-    }
-
-    public override string ToString() => $"{At}: {(IsBlocking ? "must be resolved: " : "")}{Text}";
+    public override string ToString() => Number == 0 ? File : $"{File}:{Number}";
 }
 
 /// <summary>A server to which a service forwards.</summary>
@@ -68,17 +42,33 @@ internal sealed record ImportedServer(SourceLine At, string Host, ushort Port, i
 /// <summary>A service with its servers in order. <see cref="ServiceConversion"/> adds to the definition what follows from these.</summary>
 internal sealed record ImportedService(SourceLine At, ServiceDefinition Definition, IReadOnlyList<ImportedServer> Servers)
 {
+    /// <summary>Whether a note that must be resolved says why servers are missing.</summary>
+    public bool HasLostServers { get; init; }
+
     /// <summary>Returns a TCP service that has neither address nor port yet.</summary>
     public static ServiceDefinition Named(string name) => new(name, [], 0, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 0);
 
     /// <summary>Returns the service at these addresses and ports.</summary>
-    public ImportedService On(SourceLine at, IEnumerable<IPAddress> addresses, ushort first, ushort last) => new(
-        at, Definition with { Addresses = [.. addresses.Distinct()], Port = first, LastPort = last, TargetPort = first }, Servers);
+    public ImportedService On(SourceLine at, IEnumerable<IPAddress> addresses, ushort first, ushort last) => this with
+    {
+        At = at,
+        Definition = Definition with { Addresses = [.. addresses.Distinct()], Port = first, LastPort = last, TargetPort = first },
+    };
 
     /// <summary>Returns the service in which each server stands in for those before it. Open connections stay where they are.</summary>
-    public ImportedService InOrder() => new(
-        At, Definition with { BackupUse = BackupUse.First },
-        [.. Servers.OrderBy(server => (server.Weight == 0, server.IsBackup)).Select((server, i) => server with { IsBackup = i > 0 })]);
+    public ImportedService InOrder() => this with
+    {
+        Definition = Definition with { BackupUse = BackupUse.First },
+        Servers = [.. Servers.OrderBy(s => (s.Weight == 0, s.IsBackup)).Select((server, i) => server with { IsBackup = i > 0 })],
+    };
+
+    /// <summary>Returns the service with the servers that remain. The caller reports the others.</summary>
+    public ImportedService Keeping(IReadOnlyList<ImportedServer> servers) =>
+        this with { Servers = servers, HasLostServers = HasLostServers || servers.Count < Servers.Count };
+
+    /// <summary>The port that tells the nodes of one machine apart. Only L4 with a single port has several.</summary>
+    public ushort PortOf(ImportedServer server) =>
+        Definition is { Forwarding: ForwardingMode.L4, IsRange: false } && server.Port > 0 ? server.Port : Definition.Port;
 }
 
 /// <summary>An address that VRRP moves between the load balancers.</summary>
@@ -105,9 +95,10 @@ internal sealed class ImportedSetup
 
     public List<ImportedPool> Pools { get; } = [];
 
-    /// <summary>In the order of files and lines. Each consequence occurs once for a file.</summary>
-    public IEnumerable<ImportNote> Notes => _notes.OrderBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number)
-        .GroupBy(note => (note.At.File, note.Consequence, note.IsBlocking)).Select(same => same.First().Joined([.. same.Skip(1)]));
+    /// <summary>In the order of weights, files and lines. Each consequence occurs once.</summary>
+    public IEnumerable<ImportNote> Notes => _notes.OrderBy(note => note.Weight)
+        .ThenBy(note => note.At.File, StringComparer.Ordinal).ThenBy(note => note.At.Number)
+        .GroupBy(note => (note.Consequence, note.Weight)).Select(same => same.First().Joined([.. same.Skip(1)]));
 
     /// <summary>The interfaces of the service addresses; empty if no file names one.</summary>
     public List<string> PublicInterfaces { get; } = [];
@@ -117,6 +108,9 @@ internal sealed class ImportedSetup
 
     /// <summary>The address of the machine that the files are from; null if none shows it.</summary>
     public IPAddress? OwnAddress { get; set; }
+
+    /// <summary>The first VRRP instance; null if there is none.</summary>
+    public SourceLine? Vrrp { get; set; }
 
     public List<MovingAddress> MovingAddresses { get; } = [];
 
@@ -130,8 +124,13 @@ internal sealed class ImportedSetup
         Services.Add(service);
     }
 
-    public void Note(SourceLine at, string text) => _notes.Add(new ImportNote(at, text, IsBlocking: false));
+    public void Note(SourceLine at, string text) => _notes.Add(new ImportNote(at, text, NoteWeight.Difference));
+
+    public void ToDo(SourceLine at, string text) => _notes.Add(new ImportNote(at, text, NoteWeight.ToDo));
 
     /// <summary>Adds a note with which the result is not usable as it is.</summary>
-    public void Block(SourceLine at, string text) => _notes.Add(new ImportNote(at, text, IsBlocking: true));
+    public void Block(SourceLine at, string text) => _notes.Add(new ImportNote(at, text, NoteWeight.Blocking));
+
+    /// <summary>Adds such a note about the result as a whole, which follows those about single words.</summary>
+    public void BlockOutcome(SourceLine at, string text) => _notes.Add(new ImportNote(at, text, NoteWeight.Outcome));
 }

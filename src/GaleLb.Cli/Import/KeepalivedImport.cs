@@ -30,6 +30,7 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
     private void ReadInstance(Statement instance)
     {
         instance.Account(KeepalivedVocabulary.Instance, setup);
+        setup.Vrrp ??= instance.At;
         if (setup.Replicas.Count == 0)
         {
             setup.OwnAddress = ImportText.TryAddress(instance.Value("unicast_src_ip") ?? "", out IPAddress? own) ? own : null;

@@ -12,7 +12,9 @@ namespace GaleLb.Cli.Import;
 /// <summary>Writes lb.toml for imported services, their servers, and pools.</summary>
 internal static class LbTomlWriter
 {
-    private const int ReplicasMin = 3, NetworksMax = 32, AttemptsMax = 4, NotesMax = 100;
+    public const int ReplicasMin = 3;
+
+    private const int NetworksMax = 32, AttemptsMax = 4, NotesMax = 100;
 
     private const string Health = """
         # As in the original, any number of servers can fail at once, and each returns as soon as it passes its check.
@@ -59,6 +61,7 @@ internal static class LbTomlWriter
             if (errors.Length == 0)
             {
                 BalancerMachines.NoteShared(setup);
+                BalancerMachines.NotePair(setup);
                 return whole;
             }
 
@@ -75,7 +78,7 @@ internal static class LbTomlWriter
         (int Index, string Why)[] services = Of("services["), servers = services.Length > 0 ? [] : Of("nodes[");
         foreach ((int index, string why) in services.OrderByDescending(error => error.Index))
         {
-            setup.Block(setup.Services[index].At, $"the service {setup.Services[index].Definition.Name} was left out: {why}");
+            setup.BlockOutcome(setup.Services[index].At, $"the service {setup.Services[index].Definition.Name} was left out: {why}");
             setup.Services.RemoveAt(index);
         }
 
@@ -84,13 +87,12 @@ internal static class LbTomlWriter
         foreach ((int index, string why) in servers)
         {
             ImportedServer server = written[index].First;
-            Action<SourceLine, string> report = written[index].Servers.All(role => role.IsBackup) ? setup.Note : setup.Block;
-            report(server.At, $"the server {server.Host} was left out: {why}");
+            setup.Block(server.At, $"the server {server.Host} was left out: {why}");
             rejected.UnionWith(written[index].Servers);
         }
 
         for (int i = 0; i < setup.Services.Count; i++)
-            setup.Services[i] = setup.Services[i] with { Servers = [.. setup.Services[i].Servers.Where(s => !rejected.Contains(s))] };
+            setup.Services[i] = setup.Services[i].Keeping([.. setup.Services[i].Servers.Where(server => !rejected.Contains(server))]);
         return services.Length + servers.Length > 0;
 
         (int Index, string Why)[] Of(string section) =>
@@ -108,6 +110,8 @@ internal static class LbTomlWriter
             $"Converted from {string.Join(" and ", files.Select(file => ServiceNames.Clean(Path.GetFileName(file))))}.",
             "Before you use this file, set both interfaces and the addresses of the replicas.",
         ];
+        if (setup.Replicas.Count < ReplicasMin)
+            lines.Add("A failover needs three replicas. Beside two balancers, the third can be a witness (docs/operations/witness.md).");
         if (!settings.Pools.IsEmpty)
             lines.Add($"The file of gale-kube needs this order: pools = {TomlLine.List(settings.Pools.Select(pool => pool.Name))}");
         if (!settings.Sources.IsEmpty)
@@ -120,7 +124,7 @@ internal static class LbTomlWriter
         {
             lines.AddRange(["", "NOT USABLE AS IT IS. Resolve these notes first:"]);
             lines.AddRange(
-                blocking.Select(note => $"  {TomlLine.Text($"{Path.GetFileName(note.At.File)}:{note.At.Number}: {note.Text}")}"));
+                blocking.Select(note => $"  {TomlLine.Text($"{note.At with { File = Path.GetFileName(note.At.File) }}: {note.Text}")}"));
         }
 
         return string.Concat(lines.Select(line => $"# {line}".TrimEnd() + "\n")) + "\n";

@@ -31,8 +31,8 @@ internal static class ServiceConversion
         {
             if (!served.Contains(moving.Address))
             {
-                setup.Note(moving.At, $"{moving.Address}: no service has this address, and GaleLB moves no others; import the file of the "
-                    + "balancer together with this one, add a service with these machines as its nodes, or keep keepalived for it");
+                setup.Note(moving.At, $"{moving.Address}: no service has this address, so it does not move; import the balancer's file "
+                    + "too, add a service, or keep keepalived for it");
             }
         }
 
@@ -138,12 +138,14 @@ internal static class ServiceConversion
             return null;
         bool isOwnPort = servers.All(server => server.Check!.Port == 0 || server.Check.Port == Receiving(server));
         ServiceCheck check = Of(servers[0]);
+        int model = servers[0].At.Number;
         if (Array.Find(servers, server => WithoutTimes(Of(server)) != WithoutTimes(check)) is { } other)
-            setup.Block(other.At, $"{other.Host} has another check than {servers[0].Host}; a service has one, so it gets that too");
+            setup.Block(other.At, $"{Label(other)} has another check than line {model}: a service has one, so it gets that too");
         else if (Array.Find(servers, server => Of(server) != check) is { } slower)
-            setup.Note(slower.At, $"{slower.Host} has other times and counts for its check; it gets those of {servers[0].Host}");
-        if (WithoutTimes(check) != ServiceCheck.Default && service.Servers.FirstOrDefault(server => server.Check is null) is { } idle)
-            setup.Note(idle.At, $"{idle.Host} has no check; GaleLB checks it as the other servers, and uses it only if it passes");
+            setup.Note(slower.At, $"{Label(slower)} has other times and counts for its check than line {model}: it gets those too");
+        bool onlyConnects = WithoutTimes(check) == ServiceCheck.Default;
+        foreach (ImportedServer idle in service.Servers.Where(server => !onlyConnects && server is { Check: null, Weight: > 0 }))
+            setup.BlockOutcome(idle.At, $"{Label(idle)} has no check: it gets no clients unless it passes that of the other servers");
         if ((definition with { HealthCheck = check }).CheckPortFault is not null)
         {
             if (definition.Forwarding == ForwardingMode.L4 && target is null && service.Servers.Any(server => server.Port > 0))
@@ -167,6 +169,8 @@ internal static class ServiceConversion
 
         ServiceCheck Of(ImportedServer server) => server.Check! with { Port = isOwnPort ? (ushort)0 : CheckedPort(server) };
     }
+
+    private static string Label(ImportedServer server) => server.Name is { } name ? $"server {name}" : server.Host;
 
     private static ServiceCheck WithoutTimes(ServiceCheck check)
     {

@@ -22,7 +22,7 @@ internal sealed class Vocabulary
         {
             int pattern = _patterns.FindIndex(known => word.StartsWith(known.Start, StringComparison.Ordinal));
             meaning = pattern >= 0 ? (_patterns[pattern].Text, _patterns[pattern].IsBlocking)
-                : ("galectl does not know this word here, so its effect on traffic is lost", false);
+                : ("galectl does not know this word here, so its effect on traffic is lost; correct or remove it", true);
         }
 
         if (meaning.IsBlocking)
