@@ -16,7 +16,7 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
 {
     private const int InheritedMax = 1_000;
 
-    private static readonly string[] Keywords =
+    public static readonly string[] Keywords =
     [
         "global", "defaults", "frontend", "backend", "listen", "userlist", "peers", "resolvers", "mailers", "cache", "program", "ring",
         "http-errors", "fcgi-app", "log-forward", "crt-store", "traces",

@@ -41,12 +41,10 @@ internal static class IpvsadmImport
     public static void Read(string file, string[] lines, ImportedSetup setup)
     {
         Dictionary<string, (Line Service, List<Line> Servers)> services = new(StringComparer.Ordinal);
-        for (int i = 0; i < lines.Length; i++)
+        foreach ((SourceLine at, string[] words) in IpvsadmScript.Read(file, lines, setup))
         {
-            string[] words = lines[i].Split('#')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-            words = words is [var program, ..] && Path.GetFileName(program) == "ipvsadm" ? words[1..] : words;
-            Line line = new(new SourceLine(file, i + 1), Parse(words));
-            switch (words.FirstOrDefault())
+            Line line = new(at, Parse(words));
+            switch (words[0])
             {
                 case "-A" or "--add-service":
                     services[line.Key] = (line, []);
@@ -57,13 +55,10 @@ internal static class IpvsadmImport
                 case "-C" or "--clear":
                     services.Clear();
                     break;
-                case null or "-Z" or "--zero" or "-L" or "-l" or "-Ln" or "-ln" or "--list" or "-S" or "--save":
+                case "-Z" or "--zero" or "-L" or "-l" or "-Ln" or "-ln" or "--list" or "-S" or "--save":
                     break;
-                case ['-', ..] other:
+                case string other:
                     setup.Block(line.At, $"{other}: expected -A, or -a for a service above it, as ipvsadm -S -n writes; it was left out");
-                    break;
-                case { } other:
-                    setup.Note(line.At, $"{other}: expected a line of ipvsadm -S -n, which begins with -A or -a; it was left out");
                     break;
             }
         }

@@ -41,7 +41,7 @@ internal sealed class KeepalivedReader(ImportSource source, ImportedSetup setup)
             }
             else if (words is ["include" or "includer" or "includem" or "includew" or "includeb" or "includea", var pattern, ..])
             {
-                Include(Expand(pattern, at, depth: 0), at);
+                source.Include(Expand(pattern, at, depth: 0), Path.GetDirectoryName(file) ?? "", at, ReadFile);
             }
             else
             {
@@ -78,13 +78,6 @@ internal sealed class KeepalivedReader(ImportSource source, ImportedSetup setup)
                 _open.Pop();
             }
         }
-    }
-
-    private void Include(string pattern, SourceLine at)
-    {
-        Action<SourceLine, string> report = pattern.Contains('*', StringComparison.Ordinal) ? setup.Note : setup.Block;
-        if (!source.Include(pattern, Path.GetDirectoryName(at.File) ?? "", at, ReadFile))
-            report(at, $"include {pattern}: there is no such file, so its content is missing; copy it to that place and import again");
     }
 
     /// <summary>Replaces <c>${NAME}</c>, and <c>$NAME</c> as a whole word, with their definitions.</summary>

@@ -48,19 +48,30 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
         Statement> _upstreams = stream.All("upstream").ToLookup(block => block.Words[^1], StringComparer.Ordinal);
     private readonly Statement _inherited = stream.Without("server", "upstream");
 
-    public static void Read(Statement root, ImportedSetup setup)
+    /// <param name="files">The statements of each file that the command names.</param>
+    public static void Read(List<Statement> files, ImportedSetup setup)
     {
-        // A file that a stream block includes has no block of its own.
-        bool isPart = root.Find("upstream", "server") is not null;
-        if (isPart && root.All("server").Any(server => server.Find("location") is not null))
+        // Files that a stream block includes have no block of their own, and share their upstreams.
+        Statement parts = new(default, []);
+        List<Statement> streams = [parts];
+        foreach (Statement file in files)
         {
-            setup.Block(root.Find("server")!.At, "these are servers of an http block, and GaleLB converts only stream");
-            return;
+            if (file.All("server").FirstOrDefault(server => server.Find("location", "root") is not null) is { } site)
+            {
+                setup.Block(site.At, "these are servers of an http block, and GaleLB converts only stream");
+            }
+            else if (file.Find("stream", "events", "http", "load_module", "worker_processes") is null)
+            {
+                parts.Children.AddRange(file.Children);
+            }
+            else
+            {
+                file.Account(Top, setup);
+                streams.AddRange(file.All("stream"));
+            }
         }
 
-        if (!isPart)
-            root.Account(Top, setup);
-        foreach (Statement stream in isPart ? [root] : root.All("stream"))
+        foreach (Statement stream in streams)
         {
             stream.Account(Stream, setup);
             NginxImport import = new(stream, setup);

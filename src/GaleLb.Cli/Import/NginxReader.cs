@@ -4,20 +4,37 @@ namespace GaleLb.Cli.Import;
 
 /// <summary>Splits nginx.conf and the files that it includes into statements and blocks.</summary>
 /// <param name="directory">That of the first file, where all relative paths begin.</param>
-internal sealed class NginxReader(string directory, ImportSource source, ImportedSetup setup)
+internal sealed class NginxReader(string directory, NginxDump? dump, ImportSource source, ImportedSetup setup)
 {
     private readonly Stack<Statement> _open = new([new Statement(default, [])]);
     private readonly List<string> _words = [];
+    private readonly Queue<(string Pattern, SourceLine At)> _modules = [];
     private SourceLine _start;
 
     /// <summary>Returns a block with all statements outside of braces.</summary>
-    public static Statement Read(string file, string[] lines, ImportSource source, ImportedSetup setup)
+    public static Statement Read(string file, string[] lines, ImportSource source, ImportedSetup setup, NginxDump? dump = null)
     {
-        NginxReader reader = new(Path.GetDirectoryName(file) ?? "", source, setup);
+        NginxReader reader = new(Path.GetDirectoryName(file) ?? "", dump, source, setup);
         reader.ReadFile(file, lines);
-        while (reader._open.Count > 1)
-            setup.Block(reader._open.Pop().At, "this block is not closed; expected }");
+        reader.CloseBlocks();
+        reader.ReadModules();
         return reader._open.Pop();
+    }
+
+    private void CloseBlocks()
+    {
+        while (_open.Count > 1)
+            setup.Block(_open.Pop().At, "this block is not closed; expected }");
+    }
+
+    /// <summary>nginx has at most one stream block. The files that load modules matter only if it is nowhere else.</summary>
+    private void ReadModules()
+    {
+        while (_open.Peek().Find("stream") is null && _modules.TryDequeue(out (string Pattern, SourceLine At) next))
+        {
+            source.Include(next.Pattern, directory, next.At, ReadFile, dump);
+            CloseBlocks();
+        }
     }
 
     private void ReadFile(string file, string[] lines)
@@ -65,17 +82,10 @@ internal sealed class NginxReader(string directory, ImportSource source, Importe
 
     private void Include(string pattern, SourceLine at)
     {
-        bool isOutermost = _open.Count == 1;
-        bool isInIgnoredBlock = _open.Any(block => block.Keyword is "http" or "mail" or "events");
-        bool loadsModules = isOutermost && pattern.Contains("modules", StringComparison.Ordinal);
-        if (isInIgnoredBlock || loadsModules)
-            return;
-        if (source.Include(pattern, directory, at, ReadFile))
-            return;
-
-        // nginx accepts a pattern without files.
-        Action<SourceLine, string> report = pattern.Contains('*', StringComparison.Ordinal) ? setup.Note : setup.Block;
-        report(at, $"include {pattern}: there is no such file, so its content is missing; copy it to that place and import again");
+        if (_open.Count == 1 && pattern.Contains("modules", StringComparison.Ordinal))
+            _modules.Enqueue((pattern, at));
+        else if (!_open.Any(block => block.Keyword is "http" or "mail" or "events"))
+            source.Include(pattern, directory, at, ReadFile, dump);
     }
 
     /// <summary>Reads the word that begins at <paramref name="at"/>, and stops at its last character.</summary>
