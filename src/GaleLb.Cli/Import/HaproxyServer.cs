@@ -25,15 +25,7 @@ internal sealed record HaproxyServer(ImportedServer Imported, ImmutableDictionar
 
     /// <summary>Returns the parsed value of an option; null if it is missing, or wrong and reported.</summary>
     public T? Parse<T>(string option, Func<string, T?> parse, ImportedSetup setup)
-        where T : struct
-    {
-        if (!Given.TryGetValue(option, out (string Value, SourceLine At) given))
-            return null;
-        T? value = parse(given.Value);
-        if (value is null)
-            setup.Block(given.At, $"{option} {given.Value}: {ImportText.NotUnderstood}");
-        return value;
-    }
+        where T : struct => ImportText.Parse(option, Value(option), parse, Given.GetValueOrDefault(option).At, setup);
 
     /// <summary>Splits words into options and their values.</summary>
     public static IEnumerable<(string Name, string Value)> Options(string[] words)

@@ -88,8 +88,7 @@ internal sealed class HaproxyServers(List<HaproxySection> sections, ImportedSetu
     private HaproxyServer Server(SourceLine at, string name, string address, ImmutableDictionary<string, (string, SourceLine)> given)
     {
         (string host, string portText) = ImportText.SplitPort(WithoutFamily(address));
-        if (!ImportText.TryPort(portText, out ushort port) && portText is not ("" or "0"))
-            setup.Block(at, $"port {portText}: expected a number; the server gets the port of the service");
+        ushort port = ImportText.ServerPort(portText, at, setup);
         HaproxyServer server = new(new ImportedServer(at, ImportText.Host(host), port, Name: name), given);
         return server with
         {

@@ -16,8 +16,47 @@ internal static class ImportText
     public static bool TryPort(string text, out ushort port) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port) && port > 0;
 
-    /// <summary>Returns 0 for text that is no port.</summary>
-    public static ushort Port(string? text) => TryPort(text ?? "", out ushort port) ? port : (ushort)0;
+    /// <summary>Parses a number, or the registered name of a common port. Returns 0 for no port, and null for other text.</summary>
+    public static ushort? Port(string? text) => text switch
+    {
+        null or "" or "0" => 0,
+        "ftp" => 21,
+        "ssh" => 22,
+        "smtp" => 25,
+        "domain" => 53,
+        "http" or "www" => 80,
+        "pop3" => 110,
+        "ntp" => 123,
+        "imap" or "imap2" => 143,
+        "ldap" => 389,
+        "https" => 443,
+        "submission" => 587,
+        "ldaps" => 636,
+        "imaps" => 993,
+        "pop3s" => 995,
+        "mysql" => 3306,
+        "postgres" or "postgresql" => 5432,
+        "redis" => 6379,
+        _ => TryPort(text, out ushort port) ? port : null,
+    };
+
+    /// <summary>Returns a parsed value; null if it is missing, or wrong and reported.</summary>
+    public static T? Parse<T>(string name, string? text, Func<string, T?> parse, SourceLine at, ImportedSetup setup)
+        where T : struct
+    {
+        T? value = text is null ? null : parse(text);
+        if (text is not null && value is null)
+            setup.Block(at, $"{name} {text}: {NotUnderstood}");
+        return value;
+    }
+
+    /// <summary>Returns the port of a server; 0 if it has none, or a wrong one that is reported.</summary>
+    public static ushort ServerPort(string? text, SourceLine at, ImportedSetup setup)
+    {
+        if (Port(text) is null)
+            setup.Block(at, $"port {text}: expected a number; the server gets the port of the service");
+        return Port(text) ?? 0;
+    }
 
     /// <summary>Parses a port or a range of ports, such as <c>443</c> or <c>10000-10999</c>.</summary>
     public static bool TryPorts(string text, out ushort first, out ushort last)

@@ -75,6 +75,7 @@ internal static class IpvsScheduling
         setup.Block(
             at, $"firewall mark {mark}: GaleLB does not use marks; add a service for each address and port that the firewall marks");
 
-    public static void NotePort(SourceLine at, ImportedSetup setup) =>
-        setup.Block(at, "a service for all ports: GaleLB needs a port or a range; add a service such as port = \"10000-10999\"");
+    public static void NotePort(string? port, SourceLine at, ImportedSetup setup) => setup.Block(at, ImportText.Port(port) is null
+        ? $"port {port}: expected a number, as ipvsadm -S -n writes; the service was left out"
+        : "a service for all ports: GaleLB needs a port or a range; add a service such as port = \"10000-10999\"");
 }

@@ -94,8 +94,8 @@ internal static class IpvsadmImport
             setup.Block(line.At, "SCTP: GaleLB balances TCP and UDP only; keep IPVS for this service");
         else if (!ImportText.TryAddress(host, out IPAddress? address))
             setup.Block(line.At, $"{host} {ImportText.NoAddress}");
-        else if (!ImportText.TryPort(portText, out ushort port))
-            IpvsScheduling.NotePort(line.At, setup);
+        else if (ImportText.Port(portText) is not (> 0 and ushort port))
+            IpvsScheduling.NotePort(portText, line.At, setup);
         else
             setup.Add(Service(line, servers, setup).On(line.At, [address], port, port));
     }
@@ -104,7 +104,7 @@ internal static class IpvsadmImport
     {
         foreach (Line each in servers.Prepend(line))
         {
-            foreach (string option in each.Values.Keys.Where(option => each[option] != "0"))
+            foreach (string option in each.Values.Keys.Where(option => (option, each[option]) is not ("--l-threshold", "0")))
                 Options.Account(option, each.At, setup);
             IpvsScheduling.NoteTunnel(each["--tun-type"] ?? "ipip", each.At, setup);
         }
@@ -119,18 +119,20 @@ internal static class IpvsadmImport
             IdleTimeoutMs = isUdp ? (long)IpvsScheduling.UdpTimeout.TotalMilliseconds : 0,
         };
         ImportedService service = IpvsScheduling.Apply(
-            new ImportedService(line.At, definition, [.. servers.Select(Server)]), line["--scheduler"] ?? "wlc",
+            new ImportedService(line.At, definition, [.. servers.Select(server => Server(server, setup))]), line["--scheduler"] ?? "wlc",
             (line["--sched-flags"] ?? "").Split(',').Any(flag => flag is "sh-port" or "mh-port" or "flag-2"), line.At, setup);
         return line["--persistent"] is null or "0" ? service : IpvsScheduling.Persist(service, line["--netmask"], line.At, setup);
     }
 
-    private static ImportedServer Server(Line line)
+    private static ImportedServer Server(Line line, ImportedSetup setup)
     {
         (string host, string port) = ImportText.SplitPort(line["--real-server"] ?? "");
-        return new(line.At, ImportText.Host(host), ImportText.Port(port), ImportText.Number(line["--weight"]) ?? 1)
+        return new(line.At, ImportText.Host(host), ImportText.ServerPort(port, line.At, setup), Number("--weight") ?? 1)
         {
-            MaxConnections = ImportText.Number(line["--u-threshold"]) ?? 0,
+            MaxConnections = Number("--u-threshold") ?? 0,
         };
+
+        int? Number(string option) => ImportText.Parse(option, line[option], ImportText.Number, line.At, setup);
     }
 
     private sealed record Line(SourceLine At, Dictionary<string, string> Values)

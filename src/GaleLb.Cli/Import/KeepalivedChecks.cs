@@ -17,9 +17,7 @@ internal sealed class KeepalivedChecks(Statement real, Statement inherited, Impo
         Statement[] checks = [.. real.Children.Where(c => Kinds.Contains(c.Keyword)).OrderBy(c => Array.IndexOf(Kinds, c.Keyword))];
         if (checks is not [Statement check, .. var others])
             return null;
-        // Every check implies that the machine answers, and most that their port is open.
-        foreach (Statement other in others.Where(
-            other => other.Keyword != "PING_CHECK" && (other.Keyword != "TCP_CHECK" || PortOf(other) != PortOf(check))))
+        foreach (Statement other in others.Where(other => !Implies(check, other)))
         {
             setup.Block(other.At, $"{other.Keyword}: a service has one check, here {check.Keyword} of line {check.At.Number}, so "
                 + ImportedChecks.WrongServers);
@@ -33,9 +31,20 @@ internal sealed class KeepalivedChecks(Statement real, Statement inherited, Impo
         return WithTimes(kind with { Port = PortOf(check) }, check);
     }
 
-    private ushort PortOf(Statement check) => ImportText.Port(check.Value("connect_port") ?? real.Words.ElementAtOrDefault(2));
+    /// <summary>Every check implies that its machine answers, and one by TCP that its port is open.</summary>
+    private bool Implies(Statement check, Statement other) => HostOf(other) == HostOf(check) && other.Keyword switch
+    {
+        "PING_CHECK" => true,
+        "TCP_CHECK" => check.Keyword != "UDP_CHECK" && PortOf(other) == PortOf(check),
+        _ => false,
+    };
 
-    private string? Value(Statement check, params string[] names) => check.Value(names) ?? real.Value(names) ?? inherited.Value(names);
+    private string HostOf(Statement check) => ImportText.Host(check.Value("connect_ip") ?? real.Words.ElementAtOrDefault(1) ?? "");
+
+    private ushort PortOf(Statement check) =>
+        check.Find("connect_port")?.Parse(ImportText.Port, setup) ?? ImportText.Port(real.Words.ElementAtOrDefault(2)) ?? 0;
+
+    private Statement? Find(Statement check, string name) => check.Find(name) ?? real.Find(name) ?? inherited.Find(name);
 
     private ServiceCheck? Kind(Statement check)
     {
@@ -77,7 +86,7 @@ internal sealed class KeepalivedChecks(Statement real, Statement inherited, Impo
         url.Account(KeepalivedVocabulary.Url, setup);
         bool isTls = check.Keyword == "SSL_GET";
         ServiceCheck http = new() { Type = isTls ? CheckType.Https : CheckType.Http, Verify = !isTls, Path = url.Value("path") ?? "/" };
-        if ((url.Value("virtualhost") ?? Value(check, "virtualhost")) is { } host)
+        if ((url.Value("virtualhost") ?? Find(check, "virtualhost")?.Words.ElementAtOrDefault(1)) is { } host)
             http = http.WithHeader("Host", host);
         if (url.Find("regex") is { Words: [_, string pattern, ..] } regex)
         {
@@ -87,6 +96,8 @@ internal sealed class KeepalivedChecks(Statement real, Statement inherited, Impo
         }
 
         string[] statuses = [.. url.All("status_code").SelectMany(status => status.Words.Skip(1)).DefaultIfEmpty("200-299")];
+        foreach (string wrong in statuses.Where(status => !ImportText.TryPorts(status, out _, out _)))
+            setup.Block(url.Find("status_code")!.At, $"status_code {wrong}: expected a number or a range; it was left out");
         return http.Accepting(status => ImportedChecks.IsListed(status, statuses), (url.Find("status_code") ?? url).At, setup);
     }
 
@@ -111,12 +122,12 @@ internal sealed class KeepalivedChecks(Statement real, Statement inherited, Impo
     /// </summary>
     private ServiceCheck WithTimes(ServiceCheck kind, Statement check)
     {
-        TimeSpan interval = ImportText.Seconds(Value(check, "delay_loop")) ?? TimeSpan.FromSeconds(60);
-        TimeSpan timeout = ImportText.Seconds(Value(check, "connect_timeout")) ?? TimeSpan.FromSeconds(5);
-        TimeSpan pause = ImportText.Seconds(Value(check, "delay_before_retry")) ?? TimeSpan.FromSeconds(1);
+        TimeSpan interval = Find(check, "delay_loop")?.Parse(ImportText.Seconds, setup) ?? TimeSpan.FromSeconds(60);
+        TimeSpan timeout = Find(check, "connect_timeout")?.Parse(ImportText.Seconds, setup) ?? TimeSpan.FromSeconds(5);
+        TimeSpan pause = Find(check, "delay_before_retry")?.Parse(ImportText.Seconds, setup) ?? TimeSpan.FromSeconds(1);
         // Only the checks of HTTP know the old name. keepalived skips it in others.
-        string? given = check.Keyword is "HTTP_GET" or "SSL_GET" ? check.Value("retry", "nb_get_retry") : null;
-        int retries = ImportText.Number(given ?? Value(check, "retry")) ?? (check.Keyword == "DNS_CHECK" ? 3 : 1);
+        Statement? given = check.Keyword is "HTTP_GET" or "SSL_GET" ? check.Find("retry", "nb_get_retry") : null;
+        int retries = (given ?? Find(check, "retry"))?.Parse(ImportText.Number, setup) ?? (check.Keyword == "DNS_CHECK" ? 3 : 1);
         if (retries > 0)
             interval = TimeSpan.FromTicks(Math.Min(interval.Ticks, Math.Max(pause.Ticks, timeout.Ticks)));
         return kind.Timed(interval, timeout, rise: 1, fall: Math.Min(retries, int.MaxValue - 1) + 1, check.At, setup);

@@ -13,7 +13,7 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
 
     private readonly ILookup<string,
         Statement> _groups = root.All("virtual_server_group").ToLookup(g => g.Words[^1], StringComparer.Ordinal);
-    private readonly Statement? _timeouts = root.Find("global_defs")?.Find("lvs_timeouts");
+    private readonly Statement[] _timeouts = [.. root.All("global_defs").SelectMany(global => global.All("lvs_timeouts"))];
 
     public static void Read(Statement root, ImportedSetup setup)
     {
@@ -87,12 +87,12 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
 
     private IEnumerable<(IPAddress Address, ushort Port, SourceLine At)> Fronts(Statement entry)
     {
-        ushort port = ImportText.Port(entry.Words.ElementAtOrDefault(1));
+        ushort port = ImportText.Port(entry.Words.ElementAtOrDefault(1)) ?? 0;
         List<IPAddress> addresses = Range(entry.Keyword);
         if (entry.Words is ["fwmark", var mark, ..])
             IpvsScheduling.NoteMark(mark, entry.At, setup);
         else if (port == 0)
-            IpvsScheduling.NotePort(entry.At, setup);
+            IpvsScheduling.NotePort(entry.Words.ElementAtOrDefault(1), entry.At, setup);
         else if (addresses.Count == 0)
             setup.Block(entry.At, $"{entry.Keyword} is not an IP address or a range of at most {RangeMax}; it was left out");
         else
@@ -157,19 +157,22 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
         Statement[] reals = [.. server.All("real_server")];
         // All servers can have a method that the virtual server does not name.
         forwarding = Method(reals.FirstOrDefault()?.Find("lvs_method")) ?? forwarding;
-        TimeSpan? idle = ImportText.Time(_timeouts?.Words.SkipWhile(word => word != protocol).ElementAtOrDefault(1), "s")
+        Statement? timeout = Array.FindLast(_timeouts, line => line.Words.Contains(protocol));
+        string? seconds = timeout?.Words.SkipWhile(word => word != protocol).ElementAtOrDefault(1);
+        TimeSpan? idle = ImportText.Parse("lvs_timeouts", seconds, text => ImportText.Time(text, "s"), (timeout ?? server).At, setup)
             ?? (protocol == "udp" ? IpvsScheduling.UdpTimeout : null);
         ServiceDefinition definition = ImportedService.Named("") with
         {
             Protocol = protocol == "udp" ? Protocol.Udp : Protocol.Tcp,
             Forwarding = forwarding,
             FlowGraceMs = KeepsConnections(own, reals) ? ServiceDefinition.Forever : 0,
-            IdleTimeoutMs = idle > TimeSpan.Zero ? ImportText.IdleTimeout(idle, (_timeouts ?? server).At, setup) : 0,
+            IdleTimeoutMs = idle > TimeSpan.Zero ? ImportText.IdleTimeout(idle, (timeout ?? server).At, setup) : 0,
         };
         List<ImportedServer> servers = [.. reals.Select(real => Server(real, own, forwarding))];
         if (own.Find("sorry_server") is { Words: [_, string host, ..] } sorry)
         {
-            servers.Add(new(sorry.At, ImportText.Host(host), ImportText.Port(sorry.Words.ElementAtOrDefault(2))) { IsBackup = true });
+            ushort port = ImportText.ServerPort(sorry.Words.ElementAtOrDefault(2), sorry.At, setup);
+            servers.Add(new(sorry.At, ImportText.Host(host), port) { IsBackup = true });
             if (own.Find("sorry_server_lvs_method") is { } method && Method(method) != forwarding)
                 IpvsScheduling.NoteMethods(method.At, setup);
         }
@@ -216,11 +219,12 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
         if ((Method(real.Find("lvs_method") ?? own.Find("lb_kind", "lvs_method")) ?? ForwardingMode.L4) != forwarding)
             IpvsScheduling.NoteMethods(real.At, setup);
         return new ImportedServer(
-            real.At, ImportText.Host(real.Words.ElementAtOrDefault(1) ?? ""), ImportText.Port(real.Words.ElementAtOrDefault(2)),
-            ImportText.Number(real.Value("weight")) ?? 1)
+            real.At, ImportText.Host(real.Words.ElementAtOrDefault(1) ?? ""),
+            ImportText.ServerPort(real.Words.ElementAtOrDefault(2), real.At, setup),
+            real.Find("weight")?.Parse(ImportText.Number, setup) ?? 1)
         {
             Check = new KeepalivedChecks(real, own, setup).Read(),
-            MaxConnections = ImportText.Number(real.Value("uthreshold")) ?? 0,
+            MaxConnections = real.Find("uthreshold")?.Parse(ImportText.Number, setup) ?? 0,
         };
     }
 }

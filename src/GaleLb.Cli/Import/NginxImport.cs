@@ -166,18 +166,31 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
         }
 
         (string host, string port) = ImportText.SplitPort(line.Words.ElementAtOrDefault(1) ?? "");
-        if (ImportText.Port(port) == 0)
+        if (!ImportText.TryPort(port, out ushort number))
             setup.Block(line.At, $"{line.Keyword}: expected an address and a port; the server gets the port of the service");
-        int weight = options.ContainsKey("down") ? 0 : ImportText.Number(options.GetValueOrDefault("weight")) ?? 1;
+        int weight = options.ContainsKey("down") ? 0 : Parse("weight", ImportText.Number) ?? 1;
         Statement? resolver = options.ContainsKey("resolve") ? upstream?.Find("resolver") ?? Find(server, "resolver") : null;
-        return new ImportedServer(line.At, ImportText.Host(host), ImportText.Port(port), weight)
+        return new ImportedServer(line.At, ImportText.Host(host), number, weight)
         {
             IsBackup = options.ContainsKey("backup"),
-            MaxConnections = ImportText.Number(options.GetValueOrDefault("max_conns")) ?? 0,
-            SlowStart = ImportText.Time(options.GetValueOrDefault("slow_start"), "s") ?? TimeSpan.Zero,
-            NameServers = [.. (resolver?.Words ?? []).Select(word => IPEndPoint.TryParse(word, out IPEndPoint? at) ? at : null)
-                .OfType<IPEndPoint>().Select(at => at.Port == 0 ? new IPEndPoint(at.Address, 53) : at)],
+            MaxConnections = Parse("max_conns", ImportText.Number) ?? 0,
+            SlowStart = Parse("slow_start", text => ImportText.Time(text, "s")) ?? TimeSpan.Zero,
+            NameServers = resolver is null ? [] : [.. NameServers(resolver)],
         };
+
+        T? Parse<T>(string name, Func<string, T?> parse)
+            where T : struct => ImportText.Parse(name, options.GetValueOrDefault(name), parse, line.At, setup);
+    }
+
+    private IEnumerable<IPEndPoint> NameServers(Statement resolver)
+    {
+        foreach (string word in resolver.Words.Skip(1).Where(word => !word.Contains('=', StringComparison.Ordinal)))
+        {
+            if (IPEndPoint.TryParse(word, out IPEndPoint? at))
+                yield return at.Port == 0 ? new IPEndPoint(at.Address, 53) : at;
+            else
+                setup.Block(resolver.At, $"{word} {ImportText.NoAddress}");
+        }
     }
 
     /// <summary>The first rule that fits a client decides. GaleLB has only a list of networks that "deny all" follows.</summary>

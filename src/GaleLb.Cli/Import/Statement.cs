@@ -12,6 +12,10 @@ internal sealed record Statement(SourceLine At, string[] Words)
 
     public Statement? Find(params string[] names) => Children.FindLast(child => names.Contains(child.Keyword, StringComparer.Ordinal));
 
+    /// <summary>Returns the parsed first argument; null if it is wrong and reported.</summary>
+    public T? Parse<T>(Func<string, T?> parse, ImportedSetup setup)
+        where T : struct => ImportText.Parse(Keyword, Words.ElementAtOrDefault(1) ?? "", parse, At, setup);
+
     public IEnumerable<Statement> All(string keyword) => Children.Where(child => child.Keyword == keyword);
 
     /// <summary>Returns the block without some of its statements, so that searches in it are quick.</summary>
