@@ -14,6 +14,12 @@ internal sealed class HaproxyCheckRules(ImportedSetup setup)
     private Func<int, bool>? _accepts;
     private bool _isConnected, _hasSent;
 
+    /// <summary>Whether <c>check-ssl</c> and similar options of servers apply. A <c>connect</c> needs <c>default</c> for that.</summary>
+    public bool UsesServerOptions { get; private set; } = true;
+
+    /// <summary>The name that <c>connect</c> sends in the TLS handshake; null for none.</summary>
+    public string? Sni { get; private set; }
+
     public ServiceCheck Http(HaproxySection back, HaproxyLine option)
     {
         _check = new ServiceCheck { Type = CheckType.Http, Method = "OPTIONS" };
@@ -132,8 +138,10 @@ internal sealed class HaproxyCheckRules(ImportedSetup setup)
         };
         if (step is null)
             return false;
-        if (step.Kind == CheckStepKind.Send && step.Text.StartsWith("AUTH ", StringComparison.OrdinalIgnoreCase))
+        if (step.Sends && rule.Words[2].StartsWith("AUTH ", StringComparison.OrdinalIgnoreCase))
             setup.Note(rule.At, "every reader of the API sees this password; write {password} in its place, and set password_file");
+        if (!step.Sends && _steps is [.., { Sends: false }])
+            AskAgain(rule);
         // HAProxy sends the parts of a message together.
         if (step.Kind == CheckStepKind.Send && _steps is [.., { Kind: CheckStepKind.Send } before])
             _steps[^1] = before with { Text = before.Text + step.Text };
@@ -142,8 +150,24 @@ internal sealed class HaproxyCheckRules(ImportedSetup setup)
         return true;
     }
 
+    /// <summary>HAProxy searches the whole answer for each text, and GaleLB only what follows the last match.</summary>
+    private void AskAgain(HaproxyLine rule)
+    {
+        // These commands of Redis change nothing, and leave the connection open.
+        if (_steps is [.., { Kind: CheckStepKind.Send } question, _] && question.Text.Split('\n') is [var command, ""]
+            && command.Split(' ', '\r')[0].ToUpperInvariant() is "INFO" or "ROLE")
+        {
+            _steps.Add(question);
+            return;
+        }
+
+        setup.Block(rule.At, "tcp-check expect: GaleLB searches only after the last match, so all servers fail unless the texts have "
+            + "the order of the answer");
+    }
+
     private bool Connect(string[] words)
     {
+        UsesServerOptions = false;
         for (int i = 0; i < words.Length; i++)
         {
             string value = words.ElementAtOrDefault(i + 1) ?? "";
@@ -152,8 +176,10 @@ internal sealed class HaproxyCheckRules(ImportedSetup setup)
             else if (words[i] == "port" && ImportText.TryPort(value, out ushort port))
                 _check = _check with { Port = port };
             else if (words[i] == "sni")
-                _check = _check with { Host = value };
-            else if (words[i] is not ("default" or "linger" or "comment") && (words[i], value) is not ("alpn", "http/1.1" or "h2,http/1.1"))
+                Sni = value;
+            else if (words[i] == "default")
+                UsesServerOptions = true;
+            else if (words[i] is not ("linger" or "comment") && (words[i], value) is not ("alpn", "http/1.1" or "h2,http/1.1"))
                 return false;
             i += words[i] is "port" or "sni" or "comment" or "alpn" ? 1 : 0;
         }

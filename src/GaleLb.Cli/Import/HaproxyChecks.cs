@@ -15,12 +15,14 @@ internal sealed class HaproxyChecks
 
     private readonly ImportedSetup _setup;
     private readonly ServiceCheck _check;
+    private readonly HaproxyCheckRules _rules;
     private readonly HaproxyLine? _timeoutLine;
     private readonly TimeSpan? _timeout;
 
     public HaproxyChecks(HaproxySection back, ImportedSetup setup)
     {
         _setup = setup;
+        _rules = new(setup);
         _timeoutLine = back.Last("timeout", "check");
         _timeout = _timeoutLine is null ? null : HaproxyServers.Time(_timeoutLine, setup);
         HaproxyLine? kind = back.All.LastOrDefault(line => line.Words is ["option", var name, ..] && Kinds.Contains(name));
@@ -33,8 +35,8 @@ internal sealed class HaproxyChecks
         _check = kind?.Words[1..] switch
         {
             null => ServiceCheck.Default,
-            ["httpchk", ..] => new HaproxyCheckRules(setup).Http(back, kind),
-            ["tcp-check", ..] => new HaproxyCheckRules(setup).Tcp(back),
+            ["httpchk", ..] => _rules.Http(back, kind),
+            ["tcp-check", ..] => _rules.Tcp(back),
             ["redis-check", ..] => ServiceCheck.Default with { Send = "PING\r\n", Expect = "+PONG" },
             ["mysql-check", "user", var user, ..] => new ServiceCheck { Type = CheckType.MySql, User = user },
             ["mysql-check", ..] => Weaker(kind),
@@ -44,7 +46,7 @@ internal sealed class HaproxyChecks
                 new(CheckStepKind.SendHex, "300c020101600702010304008000"), new(CheckStepKind.ExpectHex, "0a0100")),
             ["smtpchk", "EHLO" or "HELO", var domain, ..] => ImportedChecks.Smtp(kind.Words[2], domain),
             ["smtpchk", ..] => ImportedChecks.Smtp("HELO", "localhost"),
-            ["ssl-hello-chk", ..] => new ServiceCheck { Type = CheckType.Tls, Verify = false },
+            ["ssl-hello-chk", ..] => SslHello(),
             _ => Unknown(kind),
         };
     }
@@ -59,10 +61,10 @@ internal sealed class HaproxyChecks
         if (server.Value("addr") is { } address && ImportText.Host(address) != server.Imported.Host)
             _setup.Block(at, $"addr {address}: GaleLB checks a server only at its own address, so it asks another program");
         bool checksOtherPort = check.Port != 0 && check.Port != server.Imported.Port;
-        if (server.Has("check-send-proxy") && (server.ProxyOption is null || checksOtherPort))
+        bool sendsHeader = _rules.UsesServerOptions && server.Has("check-send-proxy");
+        if (sendsHeader && (server.ProxyOption is null || checksOtherPort))
             _setup.Block(at, "check-send-proxy: a check sends the header only to a port that gets it from a service, so this one may fail");
-        bool needsTlsOptions = check.UsesTls ? check.Verify : IsCheckedWithTls(server);
-        if (needsTlsOptions)
+        if (check.UsesTls || (_rules.UsesServerOptions && IsCheckedWithTls(server)))
             check = WithTls(check, server, verifies);
         TimeSpan interval = server.Parse("inter", text => ImportText.Time(text, "ms"), _setup) ?? TimeSpan.FromSeconds(2);
         return check.Timed(
@@ -87,17 +89,27 @@ internal sealed class HaproxyChecks
         }
 
         verifies = server.Value("verify") is { } verify ? verify != "none" : verifies;
+        verifies &= server.Has("ca-file");
+        string? sni = _rules.Sni ?? (_rules.UsesServerOptions ? server.Value("check-sni") : null);
+        string name = sni ?? (verifies ? server.Value("verifyhost") ?? "" : check.Host);
+        // The Host header says nothing about the certificate.
+        if (check.Host.Length > 0 && check.Host != name)
+            check = check with { Headers = [.. check.Headers, new("Host", check.Host)] };
         check = check with
         {
             Type = check.IsHttp ? CheckType.Https : CheckType.Tls,
-            Host = check.Host.Length > 0 ? check.Host : server.Value("check-sni") ?? server.Value("verifyhost") ?? "",
-            Verify = verifies && server.Has("ca-file"),
+            Host = name,
+            Verify = verifies,
             CaFile = verifies ? Secret(server, "ca-file") : "",
             CertFile = Secret(server, "crt"),
             KeyFile = Secret(server, "crt"),
         };
         if (check is { Verify: true, Host: "" })
-            _setup.Note(server.Given["ca-file"].At, "the check also demands that the certificate names the server's address; set host");
+        {
+            _setup.Block(server.Given["ca-file"].At, "the check fails unless the certificate names the server's address; add verifyhost "
+                + "with a name that all certificates have");
+        }
+
         return check;
     }
 
@@ -109,6 +121,18 @@ internal sealed class HaproxyChecks
         _setup.ToDo(
             server.Given[option].At, $"{option} {path}: copy this file to /etc/gale-lb/secrets on all replicas, or the check fails");
         return Path.GetFileName(path);
+    }
+
+    /// <summary>
+    /// A ClientHello of SSL 3.0 (RFC 6101, section 5.6.1.2). Any record passes, also an alert; all have the major version 3.
+    /// A whole handshake would fail at servers that demand a certificate.
+    /// </summary>
+    private static ServiceCheck SslHello()
+    {
+        string ciphers = string.Concat(Enumerable.Range(0x2F, 12).Select(cipher => $"{cipher:x4}"));
+        string hello = $"0300{new string('0', 64)}00{ciphers.Length / 2:x4}{ciphers}0100";
+        string record = $"160300{(hello.Length / 2) + 4:x4}01{hello.Length / 2:x6}{hello}";
+        return ServiceCheck.Default.Talking(new(CheckStepKind.SendHex, record), new(CheckStepKind.ExpectHex, "03"));
     }
 
     /// <summary>A StartupMessage of protocol 3.0, and the beginning of a request for authentication.</summary>

@@ -123,7 +123,7 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
             {
                 if (word.Length > 0)
                 {
-                    words.Add(word.ToString());
+                    words.Add(FileBytes.Combine(word.ToString()));
                     word.Clear();
                 }
 
@@ -148,7 +148,7 @@ internal sealed class HaproxySection(SourceLine at, string[] header, HaproxySect
             && byte.TryParse(line.AsSpan(at + 2, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out byte value))
         {
             at += 3;
-            return (char)value;
+            return FileBytes.Of(value);
         }
 
         int known = "rnt #\\'\"$".IndexOf(line[at + 1], StringComparison.Ordinal);

@@ -1,4 +1,3 @@
-using System.Text;
 using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Import;
@@ -62,12 +61,12 @@ internal static class ImportedChecks
     public static string? Literal(string expression) =>
         expression.Any(@"\^$.|?*+()[]{}".Contains) ? null : expression;
 
-    /// <summary>Returns a step with a text in which each character stands for a byte.</summary>
+    /// <summary>Returns a step with the bytes that the file has for a text.</summary>
     public static CheckStep Step(bool sends, string text)
     {
-        bool isBinary = text.Any(c => c is '\0' or (>= '\u0080' and <= '\u00FF'));
+        bool isBinary = text.Any(c => c == '\0' || FileBytes.IsRaw(c));
         if (isBinary)
-            return new(sends ? CheckStepKind.SendHex : CheckStepKind.ExpectHex, Convert.ToHexStringLower(Encoding.Latin1.GetBytes(text)));
+            return new(sends ? CheckStepKind.SendHex : CheckStepKind.ExpectHex, Convert.ToHexStringLower(FileBytes.Encode(text)));
         return new(sends ? CheckStepKind.Send : CheckStepKind.Expect, text);
     }
 

@@ -157,6 +157,8 @@ internal static class ServiceConversion
             check = check with { Port = target ?? definition.Port };
         }
 
+        if ($"{check.Expect}{check.User}".Any(FileBytes.IsRaw))
+            setup.Block(servers[0].At, "the check has a text that is not UTF-8, so it fails; write another one");
         if (check.Check() is not { } wrong)
             return check;
         setup.Block(servers[0].At, $"the check was left out, so servers that fail it get connections: {wrong.Field}: {wrong.Message}");
