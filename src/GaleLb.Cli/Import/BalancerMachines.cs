@@ -16,6 +16,10 @@ internal static class BalancerMachines
         // A server with the address and port of a service is a chain of proxies, whose address may well move.
         HashSet<string> machines = [.. setup.Services.SelectMany(service => service.Servers)
             .Where(server => !fronts.Contains((server.Host, server.Port))).Select(server => server.Host), .. Replicas(setup)];
+        machines.UnionWith(setup.Machines);
+        // A proxy needs its address on the machine. If VRRP puts only others there, it is the machine's own.
+        if (setup.MovingAddresses.Count > 0)
+            machines.UnionWith(Proxies(setup).SelectMany(service => service.Definition.Addresses).Select(address => address.ToString()));
         machines.ExceptWith(setup.MovingAddresses.Select(moving => moving.Address.ToString()));
         for (int i = 0; i < setup.Services.Count; i++)
         {
@@ -26,7 +30,7 @@ internal static class BalancerMachines
             IPAddress[] others = [.. service.Definition.Addresses.Except(own)];
             string result = others.Length > 0
                 ? "it was left out, so its clients need another address of the service"
-                : "the service is at the own address of each replica instead; give it a free address if it is to fail over";
+                : "the service is at each replica's address, and needs a free one to fail over";
             setup.Block(service.At, $"{own[0]}: this is a machine's own address, which must not move; {result}");
             setup.Services[i] = service.On(service.At, others, service.Definition.Port, service.Definition.LastPort);
             if (setup.Replicas.Count == 0)
@@ -76,6 +80,16 @@ internal static class BalancerMachines
             node => limits.FindConflicts(node.Item, settings.Services, isPublic: true).Select(why => ($"nodes[{node.Index}].ip", why)));
     }
 
+    /// <summary>The file of a proxy alone does not show whether an address may move.</summary>
+    public static void NoteUnknownAddresses(ImportedSetup setup)
+    {
+        foreach (ImportedService service in setup.MovingAddresses.Count == 0 ? Proxies(setup) : [])
+        {
+            foreach (IPAddress address in service.Definition.Addresses)
+                setup.ToDo(service.At, $"{address}: the replicas move this address; if it is a machine's own, use a free one");
+        }
+    }
+
     /// <summary>VRRP works with two machines, and a quorum does not.</summary>
     public static void NotePair(ImportedSetup setup)
     {
@@ -107,6 +121,9 @@ internal static class BalancerMachines
         return setup.Services.SelectMany(
             service => service.Servers.Where(server => replicas.Contains(server.Host)).Select(server => (service, server)));
     }
+
+    private static IEnumerable<ImportedService> Proxies(ImportedSetup setup) =>
+        setup.Services.Where(service => service.Listening != IpVersions.None);
 
     private static IEnumerable<string> Replicas(ImportedSetup setup) => setup.Replicas.Select(address => address.ToString());
 

@@ -6,6 +6,8 @@ namespace GaleLb.Cli.Import;
 /// <param name="Address">Null for all addresses of the machine.</param>
 internal sealed record HaproxyBind(SourceLine At, IPAddress? Address, ushort First, ushort Last, bool HasTls, bool HasProxyHeader)
 {
+    public IpVersions Versions { get; init; }
+
     public static IEnumerable<HaproxyBind> Read(HaproxySection front, ImportedSetup setup)
     {
         List<HaproxyLine> lines = front.Lines.FindAll(line => line.Words is ["bind", _, ..]);
@@ -24,9 +26,17 @@ internal sealed record HaproxyBind(SourceLine At, IPAddress? Address, ushort Fir
                 (string host, string ports) = ImportText.SplitPort(bind.Split('@') is ["ipv4" or "ipv6" or ['t', 'c', 'p', ..], var plain]
                     ? plain : bind);
                 if (!ImportText.TryPorts(ports, out ushort first, out ushort last))
+                {
                     setup.Block(at, $"bind {bind}: expected an address and a port, such as 203.0.113.10:443; it was left out");
+                }
                 else if (ImportText.TryListening(host, at, setup, out IPAddress? ip))
-                    yield return new HaproxyBind(at, ip, first, last, options.Contains("ssl"), options.Contains("accept-proxy"));
+                {
+                    bool isV6 = host.Contains(':', StringComparison.Ordinal) || bind.Contains("6@", StringComparison.Ordinal);
+                    yield return new HaproxyBind(at, ip, first, last, options.Contains("ssl"), options.Contains("accept-proxy"))
+                    {
+                        Versions = ImportedVersions.OfSocket(ip, isV6, options.Contains("v6only")),
+                    };
+                }
             }
         }
     }

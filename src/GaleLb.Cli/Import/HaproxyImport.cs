@@ -35,7 +35,13 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
         HaproxyImport import = new(sections, setup);
         foreach (HaproxySection front in sections.Where(section => section.Kind is "frontend" or "listen" && IsEnabled(section)))
             import.AddServices(front);
+        setup.Machines.UnionWith(Machines([.. sections.SelectMany(section => section.Lines).Select(line => line.Words)]));
     }
+
+    /// <summary>Returns the hosts of peers and servers, also of sections that are left out, unless a proxy listens at their port.</summary>
+    private static IEnumerable<string> Machines(string[][] lines) => lines.Where(line => line is ["server" or "peer", _, _, ..])
+        .Select(line => line[2]).Except(lines.Where(line => line is ["bind", _, ..]).SelectMany(line => line[1].Split(',')))
+        .Select(address => ImportText.Host(ImportText.SplitPort(address.Split('@')[^1]).Host));
 
     private static bool IsEnabled(HaproxySection proxy) =>
         proxy.All.LastOrDefault(line => line.Words is ["disabled" or "enabled"]) is not { Words: ["disabled"] };
@@ -62,8 +68,8 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
     {
         if (!IsTcp(front))
             return;
-        HaproxyRules rules = new(front, setup);
-        HaproxyBind[] binds = [.. HaproxyBind.Read(front, setup)];
+        HaproxyRules rules = new(front, _servers, setup);
+        HaproxyBind[] binds = [.. HaproxyBind.Read(front, setup).SelectMany(rules.Split).Take(BindsMax + 1)];
         if ((_binds += binds.Length) > BindsMax)
         {
             throw new UsageException(
@@ -71,7 +77,7 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
         }
 
         foreach (var same in binds.GroupBy(bind => (
-            bind.First, bind.Last, bind.Address?.AddressFamily, bind.HasTls, bind.HasProxyHeader, Back: BackendOf(front, rules, bind))))
+            bind.First, bind.Last, bind.Address is null, bind.HasTls, bind.HasProxyHeader, Back: BackendOf(front, rules, bind))))
         {
             if (same.Key.Back is not { } back || (back != front && !IsTcp(back)))
                 continue;
@@ -79,9 +85,14 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
             Account(back);
             HaproxyBind bind = same.First();
             ImportedService service = Service(front, back, bind);
-            service = service with { Definition = rules.Restrict(service.Definition) };
+            service = service with
+            {
+                Definition = rules.Restrict(service.Definition),
+                Listening = same.Select(b => b.Versions).Together(),
+                HasLostServers = back == front && rules.HasLostChoice,
+            };
             if (back != front)
-                service = service with { Definition = new HaproxyRules(back, setup).Restrict(service.Definition) };
+                service = service with { Definition = new HaproxyRules(back, _servers, setup).Restrict(service.Definition) };
             setup.Add(service.On(bind.At, same.Select(b => b.Address).OfType<IPAddress>(), bind.First, bind.Last));
         }
     }
@@ -89,7 +100,16 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
     private HaproxySection? BackendOf(HaproxySection front, HaproxyRules rules, HaproxyBind bind)
     {
         if ((rules.FindBackend(bind) ?? front.Last("default_backend")) is not { } chosen)
-            return front;
+        {
+            // A port that no rule of a frontend chooses has no service in HAProxy either.
+            bool isUnused = front.Kind == "frontend" && front.Last("use_backend") is not null && !rules.HasLostChoice;
+            if (!isUnused)
+                return front;
+            Account(front);
+            setup.Note(bind.At, $"port {bind.First}: no rule gives it a backend, so it was left out");
+            return null;
+        }
+
         HaproxySection? back = _servers.FindBackend(chosen.Words[1]);
         if (back is null || !IsEnabled(back))
             setup.Block(chosen.At, $"the backend {chosen.Words[1]} is missing or disabled: its frontend was left out");
@@ -197,7 +217,7 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
                 service = BySource(service);
                 break;
             case "first":
-                service = service.InOrder();
+                service = (service with { Servers = ById(servers, back.HasOption("allbackups")) }).InOrder();
                 if (service.Servers.Any(server => server.MaxConnections > 0))
                     setup.Block(balance.At, "balance first: clients wait while the first server is full, and do not go to the next one");
                 break;
@@ -222,6 +242,22 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
             return OneAtATime(service, failback: true, returning.Imported.At);
         setup.Note(returning.Imported.At, "on-marked-up: connections to backup servers stay when another server returns");
         return service;
+    }
+
+    /// <summary>A server without an id gets the next free one from its position on. A single backup is chosen by its line.</summary>
+    private ImportedServer[] ById(IReadOnlyList<HaproxyServer> servers, bool usesAllBackups)
+    {
+        int?[] ids = [.. servers.Select(server => server.Parse("id", ImportText.Number, setup))];
+        HashSet<int?> taken = [.. ids];
+        for (int i = 0, next = 1; i < ids.Length; i++, next++)
+        {
+            while (ids[i] is null && taken.Contains(next))
+                next++;
+            ids[i] ??= next;
+        }
+
+        return [.. servers.Select(server => server.Imported).Index()
+            .OrderBy(server => server.Item.IsBackup && !usesAllBackups ? 0 : ids[server.Index]).Select(server => server.Item)];
     }
 
     private ImportedService Stick(HaproxyLine stick, ImportedService service)

@@ -28,6 +28,11 @@ internal sealed class HaproxyServers(List<HaproxySection> sections, ImportedSetu
 
     public HaproxySection? FindBackend(string name) => _named[name].FirstOrDefault(section => section.Kind is "backend" or "listen");
 
+    /// <summary>Returns the <c>stick-table</c> of a proxy, or a <c>table</c> of peers; null if there is none.</summary>
+    public HaproxyLine? FindTable(string name) => name.Split('/', 2) is [string peers, string table]
+        ? _named[peers].Select(section => section.Last("table", table)).FirstOrDefault(line => line is not null)
+        : _named[name].Select(section => section.Last("stick-table")).FirstOrDefault(line => line is not null);
+
     /// <summary>Returns the servers with their checks.</summary>
     public IReadOnlyList<HaproxyServer> Of(HaproxySection back)
     {
@@ -40,25 +45,33 @@ internal sealed class HaproxyServers(List<HaproxySection> sections, ImportedSetu
                 HaproxyVocabulary.Server.Account(option, at, setup);
         }
 
-        return _checked[back] =
-            [.. servers.Select(server => server with { Imported = server.Imported with { Check = CheckOf(server, back, depth: 0) } })];
+        return _checked[back] = [.. servers.Select(server => server with { Imported = Checked(server, back) })];
     }
 
-    private ServiceCheck? CheckOf(HaproxyServer server, HaproxySection back, int depth)
+    private ImportedServer Checked(HaproxyServer server, HaproxySection back)
+    {
+        (ServiceCheck? check, bool isDisabled) = StateOf(server, back, depth: 0);
+        return server.Imported with { Check = check, Weight = isDisabled ? 0 : server.Imported.Weight };
+    }
+
+    /// <summary>A server that tracks another one has its check, and is disabled with it.</summary>
+    private (ServiceCheck? Check, bool IsDisabled) StateOf(HaproxyServer server, HaproxySection back, int depth)
     {
         if (server.Value("track") is not { } track)
-            return server.Has("check") ? Read(back).Checks.Value.Of(server, _verifies) : null;
+            return (server.Has("check") ? Read(back).Checks.Value.Of(server, _verifies) : null, server.Has("disabled"));
         HaproxySection? other = track.Split('/', 2) is [string name, _] ? FindBackend(name) : back;
         HaproxyServer? tracked = other is null ? null : Read(other).Named[track.Split('/', 2)[^1]].FirstOrDefault();
         if (tracked is null || depth == TracksMax || tracked.Imported.Host != server.Imported.Host)
         {
             setup.Block(server.Imported.At, $"track {track}: expected a checked server at the same address; this server gets connections "
                 + "whatever the state of that one");
-            return null;
+            return (null, server.Has("disabled"));
         }
 
-        ServiceCheck? check = CheckOf(tracked, other!, depth + 1);
-        return check is { Port: 0 } ? check with { Port = tracked.Imported.Port } : check;
+        if (tracked.Has("agent-check"))
+            HaproxyVocabulary.Server.Account("agent-check", tracked.Given["agent-check"].At, setup);
+        (ServiceCheck? check, bool isDisabled) = StateOf(tracked, other!, depth + 1);
+        return (check is { Port: 0 } ? check with { Port = tracked.Imported.Port } : check, isDisabled || server.Has("disabled"));
     }
 
     private Backend Read(HaproxySection back)
@@ -94,7 +107,7 @@ internal sealed class HaproxyServers(List<HaproxySection> sections, ImportedSetu
         {
             Imported = server.Imported with
             {
-                Weight = server.Has("disabled") ? 0 : server.Parse("weight", ImportText.Number, setup) ?? 1,
+                Weight = server.Parse("weight", ImportText.Number, setup) ?? 1,
                 SlowStart = server.Parse("slowstart", text => ImportText.Time(text, "ms"), setup) ?? TimeSpan.Zero,
                 MaxConnections = server.Parse("maxconn", ImportText.Number, setup) ?? 0,
                 NameServers = server.Value("resolvers") is { } resolvers ? NameServers(resolvers) : [],

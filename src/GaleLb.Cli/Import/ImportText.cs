@@ -134,9 +134,7 @@ internal static class ImportText
     public static bool TryListening(string host, SourceLine at, ImportedSetup setup, out IPAddress? address)
     {
         address = null;
-        if (host == "::")
-            setup.Note(at, "[::]: GaleLB does not translate between IPv4 and IPv6, so a client reaches only servers of its own version");
-        if (host is "" or "*" or "0.0.0.0" or "::")
+        if (Host(host) is "" or "*" or "0.0.0.0" or "::")
             return true;
         if (!TryAddress(host, out address))
             setup.Block(at, $"{host} {NoAddress}");

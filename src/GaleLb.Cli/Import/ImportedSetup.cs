@@ -42,6 +42,9 @@ internal sealed record ImportedServer(SourceLine At, string Host, ushort Port, i
 /// <summary>A service with its servers in order. <see cref="ServiceConversion"/> adds to the definition what follows from these.</summary>
 internal sealed record ImportedService(SourceLine At, ServiceDefinition Definition, IReadOnlyList<ImportedServer> Servers)
 {
+    /// <summary>The versions on which a proxy listens; none for a service of IPVS, which has no socket.</summary>
+    public IpVersions Listening { get; init; }
+
     /// <summary>Whether a note that must be resolved says why servers are missing.</summary>
     public bool HasLostServers { get; init; }
 
@@ -88,6 +91,9 @@ internal sealed class ImportedSetup
     /// <summary>Servers of all services together, of which many can be the same node.</summary>
     private const int ServersMax = 100_000;
 
+    /// <summary>The longest range that becomes a service for each port, so that its servers can have another port.</summary>
+    private const int SplitPortsMax = 8;
+
     private readonly HashSet<ImportNote> _notes = [];
     private int _servers;
 
@@ -109,6 +115,9 @@ internal sealed class ImportedSetup
     /// <summary>The address of the machine that the files are from; null if none shows it.</summary>
     public IPAddress? OwnAddress { get; set; }
 
+    /// <summary>Further addresses that the files show to be those of machines.</summary>
+    public HashSet<string> Machines { get; } = new(StringComparer.Ordinal);
+
     /// <summary>The first VRRP instance; null if there is none.</summary>
     public SourceLine? Vrrp { get; set; }
 
@@ -117,6 +126,14 @@ internal sealed class ImportedSetup
     /// <exception cref="UsageException">No cluster can have so many services or servers.</exception>
     public void Add(ImportedService service)
     {
+        (ushort first, ushort last) = (service.Definition.Port, service.Definition.LastPort);
+        if (last - first is > 0 and < SplitPortsMax && service.Servers.Any(server => server.Port > 0))
+        {
+            for (int port = first; port <= last; port++)
+                Add(service.On(service.At, service.Definition.Addresses, (ushort)port, (ushort)port));
+            return;
+        }
+
         if (Services.Count == ForwardingTable.ServicesMax)
             throw new UsageException($"{service.At}: is one service too many; a cluster has at most {ForwardingTable.ServicesMax}");
         if ((_servers += service.Servers.Count) > ServersMax)

@@ -25,17 +25,20 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
             import.AddServices(server);
         foreach (Statement instance in root.All("vrrp_instance"))
             import.ReadInstance(instance);
+        setup.Machines.UnionWith(root.All("static_ipaddress").SelectMany(list => list.Children).Select(a => ImportText.Host(a.Keyword)));
     }
 
     private void ReadInstance(Statement instance)
     {
         instance.Account(KeepalivedVocabulary.Instance, setup);
         setup.Vrrp ??= instance.At;
+        string source = instance.Value("unicast_src_ip", "mcast_src_ip") ?? "";
+        string[] machines = [source, .. instance.All("unicast_peer").SelectMany(list => list.Children).Select(peer => peer.Keyword)];
+        setup.Machines.UnionWith(machines.Select(ImportText.Host));
         if (setup.Replicas.Count == 0)
         {
-            setup.OwnAddress = ImportText.TryAddress(instance.Value("unicast_src_ip") ?? "", out IPAddress? own) ? own : null;
-            IEnumerable<string> peers = (instance.Find("unicast_peer")?.Children ?? []).Select(peer => peer.Keyword);
-            setup.Replicas.AddRange(peers.Prepend(instance.Value("unicast_src_ip") ?? "")
+            setup.OwnAddress = ImportText.TryAddress(source, out IPAddress? own) ? own : null;
+            setup.Replicas.AddRange(machines
                 .Select(text => ImportText.TryAddress(text, out IPAddress? address) ? address : null).OfType<IPAddress>().Distinct());
         }
 

@@ -32,6 +32,7 @@ internal static class LbTomlWriter
     {
         ServiceNames.Assign(setup.Services);
         BalancerMachines.ReplaceLoopback(setup);
+        ServiceConversion.RemoveRepeatedBackups(setup);
         ServiceConversion.AssignMovingAddresses(setup);
         BalancerMachines.KeepOwnAddresses(setup);
         for (int attempt = 1; setup.Services.Count + setup.Pools.Count > 0; attempt++)
@@ -62,6 +63,7 @@ internal static class LbTomlWriter
             {
                 BalancerMachines.NoteShared(setup);
                 BalancerMachines.NotePair(setup);
+                BalancerMachines.NoteUnknownAddresses(setup);
                 return whole;
             }
 

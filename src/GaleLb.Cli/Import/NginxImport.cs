@@ -93,25 +93,29 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
 
         server.Account(Stream, setup);
         ImportedService service = Service(server, pass, target);
+        if (server.Find("listen") is null)
+            setup.Block(server.At, "this server has no listen, so it was left out");
         var listening = server.All("listen").Select(Listening).Where(at => at.First > 0).ToArray();
-        foreach (var same in listening.GroupBy(at => (at.First, at.Last, at.IsUdp, at.Address?.AddressFamily)))
+        foreach (var same in listening.GroupBy(at => (at.First, at.Last, at.IsUdp, at.Address is null)))
         {
             ImportedService one = same.Key.IsUdp ? ForUdp(service, server) : service;
+            one = one with { Listening = same.Select(at => at.Versions).Together() };
             setup.Add(one.On(same.First().At, same.Select(at => at.Address).OfType<IPAddress>(), same.Key.First, same.Key.Last));
         }
     }
 
     /// <summary>The first port is 0 if the statement is left out.</summary>
-    private (SourceLine At, IPAddress? Address, ushort First, ushort Last, bool IsUdp) Listening(Statement listen)
+    private (SourceLine At, IPAddress? Address, ushort First, ushort Last, bool IsUdp, IpVersions Versions) Listening(Statement listen)
     {
         string given = listen.Words.ElementAtOrDefault(1) ?? "";
         foreach (string option in listen.Words.Skip(2))
             Listen.Account(option.Split('=')[0], listen.At, setup);
         (string host, string ports) = given.Contains(':', StringComparison.Ordinal) ? ImportText.SplitPort(given) : ("", given);
+        bool isV6 = host.Contains(':', StringComparison.Ordinal), isV6Only = !listen.Words.Contains("ipv6only=off");
         if (!ImportText.TryPorts(ports, out ushort first, out ushort last))
             setup.Block(listen.At, $"listen {given}: expected a port, or an address and a port; it was left out");
         else if (ImportText.TryListening(host, listen.At, setup, out IPAddress? address))
-            return (listen.At, address, first, last, listen.Words.Contains("udp"));
+            return (listen.At, address, first, last, listen.Words.Contains("udp"), ImportedVersions.OfSocket(address, isV6, isV6Only));
         return default;
     }
 

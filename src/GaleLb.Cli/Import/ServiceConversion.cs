@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Scheduling;
@@ -20,9 +19,8 @@ internal static class ServiceConversion
             ImportedService service = setup.Services[i];
             if (!service.Definition.Addresses.IsEmpty)
                 continue;
-            HashSet<AddressFamily> families = Families(service);
             IEnumerable<IPAddress> addresses = setup.MovingAddresses.Select(moving => moving.Address)
-                .Where(address => families.Count == 0 || families.Contains(address.AddressFamily));
+                .Where(address => service.Listening.HasFlag(ImportedVersions.Of(address)));
             setup.Services[i] = service.On(service.At, addresses, service.Definition.Port, service.Definition.LastPort);
         }
 
@@ -37,6 +35,29 @@ internal static class ServiceConversion
         }
 
         ImportedInterfaces.Collect(setup.MovingAddresses.Where(moving => served.Contains(moving.Address)), setup);
+    }
+
+    /// <summary>A node is either an ordinary one or a backup. A server that is listed as both keeps its ordinary traffic.</summary>
+    public static void RemoveRepeatedBackups(ImportedSetup setup)
+    {
+        for (int i = 0; i < setup.Services.Count; i++)
+        {
+            ImportedService service = setup.Services[i];
+            ILookup<(string, ushort), ImportedServer> ordinary =
+                service.Servers.Where(server => server is { IsBackup: false, Weight: > 0 }).ToLookup(s => (s.Host, service.PortOf(s)));
+            setup.Services[i] = service with { Servers = [.. service.Servers.Where(Stays)] };
+
+            bool Stays(ImportedServer server)
+            {
+                if (!server.IsBackup || ordinary[(server.Host, service.PortOf(server))].FirstOrDefault() is not { } same)
+                    return true;
+                // A backup with a check of its own has another role, such as a primary that stands in for its replicas.
+                Action<SourceLine, string> report = server.Check is null ? setup.Note : setup.Block;
+                if (server.Check != same.Check)
+                    report(server.At, $"{server.Host} is also an ordinary server: it is no last resort while it fails that check");
+                return false;
+            }
+        }
     }
 
     public static ServiceDefinition Of(ImportedService service, ImportedNodes nodes, ImportedSetup setup)
@@ -62,29 +83,13 @@ internal static class ServiceConversion
         };
     }
 
-    private static HashSet<AddressFamily> Families(ImportedService service) => [.. service.Servers.Select(FamilyOf)];
-
-    private static AddressFamily FamilyOf(ImportedServer server)
-    {
-        if (ImportText.TryAddress(server.Host, out IPAddress? address))
-            return address.AddressFamily;
-        return server.Family == SourceFamily.IPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
-    }
-
     private static void NoteServers(ImportedService service, ImportedSetup setup)
     {
         ServiceDefinition definition = service.Definition;
-        HashSet<AddressFamily> families = Families(service);
-        if (service.Servers.All(server => server.Weight == 0))
-        {
-            setup.Block(service.At, $"{definition.Name} has no server that takes connections");
-        }
-        else if (definition.Forwarding == ForwardingMode.L4
-            && definition.Addresses.FirstOrDefault(address => !families.Contains(address.AddressFamily)) is { } other)
-        {
-            setup.Block(service.At, $"{other}: GaleLB does not translate between IPv4 and IPv6, and no server has this version");
-        }
-
+        bool isExplained = service is { HasLostServers: true, Servers.Count: 0 };
+        if (!isExplained && service.Servers.All(server => server.Weight == 0))
+            setup.BlockOutcome(service.At, $"{definition.Name} has no server that takes connections: its clients are refused");
+        ImportedVersions.Report(service, setup);
         if (definition.IsRange && service.Servers.Any(server => server.Port > 0))
         {
             setup.Block(service.At, $"{definition.Name}: GaleLB sends each port of a range to the same port on the servers, which must "
