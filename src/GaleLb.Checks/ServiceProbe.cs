@@ -10,6 +10,8 @@ namespace GaleLb.Checks;
 /// <summary>Runs the check of a service at one address.</summary>
 public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
 {
+    private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(5);
+
     private readonly MySqlLogins _logins = new(time);
 
     public CheckSecrets Secrets { get; } = secrets;
@@ -92,6 +94,7 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         ProbeTarget target, Credentials credentials, Socket socket, MySqlProgress? login, CancellationToken timeout)
     {
         ProbeConnection connection = new(socket, timeout);
+        PostgreSqlProbe? postgreSql = target.Check.Type == CheckType.PostgreSql ? new(target, credentials, connection) : null;
         try
         {
             if (target.ExpectsHeader && !connection.IsUdp)
@@ -103,6 +106,7 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
                 CheckType.Http or CheckType.Https => HttpProbe.RunAsync(target, credentials, connection),
                 CheckType.Dns => DnsProbe.RunAsync(target, connection),
                 CheckType.MySql => new MySqlProbe(target, credentials, connection, login!).RunAsync(),
+                CheckType.PostgreSql => postgreSql!.RunAsync(),
                 _ => DialogueProbe.RunAsync(target, credentials, connection),
             });
         }
@@ -120,7 +124,37 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         }
         finally
         {
-            _ = connection.CloseAsync(time);
+            _ = connection.HasTimedOut && postgreSql?.CancelRequest is { } request
+                ? CancelAndCloseAsync(target, request, connection)
+                : connection.CloseAsync(time);
+        }
+    }
+
+    /// <summary>
+    /// PostgreSQL goes on with a query whose client has left, so checks that wait for a lock would use up its connections. PgBouncer passes
+    /// the request on only while the client is connected.
+    /// </summary>
+    private async Task CancelAndCloseAsync(ProbeTarget target, byte[] request, ProbeConnection waiting)
+    {
+        try
+        {
+            using CancellationTokenSource limit = new(CancelTimeout, time);
+            using Socket socket = ProbeSocket.Create(target.EndPoint.AddressFamily, isUdp: false);
+            if (await ConnectAsync(socket, target.EndPoint, Own, limit.Token) != CheckResult.Passed)
+                return;
+            using ProbeConnection second = new(socket, limit.Token);
+            if (target.ExpectsHeader)
+                await second.SendAsync(ProxyHeader.Local);
+            await second.SendAsync(request);
+            await second.ReceiveAsync();
+        }
+        catch (Exception error) when (error is IOException or SocketException or OperationCanceledException)
+        {
+            // The check has failed already, and the next one reports a server that takes no connections.
+        }
+        finally
+        {
+            await waiting.CloseAsync(time);
         }
     }
 

@@ -133,31 +133,18 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
     private async Task QueryAsync(ServiceCheck check)
     {
         await CommandAsync([Query, .. Encoding.UTF8.GetBytes(check.Query)]);
-        byte[] expected = Encoding.UTF8.GetBytes(check.Expect);
-        List<string> first = [];
-        bool isFound = expected.Length == 0;
+        SqlRows rows = new(check.Expect, connection.Text);
         // The descriptions of the columns and the rows each end with a marker.
         for (int ends = (await ReadAsync())[0] == Ok ? 2 : 0; ends < 2;)
         {
             byte[] packet = await ReadAsync();
             if (packet is [EndOrSwitch, ..] and { Length: < 9 })
-            {
                 ends++;
-            }
             else if (ends == 1)
-            {
-                List<byte[]?> values = ValuesOf(packet);
-                isFound |= values.Exists(value => value is not null && value.AsSpan().SequenceEqual(expected));
-                first.AddRange(values.Take(4 - first.Count).Select(value => value is null ? "NULL" : connection.Text.Quote(value)));
-            }
+                rows.Add(ValuesOf(packet));
         }
 
-        if (!isFound)
-        {
-            throw new InvalidDataException(
-                $"answered the query with {(first.Count == 0 ? "no row" : string.Join(", ", first))}; {AnswerText.Quote(check.Expect)} "
-                + "was expected");
-        }
+        rows.Verify();
     }
 
     /// <summary>Splits a row. Each value begins with its length, in one byte or, after 0xFC, in two. Longer ones do not fit.</summary>

@@ -49,6 +49,20 @@ public sealed class CheckApiTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData("""{"timeout":"3s"}""")]
+    [InlineData("""{"interval":"500ms"}""")]
+    [InlineData("""{"type":"postgresql","user":"u","database":"d","tls":true,"login":false}""")]
+    public async Task Check_UnknownToReleasedReplicas_WaitsForTheStateVersion(string check)
+    {
+        string service = $$"""{"name":"db","port":5432,"check":{{check}}}""";
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks)).IsOk.Should().BeTrue();
+        (await _api.SendAsync("POST", "services", service))["field"].Should().Be("check");
+
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.PostgreSqlChecks)).IsOk.Should().BeTrue();
+        (await _api.SendAsync("POST", "services", service)).Being(200);
+    }
+
     [Fact]
     public async Task Check_Wrong_IsRefusedByField()
     {

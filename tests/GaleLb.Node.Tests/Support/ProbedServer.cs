@@ -48,6 +48,9 @@ internal sealed class ProbedServer : IDisposable
         return (result, result.IsCompleted ? null : await _listener.AcceptSocketAsync(CancellationToken.None));
     }
 
+    /// <summary>Accepts a further connection of a check.</summary>
+    public Task<Socket> AcceptAsync() => _listener.AcceptSocketAsync();
+
     /// <summary>Reads up to this text, or up to the end of the connection. Each character stands for a byte.</summary>
     public async Task<string> ReadAsync(string? end = null)
     {
