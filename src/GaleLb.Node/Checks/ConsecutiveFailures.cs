@@ -24,7 +24,7 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
         if (services.IsEmpty)
             services = [""];
         ImmutableArray<string> failing = result.Status == ServingStatus.Serving ? result.NotServing : services;
-        foreach (string service in services)
+        foreach (string service in services.Except(result.Unfinished))
         {
             int before = _failures.GetValueOrDefault(service, fall - 1);
             // A service that has failed may ask for a drain while it starts.

@@ -73,7 +73,10 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
             { Http: { } target } => new HttpServiceCheck(target, probe, _proxyPorts),
             { Exec.IsEmpty: false } => new ExecServiceCheck(settings.Exec),
             // Without ports, as with UDP services that have no check, the node counts as serving while it runs.
-            _ => new PortServiceCheck(_ports, probe, _proxyPorts),
+            _ => new PortServiceCheck(_ports, probe, _proxyPorts)
+            {
+                Slow = settings.Timeout > settings.Interval ? new(probe, settings.Interval, settings.Timeout, time) : null,
+            },
         };
         ImmutableArray<string> services = [.. _ports.Select(port => port.Service)];
         NewPortCheck withNewPorts = new(check, _newPorts, _own);

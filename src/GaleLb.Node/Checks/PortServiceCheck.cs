@@ -11,11 +11,28 @@ namespace GaleLb.Node.Checks;
 internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, ServiceProbe probe, ImmutableArray<PortRange> proxyPorts)
     : IServiceCheck
 {
+    private CheckResult[]? _last;
+
+    /// <summary>Runs all rounds but the first, which needs every result. Null if each round waits for all its checks.</summary>
+    public SlowProbes? Slow { get; init; }
+
     public async Task<ServiceReport> CheckAsync(CancellationToken cancellationToken)
     {
         // Several services may use the same port in the same way.
         PortTarget[] ports = [.. targets.Select(Resolve).Distinct()];
-        CheckResult[] results = await Task.WhenAll(ports.Select(port => probe.RunAsync(ProbeOf(port), cancellationToken)));
+        if (Slow is null || _last is null || ports.Length == 1)
+        {
+            _last = await Task.WhenAll(ports.Select(port => probe.RunAsync(ProbeOf(port), cancellationToken)));
+            return ReportOf(ports, _last);
+        }
+
+        CheckResult?[] results = await Slow.RunAsync([.. ports.Select(ProbeOf)], cancellationToken);
+        _last = [.. results.Zip(_last, (result, last) => result ?? last)];
+        return ReportOf(ports, _last) with { Unfinished = ServicesAt([.. ports.Where((_, i) => results[i] is null)]) };
+    }
+
+    private ServiceReport ReportOf(PortTarget[] ports, CheckResult[] results)
+    {
         HashSet<PortTarget> failed = [.. ports.Where((_, i) => results[i].Outcome != CheckOutcome.Passed)];
         HashSet<PortTarget> draining = [.. ports.Where((_, i) => results[i].Outcome == CheckOutcome.Draining)];
         if (failed.Count == 0)

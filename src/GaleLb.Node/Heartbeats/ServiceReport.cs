@@ -13,6 +13,9 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     /// <summary>Those of <see cref="NotServing"/> that work, and only ask for a drain.</summary>
     public ImmutableArray<string> Draining { get; init; } = [];
 
+    /// <summary>The services whose check still runs. The report repeats their last result.</summary>
+    public ImmutableArray<string> Unfinished { get; init; } = [];
+
     /// <summary>Names the services and checks that the report is for, as the cluster's configuration does.</summary>
     public ulong ChecksIndex { get; init; }
 
