@@ -32,6 +32,7 @@ internal sealed record NodeIdentity(string Name, ulong Instance, NodeIdentityOpt
             Status = beat.Status,
             Detail = beat.Report.Text,
             ChecksIndex = beat.Report.ChecksIndex,
+            ChecksPostgresql = true,
             Faults = faults,
             Trials = trials,
             SecondAddress = second?.Address.ToString() ?? "",

@@ -53,6 +53,7 @@ public sealed partial class NodeAgentTests : IAsyncLifetime
             Weight = 70,
             Status = ServingStatus.Serving,
             ChecksIndex = 0,
+            ChecksPostgresql = true,
         });
     }
 

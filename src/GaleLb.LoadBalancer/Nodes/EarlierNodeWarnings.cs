@@ -3,8 +3,7 @@ using GaleLb.Rpc.V1;
 namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>
-/// Warns of the nodes at this replica that run only the substitute of an extended check. They are those whose heartbeats lack checks_index,
-/// which came with the same release. Thread-safe.
+/// Warns of the nodes at this replica that run only the substitute of an extended check. Thread-safe.
 /// </summary>
 internal sealed class EarlierNodeWarnings(ILogger<EarlierNodeWarnings> log)
 {
@@ -25,8 +24,8 @@ internal sealed class EarlierNodeWarnings(ILogger<EarlierNodeWarnings> log)
     /// <summary>Looks at the first heartbeat of a stream, or at the first after a change of the configuration.</summary>
     public void Take(HeartbeatRequest heartbeat, GetConfigResponse config)
     {
-        ServiceConfig? service = heartbeat.HasChecksIndex ? null : config.Services.FirstOrDefault(
-            s => s.ExtendedCheck is not null && (heartbeat.Services.Count == 0 || heartbeat.Services.Contains(s.Name)));
+        ServiceConfig? service = config.Services.FirstOrDefault(
+            s => IsUnknown(s.ExtendedCheck, heartbeat) && (heartbeat.Services.Count == 0 || heartbeat.Services.Contains(s.Name)));
         if (service is null)
         {
             Forget(heartbeat.Node);
@@ -48,4 +47,12 @@ internal sealed class EarlierNodeWarnings(ILogger<EarlierNodeWarnings> log)
         lock (_gate)
             _byNode.Remove(node);
     }
+
+    /// <summary>Nodes that send checks_index know all extended checks but postgresql.</summary>
+    private static bool IsUnknown(CheckConfig? check, HeartbeatRequest heartbeat) => check switch
+    {
+        null => false,
+        { Type: "postgresql" } => !heartbeat.ChecksPostgresql,
+        _ => !heartbeat.HasChecksIndex,
+    };
 }

@@ -31,6 +31,20 @@ public sealed class NodeConfigTests
         (service.Check is { } check ? $"{check.Type}:{check.Port}" : null).Should().Be(expected);
     }
 
+    [Theory]
+    [InlineData("postgresql", false, 1)]
+    [InlineData("postgresql", true, 0)]
+    [InlineData("mysql", false, 0)]
+    public void Warnings_NodeThatKnowsExtendedChecks_ConcernOnlyPostgreSql(string type, bool checksPostgreSql, int warnings)
+    {
+        EarlierNodeWarnings earlier = new(new ToldLogger<EarlierNodeWarnings>());
+        GetConfigResponse config = new() { Services = { new ServiceConfig { Name = "db", ExtendedCheck = new() { Type = type } } } };
+
+        earlier.Take(new() { Node = "n1", ChecksIndex = 1, ChecksPostgresql = checksPostgreSql }, config);
+
+        earlier.Warnings.Should().HaveCount(warnings);
+    }
+
     [Fact]
     public async Task Current_VersionHealthOrServicesChange_FollowsEach()
     {
