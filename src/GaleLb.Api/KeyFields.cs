@@ -152,7 +152,8 @@ public sealed partial record CheckFields
 {
     /// <summary>
     /// Kind of check. "tcp" connects, "tls" also shakes hands, and "udp" sends a datagram; all three can have a dialogue. "http" and
-    /// "https" send a request, "dns" a query, and "mysql" logs in. One of tcp, http, https, tls, udp, dns, mysql. Default: "tcp".
+    /// "https" send a request, "dns" a query, and "mysql" and "postgresql" log in. One of tcp, http, https, tls, udp, dns, mysql,
+    /// postgresql. Default: "tcp".
     /// </summary>
     [KeyField("type")]
     public string? Type { get; set; }
@@ -174,7 +175,7 @@ public sealed partial record CheckFields
     [KeyField("host")]
     public string? Host { get; set; }
 
-    /// <summary>Whether the certificate must be valid, for https and tls. Default: true.</summary>
+    /// <summary>Whether the certificate must be valid, for checks with TLS. Default: true.</summary>
     [KeyField("verify")]
     public bool? Verify { get; set; }
 
@@ -194,7 +195,8 @@ public sealed partial record CheckFields
     public string? Send { get; set; }
 
     /// <summary>
-    /// Text that the answer must contain; for http and https, its body. For mysql, a value in the result of query. Default: none.
+    /// Text that the answer must contain; for http and https, its body. For mysql and postgresql, a value in the result of query. Default:
+    /// none.
     /// </summary>
     [KeyField("expect")]
     public string? Expect { get; set; }
@@ -203,7 +205,9 @@ public sealed partial record CheckFields
     [KeyField("interval")]
     public string? Interval { get; set; }
 
-    /// <summary>Time after which a check without a result has failed. At most interval. A duration such as "30s". Default: "1s".</summary>
+    /// <summary>
+    /// Time after which a check without a result has failed. It can be longer than interval. A duration such as "30s". Default: "1s".
+    /// </summary>
     [KeyField("timeout")]
     public string? Timeout { get; set; }
 
@@ -229,7 +233,7 @@ public sealed partial record CheckFields
     [KeyField("headers"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyDictionary<string, string>? Headers { get; set; }
 
-    /// <summary>Name to look up, which dns requires. For mysql, a statement that must succeed. Default: none.</summary>
+    /// <summary>Name to look up, which dns requires. For mysql and postgresql, a statement that must succeed. Default: none.</summary>
     [KeyField("query"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Query { get; set; }
 
@@ -239,7 +243,9 @@ public sealed partial record CheckFields
     [KeyField("query_type"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? QueryType { get; set; }
 
-    /// <summary>User to log in as, which mysql requires. For http and https, the user of basic authentication. Default: none.</summary>
+    /// <summary>
+    /// User to log in as, which mysql and postgresql require. For http and https, the user of basic authentication. Default: none.
+    /// </summary>
     [KeyField("user"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? User { get; set; }
 
@@ -251,15 +257,15 @@ public sealed partial record CheckFields
     public string? PasswordFile { get; set; }
 
     /// <summary>
-    /// File with the authorities to trust (PEM), for https and tls. The name of a file in secrets_directory. Default: the authorities of
+    /// File with the authorities to trust (PEM), for checks with TLS. The name of a file in secrets_directory. Default: the authorities of
     /// the machine.
     /// </summary>
     [KeyField("ca_file"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? CaFile { get; set; }
 
     /// <summary>
-    /// File with a client certificate and its intermediate ones (PEM), for https and tls. The name of a file in secrets_directory. Default:
-    /// none.
+    /// File with a client certificate and its intermediate ones (PEM), for checks with TLS. The name of a file in secrets_directory.
+    /// Default: none.
     /// </summary>
     [KeyField("cert_file"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? CertFile { get; set; }
@@ -286,15 +292,17 @@ public sealed partial record CheckFields
     [KeyField("port_optional"), JsonPropertyOrder(26), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? PortOptional { get; set; }
 
-    /// <summary>For postgresql.</summary>
+    /// <summary>Database to connect to, for postgresql. Default: the user's name.</summary>
     [KeyField("database"), JsonPropertyOrder(27), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Database { get; set; }
 
-    /// <summary>For postgresql.</summary>
+    /// <summary>Whether the connection must use TLS, for postgresql. Default: false.</summary>
     [KeyField("tls"), JsonPropertyOrder(28), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? Tls { get; set; }
 
-    /// <summary>For postgresql.</summary>
+    /// <summary>
+    /// Whether the login must succeed, for postgresql. With false, it is enough that the server asks for a password. Default: true.
+    /// </summary>
     [KeyField("login"), JsonPropertyOrder(29), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? Login { get; set; }
 }
