@@ -120,7 +120,7 @@ class Gale(Balancer):
     def time_to_notice(self, port: int) -> float:
         """Returns the longest time that the check of a service needs to fail, plus a second for the replicas to agree."""
         check = self.service(port)["check"]
-        return seconds(check["interval"]) * int(check["fall"]) + seconds(check["timeout"]) + 1
+        return max(seconds(check["interval"]), seconds(check["timeout"])) * int(check["fall"]) + seconds(check["timeout"]) + 1
 
     def galectl(self, *command: str) -> str:
         return self.lab.on(self.machine(1), ROOT / "bin/galectl", *command)

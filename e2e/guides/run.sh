@@ -3,7 +3,7 @@
 #
 #   run.sh [NAME...] [--config FILE | --import] [--quick] [--json FILE] [--unpack]
 #
-# NAME is a page of docs/guides: postgresql, redis, galera, nginx, unbound, mosquitto or consul. The default is all of them.
+# NAME is a page of docs/guides: postgresql, pgbouncer, redis, galera, nginx, unbound, mosquitto or consul. The default is all of them.
 # Three replicas get configs/examples/NAME.toml with their own interfaces and addresses. HAProxy gets e2e/guides/others/NAME.cfg.
 # Both have their own clients and share the servers. Logs stay in .build/guides/NAME.
 # postgresql-shared, redis-shared and galera-shared run on three machines in all: first HAProxy with keepalived, then GaleLB.
@@ -17,10 +17,11 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/bench/packages.sh"
 
-readonly all=(postgresql redis galera nginx unbound mosquitto consul)
+readonly all=(postgresql pgbouncer redis galera nginx unbound mosquitto consul)
 readonly shared=(postgresql-shared redis-shared galera-shared)
 declare -rA packages=(
 	[postgresql]="patroni postgresql etcd-server python3-psycopg2 python3-dnspython"
+	[pgbouncer]="postgresql pgbouncer python3-psycopg2"
 	[redis]="redis-server python3-redis"
 	[galera]="mariadb-server galera-4 python3-pymysql"
 	[nginx]="nginx"
@@ -97,7 +98,10 @@ trap 'exit 130' INT TERM
 for name in "${names[@]}"; do
 	usr=$(get "$name")
 	if $unpack; then continue; fi
-	if [[ $name == consul ]] && ! find_consul; then
+	if $import && [[ ! -f e2e/guides/others/$name.cfg ]]; then
+		echo "$name: skipped: it has no file of HAProxy"
+		skipped=$((skipped + 1))
+	elif [[ $name == consul ]] && ! find_consul; then
 		echo "consul: skipped: put consul into PATH, or micromamba, which gets it from conda-forge"
 		skipped=$((skipped + 1))
 	elif PATH=$PATH:/usr/sbin /usr/bin/python3 -B e2e/guides/main.py "$name" --prefix "$prefix" --usr "$usr" "${options[@]}"; then
