@@ -141,9 +141,7 @@ public sealed partial record ServiceRequest
     [KeyField("announce_after"), JsonPropertyOrder(23), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? AnnounceAfter { get; set; }
 
-    /// <summary>
-    /// Writes a record of each connection (docs/operations/connection-log.md). Default: false.
-    /// </summary>
+    /// <summary>Writes a record of each connection (docs/operations/connection-log.md). Default: false.</summary>
     [KeyField("log_connections"), JsonPropertyOrder(24), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? LogConnections { get; set; }
 }
@@ -408,9 +406,7 @@ public sealed partial record ServiceDocument
     [KeyField("announce_after"), JsonPropertyOrder(23)]
     public string AnnounceAfter { get; set; } = "30s";
 
-    /// <summary>
-    /// Writes a record of each connection (docs/operations/connection-log.md). Default: false.
-    /// </summary>
+    /// <summary>Writes a record of each connection (docs/operations/connection-log.md). Default: false.</summary>
     [KeyField("log_connections"), JsonPropertyOrder(24)]
     public bool LogConnections { get; set; }
 }
@@ -431,9 +427,7 @@ public sealed partial record ServiceStateDocument
     [KeyField("announce_after"), JsonPropertyOrder(23)]
     public string AnnounceAfter { get; set; } = "30s";
 
-    /// <summary>
-    /// Writes a record of each connection (docs/operations/connection-log.md). Default: false.
-    /// </summary>
+    /// <summary>Writes a record of each connection (docs/operations/connection-log.md). Default: false.</summary>
     [KeyField("log_connections"), JsonPropertyOrder(24)]
     public bool LogConnections { get; set; }
 }

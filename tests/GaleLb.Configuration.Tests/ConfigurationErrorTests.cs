@@ -109,6 +109,9 @@ public sealed class ConfigurationErrorTests
         { "load_balancer_quorum", "heartbeat_interval", "'1ms'", "\"1ms\" is out of range; expected a duration from \"5ms\" to \"10s\"" },
         { "load_balancer_quorum", "lease_reads", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "consensus", "\"paxos\"", "\"paxos\" is not known; expected \"builtin\" or \"dotnext\"" },
+        { "connection_log", "output", "'file'", "\"file\" is not known; expected \"auto\" or \"journal\" or \"stdout\" or \"none\"" },
+        { "connection_log", "format", "'csv'", "\"csv\" is not known; expected \"text\" or \"json\"" },
+        { "connection_log", "recent_records", "1e6", "1000000 is a float; expected an integer from 1024 to 1000000" },
         { "data_plane", "xdp_mode", "'fast'", "\"fast\" is not known; expected \"auto\" or \"native\" or \"generic\" or \"tc\" or "
         + "\"off\"" },
         { "data_plane", "established_flows", "10", "10 is out of range; expected an integer from 1024 to 33554432" },

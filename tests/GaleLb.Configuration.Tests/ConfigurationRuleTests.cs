@@ -37,7 +37,7 @@ public sealed class ConfigurationRuleTests
     [InlineData(
         "[zzz]\n",
         "lb.toml:7:2: zzz: unknown section; expected one of private_interface, public_interface, local, node_health, "
-        + "load_balancer_quorum, data_plane, security, services")]
+        + "load_balancer_quorum, data_plane, connection_log, security, services")]
     [InlineData(
         "[node_health]\nchecks_timout = '5s'\n", "lb.toml:8:1: node_health.checks_timout: unknown key; did you mean checks_timeout?")]
     [InlineData(

@@ -198,6 +198,10 @@ public sealed class ConfigurationValueTests
             tunnel_sources = ["10.99.0.0/16", "fd99::/64"]
             pin_path = "/sys/fs/bpf/other"
             timeouts = { tcp_half_open = "1s", tcp_established = "2s", tcp_closing = "3s", tcp_time_wait = "4s", tcp_reset = "5s", udp = "6s", udp_one_way = "7s" }
+            [connection_log]
+            output = "stdout"
+            format = "json"
+            recent_records = 2000
             [security]
             ca = "/ca"
             certificate = "cert"
@@ -214,6 +218,8 @@ public sealed class ConfigurationValueTests
         LoadBalancerOptions options = result.Options!;
         options.PrivateInterface.Should().Be(new PrivateInterfaceOptions(1001, 1002, 1003, "priv0"));
         options.PublicInterface.Should().Be(new PublicInterfaceOptions("pub0", AddressFailover.Arp, QuorumLoss.Keep));
+        options.ConnectionLog.Should().Be(
+            new ConnectionLogOptions { Output = RecordOutput.StandardOutput, Format = RecordFormat.Json, RecentRecords = 2000 });
         options.NodeHealth.Should().Be(new NodeHealthSettings
         {
             ChecksBeforeRouting = 4,

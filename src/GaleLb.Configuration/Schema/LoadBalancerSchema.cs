@@ -12,6 +12,7 @@ internal static partial class LoadBalancerSchema
         Quorum.Section,
         DataPlane.Section,
         FlowTimeouts.Section,
+        ConnectionLog.Section,
         Security.Section,
         Services,
         Check,
