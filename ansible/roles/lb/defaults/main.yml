@@ -28,6 +28,9 @@ gale_router_id: >-
 gale_quorum:
   enforce_single_configuration: false
 
+# Keys of [connection_log], such as {format: json}.
+gale_connection_log: {}
+
 # shared_machines = true is added if a host is in both groups, lb and node.
 gale_data_plane: {}
 
