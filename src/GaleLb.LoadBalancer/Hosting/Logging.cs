@@ -5,13 +5,30 @@ using Microsoft.Extensions.Options;
 
 namespace GaleLb.LoadBalancer.Hosting;
 
-/// <summary>Logs to standard output, one line per event, with times in UTC.</summary>
+/// <summary>Logs one line per event, with times in UTC. A blocked output loses messages, and never holds up their senders.</summary>
 internal static class Logging
 {
-    /// <remarks>Without LoggerFactory.Create, whose container of services takes a twentieth of the time of a start.</remarks>
-    public static ILoggerFactory Create(TimeProvider time)
+    /// <summary>Enough for a message about each node at once. The logger reports how many it has dropped beyond this.</summary>
+    private const int WaitingMessagesMax = 32_768;
+
+    /// <summary>Lets each line take one write. By default it takes several, and records of connections could get between them.</summary>
+    public static void KeepLinesWhole()
     {
-        ConfigureOptions<ConsoleLoggerOptions> console = new(o => o.FormatterName = LineFormatter.FormatterName);
+        const int lineCharactersMax = 4096;
+        Console.SetOut(new StreamWriter(Console.OpenStandardOutput(), bufferSize: lineCharactersMax) { AutoFlush = true });
+        Console.SetError(new StreamWriter(Console.OpenStandardError(), bufferSize: lineCharactersMax) { AutoFlush = true });
+    }
+
+    /// <remarks>Without LoggerFactory.Create, whose container of services takes a twentieth of the time of a start.</remarks>
+    public static ILoggerFactory Create(TimeProvider time, bool toStandardError = false)
+    {
+        ConfigureOptions<ConsoleLoggerOptions> console = new(o =>
+        {
+            o.FormatterName = LineFormatter.FormatterName;
+            o.LogToStandardErrorThreshold = toStandardError ? LogLevel.Trace : LogLevel.None;
+            o.MaxQueueLength = WaitingMessagesMax;
+            o.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite;
+        });
         LoggerFactory factory = new([], new LoggerFilterOptions
         {
             MinLevel = LogLevel.Information,
