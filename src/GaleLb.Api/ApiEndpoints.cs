@@ -161,6 +161,16 @@ public static class ApiEndpoints
         Value("state", "Count the connections in this state, such as syn_sent, instead of the open ones."),
         Number("limit", "The largest number of results of each kind; default: 10.", least: 1, most: 1000));
 
+    public static ApiEndpoint ConnectionLog { get; } = Read<ConnectionLogDocument>(
+        "/api/v1/connections/log",
+        "The newest records of ended and refused connections, from all replicas. A group's token gets only those of its services.",
+        Value("client", "The client's address, or a range that contains it."),
+        new("service", "Name of a service, also of a removed one."),
+        new("node", "Name of a node, also of a removed one."),
+        Number("source_port", "The source port that the node saw.", least: 1, most: 65_535),
+        Number("limit", "The largest number of results; default: 100.", least: 0, most: ConnectionLogDocument.RecordsMax),
+        Value("after", "The cursor of an earlier response: only records that are new since then."));
+
     public static ApiEndpoint Explanation { get; } = Read<ExplanationDocument>(
         "/api/v1/explain",
         "Which node a packet would reach through this replica, and why. The kernel's programs are run on a test packet, which changes "

@@ -5,6 +5,7 @@ using GaleLb.DataPlane;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -14,8 +15,10 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// <summary>The data plane of this replica, and the reconciler that writes forwarding tables to it.</summary>
 internal sealed class DataPlaneModule : IAsyncDisposable
 {
+    /// <param name="records">Null to keep the records of connections only in memory.</param>
     public DataPlaneModule(
-        IDataPlane dataPlane, DataPlaneOptions options, ClusterMachine machine, TimeProvider time, ILoggerFactory logging)
+        IDataPlane dataPlane, DataPlaneOptions options, ClusterMachine machine, TimeProvider time, ILoggerFactory logging,
+        ConnectionLogOptions? records = null)
     {
         (DataPlane, Options) = (dataPlane, options);
         Tables = new TableReconciler(machine, dataPlane, time, logging.CreateLogger<TableReconciler>());
@@ -23,6 +26,10 @@ internal sealed class DataPlaneModule : IAsyncDisposable
         Traffic = new TrafficMeter(dataPlane, time, logging.CreateLogger<TrafficMeter>()) { Capacity = Capacity };
         Connections = new LocalConnections(dataPlane, () => Tables.View.Table, logging.CreateLogger<LocalConnections>());
         Readiness = new Readiness(options.Forwards);
+        records ??= new ConnectionLogOptions { Output = RecordOutput.None };
+        Records = new ConnectionLog(
+            () => dataPlane.ConnectionRecords, () => Tables.View.Table.Services.Any(service => service.LogConnections), records,
+            RecordSinks.Of(records.Output), time, logging.CreateLogger<ConnectionLog>());
     }
 
     public IDataPlane DataPlane { get; }
@@ -36,6 +43,8 @@ internal sealed class DataPlaneModule : IAsyncDisposable
     public TrafficMeter Traffic { get; }
 
     public LocalConnections Connections { get; }
+
+    public ConnectionLog Records { get; }
 
     public bool Forwards => Options.Forwards;
 
@@ -85,6 +94,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
     {
         await Traffic.DisposeAsync();
         await Tables.StopAsync();
+        await Records.DisposeAsync();
         DataPlane.Stop();
     }
 
@@ -92,6 +102,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
     {
         await Traffic.DisposeAsync();
         await Tables.DisposeAsync();
+        await Records.DisposeAsync();
         DataPlane.Dispose();
     }
 }

@@ -7,6 +7,7 @@ using GaleLb.LoadBalancer.Copies;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
@@ -36,6 +37,8 @@ internal sealed class PeerService(
     public required TrafficMeter Traffic { get; init; }
 
     public required LocalConnections Connections { get; init; }
+
+    public required RecordSearch Records { get; init; }
 
     public required ClusterChecks Checks { get; init; }
 
@@ -150,11 +153,17 @@ internal sealed class PeerService(
     public override Task<ConnectionCounts> EndConnections(ConnectionQuery request, ServerCallContext context) => AnswerAsync(
         Connections.EndAsync(request, $"replica {network.Directory.Find(Caller(context))?.Address}", context.CancellationToken));
 
-    private static async Task<ConnectionCounts> AnswerAsync(Task<ConnectionCounts> counts)
+    public override Task<RecordList> FindRecords(RecordQuery request, ServerCallContext context)
+    {
+        Caller(context);
+        return AnswerAsync(Records.FindAsync(request, context.CancellationToken));
+    }
+
+    private static async Task<T> AnswerAsync<T>(Task<T> answer)
     {
         try
         {
-            return await counts;
+            return await answer;
         }
         catch (FormatException error)
         {

@@ -42,7 +42,7 @@ internal sealed class RestModule : IAsyncDisposable
             () => cluster.Survey.ReadProgress(new(plane.Tables.View.KernelIndex, cluster.Identity.IsWitness)), time);
         ReplicaParts parts = new(
             cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
-            cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Missing);
+            cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Records, plane.Missing);
         RestOptions status = options with
         {
             Sources = () => nodes.Sources.Problems,
@@ -75,6 +75,7 @@ internal sealed class RestModule : IAsyncDisposable
                 new ServiceNodeApi(states, cluster.Connections, open, nodes.Checks, nodes.Heartbeats) { Findings = options.Findings }.Map,
                 new ServiceStateApi(states, nodes.Checker, nodes.Heartbeats, options.Findings).Map,
                 new ClusterConnectionApi(states, cluster.Connections).Map,
+                new ConnectionLogApi(states, cluster.Survey, plane.Records.Search, slow).Map,
                 new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, runner, options.Fitness)
                 {
                     IsRouted = plane.Options.RoutesAddresses,

@@ -21,7 +21,7 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
 
     private static readonly object GroupKey = new();
 
-    /// <summary>The group to which the caller of an allowed write request is limited; null if it may change everything.</summary>
+    /// <summary>The group of the caller's token, which limits its changes and the records that it sees; null for none.</summary>
     public static GroupScope? GroupOf(HttpRequest request) => request.HttpContext.Items[GroupKey] as GroupScope;
 
     /// <summary>Returns null if the request is allowed. Otherwise it counts the refusal and returns the response.</summary>
@@ -34,9 +34,11 @@ internal sealed class ApiAccess(ApiTokens? tokens, bool mutualTls, Refusals refu
         bool isUnauthenticated = tokens is null && !request.IsHttps;
         if (isUnauthenticated && !reads && OfAPage(request) is { } message)
             return Refuse(caller, RefusalReason.Page, StatusCodes.Status403Forbidden, message);
-        if (!reads && FindTokenGroup(request) is { } group)
-        {
+        GroupScope? group = FindTokenGroup(request);
+        if (group is not null)
             request.HttpContext.Items[GroupKey] = group;
+        if (!reads && group is not null)
+        {
             string own = $"/api/v1/groups/{group.Name}";
             string[] allowed = [own, $"{own}/addresses", $"{own}/controller", $"{own}/binding"];
             return allowed.Contains(request.Path.Value) ? null : Refuse(

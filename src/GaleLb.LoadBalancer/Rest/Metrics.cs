@@ -2,11 +2,13 @@ using System.Globalization;
 using System.Text;
 using GaleLb.Consensus;
 using GaleLb.DataPlane;
+using GaleLb.DataPlane.Connections;
 using GaleLb.DataPlane.Probes;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Findings.Paths;
 using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.Security;
@@ -87,11 +89,24 @@ internal static class Metrics
         Traffic(text, parts.DataPlane.ReadCounters());
         HandshakeSteps(text, options.Handshakes());
         Capacity(text, parts.Capacity.Current);
+        Records(text, parts.Records);
         Blocks(text, state, parts.DataPlane);
         if (parts.Options.MovesAddresses)
             Addresses(text, state.Addresses.Values.Where(a => a.IsSource || !parts.Options.RoutesAddresses), parts.DataPlane);
         ProcessMetrics.Write(text);
         return text.ToString();
+    }
+
+    private static void Records(StringBuilder text, ConnectionLog log)
+    {
+        const string lost = "galelb_connection_records_lost_total";
+        (LostRecords kernel, OutputCounts output) = (log.Lost, log.Output);
+        Counter(text, "galelb_connection_records_total", "Records of connections that gale-lb has read from the kernel.", log.Recent.End);
+        Gauge(text, "galelb_connection_records_waiting", "Records that the output has not taken yet.", output.Waiting);
+        Header(text, lost, "counter", "Records that are missing in the connection log.");
+        Sample(text, lost, "reason=\"output\"", output.Lost);
+        Sample(text, lost, "reason=\"buffer_full\"", kernel.BufferFull);
+        Sample(text, lost, "reason=\"flood\"", kernel.Flood);
     }
 
     /// <summary>The sum over all replicas is 1 for an address that works.</summary>

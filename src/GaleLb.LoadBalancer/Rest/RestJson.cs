@@ -26,6 +26,7 @@ namespace GaleLb.LoadBalancer.Rest;
 [JsonSerializable(typeof(ServiceNodesDocument))]
 [JsonSerializable(typeof(ServiceStatesDocument))]
 [JsonSerializable(typeof(TopConnectionsDocument))]
+[JsonSerializable(typeof(ConnectionLogDocument))]
 [JsonSerializable(typeof(EndedConnectionsDocument))]
 [JsonSerializable(typeof(ExplanationDocument))]
 [JsonSerializable(typeof(PacketDocument))]

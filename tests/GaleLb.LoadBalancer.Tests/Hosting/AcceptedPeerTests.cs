@@ -44,6 +44,7 @@ public sealed class AcceptedPeerTests : IAsyncDisposable
             Hosts = _side.Nodes.Hosts,
             Traffic = _side.Traffic,
             Connections = null!,
+            Records = null!,
             Checks = _side.Nodes.Checks,
         };
         _side.AddMember(Caller, Address);

@@ -14,6 +14,7 @@ using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Traffic;
@@ -155,6 +156,9 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     /// <summary>Tests measure explicitly.</summary>
     public CapacityMonitor Capacity => _plane.Capacity;
+
+    /// <summary>This component is not started, and has no output.</summary>
+    public ConnectionLog Records => _plane.Records;
 
     public ClusterState State => Machine.State;
 

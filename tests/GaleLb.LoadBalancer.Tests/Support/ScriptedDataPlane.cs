@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.DataPlane.Connections;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Tracing;
@@ -14,6 +15,8 @@ namespace GaleLb.LoadBalancer.Tests.Support;
 internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 {
     public ImmutableArray<FlowRow> Flows { get; set; } = [];
+
+    public IConnectionRecords? ConnectionRecords { get; set; }
 
     /// <summary>The filter of the last request for flows.</summary>
     public FlowFilter? AskedFor { get; private set; }
