@@ -24,6 +24,7 @@ namespace GaleLb.Cli.Api;
 [JsonSerializable(typeof(EventsDocument))]
 [JsonSerializable(typeof(ServiceNodesDocument))]
 [JsonSerializable(typeof(TopConnectionsDocument))]
+[JsonSerializable(typeof(ConnectionLogDocument))]
 [JsonSerializable(typeof(EndedConnectionsDocument))]
 [JsonSerializable(typeof(PacketDocument))]
 [JsonSerializable(typeof(TraceEndDocument))]

@@ -28,6 +28,7 @@ internal static class CommandTree
                 EventsCommand.Create(globals, completions), TopCommand.Create(globals), NodeCommand.Create(globals, completions),
                 .. BanCommands.Create(globals, completions), .. BlockCommands.Create(globals), AddressesCommand.Create(globals),
                 .. DocumentCommands.Create(globals), ConntrackCommand.Create(globals, completions),
+                ConnectionLogCommand.Create(globals, completions),
                 ConnectionCommands.Disconnect(globals, completions), Report.ReportCommand.Create(globals),
                 TraceCommand.Create(globals, completions), DiffCommand.Create(globals), ReplayCommand.Create(globals),
                 ExportCommand.Create(globals), Import.ImportCommand.Create(globals), CertsCommand.Create(environment),

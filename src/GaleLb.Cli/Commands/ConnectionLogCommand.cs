@@ -1,0 +1,83 @@
+using System.CommandLine;
+using System.Globalization;
+using GaleLb.Api;
+using GaleLb.Cli.Api;
+
+namespace GaleLb.Cli.Commands;
+
+/// <summary><c>galectl connections [-f]</c>: shows the recent records of the connection log, from all replicas.</summary>
+internal static class ConnectionLogCommand
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    public static Command Create(GlobalOptions globals, Completions completions)
+    {
+        Option<string?> client = new("--client") { Description = "Only connections of this client or network", HelpName = "IP|CIDR" };
+        Option<string?> service = new("--service") { Description = "Only those of this service", HelpName = "NAME" };
+        Option<string?> node = new("--node") { Description = "Only those to this node", HelpName = "NAME" };
+        Option<int?> port = new("--source-port") { Description = "Only those that their node saw from this port", HelpName = "PORT" };
+        Option<int?> limit = new("--limit") { Description = "Number of recent records to show (default: 100)", HelpName = "N" };
+        Option<bool> follow = new("--follow", "-f") { Description = "Keep showing new records" };
+        service.CompletionSources.Add(completions.ServiceNames);
+        node.CompletionSources.Add(completions.NodeNames);
+        Command command = new("connections", "Show connections that have ended on any replica, for services with log_connections")
+        {
+            client, service, node, port, limit, follow,
+        };
+        return globals.Handle(command, async (call, parsed, cancellation) =>
+        {
+            string PathOf(int? most, string? cursor) => "connections/log" + QueryText.Of(
+                ("client", parsed.GetValue(client)), ("service", parsed.GetValue(service)), ("node", parsed.GetValue(node)),
+                ("source_port", parsed.GetValue(port)?.ToString(CultureInfo.InvariantCulture)),
+                ("limit", most?.ToString(CultureInfo.InvariantCulture)), ("after", cursor));
+
+            ConnectionLogView view = new(call);
+            byte[] first = await GetAsync(call.Api, PathOf(parsed.GetValue(limit), null), cancellation);
+            if (!parsed.GetValue(follow))
+            {
+                view.ShowOnce(first);
+                return;
+            }
+
+            string after = view.ShowNext(first);
+            try
+            {
+                while (true)
+                {
+                    await globals.Environment.Delay(Pause, cancellation);
+                    after = await ContinueAsync(call.Api, PathOf(ConnectionLogDocument.RecordsMax, after), view, cancellation) ?? after;
+                }
+            }
+            catch (OperationCanceledException)
+            {
+                // Ctrl-C is the normal way to stop.
+            }
+        });
+    }
+
+    /// <summary>Shows new records and returns their cursor; null if no replica answers now.</summary>
+    private static async Task<string?> ContinueAsync(ApiClient api, string path, ConnectionLogView view, CancellationToken cancellation)
+    {
+        try
+        {
+            return view.ShowNext(await GetAsync(api, path, cancellation));
+        }
+        catch (ApiException error) when (error.Problem is null)
+        {
+            view.ShowNotes([$"retrying: {error.Message}"]);
+            return null;
+        }
+    }
+
+    private static async Task<byte[]> GetAsync(ApiClient api, string path, CancellationToken cancellation)
+    {
+        try
+        {
+            return await api.GetAsync(path, cancellation);
+        }
+        catch (ApiException error) when (error.Problem?.Status == 404)
+        {
+            throw new ApiException("the replica that answered runs an earlier release, which has no connection log");
+        }
+    }
+}
