@@ -38,6 +38,7 @@ tests:
       - { series: 'galelb_source_ports_used{instance="a",node="web-1"}', values: 18900x40 }
       - { series: 'galelb_source_ports{instance="a",node="web-1"}', values: 23677x40 }
       - { series: 'galelb_redirect_errors_total{instance="a"}', values: 3x40 }
+      - { series: 'galelb_connection_records_lost_total{instance="a",reason="output"}', values: 3x40 }
       - { series: 'galelb_nodes{instance="a",state="routable"}', values: 3x40 }
       - { series: 'galelb_nodes{instance="a",state="down"}', values: 1x40 }
       - { series: 'galelb_nodes_suspect{instance="a"}', values: 0x40 }
@@ -113,6 +114,7 @@ tests:
       - { series: 'galelb_source_ports_used{instance="a",node="web-2"}', values: 19000x40 }
       - { series: 'galelb_source_ports{instance="a",node="web-2"}', values: 64512x40 }
       - { series: 'galelb_redirect_errors_total{instance="a"}', values: 0+1x40 }
+      - { series: 'galelb_connection_records_lost_total{instance="a",reason="output"}', values: 0+1x40 }
       - { series: 'galelb_nodes{instance="a",state="routable"}', values: 1x40 }
       - { series: 'galelb_nodes{instance="a",state="down"}', values: 3x40 }
       - { series: 'galelb_nodes_suspect{instance="a"}', values: 2x40 }
@@ -146,6 +148,7 @@ tests:
           - { labels: '{alertname="GaleLbNotReady"}', value: 1 }
           - { labels: '{alertname="GaleLbPoolRunsOut"}', value: 1 }
           - { labels: '{alertname="GaleLbPortsRunOut"}', value: 1 }
+          - { labels: '{alertname="GaleLbRecordsLost"}', value: 1 }
           - { labels: '{alertname="GaleLbRedirectErrors"}', value: 1 }
           - { labels: '{alertname="GaleLbRefusedCallers"}', value: 1 }
           - { labels: '{alertname="GaleLbReplicaLags"}', value: 1 }

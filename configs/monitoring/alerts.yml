@@ -203,6 +203,12 @@ groups:
         annotations:
           summary: "The private interface of {{ $labels.instance }} does not send all frames"
           description: 'Its queues are full, or its driver cannot transmit in XDP. xdp_mode = "tc" avoids this.'
+      - alert: GaleLbRecordsLost
+        expr: rate(galelb_connection_records_lost_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The connection log of {{ $labels.instance }} loses records"
+          description: "galectl status says how many, and why."
 
   - name: gale-lb-nodes
     rules:

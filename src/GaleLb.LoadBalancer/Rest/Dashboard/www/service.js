@@ -102,6 +102,7 @@ function settings({ scheduler, check, protocol, slow_start: slowStart, backup_no
     policy?.flow_grace && `flow grace ${policy.flow_grace}`,
     policy?.idle_timeout && `idle timeout ${policy.idle_timeout}`,
     rest.withdraw_after && `withdrawn after ${rest.withdraw_after} without a node`,
+    rest.log_connections && "connections are logged",
     limits?.connections && `${count(limits.connections)} connections for each client`,
     limits?.per_second && `${count(limits.per_second)} new ones per second for each client`,
   ].map((text) => text || null);
