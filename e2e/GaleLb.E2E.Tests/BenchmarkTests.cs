@@ -26,6 +26,9 @@ public sealed class BenchmarkTests
     public Task Copies_Quick_MeasuresProcessorTime() => MeasuresAsync("copies", "receiver, open", "ms/s");
 
     [RootFact]
+    public Task Records_Quick_FindsLinesInTheLog() => MeasuresAsync("records", "paced: logged", "%");
+
+    [RootFact]
     public async Task Busy_Quick_FindsAllThreadsRaisedAndOneHolder()
     {
         var medians = (await RunAsync("busy")).ToDictionary(figure => figure.Name, figure => figure.Median);
