@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using System.Text;
 using GaleLb.State.Services;
 
 namespace GaleLb.Cli.Import;
@@ -16,15 +14,13 @@ internal sealed class HaproxyChecks
     private readonly ImportedSetup _setup;
     private readonly ServiceCheck _check;
     private readonly HaproxyCheckRules _rules;
-    private readonly HaproxyLine? _timeoutLine;
     private readonly TimeSpan? _timeout;
 
     public HaproxyChecks(HaproxySection back, ImportedSetup setup)
     {
         _setup = setup;
         _rules = new(setup);
-        _timeoutLine = back.Last("timeout", "check");
-        _timeout = _timeoutLine is null ? null : HaproxyServers.Time(_timeoutLine, setup);
+        _timeout = back.Last("timeout", "check") is { } timeout ? HaproxyServers.Time(timeout, setup) : null;
         HaproxyLine? kind = back.All.LastOrDefault(line => line.Words is ["option", var name, ..] && Kinds.Contains(name));
         foreach (HaproxyLine line in back.All.Where(line => line.HasVariable
             && (line == kind || (line.Words[0], kind?.Words[1]) is ("tcp-check", "tcp-check") or ("http-check", "httpchk"))))
@@ -40,7 +36,7 @@ internal sealed class HaproxyChecks
             ["redis-check", ..] => ServiceCheck.Default with { Send = "PING\r\n", Expect = "+PONG" },
             ["mysql-check", "user", var user, ..] => new ServiceCheck { Type = CheckType.MySql, User = user },
             ["mysql-check", ..] => Weaker(kind),
-            ["pgsql-check", "user", var user, ..] => Postgres(user),
+            ["pgsql-check", "user", var user, ..] => new ServiceCheck { Type = CheckType.PostgreSql, User = user, Login = false },
             // An anonymous bind of version 3, and the result code for success (RFC 4511, section 4.2).
             ["ldap-check", ..] => ServiceCheck.Default.Talking(
                 new(CheckStepKind.SendHex, "300c020101600702010304008000"), new(CheckStepKind.ExpectHex, "0a0100")),
@@ -67,9 +63,12 @@ internal sealed class HaproxyChecks
         if (check.UsesTls || (_rules.UsesServerOptions && IsCheckedWithTls(server)))
             check = WithTls(check, server, verifies);
         TimeSpan interval = server.Parse("inter", text => ImportText.Time(text, "ms"), _setup) ?? TimeSpan.FromSeconds(2);
+        // "timeout check" is the time for the answer. A connection has at most the interval.
+        bool onlyConnects = check with { Port = 0 } == ServiceCheck.Default;
+        TimeSpan timeout = _timeout is { Ticks: > 0 } given && (given < interval || !onlyConnects) ? given : interval;
         return check.Timed(
-            interval, _timeout ?? interval, server.Parse("rise", ImportText.Number, _setup) ?? 2,
-            server.Parse("fall", ImportText.Number, _setup) ?? 3, _timeoutLine?.At ?? at, _setup);
+            interval, timeout, server.Parse("rise", ImportText.Number, _setup) ?? 2,
+            server.Parse("fall", ImportText.Number, _setup) ?? 3, at, _setup);
     }
 
     /// <summary>A check inherits <c>ssl</c> from its server unless it has a port or an address of its own.</summary>
@@ -95,9 +94,13 @@ internal sealed class HaproxyChecks
         // The Host header says nothing about the certificate.
         if (check.Host.Length > 0 && check.Host != name)
             check = check with { Headers = [.. check.Headers, new("Host", check.Host)] };
+        if (check.Type == CheckType.PostgreSql)
+            _setup.Note(server.Imported.At, "the check asks PostgreSQL for TLS first; a server behind a TLS tunnel fails");
+        else
+            check = check with { Type = check.IsHttp ? CheckType.Https : CheckType.Tls };
         check = check with
         {
-            Type = check.IsHttp ? CheckType.Https : CheckType.Tls,
+            Tls = check.Type == CheckType.PostgreSql,
             Host = name,
             Verify = verifies,
             CaFile = verifies ? Secret(server, "ca-file") : "",
@@ -133,15 +136,6 @@ internal sealed class HaproxyChecks
         string hello = $"0300{new string('0', 64)}00{ciphers.Length / 2:x4}{ciphers}0100";
         string record = $"160300{(hello.Length / 2) + 4:x4}01{hello.Length / 2:x6}{hello}";
         return ServiceCheck.Default.Talking(new(CheckStepKind.SendHex, record), new(CheckStepKind.ExpectHex, "03"));
-    }
-
-    /// <summary>A StartupMessage of protocol 3.0, and the beginning of a request for authentication.</summary>
-    private static ServiceCheck Postgres(string user)
-    {
-        byte[] message = [0, 0, 0, 0, 0, 3, 0, 0, .. Encoding.UTF8.GetBytes($"user\0{user}\0\0")];
-        BinaryPrimitives.WriteInt32BigEndian(message, message.Length);
-        return ServiceCheck.Default.Talking(
-            new(CheckStepKind.SendHex, Convert.ToHexStringLower(message)), new(CheckStepKind.ExpectHex, "52000000"));
     }
 
     private ServiceCheck Weaker(HaproxyLine kind)

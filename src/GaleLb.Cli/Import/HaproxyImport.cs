@@ -141,9 +141,28 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
             BackupUse = back.HasOption("allbackups") ? BackupUse.All : BackupUse.First,
             FlowGraceMs = endsSessions ? 0 : ServiceDefinition.Forever,
             IdleTimeoutMs = IdleTimeout(front, back),
+            LogConnections = Logs(front),
         };
         NoteTls(servers, bind);
         return Balance(back, new ImportedService(front.At, definition, [.. servers.Select(server => server.Imported)]), servers);
+    }
+
+    /// <summary>A frontend logs its connections at the level info, in the format of <c>option tcplog</c> or in any other.</summary>
+    private bool Logs(HaproxySection front)
+    {
+        HaproxySection[] globals = [.. sections.Where(section => section.Kind == "global")];
+        bool logsGlobally = globals.Length == 0 || Targets(globals.SelectMany(section => section.Lines)).Any(TakesInfo);
+        if (!Targets(front.All).Any(words => words is [_, "global"] ? logsGlobally : TakesInfo(words)))
+            return false;
+        if (front.HasOption("dontlog-normal"))
+            setup.Note(front.At, $"option dontlog-normal: {ImportText.LogsAll}");
+        return true;
+
+        static IEnumerable<string[]> Targets(IEnumerable<HaproxyLine> lines) => lines.Select(line => line.Words).Reverse()
+            .TakeWhile(words => words is not ["no", "log"]).Where(words => words is ["log", _, ..]);
+
+        static bool TakesInfo(string[] words) => words.Skip(3).TakeWhile(word => word is not ("info" or "debug"))
+            .All(word => word is not ("emerg" or "alert" or "crit" or "err" or "warning" or "notice"));
     }
 
     /// <summary>Whether the first server has an option. It is reported if the servers differ in it.</summary>

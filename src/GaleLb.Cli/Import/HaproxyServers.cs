@@ -110,6 +110,7 @@ internal sealed class HaproxyServers(List<HaproxySection> sections, ImportedSetu
                 Weight = server.Parse("weight", ImportText.Number, setup) ?? 1,
                 SlowStart = server.Parse("slowstart", text => ImportText.Time(text, "ms"), setup) ?? TimeSpan.Zero,
                 MaxConnections = server.Parse("maxconn", ImportText.Number, setup) ?? 0,
+                AsksDns = server.Has("resolvers") || host.StartsWith('_'),
                 NameServers = server.Value("resolvers") is { } resolvers ? NameServers(resolvers) : [],
                 Hold = server.Value("resolvers") is { } asked ? Hold(asked) : TimeSpan.Zero,
                 Family = server.Value("resolve-prefer") == "ipv6" || address.StartsWith("ipv6@", StringComparison.Ordinal)

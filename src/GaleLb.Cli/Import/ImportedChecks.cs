@@ -13,20 +13,12 @@ internal static class ImportedChecks
     public static ServiceCheck Timed(
         this ServiceCheck check, TimeSpan interval, TimeSpan timeout, int rise, int fall, SourceLine at, ImportedSetup setup)
     {
-        long intervalMs = (long)Math.Clamp(interval.TotalMilliseconds, 100, ServiceCheck.IntervalMsMax);
-        // A mere connection takes no time, unless the machine is gone.
-        if (timeout.TotalMilliseconds > intervalMs && check with { Port = 0 } != ServiceCheck.Default)
-        {
-            setup.Note(at, $"a check waits at most for its interval of {intervalMs} ms, not for {(long)timeout.TotalMilliseconds} ms; a "
-                + "server that answers later fails");
-        }
-
         if (Math.Max(rise, fall) > ServiceCheck.CountMax)
             setup.Note(at, $"a server comes or goes after at most {ServiceCheck.CountMax} checks in a row, not {Math.Max(rise, fall)}");
         return check with
         {
-            IntervalMs = intervalMs,
-            TimeoutMs = (long)Math.Clamp(timeout.TotalMilliseconds, 10, intervalMs),
+            IntervalMs = (long)Math.Clamp(interval.TotalMilliseconds, 100, ServiceCheck.IntervalMsMax),
+            TimeoutMs = (long)Math.Clamp(timeout.TotalMilliseconds, 10, ServiceCheck.IntervalMsMax),
             Rise = (byte)Math.Clamp(rise, 1, ServiceCheck.CountMax),
             Fall = (byte)Math.Clamp(fall, 1, ServiceCheck.CountMax),
         };

@@ -5,7 +5,7 @@ using GaleLb.State.Nodes;
 
 namespace GaleLb.Cli.Import;
 
-/// <summary>A server of the imported services, or all those with one name in DNS.</summary>
+/// <summary>A server of the imported services, or all those with one host name.</summary>
 /// <param name="Port">0 for that of each service.</param>
 internal sealed record ImportedNode(
     string Name, ushort Port, uint MaxConnections, ImmutableArray<string> Services, ImmutableArray<ImportedServer> Servers)
@@ -24,10 +24,14 @@ internal sealed record ImportedNode(
     public NodeSource Source => new(Name, First.Host, [.. First.NameServers], Port, Weight, Services)
     {
         MaxConnections = MaxConnections,
-        UsesMachineServers = First.NameServers.Count == 0,
+        IsHost = IsHost,
+        UsesMachineServers = !IsHost && First.NameServers.Count == 0,
         Family = First.Family,
         HoldMs = (long)Math.Min(First.Hold.TotalMilliseconds, NodeSource.HoldMsMax),
     };
+
+    /// <summary>The machine's name servers hardly know a short name. HAProxy then keeps the address that it got at its start.</summary>
+    private bool IsHost => !First.AsksDns || (First.NameServers.Count == 0 && !First.Host.Contains('.', StringComparison.Ordinal));
 }
 
 /// <summary>Groups the servers of all services by their hosts. A host with several programs for one service is a node for each.</summary>
@@ -86,12 +90,6 @@ internal sealed class ImportedNodes
             throw new UsageException($"{first.At}: is one server too many; a cluster has at most {ForwardingTable.NodesMax - 1} nodes");
         if (Sources.Count > NodeSource.SourcesMax)
             throw new UsageException($"{first.At}: is one host name too many; a cluster follows at most {NodeSource.SourcesMax}");
-        if (node.HasAddress || first.NameServers.Count > 0)
-            return;
-        if (first.Host.Contains('.', StringComparison.Ordinal))
-            setup.Note(first.At, $"{first.Host}: GaleLB asks the name servers of the machine for this name, and does not read /etc/hosts");
-        else
-            setup.Block(first.At, $"{first.Host}: GaleLB uses neither /etc/hosts nor search domains; write the address or the whole name");
     }
 
     /// <summary>Renames a source whose pattern would also stand for other nodes, as db-* does for db-spare.</summary>

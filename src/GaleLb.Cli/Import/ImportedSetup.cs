@@ -27,6 +27,9 @@ internal sealed record ImportedServer(SourceLine At, string Host, ushort Port, i
     /// <summary>How many connections the server takes; 0 for no limit.</summary>
     public int MaxConnections { get; init; }
 
+    /// <summary>Whether the balancer asks DNS itself, and not the C library with /etc/hosts and search domains.</summary>
+    public bool AsksDns { get; init; }
+
     /// <summary>The servers that know the addresses of the host, if it is a name; empty for those of the machine.</summary>
     public IReadOnlyList<IPEndPoint> NameServers { get; init; } = [];
 

@@ -122,6 +122,8 @@ internal static class LbTomlWriter
             lines.Add("If a host name stands for the machine of a replica, [data_plane] needs shared_machines = true.");
         }
 
+        if (settings.Sources.Any(source => source.IsHost))
+            lines.Add("Each host must have the same addresses on all replicas. Write dns in its place if the answers vary.");
         if (setup.Notes.Where(note => note.IsBlocking).Take(NotesMax).ToArray() is { Length: > 0 } blocking)
         {
             lines.AddRange(["", "NOT USABLE AS IT IS. Resolve these notes first:"]);

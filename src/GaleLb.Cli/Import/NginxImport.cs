@@ -138,6 +138,7 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
             ProxyProtocol = header is not null,
             FlowGraceMs = ServiceDefinition.Forever,
             IdleTimeoutMs = ImportText.IdleTimeout(idle, (timeout ?? server).At, setup),
+            LogConnections = Logs(server),
             Allow = [.. Allowed(server)],
             ClientLimits = Limits(server),
         };
@@ -147,6 +148,16 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
             setup.Note(hash.At, "hash: GaleLB does not have this key, so each connection of a client can reach another server");
         return new ImportedService(
             server.At, definition, [.. (upstream?.All("server") ?? [pass]).Select(line => Of(line, upstream, server))]);
+    }
+
+    private bool Logs(Statement server)
+    {
+        Statement[] logs = [.. (server.Find("access_log") is null ? _inherited : server).All("access_log")];
+        if (logs.Length == 0 || logs.Any(log => log.Words is [_, "off", ..]))
+            return false;
+        if (logs.All(log => log.Words.Any(word => word.StartsWith("if=", StringComparison.Ordinal))))
+            setup.Note(logs[0].At, $"access_log: {ImportText.LogsAll}");
+        return true;
     }
 
     /// <summary>nginx takes a server out when its port is closed. For TCP, GaleLB's default check does that.</summary>
@@ -179,6 +190,7 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
             IsBackup = options.ContainsKey("backup"),
             MaxConnections = Parse("max_conns", ImportText.Number) ?? 0,
             SlowStart = Parse("slow_start", text => ImportText.Time(text, "s")) ?? TimeSpan.Zero,
+            AsksDns = options.ContainsKey("resolve"),
             NameServers = resolver is null ? [] : [.. NameServers(resolver)],
         };
 
