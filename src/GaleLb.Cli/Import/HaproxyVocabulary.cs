@@ -33,6 +33,7 @@ internal static class HaproxyVocabulary
             strict-limits thread-* tune.* uid ulimit-n unix-bind user zero-warning expose-* issuers-chain-path
             busy-polling close-spread-time cluster-secret default-path grace h2-* harden.* limited-quic no-quic noevports nogetaddrinfo
             noreuseport ocsp-update.* presetenv profiling.* resetenv set-var set-var-fmt setcap setenv stats-file trace unsetenv
+            51degrees-* deviceatlas-* wurfl-* no-memory-trimming pp2-never-send-local
             """)
         .Noted("maxconn maxconnrate maxsessrate maxsslconn maxsslrate fd-hard-limit", NoLimit);
 
