@@ -72,10 +72,11 @@ public sealed class ImportTests : IAsyncLifetime
 
     private static int NodeOf(IPEndPoint at) => at.Address.GetAddressBytes()[3] - 10;
 
-    /// <summary>Converts the file, and names the private interface and the replicas, as its first line asks.</summary>
+    /// <summary>Converts the file from a pipe, and names the private interface and the replicas, as its first line asks.</summary>
     private static async Task<string> ImportAsync()
     {
-        var printed = await Command.RunAsync(Repository.Binary("galectl"), "import", Repository.Script("data/keepalived.conf"));
+        var printed = await Command.RunAsync(
+            "sh", "-c", "cat \"$1\" | \"$0\" import --strict -", Repository.Binary("galectl"), Repository.Script("data/keepalived.conf"));
         printed.ExitCode.Should().Be(0);
         return printed.Output.Replace("net_interface_private = \"pub\"", "net_interface_private = \"priv\"", StringComparison.Ordinal)
             .Replace("192.0.2.", "10.98.2.", StringComparison.Ordinal);

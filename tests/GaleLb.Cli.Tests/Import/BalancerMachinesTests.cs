@@ -78,7 +78,7 @@ public sealed class BalancerMachinesTests
     }
 
     [Theory]
-    [InlineData("-g", true, "2: 10.0.0.2: *needs it on lo")]
+    [InlineData("-g", true, "2: to do: 10.0.0.2: *needs it on lo")]
     [InlineData("-i", false, "2: must be resolved: the server 10.0.0.2 was left out: *l3")]
     public async Task Import_ServerOnABalancerWithoutNat_SaysWhatItNeeds(string method, bool isShared, string note)
     {
@@ -107,6 +107,14 @@ public sealed class BalancerMachinesTests
         files.Options.Services.SelectMany(service => service.Addresses).Select(address => $"{address}").Should().Equal("10.0.0.50");
         files.Run.Output.Should().Contain("[{ ip = \"10.0.0.1\", port = 9090 }");
         files.ShouldHaveNotes("2: must be resolved: 10.0.0.1: this is a machine's own address");
+    }
+
+    [Fact]
+    public async Task Import_ProxyAtAnAddressThatVrrpDoesNotMove_DoesNotMoveIt()
+    {
+        ImportedFiles files = await WithVrrpAsync("listen db\n bind 10.0.0.50:1,10.7.0.1:1\n server a 10.0.0.9:2\n");
+
+        files.ShouldHaveNotes("2: must be resolved: 10.7.0.1: this is a machine's own address");
     }
 
     private static string With(string file, string host) => file.Replace("HOST", host, StringComparison.Ordinal);

@@ -62,8 +62,7 @@ public sealed class HaproxyCheckTests
         new()
         {
             Section = ["option httpchk", "timeout check 5s"],
-            CheckHas = ["timeout = \"2s\""],
-            Notes = ["4: a check waits at most for its interval of 2000 ms"],
+            CheckHas = ["timeout = \"5s\""],
         },
     ];
 
@@ -126,7 +125,7 @@ public sealed class HaproxyCheckTests
         {
             ServerOptions = "check-ssl ca-file /etc/ca.pem",
             CheckHas = ["ca_file = \"ca.pem\""],
-            Notes = ["4: ca-file", "4: the check also demands"],
+            Notes = ["4: to do: ca-file", "4: must be resolved: the check fails unless"],
         },
         new() { ServerOptions = "check-ssl ca-file /etc/ca.pem verify none", CheckHas = ["verify = false"] },
         new() { ServerOptions = "check-ssl verifyhost a.example ca-file @system-ca", CheckHas = ["host = \"a.example\", timeout"] },
@@ -134,14 +133,14 @@ public sealed class HaproxyCheckTests
         {
             ServerOptions = "check-ssl crt /etc/me.pem",
             CheckHas = ["cert_file = \"me.pem\", key_file = \"me.pem\""],
-            Notes = ["4: crt"],
+            Notes = ["4: to do: crt"],
         },
-        new() { Section = ["option ssl-hello-chk"], ServerOptions = "check-ssl ca-file /etc/ca.pem", CheckHas = ["verify = false"] },
+        new() { Section = ["option ssl-hello-chk"], CheckHas = ["{ expect_hex = \"03\" }"] },
         new()
         {
             Section = ["server b 10.0.0.2:80 check inter 5s"],
             CheckHas = ["interval = \"5s\""],
-            Notes = ["4: 10.0.0.1 has other times"],
+            Notes = ["4: server a has other times"],
         },
         new() { Section = ["server b 10.0.0.2:80"], CheckHas = ["timeout = \"2s\""] },
         new() { Section = ["server b 10.0.0.2:81 check port 80"], CheckHas = ["port = 80"] },

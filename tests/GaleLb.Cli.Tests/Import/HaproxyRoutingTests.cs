@@ -5,10 +5,15 @@ public sealed class HaproxyRoutingTests
 {
     public static TheoryData<HaproxyWordTests.Setting> Binds =>
     [
-        new() { Section = ["bind ipv4@203.0.113.1:81,tcp4@203.0.113.2:81"], Writes = ["addresses = [\"203.0.113.1\", \"203.0.113.2\"]"] },
+        new()
+        {
+            Section = ["bind ipv4@203.0.113.1:81,tcp4@203.0.113.2:81"],
+            Writes = ["addresses = [\"203.0.113.1\", \"203.0.113.2\"]"],
+            Notes = ["3: to do: 203.0.113.1: *(203.0.113.2)"],
+        },
         new() { Section = ["bind 0.0.0.0:81"], Writes = ["port = 81"] },
-        new() { Section = ["bind :::81"], Writes = ["port = 81"], Notes = ["3: [::]"] },
-        new() { Section = ["bind [2001:db8::1]:81"], Notes = ["3: must be resolved: 2001:db8::1: GaleLB does not translate"] },
+        new() { Section = ["bind :::81"], Writes = ["port = 81"], Notes = ["3: to do: *IPv6 clients fail"] },
+        new() { Section = ["bind [2001:db8::1]:81"], Notes = ["3: to do: 2001:db8::1", "3: must be resolved: *IPv6 clients fail"] },
         new() { Section = ["bind 127.0.0.1:81"], Omits = ["port = 81"], Notes = ["3: must be resolved: 127.0.0.1 serves programs"] },
         new() { Section = ["bind lb.example:81"], Omits = ["port = 81"], Notes = ["3: must be resolved: lb.example is not an IP address"] },
         new() { Section = ["bind :90-81,:x-81,:0"], Notes = ["3: must be resolved: bind :90-81: *(bind :x-81)*(bind :0)"] },
@@ -41,6 +46,7 @@ public sealed class HaproxyRoutingTests
             Section = ["server c [fd00::3]"],
             Writes = ["ip = \"fd00::3\"", "allowed_nodes = [\"fd00::/64\", \"10.0.0.0/24\"]"],
             Omits = ["target_port"],
+            Notes = ["3: must be resolved: fd00::3"],
         },
         new() { Section = ["server c:1 10.0.0.3:0"], Writes = ["name = \"c-1\""] },
         new()
@@ -48,16 +54,25 @@ public sealed class HaproxyRoutingTests
             Section = ["server c ipv6@c.example"],
             Writes = ["family = \"ipv6\"", "# If servers are behind a router"],
             Omits = ["allowed_nodes"],
-            Notes = ["3: c.example"],
+            Notes = ["3: must be resolved: c.example"],
         },
-        new() { Section = ["server c c.example resolve-prefer ipv6"], Writes = ["family = \"ipv6\""], Notes = ["3: c.example"] },
+        new()
+        {
+            Section = ["server c c.example resolve-prefer ipv6"],
+            Writes = ["family = \"ipv6\""],
+            Notes = ["3: must be resolved: c.example"],
+        },
         new()
         {
             Section = ["server c c.example", "server c-1 10.0.0.3", "server c_ 10.0.0.4"],
             Writes = ["name = \"c__\""],
-            Notes = ["3: c.example"],
         },
-        new() { Section = ["server c 127.0.0.1 backup"], Omits = ["backup_nodes"], Notes = ["3: the server 127.0.0.1 was left out"] },
+        new()
+        {
+            Section = ["server c 127.0.0.1 backup"],
+            Omits = ["backup_nodes"],
+            Notes = ["3: must be resolved: the server 127.0.0.1 was left out"],
+        },
         new()
         {
             Section = ["server c 10.0.0.1:80 maxconn 5"],
@@ -157,8 +172,14 @@ public sealed class HaproxyRoutingTests
         {
             Lines = ["bind 203.0.113.1:1", "use_backend special if { dst 203.0.113.1 } { dst_port eq 1 }"],
             Writes = ["name = \"special\""],
+            Notes = ["2: to do: 203.0.113.1"],
         },
-        new() { Lines = ["bind 203.0.113.2:1", "use_backend special if { dst 203.0.113.1 }"], Writes = ["name = \"usual\""] },
+        new()
+        {
+            Lines = ["bind 203.0.113.2:1", "use_backend special if { dst 203.0.113.1 }"],
+            Writes = ["name = \"usual\""],
+            Notes = ["2: to do: 203.0.113.2"],
+        },
         new() { Lines = ["bind :1", "use_backend special unless { dst_port 2 }"], Writes = ["name = \"special\""] },
         new()
         {
@@ -169,20 +190,11 @@ public sealed class HaproxyRoutingTests
         new()
         {
             Lines = ["bind 203.0.113.1:1", "use_backend special if { dst 203.0.113.0/24 }"],
-            Notes = ["3: must be resolved: use_backend"],
+            Writes = ["name = \"special\""],
+            Notes = ["2: to do: 203.0.113.1"],
         },
-        new()
-        {
-            Lines = ["bind :1-2", "use_backend special if { dst_port 1 }"],
-            Writes = ["name = \"usual\""],
-            Notes = ["3: must be resolved: use_backend"],
-        },
-        new()
-        {
-            Lines = ["bind :1", "use_backend special if { dst_port gt 1 }"],
-            Writes = ["name = \"usual\""],
-            Notes = ["3: must be resolved: use_backend"],
-        },
+        new() { Lines = ["bind :1-2", "use_backend special if { dst_port 1 }"], Writes = ["name = \"special\"", "name = \"usual\""] },
+        new() { Lines = ["bind :1", "use_backend special if { dst_port gt 1 }"], Writes = ["name = \"usual\""] },
         new()
         {
             Lines = ["bind :1", "use_backend special if unknown"],
@@ -221,12 +233,12 @@ public sealed class HaproxyRoutingTests
         {
             Lines = ["listen c 203.0.113.1:1", "server a 10.0.0.1", "listen d"],
             Writes = ["addresses = [\"203.0.113.1\"]"],
-            Notes = ["3: listen d has no bind"],
+            Notes = ["3: listen d has no bind", "1: to do: 203.0.113.1"],
         },
         new()
         {
             Lines = [".notice a", "retries 1", "program p", "listen c", "bind :1", "server a 10.0.0.1"],
-            Notes = ["2: retries: expected a section", "3: program p"],
+            Notes = ["3: program p", "2: must be resolved: retries: expected a section"],
         },
         new() { Lines = ["listen c", "bind :1", "server a 10.0.0.1"], Omits = ["failover", "target_port"] },
         new()
@@ -242,7 +254,7 @@ public sealed class HaproxyRoutingTests
                 "server a a.example resolvers r",
             ],
             Writes = ["name_servers = [\"10.0.0.53:53\"]"],
-            Notes = ["3: must be resolved: dns.example:53", "4: must be resolved: 10.0.0.54:x"],
+            Notes = ["3: must be resolved: dns.example:53*line 4 (10.0.0.54:x"],
         },
     ];
 

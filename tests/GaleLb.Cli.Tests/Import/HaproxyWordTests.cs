@@ -26,13 +26,13 @@ public sealed class HaproxyWordTests
             Section = ["option httpchk GET /"],
             ServerOptions = "check check-ssl ca-file /etc/ca.pem check-sni a.example",
             Writes = ["check = { type = \"https\", host"],
-            Notes = ["4: ca-file*line 5"],
+            Notes = ["4: to do: ca-file*line 5"],
         },
         new()
         {
             Section = ["option httpchk /x", "option ssl-hello-chk"],
             ServerOptions = "check",
-            Writes = ["check = { type = \"tls\", verify = false"],
+            Writes = ["check = { steps = [{ send_hex = \"16030000430100003f0300"],
         },
         new() { Section = ["option httpchk"], ServerOptions = "check", Writes = ["check = { type = \"http\", method = \"OPTIONS\""] },
         new()
@@ -106,7 +106,7 @@ public sealed class HaproxyWordTests
         {
             Section = ["option pgsql-check user a"],
             ServerOptions = "check",
-            Writes = ["check = { steps = [{ send_hex = \"00000010000300007573657200610000\""],
+            Writes = ["check = { type = \"postgresql\", user = \"a\", login = false"],
         },
         new()
         {
@@ -193,7 +193,11 @@ public sealed class HaproxyWordTests
         },
         new() { ServerOptions = "on-marked-up shutdown-backup-sessions", Omits = ["scheduler"] },
         new() { Section = ["option tcpka", "no option tcpka", "option tcplog", "log global", "retries 2", "option forwardfor"] },
-        new() { Section = ["frobnicate", "option magic"], Notes = ["3: frobnicate: *not know*. Also in line 4 (option magic)"] },
+        new()
+        {
+            Section = ["frobnicate", "option magic"],
+            Notes = ["3: must be resolved: frobnicate: *not know*. Also in line 4 (option magic)"],
+        },
         new()
         {
             Section = ["timeout client-fin 1s", "option nolinger", "ignore-persist if x"],
@@ -212,15 +216,15 @@ public sealed class HaproxyWordTests
         },
         new() { Section = ["option tcp-check", "tcp-check send \"$[ $] $^ $` $\\r\""], ServerOptions = "check" },
         new() { Section = ["option tcp-check", "tcp-check send \"$z\""], ServerOptions = "check", Notes = ["4: *a variable"] },
-        new() { Section = ["default-server magic"], Notes = ["3: magic: *not know"] },
+        new() { Section = ["default-server magic"], Notes = ["3: must be resolved: magic: *not know"] },
         new() { Section = ["default-server weight heavy"], Notes = ["3: must be resolved: weight heavy"] },
         new() { Section = ["bind :443 ssl crt /etc/site.pem"], Notes = ["3: must be resolved: ssl"] },
-        new() { Section = ["server c db"], Writes = ["dns = \"db\""], Notes = ["3: must be resolved: db: *search domains"] },
+        new() { Section = ["server c db"], Writes = ["host = \"db\""] },
         new()
         {
             Section = ["server c 10.0.0.3 check port 9"],
             ServerOptions = "check",
-            Notes = ["4: must be resolved: 10.0.0.1 has another check"],
+            Notes = ["4: must be resolved: server a has another check than line 3"],
         },
     ];
 
@@ -269,7 +273,6 @@ public sealed class HaproxyWordTests
         {
             Lines = ["listen c", "bind :1", "server db a.example backup", "server db-main b.example"],
             Writes = ["backup_nodes = [\"db_-*\"]", "name = \"db_\""],
-            Notes = ["3: a.example: *line 4 (b.example)"],
         },
         new()
         {

@@ -146,14 +146,15 @@ public sealed class ImportCommandTests
         ImportedFiles files = await ImportedFiles.OfAsync(("keepalived.conf", Keepalived), ("conf.d/dns.conf", Included));
 
         files.ShouldHaveNotes(
-            "3: must be resolved: firewall mark 7",
             "5: NAT: ",
-            "10: must be resolved: MISC_CHECK: ",
             "4: notification_email: ",
             "18: 203.0.113.11: no service",
             "21: notify_master: ",
             "25: scheduler wlc: ",
-            "41: 10.0.0.2 has no check");
+            "7: to do: a pair",
+            "3: must be resolved: firewall mark 7",
+            "10: must be resolved: MISC_CHECK: ",
+            "29: must be resolved: 10.0.0.99 has no check*line 41");
     }
 
     [Fact]
@@ -170,7 +171,7 @@ public sealed class ImportCommandTests
         files.Options.Services[0].Nodes.ToString().Should().Be("db1=10,db2=5,db3=1");
         files.Options.Nodes.Select(node => node.MaxConnections).Should().Equal(200, 0, 0);
         files.Options.Services[0].HealthCheck.Should().Be(
-            new ServiceCheck { Type = CheckType.MySql, User = "haproxy", IntervalMs = 1_000 });
+            new ServiceCheck { Type = CheckType.MySql, User = "haproxy", IntervalMs = 1_000, TimeoutMs = 5_000 });
         files.Options.Services[1].HealthCheck.Should().Be(
             new ServiceCheck
             {
@@ -179,17 +180,15 @@ public sealed class ImportCommandTests
                 Path = "/ready",
                 Host = "example.com",
                 DrainStatus = 404,
-                TimeoutMs = 2_000
+                TimeoutMs = 5_000
             });
         files.ShouldHaveNotes(
-            "5: a check waits at most*1000 ms",
-            "5: a check waits at most*2000 ms",
             "6: listen stats has no servers",
-            "19: must be resolved: 2001:db8::10: GaleLB does not translate",
+            "30: send-proxy: ",
+            "9: to do: 192.0.2.10",
             "21: must be resolved: use_backend other: ",
             "23: must be resolved: frontend plain has mode http",
-            "30: send-proxy: ",
-            "30: web-1.example.com: ");
+            "19: must be resolved: https-2: GaleLB does not translate");
     }
 
     /// <summary>The header of the client's proxy reaches the server, which expects one.</summary>
@@ -227,7 +226,7 @@ public sealed class ImportCommandTests
 
         files.Options.Nodes.Select(node => node.Name).Should().Equal("10.0.0.1");
         files.Options.Services[0].BackupNodes.Should().BeEmpty();
-        files.ShouldHaveNotes("1: NAT: ", "2: the server 127.0.0.1 was left out: ");
+        files.ShouldHaveNotes("1: NAT: ", "2: must be resolved: the server 127.0.0.1 was left out: ");
     }
 
     [Fact]
@@ -235,7 +234,7 @@ public sealed class ImportCommandTests
     {
         ImportedFiles files = await ImportedFiles.OfAsync(("haproxy.cfg", """
             listen redis
-             bind 192.0.2.10:6379
+             bind :6379
              option tcp-check
              tcp-check send PING\r\n
              tcp-check expect string +PONG
@@ -261,7 +260,8 @@ public sealed class ImportCommandTests
              server db db.example.com:5432 check resolvers elsewhere
             """));
 
-        files.Notes.Should().ContainSingle().Which.Should().StartWith("haproxy.cfg:9: db.example.com: GaleLB asks the name servers");
+        files.Notes.Should().BeEmpty();
+        files.Options.NodeSources.Should().OnlyContain(source => source.IsDns);
         files.Options.NodeSources.Select(s => $"{s.Name} {s.Location} {s.Port} {string.Join(',', s.NameServers)}").Should().Equal(
             "app _web._tcp.service.consul 0 127.0.0.1:8600,[fd00::53]:53", "spare spare.example.com 8080 127.0.0.1:8600,[fd00::53]:53",
             "db db.example.com 5432 ");

@@ -35,7 +35,7 @@ public sealed class IpvsadmWordTests
             Lines = ["-a -t 198.51.100.1:1 -r 10.0.0.2 -m"],
             Notes = ["3: must be resolved: this server has another forwarding method"],
         },
-        new() { Lines = ["-a -t 198.51.100.1:1 -r 10.0.0.2 -g stray"], Notes = ["3: stray: galectl does not know"] },
+        new() { Lines = ["-a -t 198.51.100.1:1 -r 10.0.0.2 -g stray"], Notes = ["3: must be resolved: stray: galectl does not know"] },
         new()
         {
             Lines = ["-A -u 203.0.113.1:443 -s rr", "-a -u 203.0.113.1:443 -r 10.0.0.2 -m"],

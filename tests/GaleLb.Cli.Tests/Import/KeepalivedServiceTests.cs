@@ -33,13 +33,13 @@ public sealed class KeepalivedServiceTests
         new()
         {
             Lines = ["virtual_server group missing { ops }", "virtual_server 203.0.113.1 80 { real_server 10.0.0.1 80 }"],
-            Notes = ["1: must be resolved: there is no virtual_server_group missing", "2: NAT"],
+            Notes = ["2: NAT", "1: must be resolved: there is no virtual_server_group missing"],
         },
         new()
         {
             Lines = ["virtual_server 203.0.113.1 81 { protocol SCTP }", "virtual_server 203.0.113.1 80 { real_server 10.0.0.1 80 }"],
             Omits = ["port = 81"],
-            Notes = ["1: must be resolved: protocol SCTP", "2: NAT"],
+            Notes = ["2: NAT", "1: must be resolved: protocol SCTP"],
         },
         new()
         {

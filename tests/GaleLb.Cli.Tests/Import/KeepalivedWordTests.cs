@@ -3,6 +3,8 @@ namespace GaleLb.Cli.Tests.Import;
 /// <summary>What becomes of single settings of keepalived.</summary>
 public sealed class KeepalivedWordTests
 {
+    private const string Pair = "8: to do: a pair of balancers";
+
     public static TheoryData<Setting> Settings =>
     [
         new()
@@ -36,7 +38,7 @@ public sealed class KeepalivedWordTests
             Writes = ["forwarding = \"l3\""],
             Notes = ["8: must be resolved: this server has another forwarding method"],
         },
-        new() { Service = ["frobnicate"], FirstServer = ["magic"], Notes = ["4: frobnicate: *not know*line 6 (magic)"] },
+        new() { Service = ["frobnicate"], FirstServer = ["magic"], Notes = ["4: must be resolved: frobnicate: *not know*line 6 (magic)"] },
         new() { Service = ["lb_algo fo"], Writes = ["backup_nodes = [\"10.0.0.1\"]"] },
         new() { Service = ["lb_kind TUN type gue"], Writes = ["forwarding = \"l3\""], Notes = ["4: must be resolved: tunnel type gue"] },
         new() { Service = ["lb_kind MAGIC"], Omits = ["forwarding"], Notes = ["1: NAT", "4: must be resolved: lb_kind MAGIC"] },
@@ -67,10 +69,10 @@ public sealed class KeepalivedWordTests
             Writes = ["nodes = [{ name = \"10.0.0.1\", weight = 1000 }, { name = \"10.0.0.2\", weight = 5 }]"],
         },
         new() { Service = ["$ALGO=lb_algo sh", "$ALGO ! a comment"], Writes = ["hash = \"source\""] },
-        new() { Service = ["$UNKNOWN"], Notes = ["4: $UNKNOWN"] },
+        new() { Service = ["$UNKNOWN"], Notes = ["4: must be resolved: $UNKNOWN"] },
         new() { Service = ["@backup lb_algo sh"], Omits = ["hash"], Notes = ["4: must be resolved: @backup"] },
         new() { Service = ["include missing.conf"], Notes = ["4: must be resolved: include missing.conf"] },
-        new() { Service = ["includew missing/*.conf"], Notes = ["4: include missing/*there is no such file"] },
+        new() { Service = ["includew missing/*.conf"], Notes = ["4: must be resolved: include missing/*there is no such file"] },
     ];
 
     public static TheoryData<Check> Checks =>
@@ -97,7 +99,7 @@ public sealed class KeepalivedWordTests
             Service = ["sorry_server 10.0.0.9 80"],
             Server = ["HTTP_GET {", "}"],
             Writes = ["backup_nodes = [\"10.0.0.9\"]"],
-            Notes = ["4: 10.0.0.9 has no check"],
+            Notes = ["4: must be resolved: 10.0.0.9 has no check"],
         },
         new()
         {
@@ -170,34 +172,35 @@ public sealed class KeepalivedWordTests
         new()
         {
             Lines = ["interface eth0:1", "virtual_ipaddress {", "203.0.113.10", "}"],
-            Notes = ["9: must be resolved: interface eth0:1"],
+            Notes = [Pair, "9: must be resolved: interface eth0:1"],
         },
         // With NAT, keepalived also moves the address of the servers' gateway.
         new()
         {
             Lines = ["interface eth1", "virtual_ipaddress {", "10.0.0.254", "203.0.113.10 dev eth2", "}"],
             Writes = ["net_interface_public = \"eth2\""],
-            Notes = ["11: 10.0.0.254: no service"],
+            Notes = ["11: 10.0.0.254: no service", Pair],
         },
-        new() { Lines = ["virtual_ipaddress { lb.example }"], Notes = ["9: must be resolved: lb.example is not an IP address"] },
+        new() { Lines = ["virtual_ipaddress { lb.example }"], Notes = [Pair, "9: must be resolved: lb.example is not an IP address"] },
         new()
         {
             Lines = ["virtual_ipaddress { 203.0.113.10 dev sixteen-letters0 }"],
-            Notes = ["9: must be resolved: interface sixteen-letters0"],
+            Notes = [Pair, "9: must be resolved: interface sixteen-letters0"],
         },
-        new() { Lines = ["virtual_ipaddress { 203.0.113.10 dev .. }"], Notes = ["9: must be resolved: interface .."] },
+        new() { Lines = ["virtual_ipaddress { 203.0.113.10 dev .. }"], Notes = [Pair, "9: must be resolved: interface .."] },
         new()
         {
             Lines = ["virtual_ipaddress {", "203.0.113.10 dev eth1", "203.0.113.10 dev eth2", "}"],
             Writes = ["net_interface_public = \"eth1\""],
-            Notes = ["11: must be resolved: interface eth2: GaleLB holds an address on one interface, here eth1"],
+            Notes = [Pair, "11: must be resolved: interface eth2: GaleLB holds an address on one interface, here eth1"],
         },
         new()
         {
             Lines = ["unicast_src_ip fd00::1", "}", "vrrp_instance b {", "unicast_src_ip fd00::2"],
             Writes = ["addresses = [{ ip = \"fd00::1\", port = 9090 }, { ip = \"2001:db8::1\""],
+            Notes = [Pair],
         },
-        new() { Lines = ["virtual_ipaddress {"], Notes = ["8: must be resolved: this block is not closed"] },
+        new() { Lines = ["virtual_ipaddress {"], Notes = [Pair, "8: must be resolved: this block is not closed"] },
     ];
 
     [Theory]

@@ -84,7 +84,7 @@ public sealed class MetalLbImportTests
     [InlineData("b", "addresses: [10.1.0.1/32, 127.0.0.0/24]", "9: must be resolved: 127.0.0.0/24: *loopback")]
     [InlineData("b", "addresses: [10.1.0.0/16], avoidBuggyIPs: true", "9: must be resolved: avoidBuggyIPs: the pool keeps")]
     [InlineData("b", "addresses: [10.1.0.1/32], <<: {autoAssign: false}", "9: must be resolved: <<: merged keys")]
-    [InlineData("b", "addresses: [10.1.0.1/32], auto-assign: false", "9: auto-assign: galectl does not know")]
+    [InlineData("b", "addresses: [10.1.0.1/32], auto-assign: false", "9: must be resolved: auto-assign: galectl does not know")]
     public async Task Import_PoolThatIsNotEquivalent_GetsANote(string name, string spec, string note) =>
         (await ImportAsync(Pool("a", One) + Pool(name, spec))).ShouldHaveNotes(note);
 

@@ -21,6 +21,7 @@ public sealed class NginxWordTests
             Upstream = "hash $remote_addr consistent;",
             Server = "listen 203.0.113.1:1 reuseport;",
             Writes = ["hash = \"source\"", "addresses = [\"203.0.113.1\"]"],
+            Notes = ["3: to do: 203.0.113.1"],
         },
         new()
         {
@@ -36,7 +37,12 @@ public sealed class NginxWordTests
         new() { Server = "listen 1; limit_conn addr 5;", Writes = ["client_limits = { connections = 5 }"] },
         new() { Server = "listen 1; proxy_protocol on;", Writes = ["proxy_protocol = true"], Notes = ["3: proxy_protocol: *version 2"] },
         new() { Server = "listen 1 ssl; ssl_certificate '/a b';", Notes = ["3: must be resolved: ssl"] },
-        new() { Upstream = "magic;", Server = "listen 1; frobnicate;", Notes = ["2: magic: *not know*line 3 (frobnicate)"] },
+        new()
+        {
+            Upstream = "magic;",
+            Server = "listen 1; frobnicate;",
+            Notes = ["2: must be resolved: magic: *not know*line 3 (frobnicate)"],
+        },
         new() { Server = "listen 53 udp; proxy_responses 1;", Notes = ["3: proxy_responses: "] },
         new() { Server = "listen 1; allow 10.1.0.0/16; allow all; deny all;", Omits = ["allow ="] },
         new() { Server = "listen 1; allow all; deny 10.1.0.1;", Omits = ["allow ="] },
@@ -106,7 +112,7 @@ public sealed class NginxWordTests
             Upstream = "resolver 10.0.0.53; server a.example:80;",
             Server = "listen 1;",
             Omits = ["name_servers"],
-            Notes = ["2: a.example"],
+            Writes = ["host = \"a.example\""],
         },
         new()
         {
@@ -118,7 +124,7 @@ public sealed class NginxWordTests
         new() { Stream = "map a b { default c }", Server = "listen 1;", Notes = ["1: must be resolved: default: expected ;"] },
         new() { Stream = @"log_format a 'b; \' {'; ;", Server = "listen \"1\";", Writes = ["port = 1"] },
         new() { Server = "listen 1; include modules.conf;", Notes = ["3: must be resolved: include modules.conf"] },
-        new() { Server = "listen 1; include missing/*;", Notes = ["3: include missing/"] },
+        new() { Server = "listen 1; include missing/*;", Notes = ["3: must be resolved: include missing/"] },
     ];
 
     public static TheoryData<WholeFile> Files =>

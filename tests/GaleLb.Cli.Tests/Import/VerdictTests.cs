@@ -141,15 +141,15 @@ public sealed class VerdictTests
     {
         ImportedFiles files = await ImportedFiles.OfAsync(("f", Listen + Lines(23, _ => "maxconn 5")));
 
-        files.ShouldHaveNotes("4: maxconn: *Also in lines 5, 6, *, 24 and 2 more");
+        files.ShouldHaveNotes("4: maxconn: *Also in lines 5, 6, *, 12 and 14 more");
     }
 
     [Theory]
     [InlineData("bind :1\nserver a 10.0.0.1", "\"10.0.0.50\"")]
-    [InlineData("bind :1\nserver a [fd00::1]", "\"fd00::50\"")]
-    [InlineData("bind :1\nserver a ipv6@a.example", "\"fd00::50\"")]
-    [InlineData("bind :1", "\"10.0.0.50\", \"fd00::50\"")]
-    public async Task Import_KeepalivedMovesBothIpVersions_GivesAProxyThoseOfItsServers(string proxy, string addresses)
+    [InlineData("bind :::1 v6only\nserver a [fd00::1]", "\"fd00::50\"")]
+    [InlineData("bind :1\nserver a ipv6@a.example", "\"10.0.0.50\"")]
+    [InlineData("bind :::1", "\"10.0.0.50\", \"fd00::50\"")]
+    public async Task Import_KeepalivedMovesBothIpVersions_GivesAProxyThoseOfItsBinds(string proxy, string addresses)
     {
         const string vrrp = "vrrp_instance a { virtual_ipaddress {\n10.0.0.50\nfd00::50\n} }";
 
