@@ -34,6 +34,7 @@ internal static class HaproxyVocabulary
             busy-polling close-spread-time cluster-secret default-path grace h2-* harden.* limited-quic no-quic noevports nogetaddrinfo
             noreuseport ocsp-update.* presetenv profiling.* resetenv set-var set-var-fmt setcap setenv stats-file trace unsetenv
             51degrees-* deviceatlas-* wurfl-* no-memory-trimming pp2-never-send-local
+            anonkey debug.* jwt.* key-base max-threads-per-group noktls prealloc-fd warn-blocked-traffic-after
             """)
         .Noted("maxconn maxconnrate maxsessrate maxsslconn maxsslrate fd-hard-limit", NoLimit);
 
@@ -45,7 +46,7 @@ internal static class HaproxyVocabulary
             backlog bind-process capture compression cookie declare description dynamic-cookie-key error-log-format errorfile* errorloc*
             external-check fullconn guid hash-type http-after-response http-error http-request http-response http-reuse
             http-send-name-header id log log-* max-keep-alive-queue monitor monitor-uri redirect req* retries retry-on rsp*
-            stats stick-table unique-id-* use-fcgi-app contimeout grace timeout:client-hs
+            stats stick-table unique-id-* use-fcgi-app contimeout grace timeout:client-hs max-session-srv-conns
             option:abortonclose option:accept-* option:checkcache option:contstats option:disable-h2-upgrade option:dontlog*
             option:forceclose option:forwardfor option:forwarded option:h1-* option:http-* option:httpclose option:httplog option:httpslog
             option:idle-close-on-response option:independent-streams option:log* option:originalto

@@ -13,7 +13,7 @@ internal static class KeepalivedVocabulary
     public static readonly Vocabulary Top = new Vocabulary()
         .Harmless("""
             global_defs virtual_server virtual_server_group vrrp_instance vrrp_script vrrp_track_* track_file bfd_instance track_group
-            garp_group instance use_pid_dir linkbeat_* interface_up_down_delays child_wait_time
+            garp_group instance use_pid_dir linkbeat_* interface_up_down_delays child_wait_time namespace_with_ipsets
             """)
         .Noted("vrrp_sync_group", "GaleLB moves each address by itself, so the addresses of this group can be on different replicas")
         .Noted("static_ipaddress static_routes static_rules", "GaleLB does not set these; configure them on all replicas")
@@ -26,7 +26,8 @@ internal static class KeepalivedVocabulary
             bfd_* checker_* config_save_dir data_use_instance dbus_* default_interface disable_local_igmp dynamic_interfaces enable_*
             fifo_write_* include_check log_* lvs_flush* lvs_id lvs_netlink_* lvs_timeouts max_auto_priority min_auto_priority_delay
             nftables* no_checker_emails no_email_faults notification_email_from process_* random_seed reload_* router_id rs_init_notifies
-            script_user smtp_* snmp_socket tmp_config_directory umask vmac_* vrrp_*
+            script_user smtp_* snmp_socket tmp_config_directory umask vmac_* vrrp_* iproute_* json_* lvs_process_name
+            set_supplementary_groups snmp_rs_* snmp_vs_* state_dump_file stats_dump_file use_symlink_paths v3_checksum_as_v2
             """)
         .Noted("notification_email", "GaleLB sends no mail; use its alert rules for Prometheus")
         .Noted("lvs_sync_daemon", "open connections survive a failover only if each replica has source_addresses in [data_plane]")
@@ -38,6 +39,7 @@ internal static class KeepalivedVocabulary
             interface kernel_rx_buf_size linkbeat_use_polling lower_prio_no_advert mcast_* native_ipv6 no_accept nopreempt
             old_unicast_checksum preempt preempt_delay priority promote_secondaries skip_check_adv_addr smtp_alert state strict_mode
             unicast_* use_vmac_addr version virtual_ipaddress virtual_ipaddress_excluded virtual_router_id vmac_xmit_base
+            auth_hmac no_virtual_ipaddress owner_ignore_adverts thread_timer_expired timer_expired_backup v3_checksum_as_v2
             """)
         .Noted("notify*", NoScripts)
         .Noted("track_*", NoTracking)
@@ -65,14 +67,14 @@ internal static class KeepalivedVocabulary
     public static readonly Vocabulary Check = new Vocabulary()
         .Harmless($"""
             {OfChecks} connect_ip connect_port enable_sni fast_recovery helo_name http_protocol log_all_failures name payload require_reply
-            type url
+            tls_compliant type url
             """)
         .Noted("bindto bind_if bind_port fwmark", "checks come from the private address of each replica, without a mark")
         .Noted("min_reply_length max_reply_length", "the length of the answer is not checked")
         .Blocking("host", "checks go to the server's own address and port; use connect_port");
 
     public static readonly Vocabulary Url = new Vocabulary()
-        .Harmless("path regex regex_stack status_code virtualhost")
+        .Harmless("path regex regex_stack status_code tls_compliant virtualhost")
         .Blocking("digest", $"GaleLB computes no digest, so {ImportedChecks.WrongServers}; name a text of the page in expect")
         .Blocking("regex_*", $"GaleLB only looks for a text, so {ImportedChecks.WrongServers} or the reverse; rewrite expect");
 }
