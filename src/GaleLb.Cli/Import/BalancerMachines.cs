@@ -93,7 +93,7 @@ internal static class BalancerMachines
     /// <summary>VRRP works with two machines, and a quorum does not.</summary>
     public static void NotePair(ImportedSetup setup)
     {
-        if (setup.Vrrp is { } at && setup.Replicas.Count < LbTomlWriter.ReplicasMin)
+        if (setup.Pair is { } at && setup.Replicas.Count < LbTomlWriter.ReplicasMin)
             setup.ToDo(at, "a pair of balancers needs a third machine or a witness to fail over; see docs/operations/witness.md");
     }
 

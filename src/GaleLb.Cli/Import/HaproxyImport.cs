@@ -36,12 +36,21 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
         foreach (HaproxySection front in sections.Where(section => section.Kind is "frontend" or "listen" && IsEnabled(section)))
             import.AddServices(front);
         setup.Machines.UnionWith(Machines([.. sections.SelectMany(section => section.Lines).Select(line => line.Words)]));
+        setup.Pair ??= sections.Find(
+            section => section.Kind == "peers" && section.Lines.Count(line => line.Words[0] is "peer" or "server") == 2)?.At;
     }
 
     /// <summary>Returns the hosts of peers and servers, also of sections that are left out, unless a proxy listens at their port.</summary>
     private static IEnumerable<string> Machines(string[][] lines) => lines.Where(line => line is ["server" or "peer", _, _, ..])
-        .Select(line => line[2]).Except(lines.Where(line => line is ["bind", _, ..]).SelectMany(line => line[1].Split(',')))
-        .Select(address => ImportText.Host(ImportText.SplitPort(address.Split('@')[^1]).Host));
+        .Select(line => Endpoint(line[2]))
+        .Except(lines.Where(line => line is ["bind", _, ..]).SelectMany(line => line[1].Split(',')).Select(Endpoint))
+        .Select(endpoint => endpoint.Host);
+
+    private static (string Host, string Port) Endpoint(string address)
+    {
+        (string host, string port) = ImportText.SplitPort(address.Split('@')[^1]);
+        return (ImportText.Host(host), port);
+    }
 
     private static bool IsEnabled(HaproxySection proxy) =>
         proxy.All.LastOrDefault(line => line.Words is ["disabled" or "enabled"]) is not { Words: ["disabled"] };
@@ -106,7 +115,8 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
             if (!isUnused)
                 return front;
             Account(front);
-            setup.Note(bind.At, $"port {bind.First}: no rule gives it a backend, so it was left out");
+            string ports = bind.First == bind.Last ? $"port {bind.First}" : $"range {bind.First}-{bind.Last}";
+            setup.Note(bind.At, $"{ports}: no rule gives it a backend, so it was left out");
             return null;
         }
 

@@ -90,6 +90,9 @@ internal sealed class ImportedNodes
             throw new UsageException($"{first.At}: is one server too many; a cluster has at most {ForwardingTable.NodesMax - 1} nodes");
         if (Sources.Count > NodeSource.SourcesMax)
             throw new UsageException($"{first.At}: is one host name too many; a cluster follows at most {NodeSource.SourcesMax}");
+        // A mistyped address has the form of a host name.
+        if (!node.HasAddress && first.Host.Split('.') is [_, .., [_, ..] last] && last.All(char.IsAsciiDigit))
+            setup.Block(first.At, $"{first.Host} {ImportText.NoAddress}");
     }
 
     /// <summary>Renames a source whose pattern would also stand for other nodes, as db-* does for db-spare.</summary>

@@ -121,8 +121,8 @@ internal sealed class ImportedSetup
     /// <summary>Further addresses that the files show to be those of machines.</summary>
     public HashSet<string> Machines { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The first VRRP instance; null if there is none.</summary>
-    public SourceLine? Vrrp { get; set; }
+    /// <summary>The first VRRP instance, or a section with two peers; null if there is neither.</summary>
+    public SourceLine? Pair { get; set; }
 
     public List<MovingAddress> MovingAddresses { get; } = [];
 

@@ -58,7 +58,7 @@ internal static class ImportedVersions
             report(service.At, $"{service.Definition.Name}: {NoTranslation}, so a client reaches only servers of its version; "
                 + "second_ip gives a node both");
         }
-        else
+        else if (clients != IpVersions.None)
         {
             foreach (ImportedServer idle in used.Where(server => Of(server) != clients))
                 setup.Block(idle.At, $"{idle.Host}: {NoTranslation}, so this server gets no clients; write its {clients} address");

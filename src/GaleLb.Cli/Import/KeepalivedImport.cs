@@ -31,7 +31,7 @@ internal sealed class KeepalivedImport(Statement root, ImportedSetup setup)
     private void ReadInstance(Statement instance)
     {
         instance.Account(KeepalivedVocabulary.Instance, setup);
-        setup.Vrrp ??= instance.At;
+        setup.Pair ??= instance.At;
         string source = instance.Value("unicast_src_ip", "mcast_src_ip") ?? "";
         string[] machines = [source, .. instance.All("unicast_peer").SelectMany(list => list.Children).Select(peer => peer.Keyword)];
         setup.Machines.UnionWith(machines.Select(ImportText.Host));
