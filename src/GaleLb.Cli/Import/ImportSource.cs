@@ -38,14 +38,22 @@ internal sealed class ImportSource(Func<Stream> input, ImportedSetup setup)
             throw new UsageException($"{directory}: expected a directory with 1 to {FilesMax} files, not {all.Length}");
         // A main file includes the others itself.
         bool hasMain = all.Any(IsMain);
-        string[] known = Array.FindAll(all, file => hasMain ? IsMain(file) || Path.GetExtension(file) == ".cfg" : HasKnownEnding(file));
+        string[] known = Array.FindAll(all, file => hasMain ? IsMain(file) || IsOfHaproxy(file) : HasKnownEnding(file));
         string[] files = known.Length > 0 ? known : all;
         IEnumerable<string> skipped = hasMain ? [] : all.Except(files).Concat(Directory.GetDirectories(directory, "*.d"));
         foreach (string other in skipped.ExceptBy(named.Where(Path.Exists).Select(n => Path.GetFullPath(n).TrimEnd('/')), Path.GetFullPath))
-            setup.Note(new(other, 0), "this was not read; name it too if it is a part of the configuration");
+        {
+            if (Directory.Exists(other))
+                setup.Block(new(other, 0), "this directory was not read; name it too, or name only the files of the configuration");
+            else
+                setup.Note(new(other, 0), "this was not read; name it too if it is a part of the configuration");
+        }
+
         return Array.FindAll(files, file => HasContent(file, new(directory, 0)));
 
         static bool IsMain(string file) => Path.GetFileName(file) is "nginx.conf" or "keepalived.conf";
+
+        static bool IsOfHaproxy(string file) => Path.GetExtension(file) == ".cfg" || Path.GetFileName(file) == "haproxy.conf";
 
         static bool HasKnownEnding(string file) =>
             Path.GetExtension(file) is ".cfg" or ".conf" or ".stream" or ".rules" or ".yaml" or ".yml" or ".json";

@@ -88,6 +88,8 @@ public sealed class ImportInputTests
     [InlineData("nginx.conf", $"stream {{ include s/*.conf; {Server} }}", "README", "not copied", 1)]
     [InlineData("nginx.conf", $"stream {{ include *.stream; {Server} }}", "README", "not copied", 1)]
     [InlineData("nginx.conf", $"stream {{ include s/[a-z]*; {Server} }}", "s/a", "not expanded", 1)]
+    [InlineData("haproxy.cfg", Listen, "conf.d/more.cfg", Listen, 1)]
+    [InlineData("haproxy.conf", Listen, "keepalived.conf", "global_defs {\n}", 0)]
     public async Task Import_Directory_IsOneConfiguration(string first, string firstText, string second, string secondText, int exitCode)
     {
         GalectlRun run = await ImportedFiles.RunAsync(["--strict", "d/"], ($"d/{first}", firstText), ($"d/{second}", secondText));
