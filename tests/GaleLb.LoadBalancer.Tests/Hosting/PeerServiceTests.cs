@@ -86,7 +86,7 @@ public sealed class PeerServiceTests : IAsyncDisposable
         await IsDeniedAsync(() => _peers.ReadNodeUse(new NodeUseRequest(), From("10.98.2.3", Second)), times: 14);
         await IsDeniedAsync(() => _peers.LeaseAddresses(new AddressLeaseRequest(), From("10.98.2.3", Second)), times: 15);
         await IsDeniedAsync(() => _peers.ResolveHost(new HostQuery(), From("10.98.2.3", Second)), times: 16);
-        await IsDeniedAsync(() => _peers.FindRecords(new RecordQuery(), From("10.98.2.3", Second)), times: 16);
+        await IsDeniedAsync(() => _peers.FindRecords(new RecordQuery(), From("10.98.2.3", Second)), times: 17);
     }
 
     [Fact]
