@@ -8,7 +8,8 @@
 # services, and a new and a changed service wait for their checks; one has a policy and a dialogue, and one a group, which has
 # addresses of a pool. The log after it has their results, a confirmed failure and another claim.
 # SOURCES=1 adds what version 8 brought: in the log, a group's source defines a node from a file. The snapshot has a reserved pool, a
-# bound group, a check with a fallback, a node with two addresses and a service with withdraw_after.
+# bound group, a check with a fallback, a node with two addresses, a service with withdraw_after, and one that logs and has a long check
+# of PostgreSQL. A second source has a host name.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -72,6 +73,8 @@ api nodes/node-1/weight -X PUT --json '{"weight":50}'
 api 'blacklist?force=true' --json '{"node":"node-2","duration":"30d","reason":"a ban"}'
 if [[ -n ${SOURCES:-} ]]; then
 	api services --json '{"name":"spare","port":8445}'
+	api services --json '{"name":"pg","port":8446,"log_connections":true,"nodes":["pg-*"],
+		"check":{"type":"postgresql","user":"gale","database":"shop","tls":true,"interval":"1s","timeout":"3s"}}'
 	(in_ns lb-1 "$bin/galectl" node add two-addresses 10.98.2.78 --second-ip fd98:2::78 --service spare) >/dev/null
 	api groups/bound -X PUT --json '{"services":[{"name":"site","port":8444,"addresses":["198.51.100.2","2001:db8::2"],"withdraw_after":"10s",
 		"check":{"type":"http","port":10256,"fallback_port":30080}}]}'
@@ -125,6 +128,7 @@ fi
 if [[ -n ${SOURCES:-} ]]; then
 	echo 10.98.2.77 >"$listed"
 	printf 'services = []\n[[nodes]]\nname = "listed"\nfile = "%s"\n' "$listed" >"$work/group.toml"
+	printf '[[nodes]]\nname = "named"\nhost = "db1"\n' >>"$work/group.toml"
 	api groups/found -X PUT -H 'Content-Type: application/toml' --data-binary "@$work/group.toml"
 	within 30 shows nodes 'any(.nodes[]; .id == "listed-10.98.2.77")'
 fi
