@@ -59,7 +59,7 @@ def start_haproxy(options, logs):
         + "".join(f"server node-{n} 10.98.2.1{n}:{PORT}\n" for n in NODES))
     return Process(
         options.prefix, "lb-1", options.data / "log", "env", f"LD_LIBRARY_PATH={os.environ['HAPROXY_LIBRARIES']}", os.environ["HAPROXY"],
-        "-db", "-q", "-f", file)
+        "-db", "-f", file)
 
 
 def run(options, namespace, *command):

@@ -19,6 +19,7 @@ public sealed class ConfigurationErrorTests
         "[load_balancer_quorum]", "addresses = [{ ip = '10.0.0.1', port = 9090 }]",
         "[data_plane]",
         "[data_plane.timeouts]",
+        "[connection_log]",
         "[security]",
     ];
 
