@@ -117,7 +117,7 @@ public sealed partial record ServiceRequest
     public string? FlowGrace { get; set; }
 
     /// <summary>
-    /// Time without a packet after which replicas forget an established TCP connection or a UDP flow of this service. A duration such as
+    /// Time without a packet after which replicas end an established TCP connection or a UDP flow of this service. A duration such as
     /// "30s". Default: that of [data_plane.timeouts], which "default" restores.
     /// </summary>
     [KeyField("idle_timeout")]
@@ -379,7 +379,7 @@ public sealed partial record ServicePolicyDocument
     public string? FlowGrace { get; set; }
 
     /// <summary>
-    /// Time without a packet after which replicas forget an established TCP connection or a UDP flow of this service. A duration such as
+    /// Time without a packet after which replicas end an established TCP connection or a UDP flow of this service. A duration such as
     /// "30s". Default: that of [data_plane.timeouts], which "default" restores.
     /// </summary>
     [KeyField("idle_timeout")]

@@ -194,7 +194,7 @@ public static class ServiceKeys
         tag: 19, "idle_timeout", new DurationKind(ServiceDefinition.IdleTimeoutMsMin, ServiceDefinition.IdleTimeoutMsMax),
         s => s.IdleTimeoutMs, (s, v) => s with { IdleTimeoutMs = v })
     {
-        Help = "Time without a packet after which replicas forget an established TCP connection or a UDP flow of this service.",
+        Help = "Time without a packet after which replicas end an established TCP connection or a UDP flow of this service.",
         Since = StateVersions.ServicePolicy,
         WhenOmitted = "that of [data_plane.timeouts]",
         ResetWord = "default",
