@@ -12,6 +12,9 @@ public readonly record struct IdleFlow(GaleFlowKey Key, GaleAddress Source, uint
 /// <summary>Finds and ends idle TCP connections of L4. One that nobody ends is forgotten a minute after its timeout.</summary>
 public interface IIdleFlows
 {
+    /// <summary>The limit of <see cref="Take"/>. Replicas refuse queries for more connections.</summary>
+    const int TakenMax = 5_000;
+
     /// <summary>Whether <see cref="Take"/> may find a connection.</summary>
     bool HasCandidates { get; }
 

@@ -12,7 +12,6 @@ internal sealed class IdleFlows(
     uint sets, Func<FlowTable> open, FlowEnder ender, Func<ImmutableHashSet<GaleAddress>?> heldSources, TimeSpan established,
     TimeProvider time) : IIdleFlows
 {
-    public const int TakenMax = 5_000;
     private const int SetsInPart = 16;
 
     /// <summary>COPY_AHEAD_MS, AHEAD_MAX_MS and LAST_SEEN_GRAIN_MS in bpf/maps/clock.h.</summary>
@@ -44,7 +43,7 @@ internal sealed class IdleFlows(
             timeoutsMs[service.Id.Value] = service.IdleTimeoutMs > 0 ? service.IdleTimeoutMs : (long)established.TotalMilliseconds;
         List<IdleFlow> found = [];
         using FlowTable flows = open();
-        for (int left = _marked.Length; left > 0 && found.Count <= TakenMax - (SetsInPart * GaleLimit.FlowSlots); left--)
+        for (int left = _marked.Length; left > 0 && found.Count <= IIdleFlows.TakenMax - (SetsInPart * GaleLimit.FlowSlots); left--)
         {
             if (Interlocked.Exchange(ref _marked[_next], false))
                 ReadPart(flows, _next * SetsInPart, timeoutsMs, found);

@@ -24,20 +24,29 @@ internal sealed class IdleConnectionEnder(
     /// <summary>For how long clients may still be sent to a replica that none of the others reaches.</summary>
     public static readonly TimeSpan WithdrawalTime = TimeSpan.FromSeconds(30);
 
+    /// <summary>The longest pause after which TCP repeats a segment that has no answer (TCP_RTO_MAX of Linux).</summary>
+    private const uint RepeatedWithinMs = 120_000;
+
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>When each present or former member with copies was last known to run, or else when it was first noticed.</summary>
     private readonly Dictionary<MemberId, long> _ranAt = [];
+
+    /// <summary>
+    /// Whether addresses move by ARP. The holder of a source address then sees both directions, and its times are copied, so they outlast
+    /// a boot. If the service address has moved away, it sees the node's answers, and the client repeats a segment that has none.
+    /// </summary>
+    public bool UsesArp { get; init; }
 
     /// <summary>Answers another replica. Thread-safe.</summary>
     /// <exception cref="RpcException">The query is malformed, or this replica stops.</exception>
     public IdleTimes Answer(IdleQuery query)
     {
         int size = Unsafe.SizeOf<GaleFlowKey>();
-        if (query.Keys.Length % size != 0)
+        if (query.Keys.Length % size != 0 || query.Keys.Length / size > IIdleFlows.TakenMax)
         {
-            throw new RpcException(
-                new Status(StatusCode.InvalidArgument, $"keys of {query.Keys.Length} bytes; expected a multiple of {size}"));
+            throw new RpcException(new Status(
+                StatusCode.InvalidArgument, $"keys of {query.Keys.Length} bytes; expected up to {IIdleFlows.TakenMax} of {size} bytes"));
         }
         try
         {
@@ -95,6 +104,8 @@ internal sealed class IdleConnectionEnder(
 
         IEnumerable<MemberId> silent = _ranAt.Keys.Except(others.Where((_, i) => results[i] is not null));
         uint knownMs = silent.Select(WithdrawnMs).Concat(answers.Select(answer => answer.KnownMs)).Append(flows.KnownMs).Min();
+        if (UsesArp && knownMs > RepeatedWithinMs)
+            knownMs = uint.MaxValue;
         for (int i = 0; i < idle.Count; i++)
         {
             uint idleMs = uint.MaxValue;

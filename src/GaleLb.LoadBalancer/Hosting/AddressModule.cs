@@ -99,7 +99,10 @@ internal sealed class AddressModule : IAsyncDisposable
         {
             Idle = new IdleConnectionEnder(
                 idle, () => copier is null ? Membership.Empty : cluster.Replica.Status.Membership, cluster.Network, time,
-                logging.CreateLogger<IdleConnectionEnder>());
+                logging.CreateLogger<IdleConnectionEnder>())
+            {
+                UsesArp = options.Failover == AddressFailover.Arp,
+            };
         }
         bool onlyAnnounces = _announcer is not null && copier is null;
         if (options.Failover == AddressFailover.None || onlyAnnounces)

@@ -22,13 +22,20 @@ public sealed class IdleFlowsTests : IDisposable
 
     public void Dispose() => _lab.Dispose();
 
-    [RootFact]
-    public void TryEnd_ConnectionWithoutCopies_ResetsBothEndsUnlessAPacketHasCome()
+    [RootTheory]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public void TryEnd_ConnectionWithoutCopies_ResetsBothEndsUnlessAPacketHasCome(bool isIPv6, bool hasSourceNat)
     {
         _lab.StartServers();
-        using KernelDataPlane plane = Start(_lab.Options(XdpMode.Tc));
+        using KernelDataPlane plane = Start(_lab.Options(XdpMode.Tc) with { SourceNat = hasSourceNat });
+        _lab.Nodes[0].Ip([$"route add {Lab.ClientOne} via {Lab.PrivateOne}", $"route add {Lab.ClientOneSix} via {Lab.PrivateOneSix}"]);
+        NodeRow only = isIPv6 ? Tables.Node(0, Lab.NodeOneSix, generation: 2) : Tables.Node(0, Lab.NodeOne);
+        ServiceRow service = Tables.Service(Service, isIPv6 ? Lab.VipSix : Lab.VipOne, Lab.ServicePort, ring: 1);
+        _lab.Balancer.Do(() => plane.Apply(Tables.Of(2, [service], [Tables.Ring(1, 0)], [only])));
+        Wait.Until(() => _lab.Balancer.Do(() => plane.Status).NextHops.All(hop => hop.Resolved), "the node is resolved");
         using FlowTable table = Table();
-        using TcpClient connection = _lab.Open();
+        using TcpClient connection = _lab.Open(service.Address);
         Take(plane).Should().BeEmpty();
         IReadOnlyList<IdleFlow> idle = [];
         Wait.Until(() => (idle = AgeAndTake()).Count == 1, "the connection is idle");
@@ -88,7 +95,7 @@ public sealed class IdleFlowsTests : IDisposable
     [RootFact]
     public void Take_MoreThanTheLimit_ReturnsTheRestNext()
     {
-        const int Count = IdleFlows.TakenMax + 1_000;
+        const int Count = IIdleFlows.TakenMax + 1_000;
         using KernelDataPlane plane = Start(_lab.Options(XdpMode.Tc) with { EstablishedFlows = 32768 });
         using FlowTable table = Table();
         foreach (FlowRecord flow in Enumerable.Range(1, Count).Select(port => Flow((ushort)port, LongAgo)))
@@ -96,7 +103,7 @@ public sealed class IdleFlowsTests : IDisposable
 
         IReadOnlyList<IdleFlow> first = Take(plane);
 
-        first.Count.Should().BeLessThanOrEqualTo(IdleFlows.TakenMax);
+        first.Count.Should().BeLessThanOrEqualTo(IIdleFlows.TakenMax);
         first.Concat(plane.Idle.Take()).DistinctBy(flow => flow.Slot).Count().Should().Be(Count);
         plane.Idle.HasCandidates.Should().BeFalse();
     }

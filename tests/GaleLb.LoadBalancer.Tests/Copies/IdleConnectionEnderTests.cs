@@ -62,6 +62,21 @@ public sealed class IdleConnectionEnderTests : IAsyncLifetime
         (await RoundAsync()).Should().Equal((500, 0), (Ever, 0));
     }
 
+    [Theory]
+    [InlineData(true, 120_000, 120_000)]
+    [InlineData(true, 120_001, Ever)]
+    [InlineData(false, 120_001, 120_001)]
+    public async Task Round_ReplicaHasBooted_WaitsOnlyForRepeatedSegmentsWithArp(bool usesArp, uint bootedMs, uint knownMs)
+    {
+        _peers[0].Called = _ => new IdleTimes { IdleMs = { 500, Ever }, KnownMs = bootedMs };
+        await using IdleConnectionEnder ender =
+            new(_flows, () => _side.Replica.Membership, _side.Network, _time, new ToldLogger<IdleConnectionEnder>()) { UsesArp = usesArp };
+
+        await ender.RunOnceAsync(CancellationToken.None);
+
+        _flows.Tried.Should().Equal((500, knownMs), (Ever, knownMs));
+    }
+
     [Fact]
     public async Task Round_AnswerIsIncomplete_KnowsNothing()
     {
@@ -102,9 +117,11 @@ public sealed class IdleConnectionEnderTests : IAsyncLifetime
     public void Answer_AnyQuery_NamesTheReplicasThatThisOneReaches() =>
         _ender.Answer(new IdleQuery()).Reached.Should().BeEquivalentTo(_peers.Select(peer => peer.Id.Value));
 
-    [Fact]
-    public void Answer_KeyIsCutOff_IsRefused() =>
-        _ender.Invoking(ender => ender.Answer(new IdleQuery { Keys = ByteString.CopyFrom(new byte[41]) }))
+    [Theory]
+    [InlineData(41)]
+    [InlineData(40 * (IIdleFlows.TakenMax + 1))]
+    public void Answer_KeysAreCutOffOrTooMany_IsRefused(int bytes) =>
+        _ender.Invoking(ender => ender.Answer(new IdleQuery { Keys = ByteString.CopyFrom(new byte[bytes]) }))
             .Should().Throw<RpcException>().Which.StatusCode.Should().Be(StatusCode.InvalidArgument);
 
     private async Task<List<(uint IdleMs, uint KnownMs)>> RoundAsync()
