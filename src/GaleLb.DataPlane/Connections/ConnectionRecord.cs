@@ -20,6 +20,9 @@ public readonly record struct ConnectionRecord
     /// <summary>The name, also of a service that was just removed. Null if this process has never known it.</summary>
     public string? Service { get; init; }
 
+    /// <summary>The group that owned the service; null for none.</summary>
+    public string? Group { get; init; }
+
     public GaleAddress ServiceAddress { get; init; }
 
     public ushort ServicePort { get; init; }

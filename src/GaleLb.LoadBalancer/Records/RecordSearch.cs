@@ -70,13 +70,11 @@ internal sealed class RecordSearch(RecentRecords recent, Func<LostRecords> lost)
     private sealed class Filter
     {
         private readonly RecordQuery _query;
-        private readonly HashSet<string?> _services;
         private readonly UInt128 _network, _mask;
 
         public Filter(RecordQuery query)
         {
             _query = query;
-            _services = [.. query.Services];
             if (query.Client.Length == 0)
                 return;
             IPNetwork clients = IPNetwork.Parse(query.Client);
@@ -89,9 +87,10 @@ internal sealed class RecordSearch(RecentRecords recent, Func<LostRecords> lost)
         {
             if (_query.SourcePort != 0 && record.SourcePort != _query.SourcePort)
                 return false;
-            if (_query.Node.Length > 0 && record.Node != _query.Node)
-                return false;
-            return (NumberOf(record.ClientAddress) & _mask) == _network && (_query.AllServices || _services.Contains(record.Service));
+            bool hasNames = Has(record.Node, _query.Node) && Has(record.Service, _query.Service) && Has(record.Group, _query.Group);
+            return hasNames && (NumberOf(record.ClientAddress) & _mask) == _network;
+
+            static bool Has(string? name, string wanted) => wanted.Length == 0 || name == wanted;
         }
 
         private static UInt128 NumberOf(GaleAddress address) => new(

@@ -76,12 +76,7 @@ internal sealed class ConnectionLogApi(StateReader states, PeerSurvey survey, Re
                 $"The token is limited to the group {group}, which has no service {name}.");
         }
 
-        if (name.Length > 0)
-            query.Services.Add(name);
-        else if (group is not null)
-            query.Services.Add(services.Select(service => service.Name));
-        else
-            query.AllServices = true;
+        (query.Service, query.Group) = (name, group ?? "");
         if (services.Any(service => service.LogConnections))
             return null;
         return name.Length > 0 ? $"there is no service {name} with log_connections" : "no service has log_connections";

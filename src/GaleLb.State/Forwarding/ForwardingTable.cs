@@ -152,6 +152,9 @@ public sealed record ServiceRow(
     /// <summary>Whether replicas write a record of each connection.</summary>
     public bool LogConnections { get; init; }
 
+    /// <summary>The group that may read these records; null for none. It is not a part of the digest.</summary>
+    public string? LogGroup { get; init; }
+
     public bool Has(int port) => port >= Port && port <= LastPort;
 
     /// <summary>

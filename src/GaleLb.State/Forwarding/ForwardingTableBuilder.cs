@@ -90,6 +90,7 @@ public sealed class ForwardingTableBuilder
                     IdleTimeoutMs = defined.IdleTimeoutMs,
                     ClientLimits = defined.ClientLimits,
                     LogConnections = defined.LogConnections,
+                    LogGroup = defined is { LogConnections: true, Group.Length: > 0 } ? defined.Group : null,
                 });
             }
         }

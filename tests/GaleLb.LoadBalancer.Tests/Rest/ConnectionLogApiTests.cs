@@ -72,7 +72,7 @@ public sealed class ConnectionLogApiTests
         {
             RecentRecords recent = new(capacity: 2, time);
             RecordSearch search = new(recent, () => new LostRecords(1, 2));
-            RecordQuery query = new() { AllServices = true, Limit = 3 };
+            RecordQuery query = new() { Limit = 3 };
             query.After[(await search.FindAsync(query, CancellationToken.None)).Run] = 0;
             time.Advance(TimeSpan.FromHours(1));
             recent.Add([.. numbers.SelectMany(number => Numbered(number, 1))]);
@@ -86,7 +86,11 @@ public sealed class ConnectionLogApiTests
         await using TenantCluster cluster = await TenantCluster.StartAsync();
         (await cluster.PutAsync("plain", TenantCluster.Service("cart", 81, "log_connections = true"))).Should().BeEmpty();
         ConnectionRecord[] records = Numbered(0, 3);
-        cluster.Api.Records.Recent.Add([records[0], records[1] with { Service = "cart" }, records[2] with { Service = null }]);
+        cluster.Api.Tables.Reconcile();
+        ConnectionRecord own =
+            records[1] with { Service = "cart", Group = cluster.Api.Tables.View.Table.Services.Single(row => row.Name == "cart").LogGroup };
+        ConnectionRecord ofFormerOwner = records[0] with { Service = "cart" };
+        cluster.Api.Records.Recent.Add([ofFormerOwner, own, records[2] with { Service = null }]);
 
         NumbersOf(await cluster.SendAsync("operator", "GET", "connections/log")).Should().Be("012");
         NumbersOf(await cluster.SendAsync("plain", "GET", "connections/log")).Should().Be("1");
