@@ -23,6 +23,7 @@ internal static partial class LoadBalancerSchema
 
         public static readonly ConfigurationKey<int> RecentRecords = Section.Key("recent_records", ValueKinds.Integer(1024, 1_000_000),
             "100000", (o, v) => o with { RecentRecords = v },
-            "Number of records that stay in memory, for galectl connections and while the output is blocked.");
+            "Number of records that stay in memory, for galectl connections and while the output is blocked. "
+            + "Below 30000, a burst can lose records.");
     }
 }
