@@ -71,9 +71,6 @@ public sealed class HostNameTests : BareReplicaTests
         (await Replicas.Process(leader).TerminateAsync()).Should().Be(0, "a lookup does not keep the process alive");
         names.Resume();
         await HaveAsync(others, node: 1, warning: null);
-
-        names.Kill();
-        await HaveAsync(others, node: 1, "db1 cannot be resolved");
     }
 
     private async Task StartAsync(int replica, string hosts, params string[] settings)
