@@ -53,7 +53,9 @@ internal sealed class ServiceRequestParser(
         RefuseCollision(service);
         uint stateVersion = state().StateVersion;
         return service.For(stateVersion)
-            ?? throw Problem.TooNew(ServiceKeys.All.Keys.MaxBy(key => key.StateVersionMinOf(service))!.Name);
+            ?? throw Problem.TooNew(service.HealthCheck?.StateVersionMin > ServiceKeys.All.StateVersionMinOf(service)
+                ? "check"
+                : ServiceKeys.All.Keys.MaxBy(key => key.StateVersionMinOf(service))!.Name);
     }
 
     /// <summary>Refuses a change in the policy that another value beside the policy would override.</summary>

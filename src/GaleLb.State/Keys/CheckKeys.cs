@@ -199,14 +199,12 @@ public static class CheckKeys
         tag: 20, "interval", new DurationKind(100, ServiceCheck.IntervalMsMax), c => c.IntervalMs, (c, v) => c with { IntervalMs = v })
     {
         Help = "Interval between two checks of a node by one replica.",
-        ValueSince = SinceOfTimes,
     });
 
     public static readonly Key<ServiceCheck> Timeout = All.Add<long>(new(
         tag: 21, "timeout", new DurationKind(10, ServiceCheck.IntervalMsMax), c => c.TimeoutMs, (c, v) => c with { TimeoutMs = v })
     {
         Help = "Time after which a check without a result has failed. It can be longer than interval.",
-        ValueSince = SinceOfTimes,
     });
 
     public static readonly Key<ServiceCheck> Rise = All.Add<long>(new(
@@ -250,9 +248,6 @@ public static class CheckKeys
     });
 
     private static bool CanFallBack(ServiceCheck check) => check.Type is CheckType.Tcp or CheckType.Http;
-
-    /// <summary>Both keys ask this, because either can have its default.</summary>
-    private static uint SinceOfTimes(ServiceCheck check) => check.TimeoutMs > check.IntervalMs ? StateVersions.LongCheckTimeouts : 1;
 
     private static uint SinceOf(CheckType type) => type switch
     {

@@ -76,7 +76,7 @@ internal sealed record DefinitionChange(
     private static CommandAnswer? Check(Transition t, ServiceDefinition service, List<ServiceDefinition> others)
     {
         string prefix = $"services.{service.Name}.";
-        if (service.Check() is { } wrong)
+        if (service.Check(t.State.StateVersion) is { } wrong)
             return t.Invalid(prefix + wrong.Field, wrong.Message);
         if (AddressRules.CheckService(t, service, prefix + "addresses") is { } taken)
             return taken;

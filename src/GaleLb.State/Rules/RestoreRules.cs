@@ -50,7 +50,7 @@ internal static class RestoreRules
             return t.Invalid("body", $"at most {ForwardingTable.NodesMax - 1} nodes are possible");
         foreach (ServiceRecord service in saved.Services.Values)
         {
-            if (service.Definition.Check() is { } wrong)
+            if (service.Definition.Check(t.State.StateVersion) is { } wrong)
                 return t.Invalid($"services.{service.Name}.{wrong.Field}", wrong.Message);
             if (AddressRules.CheckSources(t, service.Definition, $"services.{service.Name}.addresses") is { } taken)
                 return taken;

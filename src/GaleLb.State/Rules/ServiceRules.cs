@@ -96,7 +96,7 @@ internal static class ServiceRules
 
     private static CommandAnswer? Check(Transition t, ServiceDefinition definition)
     {
-        if (definition.Check() is { } wrong)
+        if (definition.Check(t.State.StateVersion) is { } wrong)
             return t.Invalid(wrong.Field, wrong.Message);
         if (AddressRules.CheckService(t, definition, "addresses") is { } taken)
             return taken;

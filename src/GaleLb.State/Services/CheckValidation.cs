@@ -15,10 +15,15 @@ internal static class CheckValidation
     private const int TotalMax = 4096;
 
     /// <summary>Stored answers have the field of the first fault, so the order of released rules never changes.</summary>
-    public static Fault? FindFault(ServiceCheck check) =>
+    public static Fault? FindFault(ServiceCheck check, uint stateVersion) =>
         InValues(check) ?? InTexts(check) ?? InType(check) ?? InSteps(check) ?? InRequest(check) ?? InQuery(check)
-        ?? InFileNames(check) ?? InFiles(check) ?? CheckKeys.Interval.Check(check) ?? CheckKeys.All.FindFault(check)
-        ?? InFallback(check) ?? InPostgreSql(check);
+        ?? InFileNames(check) ?? InFiles(check) ?? CheckKeys.Interval.Check(check) ?? InTimes(check, stateVersion)
+        ?? CheckKeys.All.FindFault(check) ?? InFallback(check) ?? InPostgreSql(check);
+
+    private static Fault? InTimes(ServiceCheck check, uint stateVersion) =>
+        stateVersion < StateVersions.LongCheckTimeouts && check.TimeoutMs > check.IntervalMs
+            ? ("timeout", $"from 10 ms to the interval of {check.IntervalMs} ms expected, not {check.TimeoutMs} ms")
+            : null;
 
     private static Fault? InPostgreSql(ServiceCheck check) => check switch
     {

@@ -173,16 +173,20 @@ public sealed record ServiceCheck
             .Select(key => (key.Name, key.TextIn(this)));
 
     /// <summary>Whether the check has more than state version 6 and the nodes of its release know. Its times do not count.</summary>
-    public bool IsExtended => CheckKeys.All.StateVersionMinOf(this with { TimeoutMs = IntervalMs }) > StateVersions.Checks;
+    public bool IsExtended => CheckKeys.All.StateVersionMinOf(this) > StateVersions.Checks;
 
     /// <summary>The first state version that can store this check.</summary>
-    public uint StateVersionMin => Math.Max(StateVersions.Checks, CheckKeys.All.StateVersionMinOf(this));
+    public uint StateVersionMin => Math.Max(TimesVersionMin, CheckKeys.All.StateVersionMinOf(this));
+
+    /// <summary>The first state version whose rules accept the times. Every encoding of a check can express them.</summary>
+    internal uint TimesVersionMin => TimeoutMs > IntervalMs ? StateVersions.LongCheckTimeouts : StateVersions.Checks;
 
     /// <summary>Returns the check for which each refused connection is a failure.</summary>
     public ServiceCheck WithoutFallback() => HasFallback ? this with { FallbackPort = 0, RefusalGraceMs = 0, PortOptional = false } : this;
 
     /// <summary>Returns the invalid field and the reason; null if the check is valid.</summary>
-    public (string Field, string Message)? Check() => CheckValidation.FindFault(this);
+    public (string Field, string Message)? Check(uint stateVersion = ClusterState.StateVersionMax) =>
+        CheckValidation.FindFault(this, stateVersion);
 
     public string StatusText => new StatusRange(StatusFirst, StatusLast).ToString();
 

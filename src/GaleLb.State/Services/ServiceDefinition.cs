@@ -107,18 +107,20 @@ public sealed partial record ServiceDefinition(
 
     /// <summary>The first state version that can store this definition.</summary>
     public uint StateVersionMin =>
-        Math.Max(ServiceKeys.All.StateVersionMinOf(this), TargetPortSet == (TargetPort != Port) ? 1 : StateVersions.TargetPortSet);
+        Math.Max(KeysVersionMin, TargetPortSet == (TargetPort != Port) ? 1 : StateVersions.TargetPortSet);
+
+    private uint KeysVersionMin => Math.Max(ServiceKeys.All.StateVersionMinOf(this), HealthCheck?.TimesVersionMin ?? 1);
 
     /// <summary>Returns the definition as a state version can store it; null if it would become a different service.</summary>
     public ServiceDefinition? For(uint stateVersion)
     {
-        if (stateVersion < ServiceKeys.All.StateVersionMinOf(this))
+        if (stateVersion < KeysVersionMin)
             return null;
         return stateVersion >= StateVersions.TargetPortSet ? this : this with { TargetPortSet = TargetPort != Port };
     }
 
     /// <summary>Returns the invalid field and the reason; null if the service can be added.</summary>
-    public (string Field, string Message)? Check()
+    public (string Field, string Message)? Check(uint stateVersion = ClusterState.StateVersionMax)
     {
         if (NameRules.CheckService(Name) is { } name)
             return ("name", name);
@@ -159,7 +161,7 @@ public sealed partial record ServiceDefinition(
             return ofNodes;
         if (CheckPolicy() is { } policy)
             return policy;
-        if (HealthCheck?.Check() is { } check)
+        if (HealthCheck?.Check(stateVersion) is { } check)
             return ($"check.{check.Field}", check.Message);
         return CheckPortFault is { } fault ? ("check.port", fault) : ServiceKeys.All.FindFault(this);
     }

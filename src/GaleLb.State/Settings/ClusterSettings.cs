@@ -64,7 +64,7 @@ public sealed record ClusterSettings(NodeHealthSettings NodeHealth, ImmutableArr
             return ("services", $"at most {ForwardingTable.ServicesMax} services are possible, not {Services.Length}");
         for (int i = 0; i < Services.Length; i++)
         {
-            if (Services[i].Check() is { } service)
+            if (Services[i].Check(stateVersion) is { } service)
                 return ($"services.{Services[i].Name}.{service.Field}", service.Message);
             for (int j = 0; j < i; j++)
             {

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using GaleLb.State.Commands;
+using GaleLb.State.Services;
 using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Tests.Rules;
@@ -35,5 +36,18 @@ public sealed class ReleasedRulesTests
         }
 
         Convert.ToHexStringLower(hash.GetCurrentHash())[..16].Should().Be(digest);
+    }
+
+    [Theory]
+    [InlineData(7, 1_000, true)]
+    [InlineData(7, 999, false)]
+    [InlineData(8, 999, true)]
+    public void Apply_IntervalBelowTheDefaultTimeout_IsRefusedBeforeVersion8(uint version, long interval, bool isOk)
+    {
+        ServiceDefinition db = Cluster.Service("db", 5432) with { HealthCheck = new() { IntervalMs = interval } };
+        Command[] commands = [new AddService(db), new ApplySettings(new(new(), [db]), [], Prune: false, Force: true)];
+
+        foreach (Command command in commands)
+            Cluster.BootstrappedAt(version).Apply(command).IsOk.Should().Be(isOk);
     }
 }
