@@ -60,6 +60,9 @@ internal sealed class NodeAgent(
     /// <summary>That of the configuration for which the checks have a result.</summary>
     private ulong _checksIndex;
 
+    /// <summary>That of the configuration whose checks run.</summary>
+    private ulong _runningIndex;
+
     /// <summary>Shows whether the heartbeat loop is running.</summary>
     public LoopProgress Progress { get; } = new(time);
 
@@ -255,13 +258,16 @@ internal sealed class NodeAgent(
         lock (_reporting)
         {
             // Results that have arrived meanwhile name the former index. They must not reach a new stream, nor be the last of an old one.
-            (_events, _checksIndex) = (events, config.ChecksIndex);
+            (_events, _runningIndex) = (events, config.ChecksIndex);
             return Queue(checks.Latest);
         }
     }
 
     private ServiceReport Queue(ServiceReport report)
     {
+        // The former index makes a pending change wait for the missing results.
+        if (report.Awaited.IsEmpty)
+            _checksIndex = _runningIndex;
         report = WithUnheld(report) with { ChecksIndex = _checksIndex };
         _events.Writer.TryWrite(new NodeEvent.Reported(report));
         return report;

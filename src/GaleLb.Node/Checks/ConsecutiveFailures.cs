@@ -21,6 +21,25 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
     /// <param name="services">The names of the checked services; empty for the node as a whole.</param>
     public ServiceReport Count(ServiceReport result, ImmutableArray<string> services)
     {
+        ServiceReport report = CountFinished(result, services);
+        // A service keeps its state until it has a result. Without one, it asks for a drain, which is neither a pass nor a failure.
+        string[] draining = [.. result.Awaited.Where(service => !_failures.ContainsKey(service) || _draining.Contains(service))];
+        ImmutableArray<string> awaited = [.. result.Awaited.Where(service => _failures.GetValueOrDefault(service) >= fall).Union(draining)];
+        if (awaited.IsEmpty)
+            return report with { Awaited = [] };
+        report = report with
+        {
+            NotServing = [.. report.NotServing.Union(awaited)],
+            Draining = [.. report.Draining.Union(draining)],
+            Detail = string.Join("; ", awaited.Select(service => $"the check of {service} still runs").Prepend(report.Detail).Except([""])),
+            Awaited = awaited,
+        };
+        bool allHaveFailed = report.NotServing.Length - report.Draining.Length == services.Length;
+        return allHaveFailed ? report with { Status = ServingStatus.NotServing, NotServing = [] } : report;
+    }
+
+    private ServiceReport CountFinished(ServiceReport result, ImmutableArray<string> services)
+    {
         if (services.IsEmpty)
             services = [""];
         ImmutableArray<string> failing = result.Status == ServingStatus.Serving ? result.NotServing : services;

@@ -14,6 +14,9 @@ internal sealed class NewPortCheck(IServiceCheck check, ImmutableArray<PortTarge
     /// <summary>A port is tried only while it refuses, because some servers block clients that say nothing.</summary>
     private volatile (PortTarget Port, CheckResult Result)[] _refused = [.. ports.Select(port => (port, CheckResult.Passed))];
 
+    /// <summary>How long a silent port can delay a round; null for the whole timeout.</summary>
+    public (TimeSpan Wait, TimeProvider Time)? Limit { get; init; }
+
     public ImmutableArray<PortTarget> Closed => [.. _refused.Select(one => one.Port)];
 
     public async Task<ServiceReport> CheckAsync(CancellationToken cancellationToken)
@@ -47,8 +50,10 @@ internal sealed class NewPortCheck(IServiceCheck check, ImmutableArray<PortTarge
 
     private async Task TryPortsAsync(CancellationToken timeout)
     {
+        using CancellationTokenSource limit = Limit is var (wait, time) ? new(wait, time) : new();
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, timeout);
         (PortTarget Port, CheckResult Result)[] results = await Task.WhenAll(
-            _refused.Select(async one => (one.Port, await ServiceProbe.ConnectAsync(one.Port.EndPoint, own, timeout))));
+            _refused.Select(async one => (one.Port, await ServiceProbe.ConnectAsync(one.Port.EndPoint, own, either.Token))));
         // Silence proves nothing: a firewall may admit only the replicas there.
         _refused = [.. results.Where(one => one.Result.Outcome == CheckOutcome.Failed)];
     }

@@ -31,7 +31,7 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
     /// <summary>The last result of the check that <see cref="UseAsync"/> has started.</summary>
     public ServiceReport Latest => _running!.Latest;
 
-    /// <summary>Starts the check for these services, unless it is already running, and waits for its first result.</summary>
+    /// <summary>Starts the check for these services, unless it is already running, and waits for its first round.</summary>
     /// <param name="own">The node's own address.</param>
     public async Task<ServiceReport> UseAsync(
         IReadOnlyCollection<ServiceConfig> services, IPAddress own, CancellationToken cancellationToken)
@@ -79,7 +79,10 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
             },
         };
         ImmutableArray<string> services = [.. _ports.Select(port => port.Service)];
-        NewPortCheck withNewPorts = new(check, _newPorts, _own);
+        NewPortCheck withNewPorts = new(check, _newPorts, _own)
+        {
+            Limit = settings.Timeout > settings.Interval ? (settings.Interval, time) : null,
+        };
         return new Running(withNewPorts, settings, time, Count, changed);
 
         ServiceReport Count(ServiceReport result) =>

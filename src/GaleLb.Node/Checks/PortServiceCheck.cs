@@ -11,24 +11,25 @@ namespace GaleLb.Node.Checks;
 internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, ServiceProbe probe, ImmutableArray<PortRange> proxyPorts)
     : IServiceCheck
 {
-    private CheckResult[]? _last;
+    private CheckResult?[]? _last;
 
-    /// <summary>Runs all rounds but the first, which needs every result. Null if each round waits for all its checks.</summary>
+    /// <summary>Null if each round waits for all its checks.</summary>
     public SlowProbes? Slow { get; init; }
 
     public async Task<ServiceReport> CheckAsync(CancellationToken cancellationToken)
     {
         // Several services may use the same port in the same way.
         PortTarget[] ports = [.. targets.Select(Resolve).Distinct()];
-        if (Slow is null || _last is null || ports.Length == 1)
-        {
-            _last = await Task.WhenAll(ports.Select(port => probe.RunAsync(ProbeOf(port), cancellationToken)));
-            return ReportOf(ports, _last);
-        }
+        if (Slow is null)
+            return ReportOf(ports, await Task.WhenAll(ports.Select(port => probe.RunAsync(ProbeOf(port), cancellationToken))));
 
         CheckResult?[] results = await Slow.RunAsync([.. ports.Select(ProbeOf)], cancellationToken);
-        _last = [.. results.Zip(_last, (result, last) => result ?? last)];
-        return ReportOf(ports, _last) with { Unfinished = ServicesAt([.. ports.Where((_, i) => results[i] is null)]) };
+        _last = [.. results.Zip(_last ?? results, (result, last) => result ?? last)];
+        return ReportOf(ports, [.. _last.Select(result => result ?? CheckResult.Passed)]) with
+        {
+            Unfinished = ServicesAt([.. ports.Where((_, i) => results[i] is null)]),
+            Awaited = ServicesAt([.. ports.Where((_, i) => _last[i] is null)]),
+        };
     }
 
     private ServiceReport ReportOf(PortTarget[] ports, CheckResult[] results)

@@ -16,6 +16,9 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     /// <summary>The services whose check still runs. The report repeats their last result.</summary>
     public ImmutableArray<string> Unfinished { get; init; } = [];
 
+    /// <summary>The services whose first check in this configuration still runs.</summary>
+    public ImmutableArray<string> Awaited { get; init; } = [];
+
     /// <summary>Names the services and checks that the report is for, as the cluster's configuration does.</summary>
     public ulong ChecksIndex { get; init; }
 
@@ -34,7 +37,8 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     }
 
     /// <summary>Whether two reports have the same state. The text of the reason is ignored.</summary>
-    public bool IsAlike(ServiceReport other) => HasSameHealth(other) && ChecksIndex == other.ChecksIndex && Warning == other.Warning;
+    public bool IsAlike(ServiceReport other) =>
+        HasSameHealth(other) && (ChecksIndex, Warning, Awaited.IsEmpty) == (other.ChecksIndex, other.Warning, other.Awaited.IsEmpty);
 
     private bool HasSameHealth(ServiceReport other) =>
         Status == other.Status && NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining);

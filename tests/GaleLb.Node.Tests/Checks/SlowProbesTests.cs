@@ -75,6 +75,33 @@ public sealed class SlowProbesTests
         (await round)[0]!.Value.Detail.Should().Contain("answer in time");
     }
 
+    [Fact]
+    public async Task Use_SlowFirstCheck_AsksForADrainUntilItPassesButNotAfterOtherChanges()
+    {
+        using ProbedServer server = new();
+        ManualTime time = new();
+        HealthCheckOptions settings = new() { Interval = Interval, Timeout = TimeSpan.FromDays(30), Fall = 1 };
+        await using NodeChecks checks = new(TestOptions.Create() with { HealthCheck = settings }, time, _ => { }, _ => { });
+        ServiceConfig db = new(Service("db", server.EndPoint.Port)) { Check = new() { Type = "tcp", Expect = "+" } };
+
+        Task first = checks.UseAsync([db], IPAddress.Loopback, CancellationToken.None);
+        using Socket slow = await server.AcceptAsync();
+        time.Advance(Interval);
+        await first;
+        (checks.Latest is { Status: ServingStatus.Serving, Draining: ["db"], Awaited: ["db"] }).Should().BeTrue();
+
+        await slow.SendAsync("+"u8.ToArray());
+        while (checks.Latest is not { Status: ServingStatus.Serving, NotServing: [], Awaited: [] })
+            await Task.Yield();
+
+        Task second = checks.UseAsync([db, new(db) { Name = "new" }], IPAddress.Loopback, CancellationToken.None);
+        using Socket again = await server.AcceptAsync();
+        await time.UntilAsync(() => time.NextDue <= Interval);
+        time.Advance(Interval);
+        await second;
+        (checks.Latest is { NotServing: ["new"], Draining: ["new"], Awaited: ["new"] }).Should().BeTrue();
+    }
+
     private static ServiceConfig Service(string name, int port) =>
         new() { Name = name, Protocol = "tcp", Forwarding = "l4", TargetPort = (uint)port };
 }
