@@ -23,6 +23,8 @@ internal sealed class ProbeConnection(Socket socket, CancellationToken timeout) 
     private byte[] _buffer = new byte[512];
     private int _start, _end;
 
+    public CancellationToken Timeout => timeout;
+
     public bool IsUdp => _stream is null;
 
     /// <summary>The server, if the UDP socket is not connected and so receives from any address.</summary>

@@ -125,7 +125,7 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         finally
         {
             _ = connection.HasTimedOut && postgreSql?.CancelRequest is { } request
-                ? CancelAndCloseAsync(target, request, connection)
+                ? CancelAndCloseAsync(target, credentials, request, connection)
                 : connection.CloseAsync(time);
         }
     }
@@ -134,7 +134,7 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
     /// PostgreSQL goes on with a query whose client has left, so checks that wait for a lock would use up its connections. PgBouncer passes
     /// the request on only while the client is connected.
     /// </summary>
-    private async Task CancelAndCloseAsync(ProbeTarget target, byte[] request, ProbeConnection waiting)
+    private async Task CancelAndCloseAsync(ProbeTarget target, Credentials credentials, byte[] request, ProbeConnection waiting)
     {
         try
         {
@@ -145,10 +145,10 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
             using ProbeConnection second = new(socket, limit.Token);
             if (target.ExpectsHeader)
                 await second.SendAsync(ProxyHeader.Local);
-            await second.SendAsync(request);
-            await second.ReceiveAsync();
+            await new PostgreSqlProbe(target, credentials, second).CancelAsync(request);
         }
-        catch (Exception error) when (error is IOException or SocketException or OperationCanceledException)
+        catch (Exception error)
+            when (error is IOException or SocketException or OperationCanceledException or AuthenticationException or InvalidDataException)
         {
             // The check has failed already, and the next one reports a server that takes no connections.
         }

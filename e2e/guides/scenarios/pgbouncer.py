@@ -72,7 +72,8 @@ CERTIFICATE: Check = {**TLS, "user": "db", "password_file": None, "cert_file": "
 NO_LOGIN: Check = {"login": False, "password_file": None}
 SLOW: Check = {"query": "SELECT pg_sleep(3)", "interval": "500ms"}
 RIGHT: list[Check] = [
-    {}, {"user": "hashed"}, {"user": "plain"}, {"user": "trusted", "password_file": None}, {**TLS, "query": "SELECT 1", "expect": "1"},
+    {}, {"user": "hashed"}, {**TLS, "user": "plain"}, {"user": "trusted", "password_file": None},
+    {**TLS, "query": "SELECT 1", "expect": "1"},
     {"tls": True, "verify": False}, NO_LOGIN, {**NO_LOGIN, **TLS}, {**NO_LOGIN, "user": "trusted"},
 ]
 WRONG: list[tuple[int, Check, str]] = [
@@ -81,6 +82,7 @@ WRONG: list[tuple[int, Check, str]] = [
     (DIRECT, {"database": "shop"}, 'database "shop" does not exist'),
     (POOLED, {"database": "shop"}, "no such database: shop"),
     (DIRECT, {"password_file": None}, "asks for a password"),
+    (DIRECT, {"user": "plain"}, "only with tls = true"),
     (DIRECT, {**NO_LOGIN, "user": "stranger"}, "no pg_hba.conf entry"),
     (DIRECT, {**TLS, "host": "other"}, "not valid for other"),
     (POOLED, {"query": "SELECT 1/0"}, "division by zero"),

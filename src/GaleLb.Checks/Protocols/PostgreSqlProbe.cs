@@ -58,6 +58,16 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
         }
     }
 
+    /// <summary>Sends the <see cref="CancelRequest"/> of another connection, and waits for the server to close this one.</summary>
+    /// <exception cref="InvalidDataException">The server does not offer the TLS that the check demands.</exception>
+    public async Task CancelAsync(byte[] request)
+    {
+        if (_check.Tls)
+            await EncryptAsync();
+        await connection.SendAsync(request);
+        await connection.ReceiveAsync();
+    }
+
     private async Task EncryptAsync()
     {
         await connection.SendAsync(WithLength(Bytes(TlsCode)));
@@ -90,6 +100,8 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
         {
             case Cleartext or Md5 or Sasl when credentials.Password.Length == 0:
                 throw new InvalidDataException("asks for a password; password_file, or login = false, was expected in the check");
+            case Cleartext when !_check.Tls:
+                throw new InvalidDataException("asks for the password in the clear, which the check sends only with tls = true");
             case Cleartext:
                 connection.Text.Hide(credentials.Password);
                 return SendAsync(Password, Bytes($"{credentials.Password}\0"));
@@ -108,7 +120,7 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
     {
         ScramLogin scram = new(credentials.Password);
         await SendAsync(Password, [.. Bytes($"{ScramLogin.Name}\0"), .. Bytes(scram.First.Length), .. Bytes(scram.First)]);
-        (string answer, string confirmation) = scram.Prove(await ReadStepAsync(SaslContinue));
+        (string answer, string confirmation) = await scram.ProveAsync(await ReadStepAsync(SaslContinue), connection.Timeout);
         connection.Text.HideWhole(Bytes(answer));
         await SendAsync(Password, Bytes(answer));
         if ((await ReadStepAsync(SaslFinal)).Split(',')[0] != confirmation)

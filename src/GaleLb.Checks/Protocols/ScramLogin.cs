@@ -13,6 +13,9 @@ internal sealed class ScramLogin(string password)
     /// <summary>The server chooses this work, and the timeout cannot interrupt it. The default of PostgreSQL is 4096.</summary>
     private const int IterationsMax = 100_000;
 
+    private static readonly SaltedPasswords Passwords = new(capacity: 8192, (text, salt, iterations) =>
+        Rfc2898DeriveBytes.Pbkdf2(text, salt, iterations, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes));
+
     private readonly string _nonce = RandomNumberGenerator.GetHexString(36);
 
     /// <summary>It has no user, because PostgreSQL takes that from the startup message.</summary>
@@ -20,10 +23,10 @@ internal sealed class ScramLogin(string password)
 
     /// <summary>Returns the answer to the server's first message, and the last message of a server that knows the password.</summary>
     /// <exception cref="InvalidDataException">The message is wrong.</exception>
-    public (string Answer, string Confirmation) Prove(string challenge)
+    public async Task<(string Answer, string Confirmation)> ProveAsync(string challenge, CancellationToken timeout)
     {
         (string nonce, byte[] salt, int iterations) = Parse(challenge);
-        byte[] salted = Rfc2898DeriveBytes.Pbkdf2(password, salt, iterations, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
+        byte[] salted = await Passwords.GetAsync(password, salt, iterations, timeout);
         // "biws" is "n,," in Base64.
         string answer = $"c=biws,r={nonce}";
         byte[] dialogue = Encoding.UTF8.GetBytes($"n=,r={_nonce},{challenge},{answer}");

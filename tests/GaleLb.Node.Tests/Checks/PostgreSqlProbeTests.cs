@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using GaleLb.Checks;
 using GaleLb.Node.Tests.Support;
@@ -17,13 +19,19 @@ public sealed class PostgreSqlProbeTests : IDisposable
     private static readonly ServiceCheck Login = Trusted with { PasswordFile = "db" };
 
     private readonly ProbedServer _server = new();
+    private SslStream? _secure;
 
     public PostgreSqlProbeTests() => _server.WriteSecret("db", "pencil");
 
-    public void Dispose() => _server.Dispose();
+    private Stream Wire => (Stream?)_secure ?? _server.Stream;
+
+    public void Dispose()
+    {
+        _secure?.Dispose();
+        _server.Dispose();
+    }
 
     [Theory]
-    [InlineData("R\0\0\0\u0003", "pencil\0")]
     [InlineData("R\0\0\0\u0005salt", "md59879ca424281fd78253c396d1a98876f\0")]
     public async Task Run_ServerAsksForAPassword_LogsInAndOut(string request, string answer)
     {
@@ -86,7 +94,8 @@ public sealed class PostgreSqlProbeTests : IDisposable
     [Fact]
     public async Task Run_ServerRepeatsAPartOfThePassword_HidesIt()
     {
-        await StartAsync(Login, "R\0\0\0\u0003", "EMnot penci\0\0");
+        await StartWithTlsAsync(Login, "R\0\0\0\u0003", "EMnot penci\0\0");
+        (await ReceiveAsync("p")).Should().Be("pencil\0");
 
         (await _server.Result).Detail.Should().EndWith("\"not ***\"");
     }
@@ -162,6 +171,51 @@ public sealed class PostgreSqlProbeTests : IDisposable
         (await _server.ReadAsync("\u0003")).Should().Be("\u0016\u0003");
     }
 
+    [Fact]
+    public async Task Run_ClearPasswordWithoutTls_SendsNothing()
+    {
+        await StartAsync(Login, "R\0\0\0\u0003");
+
+        await EndsWithAsync("* in the clear, * only with tls = true");
+        (await _server.ReadAsync()).Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Run_QueryWithTlsOutlastsTheTimeout_CancelsItWithTls()
+    {
+        await StartWithTlsAsync(Trusted with { Query = "SELECT 1" }, Accepted, "K12345678", "ZI");
+        await ReceiveAsync("Q");
+        await _server.TimeOutAsync();
+
+        await using NetworkStream second = new(await _server.AcceptAsync(), ownsSocket: true);
+        await using SslStream secure = await EncryptAsync(second);
+        byte[] request = new byte[16];
+        await secure.ReadExactlyAsync(request);
+        request.Should().EndWith("12345678"u8.ToArray());
+    }
+
+    private static async Task<SslStream> EncryptAsync(Stream plain)
+    {
+        byte[] request = new byte[8];
+        await plain.ReadExactlyAsync(request);
+        request.Should().Equal(0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f);
+        await plain.WriteAsync("S"u8.ToArray());
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using X509Certificate2 certificate = new CertificateRequest("CN=db", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        SslStream secure = new(plain);
+        await secure.AuthenticateAsServerAsync(certificate);
+        return secure;
+    }
+
+    private async Task StartWithTlsAsync(ServiceCheck check, params string[] messages)
+    {
+        await _server.BeginAsync(check with { Tls = true, Verify = false });
+        _secure = await EncryptAsync(_server.Stream);
+        await ReceiveAsync("");
+        await SendAsync(messages);
+    }
+
     /// <param name="detail">Empty for a check that passes.</param>
     private async Task EndsWithAsync(string detail)
     {
@@ -179,16 +233,16 @@ public sealed class PostgreSqlProbeTests : IDisposable
     }
 
     /// <summary>Inserts the length after the type of each message.</summary>
-    private Task SendAsync(params string[] messages) =>
-        _server.WriteAsync(string.Concat(messages.Select(message => message.Insert(1, $"\0\0\0{(char)(message.Length + 3)}"))));
+    private async Task SendAsync(params string[] messages) => await Wire.WriteAsync(
+        Encoding.Latin1.GetBytes(string.Concat(messages.Select(message => message.Insert(1, $"\0\0\0{(char)(message.Length + 3)}")))));
 
     private async Task<string> ReceiveAsync(string type)
     {
         byte[] head = new byte[type.Length + 4];
-        await _server.Stream.ReadExactlyAsync(head);
+        await Wire.ReadExactlyAsync(head);
         Encoding.Latin1.GetString(head, 0, type.Length).Should().Be(type);
         byte[] body = new byte[BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(type.Length)) - 4];
-        await _server.Stream.ReadExactlyAsync(body);
+        await Wire.ReadExactlyAsync(body);
         return Encoding.Latin1.GetString(body);
     }
 }
