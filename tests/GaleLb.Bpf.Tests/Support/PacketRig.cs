@@ -9,7 +9,7 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.Bpf.Tests.Support;
 
 /// <summary>The loaded BPF object with small flow tables. Its maps are cleared between cases. Needs root.</summary>
-public class PacketRig : IDisposable
+public partial class PacketRig : IDisposable
 {
     public const uint FlowSets = 256;
 
@@ -275,61 +275,6 @@ public class PacketRig : IDisposable
 
     /// <summary>Whether a program runs in TC, where BPF_PROG_TEST_RUN accepts no frame that is too short for its IP header.</summary>
     public bool IsInTc(string program) => program == GaleObject.TcPrivate || _hook == PublicHook.Tc;
-
-    /// <summary>Returns all counters of the map stats that are not zero, summed over all CPUs.</summary>
-    public Dictionary<GaleReason, GaleCounter> Counters()
-    {
-        Dictionary<GaleReason, GaleCounter> counters = [];
-        GaleCounter[] perCpu = new GaleCounter[BpfObject.PossibleCpus];
-        foreach (GaleReason reason in Enum.GetValues<GaleReason>())
-        {
-            uint place = (uint)reason % GaleLimit.StatsMax;
-            _maps[place == (uint)reason ? "stats" : "more_stats"].TryLookUpPerCpu(place, perCpu.AsSpan()).Should().BeTrue();
-            GaleCounter sum = default;
-            foreach (GaleCounter one in perCpu)
-            {
-                sum.Packets += one.Packets;
-                sum.Bytes += one.Bytes;
-            }
-
-            counters[reason] = sum;
-        }
-
-        return counters;
-    }
-
-    /// <summary>Returns the number of packets from all blocked ranges.</summary>
-    public ulong Blocked()
-    {
-        GaleCounter[] perCpu = new GaleCounter[BpfObject.PossibleCpus];
-        ulong packets = 0;
-        for (uint place = 0; place < ArrayElements; place++)
-        {
-            _maps["block_stats"].TryLookUpPerCpu(place, perCpu.AsSpan()).Should().BeTrue();
-            foreach (GaleCounter one in perCpu)
-                packets += one.Packets;
-        }
-
-        return packets;
-    }
-
-    public GaleTraffic Traffic(string map, uint index)
-    {
-        GaleTraffic[] perCpu = new GaleTraffic[BpfObject.PossibleCpus];
-        _maps[map].TryLookUpPerCpu(index, perCpu.AsSpan()).Should().BeTrue();
-        GaleTraffic sum = default;
-        foreach (GaleTraffic one in perCpu)
-        {
-            sum.Connections += one.Connections;
-            sum.PacketsToNode += one.PacketsToNode;
-            sum.BytesToNode += one.BytesToNode;
-            sum.PacketsFromNode += one.PacketsFromNode;
-            sum.BytesFromNode += one.BytesFromNode;
-            sum.Refused += one.Refused;
-        }
-
-        return sum;
-    }
 
     /// <summary>
     /// Returns half-open flows, or all others. Each is listed by direction, and by one only if its source port is another flow's.
