@@ -166,7 +166,21 @@ internal sealed class HaproxyImport(List<HaproxySection> sections, ImportedSetup
             return false;
         if (front.HasOption("dontlog-normal"))
             setup.Note(front.At, $"option dontlog-normal: {ImportText.LogsAll}");
+        if (front.HasOption("logasap"))
+            setup.Note(front.At, "option logasap: GaleLB writes the record when a connection ends");
+        if (front.Last("log-format") is { } format)
+            setup.Note(format.At, "log-format: the records of GaleLB have fixed fields, and no counts of bytes");
+        IEnumerable<string[]> targets =
+            Targets(front.All).SelectMany(words => words is [_, "global"] ? Targets(globals.SelectMany(one => one.Lines)) : [words]);
+        foreach (string target in targets.Select(words => words[1]).Where(IsRemote))
+            setup.Note(front.At, $"log {target}: {ImportText.LogsLocally}");
         return true;
+
+        static bool IsRemote(string target)
+        {
+            string[] local = ["/", "$", "127.", "localhost", "::1", "[::1]", "stdout", "stderr", "fd@", "unix@"];
+            return !local.Any(start => target.StartsWith(start, StringComparison.Ordinal));
+        }
 
         static IEnumerable<string[]> Targets(IEnumerable<HaproxyLine> lines) => lines.Select(line => line.Words).Reverse()
             .TakeWhile(words => words is not ["no", "log"]).Where(words => words is ["log", _, ..]);

@@ -13,6 +13,7 @@ internal static class ImportText
     public const string NoAddress = "is not an IP address: replace it with one and import again";
     public const string NotUnderstood = "this value was not understood, so the default applies";
     public const string LogsAll = "GaleLB logs every connection of a service with log_connections";
+    public const string LogsLocally = "GaleLB logs to the journal or standard output; let your syslog daemon forward the records";
 
     public static bool TryPort(string text, out ushort port) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port) && port > 0;

@@ -157,6 +157,8 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
             return false;
         if (logs.All(log => log.Words.Any(word => word.StartsWith("if=", StringComparison.Ordinal))))
             setup.Note(logs[0].At, $"access_log: {ImportText.LogsAll}");
+        foreach (Statement log in logs.Where(log => log.Words.Any(word => word.StartsWith("syslog:", StringComparison.Ordinal))))
+            setup.Note(log.At, $"access_log: {ImportText.LogsLocally}");
         return true;
     }
 

@@ -39,6 +39,13 @@ public sealed class ImportedLogTests
             Writes = ["log_connections = true"],
             Notes = ["1: access_log"],
         },
+        new() { Lines = ["server { listen 1; access_log syslog:server=a b; proxy_pass 10.0.0.1:2; }"], Notes = ["1: access_log"] },
+        new() { Lines = ["global", "log logs local0", "listen a", "bind :1", "server a 10.0.0.1", "log global"], Notes = ["3: log logs"] },
+        new()
+        {
+            Lines = ["listen a", "bind :1", "server a 10.0.0.1", "log 127.0.0.1 local0", "option logasap", "log-format %B"],
+            Notes = ["1: option logasap", "6: log-format"],
+        },
     ];
 
     [Theory]
