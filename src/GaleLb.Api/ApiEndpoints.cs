@@ -166,7 +166,7 @@ public static class ApiEndpoints
         "The newest records of ended and refused connections, from all replicas. A group's token gets only those of its services.",
         Value("client", "The client's address, or a range that contains it."),
         new("service", "Name of a service, also of a removed one."),
-        new("node", "Name of a node, also of a removed one."),
+        new("node", "Name of a node or of its source, also of a removed one. It can end with *."),
         Number("source_port", "The source port that the node saw.", least: 1, most: 65_535),
         Number("limit", "The largest number of results; default: 100.", least: 0, most: ConnectionLogDocument.RecordsMax),
         Value("after", "The cursor of an earlier response: only records that are new since then."));

@@ -14,7 +14,7 @@ internal static class ConnectionLogCommand
     {
         Option<string?> client = new("--client") { Description = "Only connections of this client or network", HelpName = "IP|CIDR" };
         Option<string?> service = new("--service") { Description = "Only those of this service", HelpName = "NAME" };
-        Option<string?> node = new("--node") { Description = "Only those to this node", HelpName = "NAME" };
+        Option<string?> node = new("--node") { Description = "Only those to this node or host; it can end with *", HelpName = "NAME" };
         Option<int?> port = new("--source-port") { Description = "Only those that their node saw from this port", HelpName = "PORT" };
         Option<int?> limit = new("--limit") { Description = "Number of recent records to show (default: 100)", HelpName = "N" };
         Option<bool> follow = new("--follow", "-f") { Description = "Keep showing new records" };

@@ -7,6 +7,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Connections;
 using GaleLb.DataPlane.Layout;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Services;
 using Google.Protobuf;
 
 namespace GaleLb.LoadBalancer.Records;
@@ -87,10 +88,20 @@ internal sealed class RecordSearch(RecentRecords recent, Func<LostRecords> lost)
         {
             if (_query.SourcePort != 0 && record.SourcePort != _query.SourcePort)
                 return false;
-            bool hasNames = Has(record.Node, _query.Node) && Has(record.Service, _query.Service) && Has(record.Group, _query.Group);
+            bool hasNames = HasNode(record) && Has(record.Service, _query.Service) && Has(record.Group, _query.Group);
             return hasNames && (NumberOf(record.ClientAddress) & _mask) == _network;
 
             static bool Has(string? name, string wanted) => wanted.Length == 0 || name == wanted;
+        }
+
+        /// <summary>The name of a source stands for its nodes, whose names go on with their addresses.</summary>
+        private bool HasNode(in ConnectionRecord record)
+        {
+            (string wanted, string node) = (_query.Node, record.Node ?? "");
+            if (wanted.Length == 0 || ListedNode.Matches(wanted, node))
+                return true;
+            return node.StartsWith(wanted, StringComparison.Ordinal)
+                && node.StartsWith($"{wanted}-{record.NodeAddress.ToIPAddress()}".Replace(':', '-'), StringComparison.Ordinal);
         }
 
         private static UInt128 NumberOf(GaleAddress address) => new(

@@ -37,6 +37,18 @@ public sealed class ConnectionLogApiTests
             (await api.GetAsync($"connections/log?{query}")).Being(422);
     }
 
+    [Theory]
+    [InlineData("web", "1")]
+    [InlineData("web-*", "01")]
+    public async Task Find_NameOfASourceOrPattern_SelectsItsNodes(string name, string numbers)
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        ConnectionRecord[] records = Numbered(0, 3);
+        api.Records.Recent.Add([records[0], records[1] with { Node = "web-10.0.0.11" }, records[2] with { Node = "web2-10.0.0.11" }]);
+
+        NumbersOf(await api.GetAsync($"connections/log?node={name}")).Should().Be(numbers);
+    }
+
     [Fact]
     public async Task Find_AfterACursor_HasOnlyNewRecordsUnlessTheReplicaHasRestarted()
     {
