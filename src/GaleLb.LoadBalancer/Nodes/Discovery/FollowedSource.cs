@@ -2,12 +2,13 @@ using System.Collections.Immutable;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>
-/// A source of nodes with its last good answer, which stays while there is no other. Only <see cref="Problem"/> and
-/// <see cref="Warning"/> are thread-safe.
+/// A source of nodes with its last good answer, which stays while there is no other. Only <see cref="Problem"/>,
+/// <see cref="Warning"/> and <see cref="Claims"/> are thread-safe.
 /// </summary>
 /// <param name="group">The owner of the source; empty for the configuration files.</param>
 internal sealed class FollowedSource(string group, NodeSource source, ISourceReader reader)
@@ -29,6 +30,8 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
     private volatile string? _problem;
     private volatile string? _refusal;
     private volatile string? _remark;
+    private volatile string? _overlap;
+    private volatile string[] _claims = [];
 
     public string Group => group;
 
@@ -48,9 +51,12 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
     public TimeSpan NextAt { get; private set; }
 
     /// <summary>Why the source or some of its nodes cannot be used; null if all is well.</summary>
-    public string? Problem => _problem ?? _refusal;
+    public string? Problem => _problem ?? _overlap ?? _refusal;
 
     public string? Warning => Problem ?? _remark;
+
+    /// <summary>The nodes of other sources whose addresses this one needs, because no other node of its answer works.</summary>
+    public IReadOnlyList<string> Claims => _claims;
 
     /// <summary>Returns the nodes of this source that have a weight.</summary>
     public ImmutableArray<NodeDefinition> Present(ClusterState state) =>
@@ -99,11 +105,26 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
     }
 
     /// <summary>Returns the commands that make the cluster agree with the answer, except for removals.</summary>
-    public NodeCommand[] Decide(ClusterState state, TimeSpan now) =>
-    [
-        .. Differences(state).Where(
-            command => !_refused.TryGetValue(command, out (string Reason, TimeSpan RetryAt) refused) || now >= refused.RetryAt),
-    ];
+    public NodeCommand[] Decide(ClusterState state, TimeSpan now)
+    {
+        List<NodeCommand> due = [];
+        List<NodeCollision> overlaps = [];
+        foreach (NodeCommand command in Differences(state))
+        {
+            if (command is DefineNode define && FindOverlap(state, define.Definition) is { } overlap)
+                overlaps.Add(overlap);
+            else if (!_refused.TryGetValue(command, out (string Reason, TimeSpan RetryAt) refused) || now >= refused.RetryAt)
+                due.Add(command);
+        }
+
+        _overlap = overlaps.Select(Describe).FirstOrDefault();
+        _claims = HasNodeInRing(state) ? [] : [.. overlaps.Where(one => one.Node.Weight > 0).Select(one => one.Other.Name)];
+        return [.. due];
+    }
+
+    /// <summary>Returns the claimed nodes that have left this source. After a swap, they would wait for each other for ever.</summary>
+    public string[] Yielded(ClusterState state, IEnumerable<string> claims) =>
+        [.. Gone(state).Where(node => node.Weight == 0 || IsHoldOver(node)).Select(node => node.Name).Where(name => claims.Contains(name))];
 
     /// <summary>Returns why the limits of the source do not allow a node; null if they do. A present node keeps its address.</summary>
     public string? FindBeyondLimits(NodeDefinition node, ClusterState state, OwnPorts ownPorts) =>
@@ -127,7 +148,7 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
                 yield return new DefineNode(node);
         }
 
-        bool isReplaced = _nodes.Keys.Any(name => FindOfOwner(state, name) is { InRing: true });
+        bool isReplaced = HasNodeInRing(state);
         foreach (NodeRecord node in Gone(state).Where(node => isReplaced || node.Phase == NodePhase.Down))
         {
             if (node.Weight == 0)
@@ -135,12 +156,28 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
                 if (node.WeightOverride is > 0)
                     yield return new SetNodeWeight(node.Name, null, Force: true);
             }
-            else if (_answeredAt - _missingSince.GetValueOrDefault(node.Name, _answeredAt) >= _hold)
+            else if (IsHoldOver(node))
             {
                 yield return new DefineNode(node.Definition! with { Weight = 0 });
             }
         }
     }
+
+    /// <summary>Returns the collision with a node of another source of the same owner; null if there is none.</summary>
+    private NodeCollision? FindOverlap(ClusterState state, NodeDefinition node) => state.NodesAt(node.Address)
+        .Where(other => other.IsDefined && other.Group == group).Select(other => other.Definition!)
+        .Where(other => !source.Owns(other) && state.SourcesOf(group).Any(sibling => sibling.Owns(other)))
+        .Select(other => NodeCollision.Find(state.Services.Values.Select(s => s.Definition), [other, node with { Group = group }]))
+        .FirstOrDefault(collision => collision is not null);
+
+    private static string Describe(NodeCollision overlap) => overlap.Node.Port != overlap.Other.Port
+        ? overlap.Message
+        : $"{overlap.Address} still belongs to node '{overlap.Other.Name}' of another source; unless that node is draining, "
+        + "give its source another address or remove that source (one that fails keeps its nodes)";
+
+    private bool HasNodeInRing(ClusterState state) => _nodes.Keys.Any(name => FindOfOwner(state, name) is { InRing: true });
+
+    private bool IsHoldOver(NodeRecord node) => _answeredAt - _missingSince.GetValueOrDefault(node.Name, _answeredAt) >= _hold;
 
     private IEnumerable<NodeRecord> Gone(ClusterState state) =>
         _nodes.Count == 0 ? [] : Owned(state).Where(node => !_nodes.ContainsKey(node.Name));

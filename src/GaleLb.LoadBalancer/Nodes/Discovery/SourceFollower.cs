@@ -112,6 +112,7 @@ internal sealed class SourceFollower(
             if (Now >= followed.NextAt)
                 await ReadAsync(followed, stop);
             await SubmitAsync(followed, followed.Decide(machine.State, Now), stop);
+            await RemoveAsync(followed, followed.Yielded(machine.State, _followed.SelectMany(other => other.Claims)), stop);
             if (followed.Leaving.Watch(followed.Drained(machine.State), Now))
                 await RemoveAsync(followed, followed.Leaving.Take(await surveyor.SurveyAsync(stop), machine.State, Now), stop);
         }
