@@ -1,3 +1,4 @@
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;
@@ -64,7 +65,7 @@ internal sealed class DirectRecords(BpfMap flows, Func<Protocol, ulong, bool> is
     {
         if (tables.ServiceAt(key, nowMs) is not { Forwarding: not ForwardingMode.L4 } service)
             return GaleLogCause.Ended;
-        uint idleMs = RecordDecoder.Between(entry.Flow.LastSeenMs, nowMs);
+        uint idleMs = MonotonicClock.MsSince(entry.Flow.LastSeenMs, nowMs);
         if (!service.LogConnections || (idleMs >= IntervalMs && isElsewhere((Protocol)key.Protocol, entry.Hash)))
             return GaleLogCause.None;
         TimeSpan timeout = entry.Flow.State switch

@@ -1,3 +1,4 @@
+using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.State.Forwarding;
 
@@ -10,19 +11,13 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
     /// <summary>SYN_REFUSED in bpf/flows/flow_table.h.</summary>
     private const byte SynRefused = 4;
 
-    /// <summary>AHEAD_MAX_MS in bpf/maps/clock.h.</summary>
-    private const uint AheadMaxMs = 60_000;
-
-    /// <summary>As ms_since of the programs.</summary>
-    public static uint Between(uint fromMs, uint untilMs) => fromMs - untilMs < AheadMaxMs ? 0 : untilMs - fromMs;
-
     /// <summary>Returns false if the service does not log its connections. The programs learn that with a delay.</summary>
     public bool TryDecode(in GaleLogRecord raw, out ConnectionRecord record)
     {
         ServiceRow? service = tables.ServiceOf(raw);
         bool isRefusal = raw.Cause == GaleLogCause.Refused;
-        uint ageMs = isRefusal ? 0 : Between(raw.Flow.CreatedMs, raw.EndedMs);
-        uint usedMs = raw.Key.Protocol == (byte)Protocol.Udp ? Between(raw.Flow.CreatedMs, raw.Flow.LastSeenMs) : ageMs;
+        uint ageMs = isRefusal ? 0 : MonotonicClock.MsSince(raw.Flow.CreatedMs, raw.EndedMs);
+        uint usedMs = raw.Key.Protocol == (byte)Protocol.Udp ? MonotonicClock.MsSince(raw.Flow.CreatedMs, raw.Flow.LastSeenMs) : ageMs;
         ConnectionEnd end = EndOf(raw);
         record = new ConnectionRecord
         {

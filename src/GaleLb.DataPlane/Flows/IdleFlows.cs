@@ -14,8 +14,8 @@ internal sealed class IdleFlows(
 {
     private const int SetsInPart = 16;
 
-    /// <summary>COPY_AHEAD_MS, AHEAD_MAX_MS and LAST_SEEN_GRAIN_MS in bpf/maps/clock.h.</summary>
-    private const uint CopyAheadMs = 55_000, AheadMaxMs = 60_000, GrainMs = 1_000;
+    /// <summary>COPY_AHEAD_MS and LAST_SEEN_GRAIN_MS in bpf/maps/clock.h.</summary>
+    private const uint CopyAheadMs = 55_000, GrainMs = 1_000;
 
     /// <summary>Has no lock, because the next pass of the sweeper repeats a mark that was lost.</summary>
     private readonly bool[] _marked = new bool[(sets + SetsInPart - 1) / SetsInPart];
@@ -67,9 +67,6 @@ internal sealed class IdleFlows(
 
     private static bool IsOpen(GaleFlowState state) => state is GaleFlowState.Established or GaleFlowState.Fin;
 
-    /// <summary>A time stamp that is a little ahead is one of this moment.</summary>
-    private static uint MsSince(uint thenMs, uint nowMs) => thenMs - nowMs < AheadMaxMs ? 0 : nowMs - thenMs;
-
     /// <summary>The time stamp of a copy counts although it is ahead, because its last report may have been overdue.</summary>
     private void ReadPart(FlowTable flows, int first, Dictionary<int, long> timeoutsMs, List<IdleFlow> found)
     {
@@ -84,7 +81,7 @@ internal sealed class IdleFlows(
                 ref GaleFlowSlot slot = ref flows.At(set).Slot[index];
                 uint version = Volatile.Read(ref slot.Version);
                 bool isIdle = IsOpen(slot.State) && timeoutsMs.TryGetValue(slot.ServiceId, out long timeoutMs)
-                    && MsSince(slot.LastSeenMs, nowMs) > timeoutMs + GrainMs;
+                    && MonotonicClock.MsSince(slot.LastSeenMs, nowMs) > timeoutMs + GrainMs;
                 if (!isIdle || !flows.TryCopy(set, index, out GaleFlowKey key, out GaleFlow flow))
                     continue;
                 if (held?.Contains(flow.Source) ?? copied == 0)
@@ -105,7 +102,7 @@ internal sealed class IdleFlows(
             if (!flows.TryCopy(set, index, out GaleFlowKey stored, out GaleFlow flow) || stored != key)
                 continue;
             bool isAhead = wasCopy && flows.CopiedIn(set, index) > 0 && IsOpen(flow.State);
-            return MsSince(flow.LastSeenMs - (isAhead ? CopyAheadMs : 0), MonotonicClock.Milliseconds(time));
+            return MonotonicClock.MsSince(flow.LastSeenMs - (isAhead ? CopyAheadMs : 0), MonotonicClock.Milliseconds(time));
         }
 
         return uint.MaxValue;
