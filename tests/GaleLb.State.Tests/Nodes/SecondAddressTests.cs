@@ -228,12 +228,14 @@ public sealed class SecondAddressTests
     {
         ClusterSettings file = _cluster.State.Baseline;
         ServiceDefinition shop = Cluster.Service("shop", 81, "192.0.2.50", "fd00::50");
-        Add(shop with { Nodes = new([new("node-1")]) });
+        _cluster.Route("early", "10.0.1.2", 100, "store", "web");
+        Report("early", Reported).IsOk.Should().BeTrue();
+        Add(shop);
         _cluster.Pass("shop");
 
         Add(shop with { Name = "store" });
 
-        _cluster.Node("a").SecondNotServing.Should().Equal("store");
+        _cluster.Node("early").SecondNotServing.Should().Equal("store");
 
         void Add(ServiceDefinition service) => _cluster.Apply(
             new ApplySettings(file with { Services = [service, .. file.Services] }, [], Prune: false, Force: false)).IsOk.Should().BeTrue();
