@@ -149,6 +149,7 @@ public static class ApiEndpoints
         NameOf("node", "Name of a node."),
         Value("protocol", "tcp or udp."),
         Value("state", "State of the connection, such as established."),
+        Number("source_port", "The source port that the node sees.", least: 1, most: 65_535),
         Number("limit", "The largest number of results; default: 1000.", least: 1, most: 100_000));
 
     public static ApiEndpoint TopConnections { get; } = Read<TopConnectionsDocument>(

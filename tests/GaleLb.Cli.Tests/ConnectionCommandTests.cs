@@ -44,6 +44,7 @@ public sealed class ConnectionCommandTests
     [Theory]
     [InlineData("disconnect")]
     [InlineData("conntrack --top --each")]
+    [InlineData("conntrack --top --source-port 20417")]
     public async Task WrongUsage_SendsNothing(string command)
     {
         await using ReplicaDouble replica = await ReplicaDouble.StartAsync();

@@ -88,12 +88,12 @@ public sealed class PacketCommandTests
     public async Task Conntrack_WithFilters_AsksForThese()
     {
         await using ReplicaDouble replica = (await ReplicaDouble.StartAsync()).Answer(
-            "GET /api/v1/connections?client=198.51.100.7&service=web&node=node-1&protocol=tcp&state=established&limit=5",
+            "GET /api/v1/connections?client=198.51.100.7&service=web&node=node-1&protocol=tcp&state=established&source_port=20417&limit=5",
             """{"applied_index":7,"count":1,"truncated":false,"connections":[{"protocol":"tcp","client":"198.51.100.7:40000","node_name":"node-1"}]}""");
 
         GalectlRun run = await GalectlRun.OfAsync(
             "--api", replica.Url, "conntrack", "--client", "198.51.100.7", "--service", "web", "--node", "node-1", "--protocol", "tcp",
-            "--state", "established",
+            "--state", "established", "--source-port", "20417",
             "--limit", "5");
 
         run.ExitCode.Should().Be(0);

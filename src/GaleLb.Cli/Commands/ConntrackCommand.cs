@@ -25,6 +25,7 @@ internal static class ConntrackCommand
             Description = "Only connections in this state, for example established",
             HelpName = "STATE",
         };
+        Option<int?> port = new("--source-port") { Description = "Only those that their node sees from this port", HelpName = "PORT" };
         Option<int?> limit = new("--limit") { Description = "Maximum number to show (default: 1000; with --top, 10)", HelpName = "N" };
         Option<bool> each = new("--each")
         {
@@ -38,17 +39,20 @@ internal static class ConntrackCommand
         node.CompletionSources.Add(completions.NodeNames);
         Command command = new("conntrack", "Show connections that a replica tracks")
         {
-            client, service, node, protocol, state, limit, each, top,
+            client, service, node, protocol, state, port, limit, each, top,
         };
         globals.Handle(command, (call, parsed, cancellation) =>
         {
             string query = QueryText.Of(
                 ("client", parsed.GetValue(client)), ("service", parsed.GetValue(service)), ("node", parsed.GetValue(node)),
                 ("protocol", parsed.GetValue(protocol)), ("state", parsed.GetValue(state)),
+                ("source_port", parsed.GetValue(port)?.ToString(CultureInfo.InvariantCulture)),
                 ("limit", parsed.GetValue(limit)?.ToString(CultureInfo.InvariantCulture)));
             return (parsed.GetValue(top), parsed.GetValue(each)) switch
             {
                 (true, true) => throw new UsageException("--top counts the connections of all replicas; use it without --each"),
+                (true, _) when parsed.GetValue(port) is not null =>
+                    throw new UsageException("--source-port finds single connections; use it without --top"),
                 (true, _) => call.ShowAsync(
                     $"connections/top{query}", CliJson.Default.TopConnectionsDocument,
                     document => ConnectionCommands.WriteTop(document, call.Output), cancellation),

@@ -22,11 +22,16 @@ public sealed record FlowFilter(IPNetwork? Client, ImmutableArray<ServiceId> Ser
     /// <summary>The index of the second address of <see cref="Node"/>, whose flows match too.</summary>
     public NodeIndex? SecondNode { get; init; }
 
+    /// <summary>The source port that the node sees; 0 for any.</summary>
+    public ushort SourcePort { get; init; }
+
     internal bool Matches(in GaleFlowKey key, in GaleFlow flow)
     {
         if (Protocol is { } protocol && key.Protocol != (byte)protocol)
             return false;
         if (Node is { } node && flow.NodeIndex != node.Value && flow.NodeIndex != SecondNode?.Value)
+            return false;
+        if (SourcePort != 0 && flow.SourcePort.Host != SourcePort)
             return false;
         if (!Services.IsEmpty && !Services.Contains(new ServiceId(flow.ServiceId)))
             return false;

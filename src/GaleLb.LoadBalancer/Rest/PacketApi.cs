@@ -69,6 +69,7 @@ internal sealed class PacketApi(
         TableQuery.Word(request, "state", FlowFilter.AllStates))
     {
         SecondNode = TableQuery.SecondOfNode(request, table),
+        SourcePort = (ushort)TableQuery.Number(request, "source_port", 0, ushort.MaxValue),
     };
 
     private IResult Explain(HttpRequest request)

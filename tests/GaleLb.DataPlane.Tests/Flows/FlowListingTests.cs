@@ -25,6 +25,7 @@ public sealed class FlowListingTests
         Count(FlowFilter.Everything with { Node = new NodeIndex(7) }).Should().Be(Flows / 10);
         Count(FlowFilter.Everything with { Services = [new ServiceId(2), new ServiceId(9)], State = "fin" }).Should().Be((Flows / 300) + 1);
         Count(FlowFilter.Everything with { State = "fin" }).Should().Be(Flows / 100);
+        Count(FlowFilter.Everything with { SourcePort = 20_003 }).Should().Be(Flows / 16);
         Count(FlowFilter.Everything with { Protocol = Protocol.Udp }).Should().Be(0);
         Count(new FlowFilter(IPNetwork.Parse("10.0.0.0/24"), [new ServiceId(2)], new NodeIndex(7), Protocol.Tcp, "fin"))
             .Should().Be(1, "flow 0 alone is all of that");

@@ -83,10 +83,13 @@ public sealed class PacketApiTests : IAsyncLifetime
         ];
 
         ApiAnswer answer = (await _api.GetAsync(
-            "connections?client=198.51.100.0/24&service=web&node=node-2&protocol=tcp&state=established&limit=1")).Being(200);
+            "connections?client=198.51.100.0/24&service=web&node=node-2&protocol=tcp&state=established&source_port=20417&limit=1")).Being(200);
 
         _api.DataPlane.AskedFor.Should().BeEquivalentTo(
-            new FlowFilter(IPNetwork.Parse("198.51.100.0/24"), [Service.Id], node.Index, Protocol.Tcp, "established"));
+            new FlowFilter(IPNetwork.Parse("198.51.100.0/24"), [Service.Id], node.Index, Protocol.Tcp, "established")
+            {
+                SourcePort = 20_417,
+            });
         (answer["count"], answer["truncated"]).Should().Be(("1", "true"));
         string row = answer.Json.GetProperty("connections")[0].GetRawText();
         row.Should().Contain("198.51.100.7:40000").And.Contain("\"node_name\":\"node-2\"").And.Contain("\"idle_ms\":5");
@@ -113,6 +116,7 @@ public sealed class PacketApiTests : IAsyncLifetime
     [InlineData("connections?node=node-9", 404, null)]
     [InlineData("connections?protocol=sctp", 422, "protocol")]
     [InlineData("connections?state=open", 422, "state")]
+    [InlineData("connections?source_port=65536", 422, "source_port")]
     [InlineData("connections?limit=0", 422, "limit")]
     [InlineData("trace?reason=drop_everything", 422, "reason")]
     [InlineData("trace?address=nowhere", 422, "address")]
