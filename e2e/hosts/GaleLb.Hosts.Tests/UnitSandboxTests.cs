@@ -1,0 +1,60 @@
+using GaleLb.Hosts.Tests.Harness;
+
+namespace GaleLb.Hosts.Tests;
+
+/// <summary>Tests what a replica needs from its host, and what the restrictions of the packaged unit could deny.</summary>
+[Collection(HostCollection.Name)]
+public sealed class UnitSandboxTests(HostCluster cluster)
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public Task Records_OfAServiceWithLogging_AreInTheJournalApartFromMessages() => cluster.ObserveAsync(
+        nameof(Records_OfAServiceWithLogging_AreInTheJournalApartFromMessages), async () =>
+    {
+        const int connections = 60;
+        var replica = cluster.Replicas[0];
+        var since = $"--since @{(await replica.RunAsync("date +%s")).Trim()}";
+        await replica.RunAsync("galectl services set default --log-connections on --wait 30s");
+        try
+        {
+            (await Pages.ManyAsync(cluster.Services[0], connections)).Should().OnlyContain(page => page.Failure == null);
+
+            await Eventually.HoldsAsync("the journal has one record for each connection", Limit, async () =>
+                (await replica.RunAsync($"journalctl -q {since} -t gale-lb-connections | wc -l")).Trim() == $"{connections}");
+            (await replica.RunAsync($"journalctl {since} -u gale-lb")).Should().Contain("service=default");
+            (await replica.RunAsync($"journalctl {since} -u gale-lb -p info")).Should().NotContain("service=default");
+        }
+        finally
+        {
+            await replica.RunAsync("galectl services set default --log-connections off");
+        }
+    });
+
+    [Fact]
+    public Task HostName_ThatChangesInEtcHosts_GivesTheNodeOfItsAddress() => cluster.ObserveAsync(
+        nameof(HostName_ThatChangesInEtcHosts_GivesTheNodeOfItsAddress), async () =>
+    {
+        const string name = "gale-e2e-db", file = "/run/gale-e2e-host.toml";
+        var replica = cluster.Replicas[0];
+        await replica.RunAsync($"""(cat /etc/gale-lb/lb.toml; printf '\n[[nodes]]\nname = "db"\nhost = "{name}"\nport = 9\n') >{file}""");
+        try
+        {
+            await replica.RunAsync($"galectl apply {file}");
+            foreach (var node in cluster.Nodes.Take(2))
+            {
+                var address = await node.PrivateAddressAsync();
+                await Task.WhenAll(cluster.Replicas.Select(r => r.RunAsync($"sed -i '/ {name}$/d' /etc/hosts")));
+                await Task.WhenAll(cluster.Replicas.Select(r => r.RunAsync($"echo '{address} {name}' >>/etc/hosts")));
+
+                await Eventually.HoldsAsync($"{name} is the node at {address}", Limit, async () =>
+                    (await replica.RunAsync("galectl nodes")).Contains($"db-{address}", StringComparison.Ordinal));
+            }
+        }
+        finally
+        {
+            await replica.RunAsync($"rm {file}; galectl apply /etc/gale-lb/lb.toml");
+            await Task.WhenAll(cluster.Replicas.Select(r => r.RunAsync($"sed -i '/ {name}$/d' /etc/hosts")));
+        }
+    });
+}
