@@ -1,6 +1,6 @@
 namespace GaleLb.LoadBalancer.Findings;
 
-/// <summary>The stable codes of findings. docs/operations/troubleshooting.md explains each one.</summary>
+/// <summary>The stable codes of findings. docs/reference/findings.md explains each one.</summary>
 internal static class FindingCode
 {
     // From the packets of clients.
