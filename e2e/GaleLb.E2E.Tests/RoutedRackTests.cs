@@ -72,9 +72,13 @@ public sealed class RoutedRackTests
 
     private static async Task StartAsync(BgpSite site, bool inSubnets, string import = "all")
     {
-        await site.StartAsync(n => Block("# /etc/gale-lb/lb.toml") + Edit(
-            Block("# In lb.toml: racks"),
-            ("10.0.255.1", inSubnets ? $"10.0.{n}.51" : $"10.0.255.{n}"), ("fd00:255::1", inSubnets ? $"fd00:{n}::51" : $"fd00:255::{n}")));
+        var file = Block("# /etc/gale-lb/lb.toml") + Block("# In lb.toml: racks");
+        for (var n = 1; inSubnets && n <= 3; n++)
+        {
+            file = Edit(file, ($"10.0.255.{n}", $"10.0.{n}.51"), ($"fd00:255::{n}", $"fd00:{n}::51"));
+        }
+
+        await site.StartAsync(_ => file);
         var bird = inSubnets ? Edit(Bird("racks"), ("10.0.255.0/24", "10.0.0.0/16"), ("fd00:255::/64", "fd00::/16")) : Bird("racks");
         for (var n = 1; n <= 3; n++)
         {
