@@ -18,6 +18,7 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
         bool isRefusal = raw.Cause == GaleLogCause.Refused;
         uint ageMs = isRefusal ? 0 : MonotonicClock.MsSince(raw.Flow.CreatedMs, raw.EndedMs);
         uint usedMs = raw.Key.Protocol == (byte)Protocol.Udp ? MonotonicClock.MsSince(raw.Flow.CreatedMs, raw.Flow.LastSeenMs) : ageMs;
+        NodeRow? node = isRefusal ? null : tables.NodeOf(raw.Flow);
         ConnectionEnd end = EndOf(raw);
         record = new ConnectionRecord
         {
@@ -27,10 +28,10 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
             ClientAddress = raw.Key.Source,
             ClientPort = raw.Key.SourcePort.Host,
             Service = service?.Name,
-            Group = service?.LogGroup,
+            Group = isRefusal ? service?.LogGroup : GroupOf(raw, service, node),
             ServiceAddress = raw.Key.Destination,
             ServicePort = raw.Key.DestinationPort.Host,
-            Node = isRefusal ? null : tables.NodeOf(raw.Flow)?.Name,
+            Node = node?.Name,
             NodeAddress = raw.Flow.Destination,
             NodePort = raw.Flow.DestinationPort.Host,
             SourceAddress = raw.Flow.Source,
@@ -44,6 +45,16 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
             },
         };
         return service is not { LogConnections: false };
+    }
+
+    /// <summary>Returns null if the flow may belong to a former service at this address, whose records the group must not read.</summary>
+    private string? GroupOf(in GaleLogRecord raw, ServiceRow? service, NodeRow? node)
+    {
+        if (service?.LogGroup is not { } group || node is null)
+            return null;
+        ServiceRow first = tables.ServiceAt(raw.Key, raw.Flow.CreatedMs) ?? service;
+        bool isSameOwner = first.LogConnections ? first.LogGroup == group : first.Name == service.Name;
+        return isSameOwner ? group : null;
     }
 
     private ConnectionEnd EndOf(in GaleLogRecord raw) => (raw.Cause, raw.Flow.State) switch

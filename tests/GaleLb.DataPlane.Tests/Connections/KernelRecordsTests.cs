@@ -54,6 +54,27 @@ public sealed class KernelRecordsTests : IDisposable
         }
     }
 
+    [RootTheory]
+    [InlineData("shop", false, "shop")]
+    [InlineData(null, false, "shop")]
+    [InlineData("bank", false, null)]
+    [InlineData("shop", true, null)]
+    public void Connection_OfAFormerOwnerOfTheAddress_IsNotShownToTheGroup(string? formerGroup, bool isNodeUnknown, string? shownTo)
+    {
+        using KernelDataPlane plane = _lab.StartDataPlane(_lab.Options() with { CopyFlows = true });
+        using BpfMap leases = BpfMap.OpenPinned($"{_lab.PinDirectory}/address_leases");
+        Apply(plane, Open with { Services = [Service with { LogConnections = formerGroup is not null, LogGroup = formerGroup }] });
+        Apply(plane, Open with { Services = [Service with { LogGroup = "shop" }] });
+        leases.Update(GaleAddress.From(Lab.PrivateOne), new GaleLease { Flags = GaleLeaseFlag.Source, UntilNs = ulong.MaxValue });
+        (GaleFlowKey key, GaleFlow flow) = Flow(10_000, plane.Copier!.NowMs);
+        flow.Destination = GaleAddress.From(isNodeUnknown ? Lab.NodeTwo : Lab.NodeOne);
+        plane.Copier.Insert([new FlowRecord(key, flow)], copied: 3);
+
+        plane.EndFlows(FlowFilter.Everything);
+
+        Take(plane).Should().ContainSingle().Which.Group.Should().Be(shownTo);
+    }
+
     [RootFact]
     public void Connection_ThatEndsDuringARestart_HasItsRecordAfterwards()
     {
