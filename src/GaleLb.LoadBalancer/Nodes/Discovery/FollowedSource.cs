@@ -118,7 +118,9 @@ internal sealed class FollowedSource(string group, NodeSource source, ISourceRea
         }
 
         _overlap = overlaps.Select(Describe).FirstOrDefault();
-        _claims = HasNodeInRing(state) ? [] : [.. overlaps.Where(one => one.Node.Weight > 0).Select(one => one.Other.Name)];
+        bool awaitsChecks = due.Exists(command => command is DefineNode { Definition.Weight: > 0 })
+            || _nodes.Keys.Any(name => FindOfOwner(state, name) is { Phase: NodePhase.Probing });
+        _claims = awaitsChecks || HasNodeInRing(state) ? [] : [.. overlaps.Where(one => one.Node.Weight > 0).Select(one => one.Other.Name)];
         return [.. due];
     }
 

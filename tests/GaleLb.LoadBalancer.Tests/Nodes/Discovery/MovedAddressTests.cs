@@ -25,6 +25,7 @@ public sealed class MovedAddressTests : IDisposable
     [InlineData("10.98.2.12", "10.98.2.12", "0s")]
     [InlineData("10.98.2.12", "10.98.2.13", "600s")]
     [InlineData("10.98.2.11 10.98.2.12", "10.98.2.13", "0s")]
+    [InlineData("10.98.2.12 10.98.2.14", "10.98.2.13", "0s")]
     public async Task Round_AddressIsKeptOrNotNeeded_KeepsTheNodeAndNamesIt(string db, string spare, string hold)
     {
         await using NodeSide side = await StartAsync(hold);
