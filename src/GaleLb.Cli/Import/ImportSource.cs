@@ -40,8 +40,9 @@ internal sealed class ImportSource(Func<Stream> input, ImportedSetup setup)
         bool hasMain = all.Any(IsMain);
         string[] known = Array.FindAll(all, file => hasMain ? IsMain(file) || IsOfHaproxy(file) : HasKnownEnding(file));
         string[] files = known.Length > 0 ? known : all;
-        IEnumerable<string> skipped = hasMain ? [] : all.Except(files).Concat(Directory.GetDirectories(directory, "*.d"));
-        foreach (string other in skipped.ExceptBy(named.Where(Path.Exists).Select(n => Path.GetFullPath(n).TrimEnd('/')), Path.GetFullPath))
+        HashSet<string> namedPaths = [.. named.Where(Path.Exists).Select(path => Path.GetFullPath(path).TrimEnd('/'))];
+        IEnumerable<string> skipped = hasMain ? [] : all.Except(files);
+        foreach (string other in skipped.Concat(Directory.GetDirectories(directory, "*.d").Where(HasUnreadFile)).Where(IsNotNamed))
         {
             if (Directory.Exists(other))
                 setup.Block(new(other, 0), "this directory was not read; name it too, or name only the files of the configuration");
@@ -50,6 +51,22 @@ internal sealed class ImportSource(Func<Stream> input, ImportedSetup setup)
         }
 
         return Array.FindAll(files, file => HasContent(file, new(directory, 0)));
+
+        bool IsNotNamed(string path) => !namedPaths.Contains(Path.GetFullPath(path));
+
+        bool IsPartOfHaproxy(string file) => IsOfHaproxy(file) && files.Any(IsOfHaproxy);
+
+        bool HasUnreadFile(string part)
+        {
+            try
+            {
+                return Directory.EnumerateFiles(part).Where(IsNotNamed).Any(file => !hasMain || IsPartOfHaproxy(file));
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                return true;
+            }
+        }
 
         static bool IsMain(string file) => Path.GetFileName(file) is "nginx.conf" or "keepalived.conf";
 

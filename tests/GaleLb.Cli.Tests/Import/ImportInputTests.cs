@@ -98,6 +98,19 @@ public sealed class ImportInputTests
         run.Lines.Should().Contain(Node).And.ContainSingle(line => line == "[[services]]");
     }
 
+    [Theory]
+    [InlineData("d", 1)]
+    [InlineData("d d/conf.d", 0)]
+    [InlineData("d d/conf.d/more.cfg", 0)]
+    public async Task Import_PartsOfHaproxyBesideKeepalived_MustBeNamed(string arguments, int exitCode)
+    {
+        GalectlRun run = await ImportedFiles.RunAsync(
+            ["--strict", .. arguments.Split(' ')],
+            ("d/haproxy.cfg", Listen), ("d/keepalived.conf", "global_defs {\n}"), ("d/conf.d/more.cfg", "global\ndaemon"));
+
+        run.ExitCode.Should().Be(exitCode, run.Error);
+    }
+
     [Fact]
     public async Task Import_OneConsequenceInTwoFiles_IsNotedOnce()
     {
