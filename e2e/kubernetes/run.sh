@@ -41,6 +41,8 @@ test | demo | up)
 	need_root
 	"$here/tools.sh" "$tools"
 	cd "$root"
+	# The runtime of .NET has aborts that print nothing, so only a core file explains them.
+	ulimit -c hard
 	# In an empty network namespace, the harness reaches only the machines that it enters.
 	exec unshare --net /usr/bin/python3 -B -u "$here/main.py" "$@"
 	;;
