@@ -100,9 +100,13 @@ static __always_inline void known_note_answer(struct packet *packet, const struc
 static __always_inline struct flow_node_set *flow_node_set(const struct packet *packet, __u64 hash)
 {
 	__u32 index = hash % FLOW_NODE_SETS;
+	struct flow_node_set *set;
 
-	return packet->key.protocol == IPPROTO_UDP ? bpf_map_lookup_elem(&datagram_nodes, &index)
-						   : bpf_map_lookup_elem(&flow_nodes, &index);
+	if (packet->key.protocol == IPPROTO_UDP)
+		return bpf_map_lookup_elem(&datagram_nodes, &index);
+	set = bpf_map_lookup_elem(&flow_nodes, &index);
+	barrier_var(set); /* Otherwise the compiler makes one call for both maps, which the kernel cannot inline. */
+	return set;
 }
 
 static __always_inline __u32 copy_set_index(const struct packet *packet, __u64 hash)
