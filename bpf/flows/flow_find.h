@@ -29,7 +29,7 @@ __attribute__((noinline)) int flow_find_global(__u32 args_index)
 	if (likely(slot_read(slot_at(set, index), position.set << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
 		return position.set << SLOT_BITS | index;
 	/* Most others are in the slot beside it, which the processor reads from memory at the same time as the tags. */
-	(void)*(const volatile __u8 *)&slot_at(set, index ^ 1)->protocol;
+	prefetch(slot_at(set, index ^ 1));
 	equal = tags_equal(set, position.pattern);
 #pragma clang loop unroll(disable)
 	for (int n = 0; n < CANDIDATES_MAX && equal; n++) {

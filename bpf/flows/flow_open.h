@@ -134,16 +134,41 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 }
 
 /*
- * Chooses the node for a SYN before the flow is looked up. Most SYNs open a flow, and the processor then reads the ring and the flow table
- * at the same time.
+ * Chooses the node for a SYN, and returns whether the SYN may have a flow already. Most SYNs open one. So this fetches the cache lines that
+ * they will need, and the processor waits for all of them and for the ring at the same time.
+ * Reads args->key and is_crowded. Writes opening->node_index.
  */
-static __always_inline void choose_ahead(const struct packet *packet, const struct gale_service *service)
+__attribute__((noinline)) int syn_prepare(__u32 ring_number, __u32 hash_kind, __u32 ipv6)
 {
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct flow_opening *opening = flow_opening();
 	struct gale_config *settings = config_lookup();
+	struct flow_position position;
+	struct gale_flow_set *set;
+	struct flow_lock *lock;
+	__u16 *dropped = NULL;
+	__u32 hash;
 
-	if (opening && settings)
-		opening->node_index = choose_node(packet, service, settings);
+	if (!args || !opening || !settings)
+		return 1;
+	flow_position(settings, &args->key, &position);
+	hash = hash_flow(&args->key, hash_kind, settings->hash_seed);
+	barrier_var(hash); /* Computed here, so that the load from the ring closely follows the others. */
+	set = bpf_map_lookup_elem(&flow_table, &position.set);
+	lock = flow_lock(position.set);
+	if (!set || !lock)
+		return 1;
+	if (args->is_crowded)
+		dropped = dropped_syn_mark(dropped_syn_hash(settings, &args->key));
+	prefetch(set->tag);
+	prefetch(set->rank);
+	prefetch(slot_at(set, position.preferred));
+	prefetch(slot_at(set, position.preferred ^ 1));
+	prefetch(lock->zero);
+	if (dropped)
+		prefetch(dropped);
+	opening->node_index = ring_choose(ring_number, hash, ipv6);
+	return tags_equal(set, position.pattern) != 0;
 }
 
 /* Makes flow_create take this node, instead of the one in the ring. moves: how many nodes have not answered. */

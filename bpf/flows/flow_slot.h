@@ -14,6 +14,15 @@
 
 #define barrier() asm volatile("" ::: "memory")
 
+/*
+ * Brings a cache line into the cache. BPF has no instruction for that, so this is a load whose result nobody needs. The processor runs only
+ * about 200 instructions past it: loads that are to wait for memory together must be that close to each other.
+ */
+static __always_inline void prefetch(const void *address)
+{
+	(void)*(const volatile __u8 *)address;
+}
+
 /* Four tags in a word: the lowest and the highest bit of each. */
 #define TAG_LOW 0x0001000100010001ull
 #define TAG_HIGH 0x8000800080008000ull

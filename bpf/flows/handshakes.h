@@ -33,24 +33,33 @@ static __always_inline struct gale_node_ports *node_ports_lookup(__u32 node_inde
 	return bpf_map_lookup_elem(&node_ports, &node_index);
 }
 
+static __always_inline __u64 dropped_syn_hash(const struct gale_config *settings, const struct gale_flow_key *key)
+{
+	return flow_hash(key, ~settings->flow_seed, ((const __u64 *)key)[4]);
+}
+
+static __always_inline __u16 *dropped_syn_mark(__u64 hash)
+{
+	__u32 number = (hash >> 32) % DROPPED_SYN_SETS;
+	struct dropped_syn_set *set = bpf_map_lookup_elem(&dropped_syns, &number);
+
+	return set ? mark_at(set->mark, hash >> 16) : NULL;
+}
+
 /* Whether the SYN with the requested key was dropped before. With is_dropped, notes that it is dropped now. */
 __attribute__((noinline)) int syn_was_dropped(__u32 is_dropped)
 {
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
-	struct dropped_syn_set *set;
 	__u16 *stored, mark;
-	__u32 number;
 	__u64 hash;
 
 	if (!args || !settings)
 		return 0;
-	hash = flow_hash(&args->key, ~settings->flow_seed, ((const __u64 *)&args->key)[4]);
-	number = (hash >> 32) % DROPPED_SYN_SETS;
-	set = bpf_map_lookup_elem(&dropped_syns, &number);
-	if (!set)
+	hash = dropped_syn_hash(settings, &args->key);
+	stored = dropped_syn_mark(hash);
+	if (!stored)
 		return 0;
-	stored = mark_at(set->mark, hash >> 16);
 	mark = hash | 1;
 	if (is_dropped)
 		*stored = mark;
@@ -68,8 +77,9 @@ static __always_inline int syn_meets_crowd(struct flow_args *args)
 {
 	struct gale_node_ports *ports = node_ports_lookup(args->flow.node_index);
 
-	if (likely(!ports || ports->crowded_port != args->flow.destination_port ||
-		   ms_since(ports->crowded_ms, args->flow.last_seen_ms) >= CROWD_MEMORY_MS))
+	args->is_crowded = ports && ports->crowded_port == args->flow.destination_port &&
+			   ms_since(ports->crowded_ms, args->flow.last_seen_ms) < CROWD_MEMORY_MS;
+	if (likely(!args->is_crowded))
 		return 0;
 	if (syn_was_dropped(0))
 		args->syn = SYN_REPEATED;

@@ -194,12 +194,12 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 					  struct flow_args *args, int *verdict)
 {
 	struct gale_flow *flow = &args->found;
-	int slot, confirmed, refused, reason = 0;
+	int slot = -1, confirmed, refused, reason = 0;
 	struct gale_node *node;
 
-	if (unlikely(is_syn(packet)))
-		choose_ahead(packet, service);
-	slot = flow_find(args, &packet->key);
+	args->key = packet->key;
+	if (likely(!is_syn(packet)) || syn_prepare(service->ring, service->hash, packet->traits & PACKET_IPV6))
+		slot = flow_find_global(FLOW_ARGS_PACKET);
 	if (unlikely(slot < 0) && is_for_others(ctx, packet, service)) {
 		*verdict = public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
 		return -1;
