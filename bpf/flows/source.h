@@ -167,6 +167,50 @@ static __always_inline void source_note_scarcity(const struct flow_args *args)
 		ports->is_scarce = args->flow.port_status & PORT_INHERITED;
 }
 
+enum { PORTS_PER_LINE = 8, PORTS_AHEAD = 16 };
+
+/*
+ * Fetches what the next PORTS_AHEAD flows to a node will read, so that one of them waits for memory instead of each: their words in
+ * flow_ports and, if ports are scarce, the flows that have these ports now.
+ * Reads args->other_key, port_index and is_scarce.
+ */
+__attribute__((noinline)) int source_prefetch(void)
+{
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
+	struct gale_config *settings = config_lookup();
+	struct port_candidates candidates;
+	struct gale_flow_set *set;
+	__u32 index;
+	__u64 *word;
+
+	if (!args || !settings)
+		return 0;
+	port_candidates(settings, &args->other_key, &candidates);
+#pragma clang loop unroll(full)
+	for (int n = 0; n < PORT_CANDIDATES * PORTS_AHEAD / PORTS_PER_LINE; n++) {
+		index = (port_candidate(&candidates, n % PORT_CANDIDATES) + (1 + n / PORT_CANDIDATES) * PORTS_PER_LINE) & candidates.mask;
+		word = bpf_map_lookup_elem(&flow_ports, &index);
+		if (!word)
+			return 0;
+		prefetch(word);
+	}
+	if (!args->is_scarce)
+		return 0;
+#pragma clang loop unroll(disable)
+	for (int n = 1; n <= PORTS_AHEAD; n++) {
+		index = args->port_index + n;
+		word = bpf_map_lookup_elem(&flow_ports, &index);
+		if (!word)
+			return 0;
+		index = (__u32)*word >> SLOT_BITS;
+		set = bpf_map_lookup_elem(&flow_table, &index);
+		if (!set)
+			return 0;
+		prefetch(slot_at(set, *word));
+	}
+	return 0;
+}
+
 /*
  * Chooses the source address and port of the new flow, which already has its destination, and inserts it. 0, or the reason why not.
  * Reads opening->packet, flow and half_open. Builds the flow in args->flow, and copies it to opening->flow. Writes its position to
@@ -229,6 +273,8 @@ __attribute__((noinline)) int source_choose(void)
 			*stored = cursor ? cursor : candidates;
 		if (args->syn && args->is_scarce != (args->flow.port_status & PORT_INHERITED))
 			source_note_scarcity(args);
+		if (cursor / PORTS_AHEAD == start / PORTS_AHEAD + 1)
+			source_prefetch();
 		return source_finish(args, opening);
 	}
 	if (is_explaining())
