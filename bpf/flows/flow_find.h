@@ -5,6 +5,46 @@
 
 #include "flows/flow_slot.h"
 
+/* Searches a bucket for the requested key, which is not in its preferred slot. Returns its slot or -1. */
+static __always_inline int flow_find_by_tag(struct flow_args *args, __u32 number, __u64 pattern, __u32 preferred)
+{
+	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+	__u32 index;
+	__u64 equal;
+
+	if (!set)
+		return -1;
+	/* Most such flows are in the slot beside that one, which the processor reads from memory at the same time as the tags. */
+	prefetch(slot_at(set, preferred ^ 1));
+	equal = tags_equal(set, pattern);
+#pragma clang loop unroll(disable)
+	for (int n = 0; n < CANDIDATES_MAX && equal; n++) {
+		index = tags_lowest(equal);
+		if (likely(slot_read(slot_at(set, index), number << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
+			return number << SLOT_BITS | index;
+		equal &= equal - 1;
+	}
+	return -1;
+}
+
+/* Reads and writes the args of the packet like flow_find_global. */
+__attribute__((noinline)) int flow_find_by_tag_global(__u32 number, __u64 pattern, __u32 preferred)
+{
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
+
+	return args ? flow_find_by_tag(args, number, pattern, preferred) : -1;
+}
+
+/* Whether the requested key is in the slot that its hash prefers. Most flows are, and then only one cache line is read. */
+static __always_inline int flow_find_preferred(struct flow_args *args, const struct flow_position *position)
+{
+	__u32 number = position->set;
+	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
+
+	return set &&
+	       slot_read(slot_at(set, position->preferred), position->set << SLOT_BITS | position->preferred, args, GALE_FLOW_FORWARD);
+}
+
 /*
  * Finds the flow of a client's packet, by the requested key. Returns its slot, or -1 if there is none or it is being replaced right now.
  * Reads args->key. Writes args->found, slot, version and port_index.
@@ -13,32 +53,26 @@ __attribute__((noinline)) int flow_find_global(__u32 args_index)
 {
 	struct flow_args *args = flow_args(args_index);
 	struct gale_config *settings = config_lookup();
-	struct gale_flow_set *set;
 	struct flow_position position;
-	__u32 index;
-	__u64 equal;
 
 	if (!settings || !args)
 		return -1;
 	flow_position(settings, &args->key, &position);
-	set = bpf_map_lookup_elem(&flow_table, &position.set);
-	if (!set)
-		return -1;
-	/* Most flows are in the slot that their hash prefers. Then this reads one cache line. */
-	index = position.preferred;
-	if (likely(slot_read(slot_at(set, index), position.set << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
-		return position.set << SLOT_BITS | index;
-	/* Most others are in the slot beside it, which the processor reads from memory at the same time as the tags. */
-	prefetch(slot_at(set, index ^ 1));
-	equal = tags_equal(set, position.pattern);
-#pragma clang loop unroll(disable)
-	for (int n = 0; n < CANDIDATES_MAX && equal; n++) {
-		index = tags_lowest(equal);
-		if (likely(slot_read(slot_at(set, index), position.set << SLOT_BITS | index, args, GALE_FLOW_FORWARD)))
-			return position.set << SLOT_BITS | index;
-		equal &= equal - 1;
-	}
-	return -1;
+	if (likely(flow_find_preferred(args, &position)))
+		return args->slot;
+	return flow_find_by_tag(args, position.set, position.pattern, position.preferred);
+}
+
+/* Like flow_find, but mostly without a call. It is for the segments of established connections. */
+static __always_inline int flow_find_inline(struct flow_args *args, const struct gale_config *settings, const struct gale_flow_key *key)
+{
+	struct flow_position position;
+
+	flow_position(settings, key, &position);
+	args->key = *key;
+	if (likely(flow_find_preferred(args, &position)))
+		return args->slot;
+	return flow_find_by_tag_global(position.set, position.pattern, position.preferred);
 }
 
 /* Finds the flow for a client's packet with flow_find_global. */

@@ -257,7 +257,7 @@ static __always_inline int has_open_flow(struct public_md *ctx, struct packet *p
 		return 0;
 	if (public_is_for_tc(packet, l4, end, settings->public_mtu) || is_malformed(packet, public_length(ctx, packet, l3, end)))
 		return 0;
-	slot = flow_find(args, &packet->key);
+	slot = flow_find_inline(args, settings, &packet->key);
 	flow = &args->found;
 	if (slot < 0 || flow->state != GALE_FLOW_ESTABLISHED)
 		return 0;
