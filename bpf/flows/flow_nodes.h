@@ -85,7 +85,7 @@ static __always_inline void known_note_answer(struct packet *packet, const struc
 	if (packet->key.protocol != IPPROTO_TCP)
 		return;
 	if (state == KNOWN_HALF_OPEN) {
-		silence_note_syn(packet, current);
+		silence_note_syn_global(current);
 		if (had_syn)
 			count_handshake(service->service_id, known & KNOWN_NODE, STEP_REPEATED);
 		if (!had_syn || (known & KNOWN_NODE) != current)

@@ -124,13 +124,19 @@ static __always_inline int flow_create(struct flow_opening *opening, struct pack
 	reason = settings->flags & GALE_CONFIG_NO_SOURCE_NAT ? source_keep() : source_choose();
 	if (unlikely(limits_are_counted(settings)))
 		limit_hold(node_index, -1);
-	if (reason)
-		return reason;
-	count_connection(service->service_id, node_index);
-	count_handshake(service->service_id, node_index, STEP_BEGUN);
-	if (packet->key.protocol == IPPROTO_TCP)
-		silence_note_syn(packet, node_index);
-	return 0;
+	return reason;
+}
+
+/* Counts the flow that a packet has opened. */
+static __always_inline void flow_note_created(const struct packet *packet, const struct gale_flow *flow)
+{
+	count_connection(flow->service_id, flow->node_index);
+	if (packet->key.protocol == IPPROTO_TCP) {
+		count_syn(flow->service_id, flow->node_index);
+		silence_note_syn(packet, flow->node_index, flow->created_ms);
+	} else {
+		count_handshake(flow->service_id, flow->node_index, STEP_BEGUN);
+	}
 }
 
 /*
@@ -381,6 +387,8 @@ __attribute__((noinline)) int flow_open_global(void)
 	}
 	if (result)
 		count_refused(opening->service.service_id);
+	else
+		flow_note_created(&opening->packet, &opening->flow);
 	return result;
 }
 

@@ -17,11 +17,16 @@ struct {
 
 static const struct gale_handshakes handshakes_empty = {};
 
+static __always_inline __u32 handshakes_key(__u32 service_id, __u32 node_index)
+{
+	return service_id << 16 | node_index;
+}
+
 /* Reads opening->packet for STEP_BEGUN and STEP_REPEATED. */
 __attribute__((noinline)) int count_handshake(__u32 service_id, __u32 node_index, __u32 step)
 {
 	struct flow_opening *opening = flow_opening();
-	__u32 key = service_id << 16 | node_index;
+	__u32 key = handshakes_key(service_id, node_index);
 	struct gale_handshakes *counts;
 
 	if (!opening || is_explaining())
@@ -45,6 +50,18 @@ __attribute__((noinline)) int count_handshake(__u32 service_id, __u32 node_index
 		counts->client_ms = clock_ms();
 	}
 	return 0;
+}
+
+/* Counts the SYN that has opened a flow. Only the first one of a service and node needs the call. */
+static __always_inline void count_syn(__u32 service_id, __u32 node_index)
+{
+	__u32 key = handshakes_key(service_id, node_index);
+	struct gale_handshakes *counts = bpf_map_lookup_elem(&handshakes, &key);
+
+	if (likely(counts) && !is_explaining())
+		counts->begun++;
+	else
+		count_handshake(service_id, node_index, STEP_BEGUN);
 }
 
 #endif

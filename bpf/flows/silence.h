@@ -52,20 +52,24 @@ static __always_inline struct gale_silence *silence_lookup(__u32 node_index)
 	return bpf_map_lookup_elem(&node_silence, &node_index);
 }
 
-/* Notes a SYN that goes to a node, unless the node has just answered another one. client and flow: a bit each. */
-__attribute__((noinline)) int silence_begin(__u32 node_index, __u32 client, __u32 flow)
+/* Notes a SYN that goes to a node, unless the node has just answered another one. Its client and its flow set a bit each. */
+static __always_inline void silence_note_syn(const struct packet *packet, __u32 node_index, __u32 now_ms)
 {
 	struct gale_silence *silence = silence_lookup(node_index);
-	__u32 now_ms = clock_ms();
+	__u32 client, flow;
+	__u64 hash;
 
 	if (!silence || is_explaining() || ms_since(silence->answered_ms, now_ms) < SILENCE_GRAIN_MS)
-		return 0;
+		return;
+	hash = hash_address(0, &packet->key.source);
+	client = 1u << (hash >> 59);
+	flow = 1u << (hash_word(hash, packet->key.source_port) >> 59);
 	if (!silence->clients || ms_since(silence->asked_ms, now_ms) >= SILENCE_PAUSE_MS) {
 		silence->since_ms = now_ms;
 		silence->asked_ms = now_ms;
 		silence->flows = flow;
 		silence->clients = client;
-		return 0;
+		return;
 	}
 	if (!(silence->flows & flow))
 		silence->flows |= flow;
@@ -73,14 +77,16 @@ __attribute__((noinline)) int silence_begin(__u32 node_index, __u32 client, __u3
 		silence->clients |= client;
 	if (ms_since(silence->asked_ms, now_ms) >= SILENCE_GRAIN_MS)
 		silence->asked_ms = now_ms;
-	return 0;
 }
 
-static __always_inline void silence_note_syn(const struct packet *packet, __u32 node_index)
+/* The same for opening->packet. */
+__attribute__((noinline)) int silence_note_syn_global(__u32 node_index)
 {
-	__u64 hash = hash_address(0, &packet->key.source);
+	struct flow_opening *opening = flow_opening();
 
-	silence_begin(node_index, 1u << (hash >> 59), 1u << (hash_word(hash, packet->key.source_port) >> 59));
+	if (opening)
+		silence_note_syn(&opening->packet, node_index, clock_ms());
+	return 0;
 }
 
 /* Notes that a node has accepted a connection to a service. */
