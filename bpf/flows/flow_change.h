@@ -12,6 +12,12 @@ static __always_inline enum gale_port_mark port_mark(__u8 state)
 	return state_may_lose_port(state) ? GALE_PORT_ENDED : GALE_PORT_HELD;
 }
 
+/* The word of flow_ports for the new flow in args. */
+static __always_inline __u64 port_word(const struct flow_args *args, const struct port_candidates *candidates)
+{
+	return args->slot | candidates->tag | (__u64)port_mark(args->flow.state) << PORT_MARK_SHIFT;
+}
+
 /* Replaces a word of flow_ports, unless it has changed. Before 5.12, BPF has no instruction for that. */
 static __always_inline int port_replace(__u32 port_index, __u64 expected, __u64 next)
 {
@@ -189,7 +195,36 @@ __attribute__((noinline)) int port_claim_global(__u32 args_index, __u32 claim)
 		}
 	}
 	args->port_index = free;
-	return port_replace(free, expected, args->slot | candidates.tag | (__u64)port_mark(args->flow.state) << PORT_MARK_SHIFT);
+	return port_replace(free, expected, port_word(args, &candidates));
+}
+
+/*
+ * Like port_claim_global with CLAIM_FREE, but without its call and loop: if no flow has the port, this takes the first of its words that is
+ * free. Returns whether it has.
+ */
+static __always_inline int port_claim_unused(struct flow_args *args, const struct gale_config *settings)
+{
+	struct port_candidates candidates;
+	__u32 port_index;
+	__u64 *word, found;
+	int has_free = 0;
+
+	port_candidates(settings, &args->other_key, &candidates);
+#pragma clang loop unroll(full)
+	for (int n = PORT_CANDIDATES - 1; n >= 0; n--) {
+		port_index = port_candidate(&candidates, n);
+		word = bpf_map_lookup_elem(&flow_ports, &port_index);
+		if (!word)
+			return 0;
+		found = *(volatile __u64 *)word;
+		if (port_has_tag(found, candidates.tag))
+			return 0;
+		if (!found) {
+			has_free = 1;
+			args->port_index = port_index;
+		}
+	}
+	return has_free && !port_replace(args->port_index, 0, port_word(args, &candidates));
 }
 
 /* Sets the mark of the port of the flow that was found last, or frees it. -EEXIST if another flow has the port. */

@@ -122,6 +122,15 @@ static __always_inline int source_begin(struct flow_args *args, const struct flo
 	return error == -ENOSPC ? GALE_DROP_TABLE_FULL : GALE_DROP_REWRITE;
 }
 
+/* Gives the new flow in args the source at cursor. 0, -EEXIST if flows do not get that port, or the reason to refuse the address. */
+static __always_inline int source_assign(struct flow_args *args, const struct gale_config *settings, const struct gale_next_hop *hop,
+					 __u32 cursor)
+{
+	if (!source_select(settings, hop, cursor, &args->flow))
+		return -EEXIST;
+	return unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&args->flow.source, &args->key.destination) : 0;
+}
+
 /*
  * Claims the port at cursor, among the ports of all source addresses, for the new flow in flow_arguments. 0, -EEXIST if it is taken, or the
  * reason to refuse the address.
@@ -140,9 +149,7 @@ __attribute__((noinline)) int source_try(__u32 cursor, __u32 claim)
 	hop = next_hop_lookup(args->flow.node_index);
 	if (!hop)
 		return GALE_DROP_UNRESOLVED;
-	if (!source_select(settings, hop, cursor, &args->flow))
-		return -EEXIST;
-	reason = unlikely(settings->flags & GALE_CONFIG_LEASES) ? lease_refuses_source(&args->flow.source, &args->key.destination) : 0;
+	reason = source_assign(args, settings, hop, cursor);
 	if (reason)
 		return reason;
 	reason = source_claim(args, claim == CLAIM_FREE && args->is_scarce ? CLAIM_TAKEN : claim);
@@ -212,41 +219,16 @@ __attribute__((noinline)) int source_prefetch(void)
 }
 
 /*
- * Chooses the source address and port of the new flow, which already has its destination, and inserts it. 0, or the reason why not.
- * Reads opening->packet, flow and half_open. Builds the flow in args->flow, and copies it to opening->flow. Writes its position to
- * args->slot, version and port_index, and advances the node's entry in source_cursors.
+ * Searches for a port from the one after start on, and claims it. Returns its cursor, or the negated reason why there is none.
+ * Reads and writes args like source_try, and writes args->met_protected_port.
  */
-__attribute__((noinline)) int source_choose(void)
+static __always_inline int source_search(struct flow_args *args, __u32 start, __u32 candidates)
 {
-	struct flow_opening *opening = flow_opening();
-	struct gale_config *settings = config_lookup();
-	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
-	__u32 node_index, candidates, cursor, start, claim;
-	struct gale_node_ports *ports;
-	struct gale_next_hop *hop;
-	__u32 *stored;
 	int reason, may_fall_back, refusal = GALE_DROP_PORTS;
+	__u32 cursor, claim;
 
-	if (!settings || !opening || !args)
-		return GALE_DROP_NO_SOURCE;
-	node_index = opening->flow.node_index;
-	hop = next_hop_lookup(node_index);
-	if (!hop)
-		return GALE_DROP_UNRESOLVED;
-	stored = bpf_map_lookup_elem(&source_cursors, &node_index);
-	candidates = source_candidates(settings, hop, address_is_ipv4(&opening->flow.destination));
-	ports = node_ports_lookup(node_index);
-	if (!stored || !ports || !candidates)
-		return GALE_DROP_NO_SOURCE;
-	reason = source_begin(args, opening);
-	if (reason)
-		return reason;
-	/* After a first start, the node may still have ports of an earlier process in TIME_WAIT. */
-	start = *stored ? *stored : bpf_get_prandom_u32();
 	args->fallback_cost = 0;
 	args->met_protected_port = 0;
-	args->is_scarce = args->syn ? ports->is_scarce : 0;
-
 #pragma clang loop unroll(disable)
 	for (int attempt = 1; attempt <= SOURCE_TRIES_MAX; attempt++) {
 		/* Long-lived flows that were opened together use adjacent ports, so the cursor must jump over them. */
@@ -265,26 +247,77 @@ __attribute__((noinline)) int source_choose(void)
 			args->fallback_cost = 0;
 		}
 		reason = source_try(cursor, claim);
+		if (!reason)
+			return cursor;
 		if (reason > 0)
 			refusal = reason;
-		if (reason)
-			continue;
+	}
+	return -refusal;
+}
+
+/* Claims the port at cursor if no flow has it, and returns whether it has. This usual case needs none of the calls of source_search. */
+static __always_inline int source_claim_unused(struct flow_args *args, const struct gale_config *settings, const struct gale_next_hop *hop,
+					       __u32 cursor)
+{
+	if (args->is_scarce || is_explaining() || source_assign(args, settings, hop, cursor))
+		return 0;
+	flow_reverse_key(&args->flow, args->key.protocol, &args->other_key);
+	return port_claim_unused(args, settings);
+}
+
+/*
+ * Chooses the source address and port of the new flow, which already has its destination, and inserts it. 0, or the reason why not.
+ * Reads opening->packet, flow and half_open. Builds the flow in args->flow, and copies it to opening->flow. Writes its position to
+ * args->slot, version and port_index, and advances the node's entry in source_cursors.
+ */
+__attribute__((noinline)) int source_choose(void)
+{
+	struct flow_opening *opening = flow_opening();
+	struct gale_config *settings = config_lookup();
+	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
+	__u32 node_index, candidates, start;
+	struct gale_node_ports *ports;
+	struct gale_next_hop *hop;
+	__u32 *stored;
+	int reason, cursor;
+
+	if (!settings || !opening || !args)
+		return GALE_DROP_NO_SOURCE;
+	node_index = opening->flow.node_index;
+	hop = next_hop_lookup(node_index);
+	if (!hop)
+		return GALE_DROP_UNRESOLVED;
+	stored = bpf_map_lookup_elem(&source_cursors, &node_index);
+	candidates = source_candidates(settings, hop, address_is_ipv4(&opening->flow.destination));
+	ports = node_ports_lookup(node_index);
+	if (!stored || !ports || !candidates)
+		return GALE_DROP_NO_SOURCE;
+	reason = source_begin(args, opening);
+	if (reason)
+		return reason;
+	/* After a first start, the node may still have ports of an earlier process in TIME_WAIT. */
+	start = *stored ? *stored : bpf_get_prandom_u32();
+	args->is_scarce = args->syn ? ports->is_scarce : 0;
+	cursor = start + 1;
+	if (unlikely((__u32)cursor >= candidates || !source_claim_unused(args, settings, hop, cursor)))
+		cursor = source_search(args, start, candidates);
+	if (likely(cursor >= 0)) {
 		if (!is_explaining())
 			*stored = cursor ? cursor : candidates;
 		if (args->syn && args->is_scarce != (args->flow.port_status & PORT_INHERITED))
 			source_note_scarcity(args);
-		if (cursor / PORTS_AHEAD == start / PORTS_AHEAD + 1)
+		if ((__u32)cursor / PORTS_AHEAD == start / PORTS_AHEAD + 1)
 			source_prefetch();
 		return source_finish(args, opening);
 	}
 	if (is_explaining())
-		return refusal;
+		return -cursor;
 	flow_discard(args);
 	/* The cursor stays at the oldest handshakes. */
 	if (args->met_protected_port)
 		return syn_note_crowd(args);
 	*stored = (start + SOURCE_TRIES_MAX) % candidates + candidates;
-	return refusal;
+	return -cursor;
 }
 
 /*
