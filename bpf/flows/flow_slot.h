@@ -69,22 +69,27 @@ static __always_inline void flow_position(const struct gale_config *settings, co
 typedef __u64 __attribute__((may_alias)) tag_word_t;
 
 /*
- * Which of the set's tags equal the pattern's: bit 16 * n + word for tag n of a word. The lowest bit is right, those above it may be set
- * for others too. Without branches, and without a slot's number being known to the verifier, which would go on from here once for each.
+ * Which of a set's tags or ranks equal the pattern's: bit 16 * n + word for mark n of a word. Without branches, and without a slot's number
+ * being known to the verifier, which would go on from here once for each.
  */
-static __always_inline __u64 tags_equal(const struct gale_flow_set *set, __u64 pattern)
+static __always_inline __u64 marks_equal(const __u16 *marks, __u64 pattern)
 {
-	const tag_word_t *words = (const tag_word_t *)set->tag;
+	const tag_word_t *words = (const tag_word_t *)marks;
 	__u64 equal = 0;
 
 #pragma clang loop unroll(full)
 	for (int word = 0; word < TAG_WORDS; word++) {
 		__u64 difference = words[word] ^ pattern;
-		__u64 zero = (difference - TAG_LOW) & ~difference & TAG_HIGH;
+		__u64 zero = ~(((difference | TAG_HIGH) - TAG_LOW) | difference) & TAG_HIGH;
 
 		equal |= zero >> (15 - word);
 	}
-	return equal & ~((1ull << 16 * 2 | 1ull << 16 * 3) << (TAG_WORDS - 1)); /* the tags that have no slot */
+	return equal & ~((1ull << 16 * 2 | 1ull << 16 * 3) << (TAG_WORDS - 1)); /* the marks that have no slot */
+}
+
+static __always_inline __u64 tags_equal(const struct gale_flow_set *set, __u64 pattern)
+{
+	return marks_equal(set->tag, pattern);
 }
 
 /* The slot of the lowest bit. How many bits are below it is counted, for want of an instruction that tells. */

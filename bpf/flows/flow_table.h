@@ -59,23 +59,42 @@ static __always_inline int set_free(struct gale_flow_set *set, __u32 preferred)
 	return free ? (int)tags_lowest(free) : -1;
 }
 
+/* The ages of the four ranks in a word. Flows that are not evictable get 0. nows has the present rank four times. */
+static __always_inline __u64 rank_ages(__u64 ranks, __u64 nows)
+{
+	__u64 evictable = ranks & TAG_HIGH;
+
+	return (nows - (ranks ^ evictable)) & (evictable - (evictable >> 15));
+}
+
+/* The greater one in each of four pairs of ages. */
+static __always_inline __u64 ages_max(__u64 a, __u64 b)
+{
+	__u64 excess = (a | TAG_HIGH) - b, a_wins = excess & TAG_HIGH;
+
+	return b + (excess & (a_wins - (a_wins >> 15)));
+}
+
 /*
  * Selects the flow to evict from a full bucket: the evictable one that has been idle for longest. -1 if there is none. Among equally old
- * ones, mix decides, which depends on the key. Without branches, since the verifier would follow the square of their number of paths.
+ * ones, mix decides, which depends on the key. It compares four ranks at a time. The loop has no branches, since the verifier would
+ * follow the square of their number of paths.
  */
 static __always_inline int set_oldest(const struct gale_flow_set *set, __u32 now, __u32 mix)
 {
-	__u64 oldest = 0, age, rank;
+	const tag_word_t *words = (const tag_word_t *)set->rank;
+	__u64 nows = (now & RANK_AGE_MASK) * TAG_LOW | TAG_HIGH, oldest = 0, equal;
 
-	mix &= SLOT_MASK;
 #pragma clang loop unroll(disable)
-	for (__u32 index = 0; index < GALE_FLOW_SLOTS; index++) {
-		rank = set->rank[index];
-		age = (((now - rank) & RANK_AGE_MASK) + 1) << SLOT_BITS | (index ^ mix);
-		age *= rank >> 15;				   /* confirmed flows are not evicted */
-		oldest += (age - oldest) * ((oldest - age) >> 63); /* if it is older: the difference is negative */
-	}
-	return oldest ? (int)((oldest ^ mix) & SLOT_MASK) : -1;
+	for (int word = 0; word < TAG_WORDS; word++)
+		oldest = ages_max(oldest, rank_ages(words[word], nows));
+	oldest = ages_max(oldest, oldest >> 32);
+	oldest = ages_max(oldest, oldest >> 16);
+	equal = marks_equal(set->rank, (RANK_EVICTABLE | ((now - oldest) & RANK_AGE_MASK)) * TAG_LOW);
+	if (!equal)
+		return -1;
+	mix &= 16 * 3 | (TAG_WORDS - 1); /* the bit of any mark */
+	return tags_lowest(equal >> mix ? equal >> mix << mix : equal);
 }
 
 enum {

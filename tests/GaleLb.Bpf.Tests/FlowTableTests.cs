@@ -63,6 +63,36 @@ public sealed class FlowTableTests
         }
     }
 
+    /// <summary>Ranks have 15 bits and wrap. The ages leave five minutes for the test.</summary>
+    [RootTheory]
+    [InlineData(1)]
+    [InlineData(750)]
+    public void Table_WithFullBucket_EvictsTheOldestEvictableFlow(int ageStep)
+    {
+        const int slots = GaleLimit.FlowSlots, evictable = 0x8000;
+        using PacketRig rig = PacketRig.Load(flowSets: 1);
+        World.SetUp(rig, 3, slot => (ushort)(slot % 3));
+        for (int client = 0; client < slots; client++)
+            Open(client);
+        int now = rig.FlowSet(0).Rank[0];
+
+        for (int oldest = 0; oldest < slots; oldest++)
+        {
+            for (int n = 0; n < slots; n++)
+            {
+                int rank = n % 4 == 3 ? 0 : evictable | (now - ((slots - n) * ageStep));
+                rig.FlowSet(0).Rank[(oldest + (7 * n)) % slots] = (ushort)rank;
+            }
+
+            uint version = rig.FlowSet(0).Slot[oldest].Version;
+            Open(slots + oldest);
+            rig.FlowSet(0).Slot[oldest].Version.Should().NotBe(version, "slot {0} has the oldest flow", oldest);
+        }
+
+        void Open(int client) =>
+            rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(World.Client(ipv4: true, client), World.VipFour, PacketBuilder.Udp));
+    }
+
     /// <summary>
     /// The table is much too small, so that each new flow evicts another one, on all CPUs at the same time. If the answer of a node reaches
     /// a client, that client must have used this source port towards this node, and the packet must have the ports of that client's
