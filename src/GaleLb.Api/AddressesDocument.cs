@@ -3,6 +3,9 @@ namespace GaleLb.Api;
 public sealed record AddressesDocument : AnswerDocument
 {
     public IReadOnlyList<AddressDocument> Addresses { get; set; } = [];
+
+    /// <summary>The `failover_time` that is in force in the cluster.</summary>
+    public long? FailoverTimeMs { get; set; }
 }
 
 /// <summary>

@@ -18,6 +18,8 @@ public sealed partial class DotNextReplica
     /// <inheritdoc cref="ReadRounds.Current"/>
     internal long ReadRound => _reads.Current;
 
+    private TimeSpan PromisedTimeout => _options.PromisedTimeout ?? _options.ElectionTimeoutMin;
+
     public async Task<ReadResult> ReadBarrierAsync(CancellationToken cancellation)
     {
         using CancellationTokenSource late = new(_options.ReadTimeout, _time);
@@ -93,7 +95,7 @@ public sealed partial class DotNextReplica
             return null;
         LogIndex committed = _applier.Committed;
         Term term = Term;
-        TimeSpan lease = _options.Tick * ((_options.Raft.ElectionTicks - _options.Raft.HeartbeatTicks - 1) * (1 - _options.ClockDriftMax));
+        TimeSpan lease = (PromisedTimeout - (_options.Tick * (_options.Raft.HeartbeatTicks + 1))) * (1 - _options.ClockDriftMax);
         lock (_gate)
         {
             if (_transferred == term)

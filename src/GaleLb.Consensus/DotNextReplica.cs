@@ -260,7 +260,7 @@ public sealed partial class DotNextReplica : IReplica
                 long campaignAt = Now;
                 if (preVote && !IsSuccessorIn(new Term((ulong)term), preVote))
                 {
-                    int timeout = (int)_options.ElectionTimeoutMin.TotalMilliseconds;
+                    int timeout = (int)(FirstElectionTimeout ?? _options.ElectionTimeoutMin).TotalMilliseconds;
                     // DotNext's timer has not seen every heartbeat.
                     campaignAt = Math.Max(campaignAt, Volatile.Read(ref _heardAt) + timeout) + _jitter.Next(timeout);
                 }

@@ -47,6 +47,12 @@ public sealed record ReplicaOptions
     /// </summary>
     public bool LeaseReads { get; init; }
 
+    /// <summary>The shortest election timeout of any replica, on which reads under a lease rely; null if all have the same.</summary>
+    public TimeSpan? PromisedTimeout { get; init; }
+
+    /// <summary>A shorter election timeout from the start until this replica sees a leader or an election; null for none.</summary>
+    public TimeSpan? FirstElectionTimeout { get; init; }
+
     /// <summary>Whether the leader leaves out every second heartbeat while nothing is written and all members answer.</summary>
     public bool SkipsIdleHeartbeats { get; init; }
 

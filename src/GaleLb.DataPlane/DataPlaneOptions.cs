@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.State.Addresses;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane;
@@ -97,6 +98,9 @@ public sealed record DataPlaneOptions : ForwardingOptions
 
     /// <summary>Service addresses (failover = "arp") or NAT source addresses move between replicas.</summary>
     public bool MovesAddresses { get; init; }
+
+    /// <summary>That of this replica's file. Addresses on interfaces outlast a lease of this time.</summary>
+    public FailoverTime FailoverTime { get; init; } = FailoverTime.Default;
 
     /// <summary>A routing daemon announces service addresses that it finds on the loopback interface (failover = "bgp").</summary>
     public bool RoutesAddresses { get; init; }

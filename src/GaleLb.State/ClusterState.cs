@@ -94,6 +94,9 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<IpKey, AddressAssignment> Addresses { get; init; } =
         ImmutableSortedDictionary<IpKey, AddressAssignment>.Empty;
 
+    /// <summary>How long the leases of addresses last.</summary>
+    public FailoverTimes FailoverTimes { get; init; } = FailoverTimes.Default;
+
     /// <summary>The replicas that an operator has taken out of service. They keep their votes.</summary>
     public ImmutableArray<MemberId> DrainedMembers { get; init; } = [];
 

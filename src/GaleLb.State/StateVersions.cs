@@ -80,6 +80,7 @@ public static class StateVersions
 
     public const uint SizeLimits = 8;
     public const uint MemberDrains = 8;
+    public const uint FailoverTimes = 8;
 
     /// <summary>Each leader gives a service address only to replicas that have a link to its network.</summary>
     public const uint PublicNetworks = 8;
@@ -155,6 +156,7 @@ public static class StateVersions
         (LongCheckTimeouts, "checks whose timeout is longer than their interval"),
         (PostgreSqlChecks, "checks of type postgresql"),
         (MemberDrains, "galectl cluster drain"),
+        (FailoverTimes, "failover_time"),
         (PublicNetworks, "service addresses that follow the links of several public interfaces"),
         (Withdrawals, "withdraw_after and announce_after of services"),
         (ConnectionLog, "log_connections of services"),

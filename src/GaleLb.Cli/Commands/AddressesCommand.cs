@@ -4,7 +4,9 @@ using System.Net;
 using GaleLb.Api;
 using GaleLb.Cli.Api;
 using GaleLb.Cli.Output;
+using GaleLb.Configuration;
 using GaleLb.Executable;
+using GaleLb.State.Addresses;
 
 namespace GaleLb.Cli.Commands;
 
@@ -125,5 +127,9 @@ internal static class AddressesCommand
         }
 
         table.Write(call.Output);
+        if (document.FailoverTimeMs is { } time && time != FailoverTime.Default.Milliseconds)
+        {
+            call.Output.WriteLine($"failover_time in force: {DurationText.Format(TimeSpan.FromMilliseconds(time))}");
+        }
     }
 }

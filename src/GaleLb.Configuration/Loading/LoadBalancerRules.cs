@@ -8,9 +8,6 @@ namespace GaleLb.Configuration.Loading;
 /// <summary>Checks rules between keys of lb.toml, except for services.</summary>
 internal static class LoadBalancerRules
 {
-    /// <summary>An election must not start just because one or two heartbeats are late (Raft thesis, section 3.9).</summary>
-    private const int HeartbeatsAnElectionTimeoutMin = 3;
-
     /// <summary>The size of an array in the packet programs.</summary>
     public const int SourceAddressesMax = 8;
 
@@ -40,17 +37,6 @@ internal static class LoadBalancerRules
 
     public static void CheckQuorum(SectionValues quorum, InterfaceSections interfaces)
     {
-        ConfigurationKey<TimeSpan> election = LoadBalancerSchema.Quorum.ElectionTimeout;
-        ConfigurationKey<TimeSpan> heartbeat = LoadBalancerSchema.Quorum.HeartbeatInterval;
-        if (!quorum.IsWrong(election) && !quorum.IsWrong(heartbeat)
-            && quorum.Get(heartbeat) * HeartbeatsAnElectionTimeoutMin > quorum.Get(election))
-        {
-            ConfigurationKey written = quorum.IsGiven(election) ? election : heartbeat;
-            quorum.Error(written,
-                $"election_timeout ({DurationText.Format(quorum.Get(election))}) is less than {HeartbeatsAnElectionTimeoutMin} times "
-                + $"heartbeat_interval ({DurationText.Format(quorum.Get(heartbeat))}); expected room for late heartbeats");
-        }
-
         ConfigurationKey<ImmutableArray<ReplicaAddress>> key = LoadBalancerSchema.Quorum.Addresses;
         ImmutableArray<ReplicaAddress> addresses = quorum.Get(key);
         if (!quorum.IsGiven(key))

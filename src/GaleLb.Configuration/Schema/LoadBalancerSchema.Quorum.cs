@@ -33,6 +33,12 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<string> DataDirectory = Section.Key("data_directory", TextKinds.DirectoryPath,
             "\"/var/lib/gale-lb\"", (o, v) => o with { DataDirectory = v }, "Directory of the Raft log, the snapshots and the member id.");
 
+        public static readonly ConfigurationKey<TimeSpan> FailoverTime = Section.Key("failover_time",
+            ValueKinds.Duration("200ms", "10s"), "\"550ms\"", (o, v) => o with { FailoverTime = State.Addresses.FailoverTime.Of(v) },
+            "Usual time until another replica has the addresses of a failed one. Leases follow from it, and so do election_timeout "
+            + "and heartbeat_interval unless you set them. If the replicas have different values, the longest one applies "
+            + "(docs/operations/failover.md).");
+
         public static readonly ConfigurationKey<TimeSpan> ElectionTimeout = Section.Key("election_timeout",
             ValueKinds.Duration("50ms", "1m"), "\"300ms\"", (o, v) => o with { ElectionTimeout = v },
             "Time without a message from the leader after which a replica starts an election. Each replica adds a random time of up "

@@ -52,7 +52,8 @@ internal sealed partial class MovingAddresses : IDisposable
     private readonly Dictionary<GaleAddress, GaleLease> _written = [];
     private readonly Dictionary<GaleAddress, ulong> _epochs = [];
     private readonly NetlinkSocket _requests = NetlinkSocket.Open();
-    private readonly TemporaryAddresses _addresses = new(Lifetime);
+    private readonly TemporaryAddresses _addresses;
+    private readonly TimeSpan _lifetime;
     private ImmutableHashSet<IPAddress> _known;
 
     /// <summary>The addresses that were applied last; null before the first time.</summary>
@@ -66,12 +67,15 @@ internal sealed partial class MovingAddresses : IDisposable
     /// <param name="network">Without the addresses that move.</param>
     /// <param name="flags">Of all leases.</param>
     /// <param name="expectsCopies">Other replicas copy their connections to this one.</param>
+    /// <param name="extension">Prolongs the lifetime of the addresses, for longer leases.</param>
     /// <exception cref="BpfException">The kernel refused.</exception>
     public MovingAddresses(
         KernelMaps maps, NetworkSnapshot network, ImmutableArray<Link> publicLinks, Link privateLink, GaleLeaseFlag flags,
-        bool expectsCopies)
+        bool expectsCopies, TimeSpan extension)
     {
         (_maps, _flags, _expectsCopies) = (maps, flags, expectsCopies);
+        _lifetime = Lifetime + extension;
+        _addresses = new TemporaryAddresses(_lifetime);
         try
         {
             foreach (Link link in publicLinks)
@@ -209,7 +213,7 @@ internal sealed partial class MovingAddresses : IDisposable
             TimeSpan now = BootClock.Now;
             string? problem = null;
             if (_flags.HasFlag(GaleLeaseFlag.Keep))
-                _maps.KeepUntil.Update(0u, (ulong)(now + Lifetime).Ticks * 100);
+                _maps.KeepUntil.Update(0u, (ulong)(now + _lifetime).Ticks * 100);
             bool isOther = !AreLast(leases);
             ImmutableArray<GaleAddress> keys = isOther ? [.. leases.Select(l => GaleAddress.From(l.Address))] : _lastKeys;
             if (isOther)

@@ -24,12 +24,13 @@ internal sealed class RoutedSources : IDisposable
     /// These stay without a lease. No other replica opens connections from them, so this one knows all that get answers there.
     /// </param>
     /// <param name="network">Without the addresses that move.</param>
-    public RoutedSources(ImmutableArray<IPAddress> own, Link privateLink, NetworkSnapshot network)
+    /// <param name="extension">Prolongs the lifetime of the addresses, for longer leases.</param>
+    public RoutedSources(ImmutableArray<IPAddress> own, Link privateLink, NetworkSnapshot network, TimeSpan extension = default)
     {
         _own = own;
         _segment = new PrivateSegment(privateLink.Ifindex);
         _segment.Follow(network);
-        _routed = new RoutedAddresses(RoutedAddresses.LifetimeWithSources);
+        _routed = new RoutedAddresses(RoutedAddresses.LifetimeWithSources + extension);
     }
 
     /// <inheritdoc cref="RoutedAddresses.Failure"/>

@@ -12,11 +12,6 @@ namespace GaleLb.DataPlane.Kernel;
 /// <content>This machine's addresses, and those that move between replicas.</content>
 public sealed partial class KernelDataPlane
 {
-    /// <summary>
-    /// If leases are not applied for so long, as after a pause of this process, another replica may have the NAT source addresses.
-    /// </summary>
-    private static readonly TimeSpan SourcesTime = TimeSpan.FromMilliseconds(500);
-
     private volatile Action? _networkChanged;
 
     public void WhenNetworkChanged(Action changed)
@@ -44,7 +39,8 @@ public sealed partial class KernelDataPlane
         if (_moving is null)
             return;
         _moving.Apply(leases);
-        _copier?.Hold(_moving.Sources, BootClock.Now + SourcesTime);
+        // If leases are not applied for so long, as after a pause of this process, another replica may have the NAT source addresses.
+        _copier?.Hold(_moving.Sources, BootClock.Now + _options.FailoverTime.ShortLease);
         _routedSources?.Apply(leases, _moving.InUse);
     }
 

@@ -120,16 +120,17 @@ public sealed partial class KernelDataPlane : IDataPlane
             GaleLeaseFlag flags =
                 (options.KeepsAddresses ? GaleLeaseFlag.Keep : GaleLeaseFlag.None) | (options.RoutesAddresses ? GaleLeaseFlag.Routed
                     : GaleLeaseFlag.None);
-            _moving = new MovingAddresses(maps, network, _publicLinks, _privateLink, flags, options.CopyFlows);
+            _moving = new MovingAddresses(maps, network, _publicLinks, _privateLink, flags, options.CopyFlows, options.FailoverTime.Extension);
             rollback.OnFailure(_moving.Dispose);
         }
 
         if (options.RoutesAddresses)
         {
-            _routed = new RoutedAddresses(options.CopyFlows ? RoutedAddresses.LifetimeWithSources : options.DeadMan);
+            _routed = new RoutedAddresses(
+                options.CopyFlows ? RoutedAddresses.LifetimeWithSources + options.FailoverTime.Extension : options.DeadMan);
             rollback.OnFailure(_routed.Dispose);
             if (options is { CopyFlows: true, AnnounceSourceAddresses: true })
-                _routedSources = new RoutedSources(options.SourceAddresses, _privateLink, network);
+                _routedSources = new RoutedSources(options.SourceAddresses, _privateLink, network, options.FailoverTime.Extension);
             rollback.OnFailure(() => _routedSources?.Dispose());
         }
 

@@ -22,21 +22,12 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// plane. Runs with failover = "arp", and for NAT source addresses alone with "bgp".
 /// </summary>
 /// <param name="isReady">Whether this replica can take clients' connections.</param>
+/// <param name="configured">That of this replica's file; null for the default.</param>
 internal sealed class AddressHolder(
     IReplica replica, ClusterMachine machine, AddressLeader leader, PeerNetwork network, IDataPlane dataPlane, Func<bool> isReady,
-    TimeProvider time, ILogger<AddressHolder> log) : PeriodicWork(AddressLeases.Interval, time, log)
+    TimeProvider time, ILogger<AddressHolder> log, FailoverTime? configured = null)
+    : PeriodicWork((configured ?? FailoverTime.Default).Interval, time, log)
 {
-    /// <summary>Much less than a lease, since the leader that is asked may have failed, and there may be another one.</summary>
-    private static readonly TimeSpan AnswerTimeout = AddressLeases.Interval * 2;
-
-    /// <summary>The first answer comes with the second heartbeat.</summary>
-    private static readonly TimeSpan HeartbeatTimeout = AddressLeases.Interval * 3;
-
-    /// <summary>
-    /// How long an address that is given up waits for the last copies of its connections. Other leases are not renewed meanwhile.
-    /// </summary>
-    private static readonly TimeSpan FlushTimeout = AddressLeases.Duration / 4;
-
     /// <summary>Several times what another replica takes to announce an address once it has the lease.</summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromMilliseconds(100);
 
@@ -84,6 +75,16 @@ internal sealed class AddressHolder(
 
     public Func<FitnessView> Fitness { get; init; } = static () => FitnessView.Empty;
 
+    private FailoverTime Granted => machine.State.FailoverTimes.Granted;
+
+    /// <summary>The first answer comes with the second heartbeat.</summary>
+    private TimeSpan HeartbeatTimeout => Granted.Interval * 3;
+
+    /// <summary>
+    /// How long an address that is given up waits for the last copies of its connections. Other leases are not renewed meanwhile.
+    /// </summary>
+    private TimeSpan FlushTimeout => Granted.ShortLease / 4;
+
     /// <summary>Called before the consensus engine starts.</summary>
     public void FollowState() => machine.WhenChanged(() =>
     {
@@ -128,6 +129,7 @@ internal sealed class AddressHolder(
         {
             OnlySources = OnlySources,
             Networks = networks,
+            FailoverTime = configured ?? FailoverTime.Default,
         };
         object assigned = machine.State.Addresses;
         bool isSame = _renewed == (status.Leader, takes, assigned, networks) && _held.IsSettled && !_isStopping;
@@ -147,7 +149,7 @@ internal sealed class AddressHolder(
             answer = await AskAsync(status, request, stop);
             // On a busy machine, a quorum may answer later than that. What it confirmed before is enough for a shorter lease.
             if (answer is null && status.Role == RaftRole.Leader)
-                answer = leader.AnswerAtOnce(request, called, AddressLeases.Duration);
+                answer = leader.AnswerAtOnce(request, called, Granted.Lease);
             bool isRepeated = answer is { Recalled.IsEmpty: true } && (answer.AnswersHeartbeats || status.Role == RaftRole.Leader);
             _renewed = isRepeated ? (status.Leader, takes, assigned, networks) : null;
             _renewedAt = Time.GetTimestamp();
@@ -221,13 +223,13 @@ internal sealed class AddressHolder(
         {
             if (status.Role == RaftRole.Leader)
             {
-                using TimeLimit timeout = new(AnswerTimeout, Time, stop);
+                using TimeLimit timeout = new(Granted.AnswerTimeout, Time, stop);
                 return await leader.AnswerAsync(request, timeout.Token);
             }
 
             return network.Link(status.Leader) is { } link
                 ? LeaseCodec.Read(await Time.CallAsync(
-                    AnswerTimeout,
+                    Granted.AnswerTimeout,
                     ended => link.Client.LeaseAddressesAsync(LeaseCodec.Write(request), network.CallerHeader, cancellationToken: ended),
                     stop))
                 : null;

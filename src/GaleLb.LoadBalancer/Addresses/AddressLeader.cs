@@ -19,11 +19,8 @@ internal sealed class AddressLeader(
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>How often the leader looks for replicas that serve an address better than its holder.</summary>
+    /// <summary>How often the leader looks for replicas that serve an address better than its holder, and at their files.</summary>
     private static readonly TimeSpan ComparisonInterval = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>Two heartbeats.</summary>
-    private static readonly TimeSpan ConfirmedBeforeMax = AddressLeases.Interval * 2;
 
     private readonly Lock _gate = new();
     private readonly AddressLeases _leases = new()
@@ -81,7 +78,8 @@ internal sealed class AddressLeader(
             return null;
 
         TimeSpan before = receivedAt - (now - since);
-        if (before > (confirmedBeforeMax ?? ConfirmedBeforeMax) || Answer(term, request, receivedAt) is not { } answer)
+        confirmedBeforeMax ??= machine.State.FailoverTimes.Granted.AnswerTimeout;
+        if (before > confirmedBeforeMax || Answer(term, request, receivedAt) is not { } answer)
             return null;
         return answer with { ConfirmedBefore = before > TimeSpan.Zero ? before : TimeSpan.Zero };
     }
@@ -99,7 +97,7 @@ internal sealed class AddressLeader(
                 decided = _leases.Decide(state, () => replica.Status.Membership, Now);
             _isProposing |= !decided.IsEmpty;
             if (answer is not null)
-                MoveToBetterHolders(state);
+                CompareReplicas(state);
         }
 
         if (!decided.IsEmpty)
@@ -110,11 +108,19 @@ internal sealed class AddressLeader(
     private Term? LeadingTerm() => replica.Status is { Role: RaftRole.Leader } status ? status.Term : null;
 
     /// <summary>Called with the lock held.</summary>
-    private void MoveToBetterHolders(State.ClusterState state)
+    private void CompareReplicas(State.ClusterState state)
     {
         if (!_moving.IsCompleted || Now < _comparedAt + ComparisonInterval)
             return;
         _comparedAt = Now;
+        if (_leases.DecideFailoverTime(state, () => replica.Status.Membership, Now) is { } change)
+        {
+            if (change.Completes == LogIndex.Zero)
+                log.LogInformation("The failover time changes from {Former} to {Time}", state.FailoverTimes.Granted, change.Time);
+            _moving = Task.Run(() => ProposeAsync([change]));
+            return;
+        }
+
         ImmutableArray<MoveAddress> moves = _leases.FindBetterHolders(state, () => replica.Status.Membership, Now);
         if (moves.IsEmpty)
             return;

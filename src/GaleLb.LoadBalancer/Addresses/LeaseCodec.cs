@@ -19,6 +19,7 @@ internal static class LeaseCodec
             TakesAddresses = request.TakesAddresses,
             Term = request.Term.Value,
             OnlySources = request.OnlySources,
+            FailoverTimeMs = request.FailoverTime?.Milliseconds ?? 0,
             PublicLinks = { NetworksCodec.Write(request.Networks) },
         };
         message.Returned.AddRange(request.Returned.Select(Write));
@@ -34,6 +35,7 @@ internal static class LeaseCodec
         message.HasSinceEarlierLeaderMs ? TimeSpan.FromMilliseconds(message.SinceEarlierLeaderMs) : null, message.OnlySources)
     {
         Networks = NetworksCodec.Read(message.PublicLinks),
+        FailoverTime = new FailoverTime(message.FailoverTimeMs) is { IsValid: true } time ? time : null,
     };
 
     public static AddressLeaseResponse Write(LeaseAnswer answer)
@@ -42,6 +44,7 @@ internal static class LeaseCodec
         {
             ConfirmedBeforeUs = (uint)Math.Ceiling(answer.ConfirmedBefore.TotalMicroseconds),
             AnswersHeartbeats = true,
+            LeaseMs = (uint)answer.Duration.TotalMilliseconds,
         };
         message.Granted.AddRange(answer.Granted.Select(Write));
         message.Recalled.AddRange(answer.Recalled.Select(Write));
@@ -53,6 +56,7 @@ internal static class LeaseCodec
     {
         ConfirmedBefore = TimeSpan.FromMicroseconds(message.ConfirmedBeforeUs),
         AnswersHeartbeats = message.AnswersHeartbeats,
+        Duration = message.LeaseMs == 0 ? FailoverTime.Default.Lease : TimeSpan.FromMilliseconds(message.LeaseMs),
     };
 
     private static Rpc.V1.AddressEpoch Write(AddressEpoch address) =>

@@ -12,9 +12,6 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// <param name="clock">The clock of this replica's leases.</param>
 internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock)
 {
-    /// <summary>Replicas exchange many more messages than heartbeats while the cluster works.</summary>
-    private static readonly TimeSpan IntervalMin = AddressLeases.Interval / 2;
-
     /// <summary>As the leader: the requests that the next message to their sender answers.</summary>
     private readonly ConcurrentDictionary<MemberId, (LeaseRequest Request, ulong AskedAt, TimeSpan ReceivedAt)> _waiting = [];
     private volatile Standing? _standing;
@@ -56,7 +53,8 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
     private void AddRequestIfDue(LeaseRequest request, RaftFrame frame)
     {
         long now = clock().Ticks;
-        if (now - Volatile.Read(ref _askedAt) < IntervalMin.Ticks)
+        // Replicas exchange many more messages than heartbeats while the cluster works.
+        if (now - Volatile.Read(ref _askedAt) < (request.FailoverTime ?? FailoverTime.Default).Interval.Ticks / 2)
             return;
         Volatile.Write(ref _askedAt, now);
         frame.LeaseRequest = LeaseCodec.Write(request);

@@ -50,6 +50,9 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     /// <summary>Takes the flows of L2 and L3.</summary>
     public IDirectCopier? Direct { get; init; }
 
+    /// <summary>Prolongs <see cref="Silence"/>, so that a replica stays ready through a stall that its leases outlast.</summary>
+    public TimeSpan SilenceExtension { get; init; }
+
     /// <summary>
     /// Whether this replica has had the L4 flows of all others since it started, or was cut off. Before, connections would end if it took
     /// over an address. That another one starts or fails changes nothing.
@@ -118,7 +121,7 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
 
     private void NoticeSilence()
     {
-        if (_heardAt is not { } last || time.GetElapsedTime(last) < Silence)
+        if (_heardAt is not { } last || time.GetElapsedTime(last) < Silence + SilenceExtension)
             return;
         _complete.Clear();
         _hasAll = false;

@@ -86,7 +86,11 @@ internal sealed class AddressModule : IAsyncDisposable
         if (copier is not null || direct is not null)
         {
             IFlowCopier nat = copier ?? NoNatFlows.Instance;
-            Copies = new FlowReceiver(nat, cluster.Network, time, logging.CreateLogger<FlowReceiver>()) { Direct = direct };
+            Copies = new FlowReceiver(nat, cluster.Network, time, logging.CreateLogger<FlowReceiver>())
+            {
+                Direct = direct,
+                SilenceExtension = plane.Options.FailoverTime.Extension,
+            };
             _sender = new FlowSender(
                 nat, [.. plane.Options.SourceAddresses.Select(GaleAddress.From)], cluster.Network, time,
                 logging.CreateLogger<FlowSender>())
@@ -109,7 +113,7 @@ internal sealed class AddressModule : IAsyncDisposable
             return;
         _holder = new AddressHolder(
             cluster.Replica, cluster.Machine, Leader, cluster.Network, plane.DataPlane, IsReady, time,
-            logging.CreateLogger<AddressHolder>())
+            logging.CreateLogger<AddressHolder>(), plane.Options.FailoverTime)
         {
             Sources = new SourceAddresses(
                 cluster.Replica.Self, copier is null ? [] : plane.Options.SourceAddresses,
@@ -121,6 +125,7 @@ internal sealed class AddressModule : IAsyncDisposable
             Heartbeats = Heartbeats,
             Fitness = () => Fitness,
         };
+        _warnings.Configured = plane.Options.FailoverTime;
         Heartbeats.Renewed = _holder.RunNow;
         _holder.FollowState();
     }

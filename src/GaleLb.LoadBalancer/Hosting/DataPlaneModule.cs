@@ -74,6 +74,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
             ProbePort = options.PrivateInterface.NodePort,
             MovesAddresses = options.PublicInterface.Failover == AddressFailover.Arp || CopiesFlows(options),
             CopyFlows = CopiesFlows(options),
+            FailoverTime = options.Quorum.FailoverTime,
             RoutesAddresses = options.PublicInterface.Failover == AddressFailover.Bgp,
             // With "bgp", only source addresses move. Two replicas with the same one do little harm, since only its owner opens connections
             // from it.

@@ -39,6 +39,7 @@ internal sealed class AddressApi(
             states.Describe(state, new AddressesDocument
             {
                 Addresses = [.. ServiceAddresses.AndSources(state).Select(a => Describe(a.Value, FindAssignment(a.Key)))],
+                FailoverTimeMs = state.FailoverTimes.InForce.Milliseconds,
             }),
             RestJson.Answers.AddressesDocument);
 

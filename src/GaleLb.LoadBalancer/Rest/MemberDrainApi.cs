@@ -97,7 +97,7 @@ internal sealed class MemberDrainApi(ReplicaParts parts, CommandRunner runner, F
         {
             if (time.GetElapsedTime(started) >= limit)
                 return rest;
-            await Task.Delay(AddressLeases.Interval, time, aborted);
+            await Task.Delay(FailoverTime.Default.Interval, time, aborted);
         }
 
         if (IsRouted && command.IsDrained)

@@ -4,9 +4,11 @@ namespace GaleLb.LoadBalancer.Runtime;
 /// Runs a task periodically until disposed. An unexpected error is logged, and the next round runs as usual. A round that takes
 /// longer than the interval delays the next one.
 /// </summary>
-/// <param name="interval">At least <see cref="RoundThread.Interval"/> is used.</param>
+/// <param name="interval">At least <see cref="IntervalMsMin"/> is used.</param>
 internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogger log) : IAsyncDisposable
 {
+    private const long IntervalMsMin = 20;
+
     private readonly CancellationTokenSource _stop = new();
 
     /// <summary>Held while a round begins.</summary>
@@ -19,7 +21,7 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
     /// <summary>When <see cref="RoundThread"/> begins the next round, in milliseconds.</summary>
     internal long Due { get; set; }
 
-    internal long IntervalMs { get; } = (long)Math.Max(interval.TotalMilliseconds, RoundThread.Interval.TotalMilliseconds);
+    internal long IntervalMs { get; } = (long)Math.Max(interval.TotalMilliseconds, IntervalMsMin);
 
     protected TimeProvider Time { get; } = time;
 

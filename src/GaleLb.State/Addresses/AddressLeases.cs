@@ -15,25 +15,13 @@ namespace GaleLb.State.Addresses;
 /// <list type="bullet">
 /// <item>a lease counts from the moment when its holder asked, or from an earlier one at which a quorum confirmed the leader that grants
 /// it. So the leader of that moment grants it;</item>
-/// <item>the leader reassigns an address only <see cref="Wait"/> after its last grant and after the last one that an earlier leader can
-/// have given, and grants nothing more in the epoch that it ends;</item>
+/// <item>the leader reassigns an address only <see cref="FailoverTimes.InForce"/> after its last grant and after the last one that an
+/// earlier leader can have given, and grants nothing more in the epoch that it ends;</item>
 /// <item>a decision of another term than its entry has no effect (<see cref="AssignAddress.Term"/>).</item>
 /// </list>
 /// </remarks>
 public sealed partial class AddressLeases
 {
-    /// <summary>How long a lease lasts from the moment when its holder asked.</summary>
-    public static readonly TimeSpan Duration = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>How often a replica asks.</summary>
-    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>How long a lease lasts at most on another replica's clock, which may run up to a tenth faster or slower.</summary>
-    public static readonly TimeSpan Wait = new(Duration.Ticks * 11 / 10);
-
-    /// <summary>A replica that was silent for longer gets no address.</summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(200);
-
     /// <summary>How long the first assignment waits for replicas that have not asked yet, so that the addresses are spread.</summary>
     private static readonly TimeSpan GatheringMax = TimeSpan.FromSeconds(3);
 
@@ -70,7 +58,9 @@ public sealed partial class AddressLeases
     private bool _needsSourcesAtHome;
     private Term? _term;
     private TimeSpan _leadsSince;
-    private TimeSpan _earlierGrantsUntil;
+
+    /// <summary>No lease of an earlier leader counts from a later moment.</summary>
+    private TimeSpan _earlierGrantsAt;
 
     /// <summary>When the last request was answered, and when the first one was after a pause.</summary>
     private TimeSpan _answeredAt, _answersSince;
@@ -85,6 +75,7 @@ public sealed partial class AddressLeases
     public void BecomeLeader(Term term, TimeSpan now)
     {
         _asked.Clear();
+        _configured.Clear();
         _granted.Clear();
         _closed.Clear();
         _earlierLeaderAt.Clear();
@@ -93,7 +84,7 @@ public sealed partial class AddressLeases
         _addressesOf = null;
         _term = term;
         _leadsSince = now;
-        _earlierGrantsUntil = now + Wait;
+        (_earlierGrantsAt, _earlierWait) = (now, FailoverTime.Longest.Wait);
         _answeredAt = _answersSince = now;
     }
 
@@ -111,6 +102,7 @@ public sealed partial class AddressLeases
         if (_term != term || (_asked.TryGetValue(request.From, out (TimeSpan At, bool Takes, bool OnlySources) last) && last.At > now))
             return null;
         _asked[request.From] = (now, request.TakesAddresses, request.OnlySources);
+        _configured[request.From] = request.FailoverTime ?? FailoverTime.Default;
         FollowNetworks(request, now);
         if (now > _answeredAt + Silence)
             _answersSince = now;
@@ -129,7 +121,7 @@ public sealed partial class AddressLeases
             sourcesLeave = ownSourcesLeave = true;
         foreach ((IpKey key, AddressAssignment assigned) in state.Addresses)
         {
-            bool acceptsAddress = assigned.IsSource || !request.OnlySources;
+            bool acceptsAddress = (assigned.IsSource || !request.OnlySources) && !WouldOverrun(request);
             if (assigned.Holder != request.From || IsClosed(key, assigned.Epoch) || !acceptsAddress)
                 continue;
             AddressEpoch held = new(assigned.Address, assigned.Epoch);
@@ -144,7 +136,7 @@ public sealed partial class AddressLeases
                 recalled.Add(held);
         }
 
-        return new LeaseAnswer(granted.ToImmutable(), recalled.ToImmutable());
+        return new LeaseAnswer(granted.ToImmutable(), recalled.ToImmutable()) { Duration = _times.Granted.Lease };
     }
 
     /// <summary>The assignments to propose now. Repeated until they are in the state.</summary>
@@ -222,8 +214,8 @@ public sealed partial class AddressLeases
     {
         TimeSpan[] times = [.. members.Voters.Where(_earlierLeaderAt.ContainsKey).Select(v => _earlierLeaderAt[v]).Order()];
         int quorum = members.Quorum;
-        if (times.Length >= quorum && times[quorum - 1] + Wait < _earlierGrantsUntil)
-            _earlierGrantsUntil = times[quorum - 1] + Wait;
+        if (times.Length >= quorum && times[quorum - 1] < _earlierGrantsAt)
+            _earlierGrantsAt = times[quorum - 1];
     }
 
     private AssignmentReason ReasonToAssign(IpKey key, AddressAssignment? present)
@@ -310,8 +302,8 @@ public sealed partial class AddressLeases
     /// returned address needs no wait for earlier leaders.
     /// </summary>
     private bool IsFree(IpKey key, TimeSpan now) => _granted.TryGetValue(key, out (MemberId To, ulong Instance, TimeSpan At) last)
-        ? last.At == TimeSpan.MinValue || now > last.At + Wait
-        : now > _earlierGrantsUntil;
+        ? last.At == TimeSpan.MinValue || now > last.At + _times.InForce.Wait
+        : now > _earlierGrantsAt + _earlierWait;
 
     /// <summary>
     /// Whether the holder had time to ask since it got the address, or gave it up. It could not while this leader had no quorum or no
@@ -329,6 +321,7 @@ public sealed partial class AddressLeases
     private void Follow(ClusterState state, TimeSpan now)
     {
         _drained = state.DrainedMembers;
+        FollowTimes(state);
         if (ReferenceEquals(state.Services, _servicesOf) && ReferenceEquals(state.Addresses, _addressesOf))
             return;
         (_servicesOf, _addressesOf) = (state.Services, state.Addresses);

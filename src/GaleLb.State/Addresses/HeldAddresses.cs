@@ -46,7 +46,7 @@ public sealed class HeldAddresses(MemberId self, ulong instance)
         _askedAt = askedAt;
         _returned = [.. _returned.Except(request.Returned)];
         // By this replica's clock, which may run faster than the leader's.
-        TimeSpan until = askedAt - new TimeSpan(answer.ConfirmedBefore.Ticks * 11 / 10) + AddressLeases.Duration;
+        TimeSpan until = askedAt - new TimeSpan(answer.ConfirmedBefore.Ticks * 11 / 10) + answer.Duration;
         SortedList<IpKey, HeldAddress> before = new(_held);
         _held.Clear();
         foreach (AddressEpoch granted in answer.Granted)

@@ -24,13 +24,18 @@ public sealed record LeaseRequest(
 {
     /// <summary>The requester's public interfaces; null unless it knows that some replica has several.</summary>
     public PublicNetworks? Networks { get; init; }
+
+    /// <summary>That of the requester's file; null if its release does not read <see cref="LeaseAnswer.Duration"/>.</summary>
+    public FailoverTime? FailoverTime { get; init; }
 }
 
 /// <summary>The leader's answer.</summary>
-/// <param name="Granted">The requester may use these until <see cref="AddressLeases.Duration"/> after it asked.</param>
+/// <param name="Granted">The requester may use these until <see cref="Duration"/> after it asked.</param>
 /// <param name="Recalled">The requester is to stop using these, and to return them with its next request.</param>
 public sealed record LeaseAnswer(ImmutableArray<AddressEpoch> Granted, ImmutableArray<AddressEpoch> Recalled)
 {
+    public TimeSpan Duration { get; init; } = FailoverTime.Default.Lease;
+
     /// <summary>How long before the request arrived a quorum last confirmed the leader. The leases are shorter by that.</summary>
     public TimeSpan ConfirmedBefore { get; init; }
 

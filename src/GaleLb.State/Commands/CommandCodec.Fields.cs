@@ -65,6 +65,8 @@ public static partial class CommandCodec
             Fields(ref codec, (SetSourceAddresses?)value),
         CommandKind.SetMemberDrain when codec.StateVersion >= StateVersions.MemberDrains =>
             SetMemberDrain.Fields(ref codec, (SetMemberDrain?)value),
+        CommandKind.SetFailoverTime when codec.StateVersion >= StateVersions.FailoverTimes =>
+            SetFailoverTime.Fields(ref codec, (SetFailoverTime?)value),
         CommandKind.SetWithdrawal when codec.StateVersion >= StateVersions.Withdrawals =>
             SetWithdrawal.Fields(ref codec, (SetWithdrawal?)value),
         CommandKind.ChangeClaims when codec.StateVersion >= StateVersions.Pools => codec.Claims((ChangeClaims?)value),

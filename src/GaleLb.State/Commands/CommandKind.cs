@@ -91,6 +91,9 @@ public enum CommandKind : byte
     SetMemberDrain = 64,
 
     /// <summary>Requires state version 8.</summary>
+    SetFailoverTime = 65,
+
+    /// <summary>Requires state version 8.</summary>
     SetWithdrawal = 67,
 
     /// <summary>Requires state version 7.</summary>

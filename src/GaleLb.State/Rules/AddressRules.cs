@@ -27,6 +27,7 @@ internal static class AddressRules
             AssignAddress assign => Assign(t, assign),
             MoveAddress move => Move(t, move),
             SetSourceAddresses set => SetSources(t, set),
+            SetFailoverTime set => SetTime(t, set),
             _ => t.Invalid("kind", $"{command.Kind} has no rule"),
         };
     }
@@ -75,6 +76,23 @@ internal static class AddressRules
         return t.Ok(next.IsNone
             ? new(TextCode.StaysWith, $"{command.Address}", $"{command.To}")
             : new(TextCode.HandsOver, $"{present.Holder}", $"{command.Address}", $"{command.To}"));
+    }
+
+    private static CommandAnswer SetTime(Transition t, SetFailoverTime command)
+    {
+        if (t.State.StateVersion < StateVersions.FailoverTimes)
+            return t.Conflict($"failover_time needs state version {StateVersions.FailoverTimes}");
+        if (!command.Time.IsValid)
+            return t.Invalid("time", $"{FailoverTime.Shortest} to {FailoverTime.Longest} expected");
+        FailoverTimes times = t.State.FailoverTimes;
+        if (command.Completes == LogIndex.Zero)
+            times = new FailoverTimes(command.Time, FailoverTime.Max(command.Time, times.InForce), t.Index);
+        else if (command.Completes == times.Since)
+            times = times with { InForce = times.Granted };
+        else
+            return t.Stale($"the failover time last changed at index {times.Since}, not at {command.Completes}");
+        t.State = t.State with { FailoverTimes = times };
+        return t.Ok();
     }
 
     private static CommandAnswer SetSources(Transition t, SetSourceAddresses command)

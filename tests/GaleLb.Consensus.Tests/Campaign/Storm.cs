@@ -137,7 +137,7 @@ internal sealed class Storm : IAsyncDisposable
             _network.IsCalm = true;
             int before = _clients.Acknowledged;
             // The addresses of the minority move when their leases are over.
-            long moved = Now + (_plan.HasState ? (long)(AddressLeases.Wait + ElectionTimeout).TotalMilliseconds : 0);
+            long moved = Now + (_plan.HasState ? (long)(FailoverTime.Default.Wait + ElectionTimeout).TotalMilliseconds : 0);
             await UntilAsync(() => _clients.Acknowledged >= before + Clients && Now >= moved, TimeSpan.FromSeconds(2));
             _workload?.IsCalm = true;
             foreach (Func<Task> end in _lasting)

@@ -51,7 +51,7 @@ public sealed class AddressHolderTests : IAsyncDisposable
         _side.Replica.ConfirmedBefore = TimeSpan.FromMilliseconds(150);
         await _side.RenewForAsync(TimeSpan.FromSeconds(2), () =>
         {
-            _side.Leader.AnswerAtOnce(other, _side.Leader.Now - AddressLeases.Interval).Should().NotBeNull();
+            _side.Leader.AnswerAtOnce(other, _side.Leader.Now - FailoverTime.Default.Interval).Should().NotBeNull();
             _side.DataPlane.HeldAddresses.Should().Equal(HolderSide.Vip);
         });
 

@@ -64,7 +64,7 @@ public sealed class AddressLeaderTests : IAsyncDisposable
     {
         for (int round = 0; round < 20; round++)
         {
-            _side.Time.Advance(AddressLeases.Interval);
+            _side.Time.Advance(FailoverTime.Default.Interval);
             foreach (MemberId replica in replicas)
                 await _leader.AnswerAsync(new(replica, 1, TakesAddresses: true, [], new Term(1), null), CancellationToken.None);
         }

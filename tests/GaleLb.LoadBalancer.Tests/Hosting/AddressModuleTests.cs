@@ -147,7 +147,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
 
         for (int round = 0; round < 100; round++)
         {
-            _side.Time.Advance(AddressLeases.Interval);
+            _side.Time.Advance(FailoverTime.Default.Interval);
             await holder.RunOnceAsync(CancellationToken.None);
         }
 

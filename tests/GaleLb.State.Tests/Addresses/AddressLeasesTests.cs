@@ -49,9 +49,9 @@ public sealed class AddressLeasesTests
         MemberId lost = HolderOf(Vip);
         MemberId[] rest = [.. Voters.Remove(lost)];
 
-        Run(AddressLeases.Duration, rest);
+        Run(FailoverTime.Default.Lease, rest);
         HolderOf(Vip).Should().Be(lost, "its clock may run slower than the leader's");
-        Run(AddressLeases.Duration / 5, rest);
+        Run(FailoverTime.Default.Lease / 5, rest);
 
         HolderOf(Vip).Should().NotBe(lost);
         _cluster.State.Addresses[IpKey.Of(Vip)].Reason.Should().Be(AssignmentReason.HolderLost);
@@ -68,13 +68,13 @@ public sealed class AddressLeasesTests
         MemberId[] rest = [.. Voters.Remove(holder)];
 
         _now += TimeSpan.FromSeconds(1);
-        Run(AddressLeases.Interval, rest);
-        Run(AddressLeases.Interval, One, Two, Three);
+        Run(FailoverTime.Default.Interval, rest);
+        Run(FailoverTime.Default.Interval, One, Two, Three);
         HolderOf(Vip).Should().Be(holder);
         IsHeldBy(holder, Vip).Should().BeTrue();
 
         _now += TimeSpan.FromSeconds(1);
-        Run(AddressLeases.Duration, rest);
+        Run(FailoverTime.Default.Lease, rest);
         HolderOf(Vip).Should().NotBe(holder);
     }
 
@@ -98,7 +98,7 @@ public sealed class AddressLeasesTests
         MemberId from = HolderOf(Vip), to = Voters.First(v => v != from);
         _cluster.Apply(new MoveAddress(Vip, to)).IsOk.Should().BeTrue();
 
-        Run(AddressLeases.Interval * 2, One, Two, Three);
+        Run(FailoverTime.Default.Interval * 2, One, Two, Three);
 
         HolderOf(Vip).Should().Be(to);
         _cluster.State.Addresses[IpKey.Of(Vip)].Reason.Should().Be(AssignmentReason.Moved);
@@ -139,7 +139,7 @@ public sealed class AddressLeasesTests
         MemberId[] rest = [.. Voters.Remove(lost)];
         _leases.BecomeLeader(new Term(2), _now);
 
-        Run(AddressLeases.Duration, rest);
+        Run(FailoverTime.Default.Lease, rest);
         HolderOf(Vip).Should().Be(lost);
     }
 
@@ -188,7 +188,7 @@ public sealed class AddressLeasesTests
 
         held.Answered(request, answer with { ConfirmedBefore = TimeSpan.FromMilliseconds(50) }, _now);
 
-        held.All.Should().ContainSingle().Which.Until.Should().Be(_now + AddressLeases.Duration - TimeSpan.FromMilliseconds(55));
+        held.All.Should().ContainSingle().Which.Until.Should().Be(_now + FailoverTime.Default.Lease - TimeSpan.FromMilliseconds(55));
     }
 
     /// <summary>Requests that come with heartbeats may be answered after later ones.</summary>
@@ -200,8 +200,8 @@ public sealed class AddressLeasesTests
         HeldAddresses held = _replicas[holder];
         LeaseRequest old = held.Ask(true, Term, null);
 
-        _leases.Answer(Term, _cluster.State, old, _now - (AddressLeases.Interval * 2)).Should().BeNull();
-        held.Answered(old, new LeaseAnswer([], []), _now - (AddressLeases.Interval * 2));
+        _leases.Answer(Term, _cluster.State, old, _now - (FailoverTime.Default.Interval * 2)).Should().BeNull();
+        held.Answered(old, new LeaseAnswer([], []), _now - (FailoverTime.Default.Interval * 2));
 
         IsHeldBy(holder, Vip).Should().BeTrue();
     }
@@ -214,7 +214,7 @@ public sealed class AddressLeasesTests
     /// <summary>These replicas ask in turn, each every 50 ms.</summary>
     private void Run(TimeSpan time, params MemberId[] asking)
     {
-        for (TimeSpan end = _now + time; _now < end; _now += AddressLeases.Interval)
+        for (TimeSpan end = _now + time; _now < end; _now += FailoverTime.Default.Interval)
         {
             foreach (MemberId member in asking)
                 Ask(member);

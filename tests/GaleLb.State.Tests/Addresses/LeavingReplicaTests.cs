@@ -167,7 +167,7 @@ public sealed class LeavingReplicaTests
 
     private void Run(params MemberId[] asking)
     {
-        for (TimeSpan end = _now + TimeSpan.FromSeconds(2); _now < end; _now += AddressLeases.Interval)
+        for (TimeSpan end = _now + TimeSpan.FromSeconds(2); _now < end; _now += FailoverTime.Default.Interval)
             Ask(asking);
     }
 

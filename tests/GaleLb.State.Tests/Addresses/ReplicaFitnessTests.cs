@@ -222,7 +222,7 @@ public sealed class ReplicaFitnessTests
     /// <summary>These replicas ask in turn for two seconds. No address ever has two holders.</summary>
     private void Run(bool moves, params MemberId[] asking)
     {
-        for (TimeSpan end = _now + TimeSpan.FromSeconds(2); _now < end; _now += AddressLeases.Interval)
+        for (TimeSpan end = _now + TimeSpan.FromSeconds(2); _now < end; _now += FailoverTime.Default.Interval)
         {
             foreach (MemberId member in asking)
             {

@@ -52,7 +52,7 @@ public sealed class SourceAddressTests
         HolderOf(Source).Should().Be(taker);
 
         _cluster.Apply(new MoveAddress(Source, One)).IsOk.Should().BeTrue();
-        Run(AddressLeases.Interval * 2, One, Two, Three);
+        Run(FailoverTime.Default.Interval * 2, One, Two, Three);
         HolderOf(Source).Should().Be(One);
     }
 
@@ -143,7 +143,7 @@ public sealed class SourceAddressTests
 
     private void Run(TimeSpan time, params MemberId[] asking)
     {
-        for (TimeSpan end = _now + time; _now < end; _now += AddressLeases.Interval)
+        for (TimeSpan end = _now + time; _now < end; _now += FailoverTime.Default.Interval)
         {
             foreach (MemberId member in asking)
             {

@@ -115,7 +115,7 @@ internal sealed class ModelReplica : ILeaseReplica
             Round();
         else if (Clock >= _campaignsAt)
             Campaign();
-        After(AddressLeases.Interval, Tick);
+        After(FailoverTime.Default.Interval, Tick);
     }
 
     private void Append(ModelEntry entry, object what)

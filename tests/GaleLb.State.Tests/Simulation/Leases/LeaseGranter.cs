@@ -9,7 +9,7 @@ namespace GaleLb.State.Tests.Simulation.Leases;
 internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBug bug, Func<MemberId, ReplicaFitness>? fitnessOf = null)
 {
     /// <summary>Two heartbeats.</summary>
-    private static readonly TimeSpan ConfirmedBeforeMax = AddressLeases.Interval * 2;
+    private static readonly TimeSpan ConfirmedBeforeMax = FailoverTime.Default.Interval * 2;
 
     private static readonly TimeSpan ComparisonInterval = TimeSpan.FromMilliseconds(500);
 
@@ -34,7 +34,7 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
         }
 
         // The answer leaves with the next heartbeat.
-        replica.After(AddressLeases.Interval * random.NextDouble(), () =>
+        replica.After(FailoverTime.Default.Interval * random.NextDouble(), () =>
         {
             if (AnswerAtOnce(request, receivedAt, ConfirmedBeforeMax) is { } answer)
                 reply(answer);
@@ -70,7 +70,7 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
         // If the barrier is late, the leader gives itself a shorter lease from what a quorum has confirmed before.
         replica.After(ConfirmedBeforeMax, () =>
         {
-            if (!isAnswered && AnswerAtOnce(request, calledAt, AddressLeases.Duration) is { } answer)
+            if (!isAnswered && AnswerAtOnce(request, calledAt, FailoverTime.Default.Lease) is { } answer)
             {
                 isAnswered = true;
                 reply(answer);
@@ -105,7 +105,7 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
     {
         foreach (AssignAddress decided in Now < _decidesAt ? [] : _leases.Decide(state, () => replica.Members, Now))
         {
-            _decidesAt = Now + AddressLeases.Interval;
+            _decidesAt = Now + FailoverTime.Default.Interval;
             replica.Propose(decided);
         }
 

@@ -20,9 +20,9 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
     public void Run()
     {
         if (random.Next(200) == 0)
-            _declinesUntil = replica.Clock + (AddressLeases.Duration * random.NextDouble());
+            _declinesUntil = replica.Clock + (FailoverTime.Default.Lease * random.NextDouble());
         Ask();
-        replica.After(AddressLeases.Interval, Run);
+        replica.After(FailoverTime.Default.Interval, Run);
     }
 
     private void Ask()
