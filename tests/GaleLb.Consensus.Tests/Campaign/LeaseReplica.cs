@@ -20,7 +20,12 @@ internal sealed class LeaseReplica : ILeaseReplica
     public LeaseReplica(StateWorkload workload, TestCluster.Node node, ListAndState machine, Random random, PlantedBug bug)
     {
         (_workload, Node, _machine, _bug) = (workload, node, machine, bug);
-        _granter = new LeaseGranter(this, random, bug == PlantedBug.ReassignEarly ? LeaseBug.ReassignEarly : LeaseBug.None);
+        _granter = new LeaseGranter(this, random, bug switch
+        {
+            PlantedBug.ReassignEarly => LeaseBug.ReassignEarly,
+            PlantedBug.WaitByOwnFile => LeaseBug.WaitByOwnFile,
+            _ => LeaseBug.None,
+        });
     }
 
     public TestCluster.Node Node { get; }
@@ -34,6 +39,8 @@ internal sealed class LeaseReplica : ILeaseReplica
     public Membership Members => Node.Replica.Status.Membership;
 
     public ClusterState State => _machine.State;
+
+    public FailoverTime? Configured => _workload.Files.Of(Node.Number);
 
     private bool HasEnded => Volatile.Read(ref Node.IsKilled.Value) || _workload.IsStopped;
 

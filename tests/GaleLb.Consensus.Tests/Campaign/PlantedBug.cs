@@ -49,6 +49,9 @@ internal enum PlantedBug
 
     /// <summary>A member refuses its vote to a candidate that is no voter in its own log.</summary>
     UnknownCandidateRefused,
+
+    /// <summary>A leader waits for the failover time of its own file.</summary>
+    WaitByOwnFile,
 }
 
 /// <summary>Plants a bug in everything around the replicas of one run.</summary>
@@ -70,6 +73,7 @@ internal sealed class Planter(PlantedBug bug)
         PlantedBug.ApplyDependsOnReplica => plan.HasState,
         PlantedBug.QuorumAssumed or PlantedBug.EarlierLeaderForgotten or PlantedBug.ReassignEarly =>
             plan is { HasState: true, LeaseReads: false } && plan.Has(FaultKind.Isolate),
+        PlantedBug.WaitByOwnFile => plan.ChangesFailoverTime && plan.Has(FaultKind.Isolate),
         PlantedBug.UnknownCandidateRefused => plan.Missed != MissedChange.None,
         _ => true,
     };

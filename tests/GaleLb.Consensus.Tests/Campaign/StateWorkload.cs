@@ -26,9 +26,10 @@ internal sealed class StateWorkload
     private readonly ConcurrentQueue<string> _failures = [];
 
     public StateWorkload(
-        TestCluster cluster, IReadOnlyList<Machine> machines, FaultyNetwork network, int seed, PlantedBug bug, Action<string> trace)
+        TestCluster cluster, IReadOnlyList<Machine> machines, FaultyNetwork network, StormPlan plan, PlantedBug bug, Action<string> trace)
     {
-        (_cluster, _machines, Network, _random, _bug) = (cluster, machines, network, new Random(seed), bug);
+        (_cluster, _machines, Network, _random, _bug) = (cluster, machines, network, new Random(plan.Seed), bug);
+        Files = new FailoverFiles(plan);
         _oracle = new AddressOracle(trace);
         _kernels = [.. machines.Select(machine => _oracle.AddMachine($"replica {machine.Number}", () => Clock))];
     }
@@ -37,6 +38,8 @@ internal sealed class StateWorkload
     public Lock Gate { get; } = new();
 
     public ConfirmationOracle Confirmations { get; } = new();
+
+    public FailoverFiles Files { get; }
 
     public FaultyNetwork Network { get; }
 
@@ -69,7 +72,10 @@ internal sealed class StateWorkload
                 new LeaseHolder(started, _kernels[node.Number], _random, LeaseBug.None).Run();
             }
 
-            if (Leader() is { } leader && (AddressCommands.Missing(leader.State) ?? Draw(leader)) is { } command)
+            if (Leader() is not { } leader)
+                return;
+            Files.Step(leader.State.FailoverTimes.Granted);
+            if ((AddressCommands.Missing(leader.State, Files.StateVersion) ?? Draw(leader)) is { } command)
                 leader.Propose(command);
         }
     }
@@ -96,6 +102,8 @@ internal sealed class StateWorkload
 
     private Command? Draw(LeaseReplica leader) => _random.Next(20) switch
     {
+        // Earlier versions cannot read all of these commands.
+        _ when leader.State.StateVersion < State.ClusterState.StateVersionMax => null,
         0 when !IsCalm => AddressCommands.Draw(leader.State, _replicas.Values.ElementAt(_random.Next(_replicas.Count)).Self, _random),
         < 6 => CommandMix.Draw(leader.State, _random),
         _ => null,

@@ -79,6 +79,7 @@ internal sealed class Storm : IAsyncDisposable
                 // The production state is larger than the list.
                 Raft = plan.HasState ? Raft with { SnapshotChunkBytes = 4000 } : Raft,
                 LeaseReads = plan.LeaseReads,
+                FirstElectionTimeout = plan.ChangesFailoverTime ? TimeSpan.FromMilliseconds(50) : null,
                 // A replica that is blocked until a read ends must not recover before the rules are checked.
                 ReadTimeout = PatienceMax,
                 Bootstrap = new BootstrapOptions { Grace = TimeSpan.FromMilliseconds(100) },
@@ -100,7 +101,7 @@ internal sealed class Storm : IAsyncDisposable
         _administrator = new Administrator(_cluster, _machines);
         _liveness = new LivenessOracle(_cluster, _machines, _network, clock);
         _clients = new ListClients(_cluster, Clients, plan.Seed, ElectionTimeout * 2);
-        _workload = plan.HasState ? new StateWorkload(_cluster, _machines, _network, plan.Seed, bug, Trace) : null;
+        _workload = plan.HasState ? new StateWorkload(_cluster, _machines, _network, plan, bug, Trace) : null;
     }
 
     /// <summary>The longest election timeout of the replicas.</summary>

@@ -42,6 +42,9 @@ internal sealed record StormPlan
     /// <summary>Whether the replicas also run the production state machine, and hold addresses.</summary>
     public bool HasState { get; init; }
 
+    /// <summary>Whether the replicas are upgraded, and get other failover times.</summary>
+    public bool ChangesFailoverTime => HasState && Seed % 4 < 2;
+
     /// <summary>The change of members that one replica misses before the faults begin.</summary>
     public MissedChange Missed { get; init; }
 

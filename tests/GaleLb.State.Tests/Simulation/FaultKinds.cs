@@ -20,6 +20,8 @@ internal enum FaultKinds
     LateProposals = 1 << 9,
     Fitness = 1 << 10,
     Links = 1 << 11,
+    FailoverTimes = 1 << 12,
+    Upgrades = 1 << 13,
 }
 
 internal static class FaultKindNames

@@ -44,6 +44,10 @@ internal sealed class ModelReplica : ILeaseReplica
     /// <summary>The committed state. A new process has none until it hears a leader.</summary>
     public ClusterState State { get; private set; } = ClusterState.Empty;
 
+    public FailoverTime? Configured => _machine.FailoverTime;
+
+    private FailoverTime Times => Configured ?? FailoverTime.Default;
+
     private Term Term => _machine.Term;
 
     public void Start()
@@ -115,7 +119,7 @@ internal sealed class ModelReplica : ILeaseReplica
             Round();
         else if (Clock >= _campaignsAt)
             Campaign();
-        After(FailoverTime.Default.Interval, Tick);
+        After(Times.Interval, Tick);
     }
 
     private void Append(ModelEntry entry, object what)
@@ -194,7 +198,7 @@ internal sealed class ModelReplica : ILeaseReplica
 
     private void Commit(ClusterState state) => State = state.AppliedIndex > State.AppliedIndex ? state : State;
 
-    private void DelayCampaign() => _campaignsAt = Clock + _world.Between(300, 600);
+    private void DelayCampaign() => _campaignsAt = Clock + (Times.ElectionTimeout * (1 + _world.Random.NextDouble()));
 
     private void Send(Machine to, Action<ModelReplica> receive) => _world.Send(_machine, to, receive);
 

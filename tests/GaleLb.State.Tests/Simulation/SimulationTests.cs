@@ -66,7 +66,7 @@ public sealed class SimulationTests
         (int code, string output, _) = Sim("--prove-plants --seeds 1 --steps 10");
 
         code.Should().Be(1);
-        output.Should().Contain("NOT CAUGHT").And.Contain("0 of 6 planted bugs caught");
+        output.Should().Contain("NOT CAUGHT").And.Contain("0 of 9 planted bugs caught");
     }
 
     [Fact]

@@ -24,4 +24,13 @@ internal enum LeaseBug
 
     [Description("a replica returns an address and still uses it")]
     UseAfterReturn,
+
+    [Description("a holder takes the length of its lease from its own file")]
+    LeaseByOwnFile,
+
+    [Description("a leader waits for the failover time of its own file")]
+    WaitByOwnFile,
+
+    [Description("a shorter failover time is in force while longer leases still run")]
+    ShortenAtOnce,
 }

@@ -8,9 +8,6 @@ namespace GaleLb.State.Tests.Simulation.Leases;
 /// <param name="fitnessOf">How well each replica serves clients; null if that is unknown.</param>
 internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBug bug, Func<MemberId, ReplicaFitness>? fitnessOf = null)
 {
-    /// <summary>Two heartbeats.</summary>
-    private static readonly TimeSpan ConfirmedBeforeMax = FailoverTime.Default.Interval * 2;
-
     private static readonly TimeSpan ComparisonInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly AddressLeases _leases = new() { FitnessOf = fitnessOf ?? (_ => ReplicaFitness.Unknown) };
@@ -20,6 +17,8 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
     private TimeSpan _decidesAt, _comparesAt;
 
     private TimeSpan Now => bug == LeaseBug.ReassignEarly ? replica.Clock * 2 : replica.Clock;
+
+    private FailoverTime Granted => replica.State.FailoverTimes.Granted;
 
     private Term? LeadingTerm => replica.Leadership is var (term, leader) && leader == replica.Self ? term : null;
 
@@ -34,9 +33,9 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
         }
 
         // The answer leaves with the next heartbeat.
-        replica.After(FailoverTime.Default.Interval * random.NextDouble(), () =>
+        replica.After(Granted.Interval * random.NextDouble(), () =>
         {
-            if (AnswerAtOnce(request, receivedAt, ConfirmedBeforeMax) is { } answer)
+            if (AnswerAtOnce(request, receivedAt, Granted.AnswerTimeout) is { } answer)
                 reply(answer);
             else
                 AnswerAfterBarrier(request, reply);
@@ -68,9 +67,9 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
             return;
 
         // If the barrier is late, the leader gives itself a shorter lease from what a quorum has confirmed before.
-        replica.After(ConfirmedBeforeMax, () =>
+        replica.After(Granted.AnswerTimeout, () =>
         {
-            if (!isAnswered && AnswerAtOnce(request, calledAt, FailoverTime.Default.Lease) is { } answer)
+            if (!isAnswered && AnswerAtOnce(request, calledAt, Granted.Lease) is { } answer)
             {
                 isAnswered = true;
                 reply(answer);
@@ -95,6 +94,12 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
         if (bug == LeaseBug.ForgetEarlierLeaders)
             request = request with { Term = term, SinceEarlierLeader = TimeSpan.FromMinutes(1) };
         ClusterState state = replica.State;
+        if (bug is LeaseBug.WaitByOwnFile or LeaseBug.ShortenAtOnce)
+        {
+            FailoverTime waited = bug == LeaseBug.ShortenAtOnce ? Granted : replica.Configured ?? FailoverTime.Default;
+            state = state with { FailoverTimes = state.FailoverTimes with { InForce = waited } };
+        }
+
         LeaseAnswer? answer = _leases.Answer(term, state, request, receivedAt);
         if (answer is not null)
             Propose(state);
@@ -105,13 +110,15 @@ internal sealed class LeaseGranter(ILeaseReplica replica, Random random, LeaseBu
     {
         foreach (AssignAddress decided in Now < _decidesAt ? [] : _leases.Decide(state, () => replica.Members, Now))
         {
-            _decidesAt = Now + FailoverTime.Default.Interval;
+            _decidesAt = Now + Granted.Interval;
             replica.Propose(decided);
         }
 
         if (Now < _comparesAt)
             return;
         _comparesAt = Now + ComparisonInterval;
+        if (_leases.DecideFailoverTime(state, () => replica.Members, Now) is { } change)
+            replica.Propose(change);
         foreach (MoveAddress move in _leases.FindBetterHolders(state, () => replica.Members, Now))
             replica.Propose(move);
     }

@@ -22,7 +22,7 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
         if (random.Next(200) == 0)
             _declinesUntil = replica.Clock + (FailoverTime.Default.Lease * random.NextDouble());
         Ask();
-        replica.After(FailoverTime.Default.Interval, Run);
+        replica.After((replica.Configured ?? FailoverTime.Default).Interval, Run);
     }
 
     private void Ask()
@@ -33,6 +33,7 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
         LeaseRequest request = _held.Ask(replica.Clock >= _declinesUntil, term, replica.SinceLeaderBefore(term)) with
         {
             Networks = Networks(),
+            FailoverTime = replica.Configured,
         };
         TimeSpan askedAt = replica.Clock;
         replica.Call(leader, request, answer => Answered(request, answer, bug == LeaseBug.LeaseFromAnswer ? replica.Clock : askedAt));
@@ -40,6 +41,8 @@ internal sealed class LeaseHolder(ILeaseReplica replica, AddressOracle.Kernel ke
 
     private void Answered(LeaseRequest request, LeaseAnswer answer, TimeSpan askedAt)
     {
+        if (replica.Configured is null || bug == LeaseBug.LeaseByOwnFile)
+            answer = answer with { Duration = (replica.Configured ?? FailoverTime.Default).Lease };
         bool wasSettled = _held.IsSettled;
         _held.Answered(request, answer, askedAt);
         Dictionary<IPAddress, TimeSpan> leases = _held.All.ToDictionary(held => held.Address.Address, held => held.Until);
