@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
@@ -24,10 +23,8 @@ public class FailoverFixture : ClusterFixture
 /// Service addresses that move between replicas. Somebody asks for them by ARP and neighbour discovery all the time: never do two replicas
 /// have one. <c>./build.sh bench failover</c> measures how long it takes.
 /// </summary>
-public abstract class FailoverTests(FailoverFixture fixture) : ClusterTests(fixture)
+public abstract class FailoverTests(FailoverFixture fixture) : SingleHolderTests(fixture)
 {
-    private Daemon? _probe;
-
     [RootFact]
     public Task Holder_MachineDisappears_AnotherServesItsAddresses() => WatchAsync(async () =>
         await UnplugAsync(Cluster.AllReplicas.Remove(await Cluster.WaitForLeaderAsync(Cluster.AllReplicas))[0]));
@@ -125,44 +122,6 @@ public abstract class FailoverTests(FailoverFixture fixture) : ClusterTests(fixt
         await MovingAddresses.WaitForAnswersAsync();
     });
 
-    /// <summary>Runs a test while every address has a holder, and checks that none had two.</summary>
-    private Task WatchAsync(Func<Task> test, [CallerMemberName] string name = "") => ObserveAsync(async () =>
-    {
-        // The client never asks again where an address is. It finds a new holder only by its announcement.
-        foreach (var family in new[] { "ipv4", "ipv6" })
-        {
-            await Topology.Client.SetAsync($"net.{family}.neigh.pub.base_reachable_time_ms", "3600000");
-            await Topology.Client.SetAsync($"net.{family}.neigh.pub.delay_first_probe_time", "3600");
-        }
-
-        await Cluster.SpreadAddressesAsync();
-        await MovingAddresses.WaitForAnswersAsync();
-        Dictionary<string, string> macs = [];
-        foreach (var replica in Cluster.AllReplicas)
-        {
-            macs[await Cluster.Api(replica).IdAsync()] = await Topology.PublicMacAsync(Topology.Replica(replica));
-        }
-
-        var start = await Cluster.Api(1).CatchUpAsync();
-        using var probe = _probe = Daemon.Start(
-            Topology.Client, Path.Combine(Cluster.Directory, $"{name}.probe.log"), Repository.Script("address_probe.py"),
-            ["pub", .. MovingAddresses.All.Select(a => $"{a}")]);
-        await ProbeAsync(times: 1);
-
-        await test();
-
-        await ProbeAsync(times: 3);
-        var answers = Answers();
-        foreach (var assignments in (await Cluster.Api(1).EventsAsync()).Where(e => e.Kind == "address_assigned").GroupBy(e => e.Subject))
-        {
-            // A replica that answers after a later holder has begun to was a second holder. A cause begins with "to ID:".
-            var assigned = assignments.Skip(assignments.Count(e => e.Index <= start) - 1).Select(e => macs[e.Cause.Split(' ', ':')[1]]);
-            var answered = answers[assignments.Key].ToList();
-            assigned.Should().ContainInOrder(
-                answered.Where((mac, i) => i == 0 || answered[i - 1] != mac), $"only the holders of {assignments.Key} answer, in turn");
-        }
-    }, name);
-
     private Task UnplugAsync(int holder) =>
         FailAsync(holder, () => Topology.PlugMachineAsync(holder, plugged: false), () => Topology.PlugMachineAsync(holder, plugged: true));
 
@@ -192,18 +151,6 @@ public abstract class FailoverTests(FailoverFixture fixture) : ClusterTests(fixt
                 && !cause.EndsWith("did not renew its lease", StringComparison.Ordinal),
             "connections through the others would end if the addresses returned");
     }
-
-    /// <summary>Waits for this number of further answers to the probe, for each address.</summary>
-    private Task<TimeSpan> ProbeAsync(int times)
-    {
-        var before = Answers();
-        return Eventually.HoldsAsync("the probe gets answers for every address", () => Task.FromResult(
-            Answers() is var now && MovingAddresses.All.All(a => now[$"{a}"].Count() >= before[$"{a}"].Count() + times)));
-    }
-
-    /// <summary>The MAC addresses that have answered for each address, in order. The last line of the log may be incomplete.</summary>
-    private ILookup<string, string> Answers() => _probe!.Log.Split('\n')[..^1].Select(line => line.Split(' '))
-        .Where(words => words.Length == 2).ToLookup(words => words[0], words => words[1], StringComparer.Ordinal);
 }
 
 public sealed class FailoverTestsApart(FailoverFixture fixture)

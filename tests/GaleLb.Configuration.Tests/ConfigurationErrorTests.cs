@@ -108,6 +108,7 @@ public sealed class ConfigurationErrorTests
         { "load_balancer_quorum", "heartbeat_interval", "'101ms'", "election_timeout (300ms) is less than 3 times heartbeat_interval "
         + "(101ms)" },
         { "load_balancer_quorum", "heartbeat_interval", "'1ms'", "\"1ms\" is out of range; expected a duration from \"5ms\" to \"10s\"" },
+        { "load_balancer_quorum", "failover_time", "1", "1 is an integer" },
         { "load_balancer_quorum", "lease_reads", "1", "1 is an integer; expected true or false" },
         { "load_balancer_quorum", "consensus", "\"paxos\"", "\"paxos\" is not known; expected \"builtin\" or \"dotnext\"" },
         { "connection_log", "output", "'file'", "\"file\" is not known; expected \"auto\" or \"journal\" or \"stdout\" or \"none\"" },

@@ -178,6 +178,7 @@ public sealed class ConfigurationValueTests
             role = "witness"
             addresses = [{ ip = "fd00::1", port = 1003 }, { ip = "fd00::2", port = 1003 }, { ip = "fd00::3", port = 1003 }]
             data_directory = "/srv/lb"
+            failover_time = "2s"
             election_timeout = "1s"
             heartbeat_interval = "100ms"
             lease_reads = true
@@ -238,6 +239,8 @@ public sealed class ConfigurationValueTests
             DataDirectory = "/srv/lb",
             ElectionTimeout = TimeSpan.FromSeconds(1),
             HeartbeatInterval = TimeSpan.FromMilliseconds(100),
+            FailoverTime = new(2000),
+            HasElectionTimeout = true,
             HasHeartbeatInterval = true,
             LeaseReads = true,
             IsWitness = true,

@@ -24,6 +24,28 @@ public sealed class LeaseReadTests
         (await cluster.BeatUntilAsync(leader.Replica.ReadBarrierAsync(CancellationToken.None))).Index.Should().BeNull();
     }
 
+    [Fact]
+    public async Task ReadBarrierAsync_OthersMayHaveAShorterTimeout_ReliesOnlyOnThat()
+    {
+        ManualTime time = new();
+        await using TestCluster cluster = new(3, time: time)
+        {
+            Configure = options => options with
+            {
+                LeaseReads = true,
+                Raft = options.Raft with { ElectionTicks = 100 },
+                PromisedTimeout = TestCluster.ElectionTimeout,
+            },
+        };
+        TestCluster.Node leader = await cluster.StartAllAsync();
+        await cluster.WriteAsync("one");
+
+        cluster.Cut(leader.Number);
+        time.Advance(TestCluster.ElectionTimeout);
+
+        (await cluster.BeatUntilAsync(leader.Replica.ReadBarrierAsync(CancellationToken.None))).Index.Should().BeNull();
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

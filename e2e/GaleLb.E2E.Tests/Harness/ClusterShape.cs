@@ -67,7 +67,7 @@ public sealed record ClusterShape(bool IsWide, ImmutableArray<int> Nodes)
     public bool HasShortTimeouts { get; init; }
 
     /// <summary>
-    /// Whether replicas get the processors before other processes. It is for addresses that move: no setting makes their leases longer.
+    /// Whether replicas get the processors before other processes. It is for addresses that move: their leases are short by default.
     /// </summary>
     public bool HasPriority { get; init; }
 

@@ -120,7 +120,8 @@ public sealed partial class KernelDataPlane : IDataPlane
             GaleLeaseFlag flags =
                 (options.KeepsAddresses ? GaleLeaseFlag.Keep : GaleLeaseFlag.None) | (options.RoutesAddresses ? GaleLeaseFlag.Routed
                     : GaleLeaseFlag.None);
-            _moving = new MovingAddresses(maps, network, _publicLinks, _privateLink, flags, options.CopyFlows, options.FailoverTime.Extension);
+            _moving = new MovingAddresses(
+                maps, network, _publicLinks, _privateLink, flags, options.CopyFlows, options.FailoverTime.Extension);
             rollback.OnFailure(_moving.Dispose);
         }
 

@@ -134,6 +134,7 @@ internal static class CommandSamples
         new SetSourceAddresses(new MemberId(0x13), [V4.Address, V6.Address]),
         new SetSourceAddresses(new MemberId(0x13), []),
         new SetMemberDrain(new MemberId(0x13), IsDrained: true),
+        new SetFailoverTime(FailoverTime.Shortest, new LogIndex(9)),
         new SetWithdrawal(IPAddress.Parse("2001:db8::1"), IsWithdrawn: true),
         new RestoreState([1, 2, 3], Force: true),
         new Batch([]),

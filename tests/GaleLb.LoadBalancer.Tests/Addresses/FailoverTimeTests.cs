@@ -1,0 +1,56 @@
+using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Addresses;
+using GaleLb.State.Log;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace GaleLb.LoadBalancer.Tests.Addresses;
+
+public sealed class FailoverTimeTests
+{
+    [Fact]
+    public void Read_MessagesOfTheLastRelease_MeanLeasesOf500Ms()
+    {
+        LeaseCodec.Read(new AddressLeaseResponse()).Duration.Should().Be(TimeSpan.FromMilliseconds(500));
+        LeaseCodec.Read(SoleReplica.Id, new AddressLeaseRequest()).FailoverTime.Should().BeNull();
+    }
+
+    [Fact]
+    public async Task AnswerAsync_AnotherFileHasALongerTime_GrantsItsLeases()
+    {
+        await using HolderSide side = new();
+        await side.RenewForAsync(TimeSpan.FromSeconds(1));
+        LeaseRequest sent = new(new MemberId(0x99), 1, TakesAddresses: false, [], Term.Zero, null) { FailoverTime = new(5500) };
+        LeaseRequest request = LeaseCodec.Read(sent.From, LeaseCodec.Write(sent));
+        TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        side.Machine.WhenChanged(() => changed.TrySetResult());
+
+        await side.Leader.AnswerAsync(request, CancellationToken.None);
+        await changed.Task.WaitAsync(TimeSpan.FromMinutes(1));
+
+        LeaseAnswer? answer = await side.Leader.AnswerAsync(request, CancellationToken.None);
+        LeaseCodec.Read(LeaseCodec.Write(answer!)).Duration.Should().Be(TimeSpan.FromSeconds(5));
+    }
+
+    [Theory]
+    [InlineData(7u, "it needs state version 8")]
+    [InlineData(8u, "the longest one")]
+    public async Task Read_AnotherTimeAppliesForSeconds_WarnsWithTheReason(uint version, string reason)
+    {
+        await using HolderSide side = new();
+        await using AddressWarnings warnings = new(() => FitnessView.Empty, () => [], side.Time, NullLogger<AddressWarnings>.Instance)
+        {
+            ReadState = () => side.Machine.State with { StateVersion = version },
+            Configured = FailoverTime.Shortest,
+        };
+
+        for (int round = 0; round < 6; round++)
+        {
+            warnings.Read().Should().BeEmpty();
+            await warnings.RunOnceAsync(CancellationToken.None);
+        }
+
+        warnings.Read().Should().ContainSingle().Which.Should().Contain($"200ms here, but 550ms in the cluster; {reason}");
+    }
+}
