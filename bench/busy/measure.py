@@ -1,6 +1,7 @@
 """Measures leases and connections beside a busy database. Started by run.sh, inside a namespace that reaches all replicas."""
 
 import argparse
+import concurrent.futures
 import ctypes
 import os
 import pathlib
@@ -19,6 +20,7 @@ PATIENCE = 0.9  # of a new connection, in seconds; clients repeat a SYN after 1 
 SAMPLE_EVERY = 0.01
 CONNECTIONS, WRITERS = 500, 4
 SERVICE_PORT, SINK_PORT = 8080, 5001
+CLONE_NEWNET = 0x40000000
 
 COMPUTE = "SELECT max(md5(n::text)) FROM generate_series(1, 50000) n;"
 WRITE = """
@@ -31,15 +33,25 @@ BACKUP = 'while dd if=/dev/zero of="$0" bs=8M count=32 oflag=direct conv=notrunc
 
 
 class Gale(FailoverCluster):
-    def __init__(self, options, contender):
+    def __init__(self, options, contender, prefix, data, setting):
+        self.prefix, self.setting = prefix, setting
         self.limits = ("setpriv", "--bounding-set=-sys_nice", "--inh-caps=-sys_nice") if contender == "ordinary" else ()
-        super().__init__(options.prefix, options.data, options.binaries)
+        self.enter()
+        super().__init__(prefix, pathlib.Path(data), options.binaries)
+        self.prepare(leads=False)
+
+    def enter(self):
+        """Moves this thread to the network of this cluster. All clusters have the same addresses."""
+        with open(f"/run/netns/{self.prefix}node-4", "rb") as namespace:
+            if Leases.libc.setns(namespace.fileno(), CLONE_NEWNET):
+                raise OSError(ctypes.get_errno(), f"cannot enter {namespace.name}")
 
     def start(self, namespace, program):
         return Process(self.prefix, namespace, self.data / "log", *ORDINARY, *self.limits, self.binaries / program,
                        "--config", self.data / f"{namespace}.toml")
 
     def term(self):
+        self.enter()
         return max(wait(lambda: status(n), f"replica {n} did not answer")["raft"]["term"] for n in self.replicas)
 
     def nice(self):
@@ -75,9 +87,9 @@ class Leases:
                     yield key.raw, until / 1e9
 
 
-def watch(options, load):
+def watch(gale, load):
     """The figures of the leases, until the load ends."""
-    replicas = [Leases(pin) for pin in pathlib.Path("/sys/fs/bpf", options.prefix[:-1]).rglob("address_leases")]
+    replicas = [Leases(pin) for pin in pathlib.Path("/sys/fs/bpf", gale.prefix[:-1]).rglob("address_leases")]
     holders, lapsed, moves, doubles, rests, runnable = {}, set(), 0, 0, [], []
     while load.child.poll() is None:
         before = time.clock_gettime(time.CLOCK_BOOTTIME)
@@ -139,22 +151,38 @@ def written():
     return int(dict(line.split() for line in pathlib.Path("/proc/vmstat").read_text().splitlines())["pgpgout"]) / 1024
 
 
-def measure(options, gale, database, clients):
+def measure(options, clusters, database, clients):
     """The figures of one run: (name and unit, value)."""
-    term, megabytes = gale.term(), written()
+    terms, megabytes = [gale.term() for gale in clusters], written()
     busy = list(database.keep_busy(clients))
-    (options.data / "load").unlink(missing_ok=True)
-    load = Process(
-        options.prefix, "client", options.data / "load", options.load, "hold", gale.address, SERVICE_PORT, CONNECTIONS, 0, options.seconds)
-    yield from watch(options, load)
-    if load.child.returncode or any(process.child.poll() is not None for process in busy):
+    with concurrent.futures.ThreadPoolExecutor(len(clusters)) as threads:
+        leases = list(threads.map(lambda gale: serve_clients(options, gale), clusters))
+    if any(process.child.poll() is not None for process in busy):
         raise SystemExit("bench: a part of the load ended early")
     for process in busy:
         process.stop()
     yield "written to disk, MB/s", (written() - megabytes) / options.seconds
+    for gale, term, figures in zip(clusters, terms, leases):
+        for name, value in (*figures, *outcome(gale, term)):
+            yield f"{gale.setting}: {name}" if gale.setting else name, value
+
+
+def serve_clients(options, gale):
+    """Runs the clients of one cluster, and returns the figures of its leases."""
+    (gale.data / "load").unlink(missing_ok=True)
+    load = Process(
+        gale.prefix, "client", gale.data / "load", options.load, "hold", gale.address, SERVICE_PORT, CONNECTIONS, 0, options.seconds)
+    figures = list(watch(gale, load))
+    if load.child.returncode:
+        raise SystemExit("bench: the clients ended early")
+    return figures
+
+
+def outcome(gale, term):
+    """The figures of one cluster and its clients after a run that began in this term."""
     yield "elections, in all", gale.term() - term
     yield "priority of gale-lb, nice", gale.nice()
-    *new, lost = [line.split() for line in (options.data / "load").read_text().splitlines()]
+    *new, lost = [line.split() for line in (gale.data / "load").read_text().splitlines()]
     last = max(float(begun) for _, begun, _ in new) - PATIENCE
     times = [float(took) for _, begun, took in new if float(begun) < last]
     yield "new connections, in all", len(times)
@@ -169,6 +197,7 @@ def main():
     parser.add_argument("prefix")
     parser.add_argument("--seconds", type=int, default=60)
     parser.add_argument("--clients", type=lambda text: [int(count) for count in text.split(",")], default=[35])
+    parser.add_argument("--cluster", nargs=3, action="append", required=True, metavar=("PREFIX", "DIRECTORY", "FAILOVER_TIME"))
     parser.add_argument("contenders", nargs="+")
     options = parser.parse_args()
     if not 2 <= options.seconds <= 600 or not all(1 <= count <= 500 for count in options.clients):
@@ -178,17 +207,17 @@ def main():
     if (session := pathlib.Path("/proc/self/autogroup")).exists():
         session.write_text(str(NICE))
     services = [
-        Process(options.prefix, f"node-{n}", options.data / "log", options.load, "serve", f"10.98.2.{10 + n}", SERVICE_PORT, SINK_PORT)
-        for n in (1, 2, 3)]
+        Process(prefix, f"node-{n}", options.data / "log", options.load, "serve", f"10.98.2.{10 + n}", SERVICE_PORT, SINK_PORT)
+        for prefix, _, _ in options.cluster for n in (1, 2, 3)]
     database = Database(options)
     with open(options.data / "results.tsv", "w", encoding="ascii") as results:
         for clients in options.clients:
             for contender in options.contenders:
-                gale = Gale(options, contender)
-                gale.prepare(leads=False)
-                for name, value in measure(options, gale, database, clients):
+                clusters = [Gale(options, contender, *cluster) for cluster in options.cluster]
+                for name, value in measure(options, clusters, database, clients):
                     print(0, contender, f"{clients} clients: {name}", round(value, 1), sep="\t", file=results, flush=True)
-                gale.stop()
+                for gale in clusters:
+                    gale.stop()
     for service in (*services, database):
         service.stop()
 

@@ -104,7 +104,7 @@ def measure(options, balancers, fault):
     faults = Faults(options, balancers, balancers.holder())
     if fault == "machine_returns":
         faults.plug("down")
-        time.sleep(3)
+        time.sleep(max(3, options.seconds - 3))  # longer than a failover
     seconds = BEFORE + options.seconds + (PAUSE if fault == "paused" else 0)
     load = run("load", options.load, "hold", balancers.address, SERVICE_PORT, options.connections, options.downloads, seconds)
     probe = run("probe", options.root / "e2e/address_probe.py", "pub", balancers.address)

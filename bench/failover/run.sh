@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # bench/failover/run.sh - what clients notice when a balancer fails, for gale-lb and for keepalived with conntrackd. Needs root.
 #
-#   run.sh [--quick] [--json FILE] [--rounds N] [--seconds N] [--replicas N] [--only FAULT,FAULT] [CONTENDER...]
+#   run.sh [--quick] [--json FILE] [--rounds N] [--seconds N] [--replicas N] [--failover-time TIME] [--only FAULT,FAULT] [CONTENDER...]
 #
 # A CONTENDER (both by default) has one service address in the namespaces of e2e/topology.sh:
 #   keepalived     two machines with keepalived (advert_int 0.1), DNAT by nftables, and conntrackd (NOTRACK)
@@ -16,6 +16,7 @@
 #   stopped        gale-lb, or keepalived, gets SIGTERM
 # The load goes on for --seconds (6) after the fault.
 # "New connections fail" while they are not answered within 0.4 s. "Two holders" are machines that answer ARP requests for the address.
+# --failover-time: failover_time of gale-lb, such as 200ms or 5s; --seconds should be at least 4 more than that
 # --quick: one fault of gale-lb, to see that the benchmark works: no measurement
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -28,6 +29,7 @@ while (($#)); do
 	--quick) contenders=(gale-lb) options+=(--rounds 1 --seconds 5 --only machine_dies) ;;
 	--json) json=${2:?--json needs a file} && shift ;;
 	--replicas) replicas=${2:?--replicas needs a number} && shift ;;
+	--failover-time) export GALE_FAILOVER_TIME=${2:?--failover-time needs a time} && shift ;;
 	--rounds | --seconds | --only) options+=("$1" "${2:?$1 needs a value}") && shift ;;
 	keepalived | gale-lb) contenders+=("$1") ;;
 	*)
