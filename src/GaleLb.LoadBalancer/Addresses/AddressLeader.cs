@@ -92,6 +92,9 @@ internal sealed class AddressLeader(
         {
             // Read inside of the lock: a state from before another decision would revive what that one has ended.
             State.ClusterState state = machine.State;
+            // The state of a later term may have longer leases than its leader expects from this one.
+            if (LeadingTerm() != term)
+                return null;
             answer = _leases.Answer(term, state, request, receivedAt ?? Now);
             if (answer is not null && !_isProposing)
                 decided = _leases.Decide(state, () => replica.Status.Membership, Now);

@@ -53,6 +53,21 @@ public sealed class AddressLeaderTests : IAsyncDisposable
         _log.Lines.Should().Equal($"Service address 192.0.2.1 moves to replica {Second}, which serves it better");
     }
 
+    [Fact]
+    public async Task AnswerAtOnce_SuccessorRaisesTheTimeMeanwhile_GrantsNothing()
+    {
+        await AskForASecondAsync(SoleReplica.Id);
+        LeaseRequest request = new(SoleReplica.Id, 1, TakesAddresses: true, [], new Term(1), null);
+        _leader.AnswerAtOnce(request, _leader.Now)!.Granted.Should().ContainSingle();
+        _side.Replica.AfterConfirmation = () =>
+        {
+            _side.Replica.Role = RaftRole.Follower;
+            _side.Apply(new SetFailoverTime(FailoverTime.Longest));
+        };
+
+        _leader.AnswerAtOnce(request, _leader.Now).Should().BeNull();
+    }
+
     private static ReplicaFitness Reaching(int nodes) => ReplicaFitness.Unknown with
     {
         TakesAddresses = true,

@@ -85,7 +85,15 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
 
     public long Turns => 0;
 
-    public TimeSpan? SinceConfirmed(Term term) => Confirms && IsLeading && term == Status.Term ? ConfirmedBefore : null;
+    /// <summary>What happens before a caller of <see cref="SinceConfirmed"/> can use the result.</summary>
+    public Action? AfterConfirmation { get; set; }
+
+    public TimeSpan? SinceConfirmed(Term term)
+    {
+        bool isConfirmed = Confirms && IsLeading && term == Status.Term;
+        AfterConfirmation?.Invoke();
+        return isConfirmed ? ConfirmedBefore : null;
+    }
 
     public Task<string> Fatal { get; } = new TaskCompletionSource<string>().Task;
 
