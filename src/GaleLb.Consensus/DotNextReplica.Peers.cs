@@ -81,7 +81,7 @@ public sealed partial class DotNextReplica
     {
         bool inDoubt = Loss == LogLoss.Possible;
         // After a restart, this replica does not know whether a leader relies on its promise not to vote.
-        bool isBound = _options.LeaseReads && !request.Transfer && Now < PromisedTimeout.TotalMilliseconds;
+        bool isBound = _options.LeaseReads && !request.Transfer && Now < _options.ElectionTimeoutMin.TotalMilliseconds;
         // DotNext has not seen the answers to this leader's heartbeats.
         if (SinceConfirmed(Term) is { } ago)
             _cluster.Confirmed(ago);
