@@ -36,8 +36,11 @@ public readonly record struct FailoverTime(uint Milliseconds)
     /// <summary>The lease, but at most that of the default. For limits that need not grow with it.</summary>
     public TimeSpan ShortLease => TimeSpan.FromMilliseconds(Math.Min(LeaseMs, Default.LeaseMs));
 
-    /// <summary>The whole seconds by which a lease exceeds that of the default. Limits that must outlast a lease grow by them.</summary>
-    public TimeSpan Extension => TimeSpan.FromSeconds(Math.Max(0, LeaseMs - Default.LeaseMs) / 1000);
+    /// <summary>
+    /// Limits that must outlast a lease grow by these whole seconds. They are a third more than the lease exceeds that of the default,
+    /// because a quarter of an address's lifetime can pass before it is renewed.
+    /// </summary>
+    public TimeSpan Extension => TimeSpan.FromSeconds(Math.Max(0, LeaseMs - Default.LeaseMs) / 750);
 
     private long LeaseMs => Milliseconds * 10L / 11;
 
