@@ -6,7 +6,7 @@
 #   -z LEVEL    of compression, 0 (none, and no tarball) to 9 (default 6)
 #
 # In a clone a package's version says of which commit it is, and a later build of other sources has a later one as Debian orders them:
-# 0.1.0+git20260131120000.1a2b3c4, by the commit's time (UTC), or by the present and with ".dirty" where sources were changed since.
+# 0.2.0+git20260131120000.1a2b3c4, by the commit's time (UTC), or by the present and with ".dirty" where sources were changed since.
 set -euo pipefail
 umask 022 # directories and files are packaged with the rights that they are made with
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

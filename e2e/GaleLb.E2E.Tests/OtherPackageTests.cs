@@ -34,7 +34,7 @@ public sealed class OtherPackageTests(OtherPackageFixture packages) : IClassFixt
         var root = Path.Combine(packages.Directory, "rpm-root");
         await Command.SucceedAsync(
             "sh", "-c", $"mkdir {root} && cd {root} && rpm2cpio {packages.Directory}/galectl-0*.rpm | cpio -id --quiet");
-        (await Command.SucceedAsync(Path.Combine(root, "usr/bin/galectl"), "--version")).Should().Contain("0.1.0");
+        (await Command.SucceedAsync(Path.Combine(root, "usr/bin/galectl"), "--version")).Should().Contain(Repository.Version);
     }
 
     /// <summary>
@@ -60,7 +60,8 @@ public sealed class OtherPackageTests(OtherPackageFixture packages) : IClassFixt
         {
             (await Command.SucceedAsync(
                 "unshare", "--mount", "sh", "-c",
-                $"mount -t proc proc {root}/tree/proc && exec chroot {root}/tree /usr/bin/{name} --version")).Should().Contain("0.1.0");
+                $"mount -t proc proc {root}/tree/proc && exec chroot {root}/tree /usr/bin/{name} --version"))
+                .Should().Contain(Repository.Version);
         }
     }
 

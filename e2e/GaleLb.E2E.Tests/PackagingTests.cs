@@ -47,9 +47,17 @@ public sealed class PackagingTests : IAsyncLifetime
         await CommitAsync("2026-01-02T03:04:06Z");
 
         var commit = (await Command.SucceedAsync("git", "-C", _root, "log", "-1", "--format=%h")).Trim();
-        (await VersionAsync()).Should().Be($"0.1.0+git20260102030406.{commit}");
+        (await VersionAsync()).Should().Be($"{Repository.Version}+git20260102030406.{commit}");
         await IsLaterAsync(await VersionAsync(), former);
     }
+
+    [Fact]
+    public async Task Version_OfThisRelease_IsLaterThanAnyBuildOfTheFirst() =>
+        await IsLaterAsync(await VersionAsync(), "0.1.0+git20991231235959.fffffff.dirty");
+
+    [Fact]
+    public void Version_OfTheChart_IsThatOfThePrograms() =>
+        File.ReadLines(Path.Combine(_root, "configs/kubernetes/chart/Chart.yaml")).Should().Contain($"version: {Repository.Version}");
 
     [Fact]
     public async Task Version_OfChangedSources_IsLaterThanThatOfTheirCommit()

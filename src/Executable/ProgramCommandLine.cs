@@ -11,7 +11,7 @@ internal static class ProgramCommandLine
     /// <summary>The exit code if the command line or a configuration file is wrong.</summary>
     public const int BadUsage = 2;
 
-    /// <summary>The version of this build with its revision, for example "0.1.0+587cd7c".</summary>
+    /// <summary>The version of this build with its revision, for example "0.2.0+587cd7c".</summary>
     public static string Version { get; } =
         Assembly.GetExecutingAssembly().GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
 

@@ -5,6 +5,9 @@ public static class Repository
 {
     public static string Root { get; } = FindRoot();
 
+    /// <summary>The number of this release, which all projects get from Directory.Build.props.</summary>
+    public static string Version { get; } = typeof(Repository).Assembly.GetName().Version!.ToString(3);
+
     public static string Binary(string name)
     {
         var path = Path.Combine(Root, "bin", name);
