@@ -7,7 +7,7 @@ public sealed class CommandTests
 {
     [Theory]
     [InlineData("gale-lb", "configs/lb.toml")]
-    [InlineData("gale-lb", "configs/lb-local.toml")]
+    [InlineData("gale-lb", "tests/GaleLb.Configuration.Tests/Samples/lb-000.toml")]
     [InlineData("gale-node", "configs/node.toml")]
     public async Task CheckConfig_OfASample_Passes(string binary, string sample)
     {

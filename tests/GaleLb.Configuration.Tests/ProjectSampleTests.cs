@@ -11,12 +11,33 @@ public sealed class ProjectSampleTests
 {
     private static readonly string Configs = Path.Combine(TestFiles.RepositoryRoot, "configs");
 
-    [Theory]
-    [InlineData("lb.toml")]
-    [InlineData("lb-local.toml")]
-    public void LoadLoadBalancer_ProjectSample_PassesWithoutWarning(string file)
+    /// <summary>The keys that define a service without [[services]]. Only the reference shows them.</summary>
+    private static readonly ConfigurationKey[] OlderKeys =
+    [
+        LoadBalancerSchema.PublicInterface.ClientsPort, LoadBalancerSchema.PublicInterface.Addresses,
+        LoadBalancerSchema.PublicInterface.Forwarding, LoadBalancerSchema.PublicInterface.Protocols,
+    ];
+
+    /// <summary>An upgrade of the package replaces a file that nobody has edited.</summary>
+    [Fact]
+    public void LoadLoadBalancer_ProjectSample_MeansTheSameAsTheReleasedOne()
     {
-        ConfigurationResult<LoadBalancerOptions> result = ConfigurationFile.LoadLoadBalancer(Path.Combine(Configs, file));
+        LoadBalancerOptions released = ConfigurationFile.ReadLoadBalancer("lb.toml", """
+            private_interface = { net_interface_private = "eth0" }
+            public_interface = { net_interface_public = "eth1", clients_port = 8080 }
+            [load_balancer_quorum]
+            addresses = [{ ip = "192.168.1.2", port = 9090 }, { ip = "192.168.1.3", port = 9090 }, { ip = "192.168.1.4", port = 9090 }]
+            """u8.ToArray()).Options!;
+
+        LoadBalancerOptions sample = ConfigurationFile.LoadLoadBalancer(Path.Combine(Configs, "lb.toml")).Options!;
+
+        sample.Should().BeEquivalentTo(released, options => options.ComparingByMembers<LoadBalancerOptions>());
+    }
+
+    [Fact]
+    public void LoadLoadBalancer_ProjectSample_PassesWithoutWarning()
+    {
+        ConfigurationResult<LoadBalancerOptions> result = ConfigurationFile.LoadLoadBalancer(Path.Combine(Configs, "lb.toml"));
 
         result.Errors.Should().BeEmpty();
         result.Warnings.Should().BeEmpty();
@@ -36,10 +57,9 @@ public sealed class ProjectSampleTests
         TheoryData<string, string> keys = [];
         foreach (ConfigurationSection section in LoadBalancerSchema.Sections.Where(s => s.Name != "local"))
         {
-            section.Keys.ToList().ForEach(k => keys.Add("lb.toml", $"{section.Name} {k.Name}"));
+            section.Keys.Except(OlderKeys).ToList().ForEach(k => keys.Add("lb.toml", $"{section.Name} {k.Name}"));
         }
 
-        LoadBalancerSchema.Local.Section.Keys.ToList().ForEach(k => keys.Add("lb-local.toml", $"local {k.Name}"));
         foreach (ConfigurationSection section in NodeSchema.Sections)
         {
             section.Keys.ToList().ForEach(k => keys.Add("node.toml", $"{section.Name} {k.Name}"));
