@@ -40,6 +40,24 @@
         gale_public_interface: [eth1, eth1.20]
         expected: net_interface_public = ["eth1", "eth1.20"]
 
+    - name: Give a replica a source address
+      ansible.builtin.add_host:
+        name: replica
+        gale_source_addresses: [10.0.0.51]
+
+    - name: Expect it only in the entry of that replica
+      ansible.builtin.assert:
+        that: expected in written
+        fail_msg: "{{ written }}"
+        quiet: true
+      vars:
+        lb_replicas: [{name: replica, ip: 10.0.0.1}, {name: witness, ip: 10.0.0.2}]
+        expected: |
+          addresses = [
+              { ip = "10.0.0.1", port = 9090, source_addresses = ["10.0.0.51"] },
+              { ip = "10.0.0.2", port = 9090 },
+          ]
+
     - name: Add a host to both groups
       ansible.builtin.add_host:
         name: shared

@@ -19,5 +19,5 @@ common_shared_faults:
       {{ not (gale_services | default([]) or gale_public.addresses | default([]))
       and gale_private_interface in [gale_public_interface] | flatten
       and gale_clients_port | default(8080) | int == gale_service_port | default(8080) | int }}
-    remedy: set gale_public.addresses or another gale_clients_port, so that the service is not its own node
+    remedy: set gale_services with addresses or another port, so that the service is not its own node
 common_shared_remedies: "{{ common_shared_faults | selectattr('applies') | map(attribute='remedy') | list }}"

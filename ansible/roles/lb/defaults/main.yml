@@ -2,7 +2,13 @@
 # The replicas' settings; what they share with nodes is in roles/common/defaults. An inventory, its group_vars
 # and -e override these defaults. Keys and values go into lb.toml as they are; docs/configuration.md explains them.
 
+# The services: a list of tables as under [[services]], such as [{name: web, addresses: [192.168.1.50], port: 80}].
+gale_services: []
+# While that list is empty, there is one service "default" on this port.
 gale_clients_port: 8080
+
+# With failover, set gale_source_addresses in the inventory for each host: a list of unused addresses, such as [192.168.1.52].
+# It becomes source_addresses in the host's entry of the quorum, so that open connections survive the loss of the host.
 
 # The same for the whole cluster. After a change, the playbook reloads the replicas.
 gale_node_health:
@@ -37,9 +43,6 @@ gale_data_plane: {}
 # Beside what the certificates and tokens above and in roles/common/defaults come to, which it may override.
 gale_security: {}
 
-# In place of the one service on gale_clients_port, a list of tables as under [[services]].
-gale_services: []
-
 # Addresses that groups can claim, as gale-kube does: a list of tables as under [[pools]].
 gale_pools: []
 
@@ -47,7 +50,7 @@ gale_pools: []
 gale_api_tokens_file: ""
 gale_api_tokens: ""
 
-# Whether an upgrade keeps the cluster at its state version, so that replicas can return to the former release. The hold lasts until
+# Whether an upgrade pins the state version of the cluster, so that replicas can return to the former release. The pin lasts until
 # `galectl cluster release`, whatever this variable says later.
 gale_hold_state_version: false
 

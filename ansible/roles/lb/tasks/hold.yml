@@ -6,7 +6,7 @@
     path: "{{ gale_quorum.data_directory | default('/var/lib/gale-lb') }}/identity"
   register: lb_identity
 
-- name: Hold the cluster at its state version
+- name: Pin the state version of the cluster
   ansible.builtin.copy:
     content: ""
     dest: "{{ lb_identity.stat.path | dirname }}/hold"

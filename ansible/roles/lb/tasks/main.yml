@@ -35,7 +35,7 @@
   ansible.builtin.include_tasks: reload.yml
   when: lb_reloads and not lb_changes and not ansible_check_mode
 
-# With a restart, settings that all replicas share change once every one of them has the new file: until then both are taken.
+# With a restart, settings that all replicas share change once every one of them has the new file: until then both are accepted.
 - name: Stage the new configuration in the cluster
   ansible.builtin.include_tasks: stage.yml
   when: lb_installed and lb_changes and lb_stages and inventory_hostname in lb_ready and not ansible_check_mode

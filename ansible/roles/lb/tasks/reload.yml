@@ -1,5 +1,5 @@
 ---
-# A file that the cluster has not taken must not stay: the next run would see no change.
+# A file that the cluster has not applied must not stay: the next run would see no change.
 - name: Write the configuration and reload it
   block:
     - name: Write the configuration for a reload
