@@ -273,14 +273,14 @@ public sealed partial record CheckFields
     public string? KeyFile { get; set; }
 
     /// <summary>
-    /// TCP port whose handshake keeps a healthy defined node while port refuses connections, for tcp and http. Never use it for a check
-    /// that finds a primary (docs/operations/checks.md). From 1 to 65535. Default: none.
+    /// TCP port whose handshake keeps a healthy static node while port refuses connections, for tcp and http. Never use it for a check that
+    /// finds a primary (docs/operations/checks.md). From 1 to 65535. Default: none.
     /// </summary>
     [KeyField("fallback_port"), JsonPropertyOrder(24), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? FallbackPort { get; set; }
 
     /// <summary>
-    /// Time for which a healthy defined node stays while port refuses connections, in place of fallback_port. A duration such as "30s".
+    /// Time for which a healthy static node stays while port refuses connections, in place of fallback_port. A duration such as "30s".
     /// Default: none.
     /// </summary>
     [KeyField("refusal_grace"), JsonPropertyOrder(25), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

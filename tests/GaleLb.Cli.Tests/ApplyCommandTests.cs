@@ -140,7 +140,7 @@ public sealed class ApplyCommandTests : IDisposable
         GalectlRun run = await GalectlRun.WithAnswerAsync($"apply {_file} --group shop{options}", $"PUT groups/shop{query}", answer);
 
         (run.ExitCode, run.Lines[0]).Should().Be((1, firstLine));
-        run.Error.Should().Be(firstLine == "{" ? "" : "warning: no nodes\nnot taken: services[1]: in use\n");
+        run.Error.Should().Be(firstLine == "{" ? "" : "warning: no nodes\nrejected: services[1]: in use\n");
     }
 
     [Fact]

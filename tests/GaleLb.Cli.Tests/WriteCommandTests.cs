@@ -412,7 +412,7 @@ public sealed class WriteCommandTests
     }
 
     [Theory]
-    [InlineData("cluster hold", "the cluster is held at state version 7; releases that support it can return")]
+    [InlineData("cluster hold", "the cluster is pinned at state version 7; releases that support it can return")]
     [InlineData("cluster hold -o json", "}")]
     [InlineData("cluster hold --dry-run", "the request would succeed: nothing to change")]
     public async Task ClusterHold_UnlessJsonOrDryRun_NamesTheVersion(string line, string lastLine)

@@ -20,7 +20,10 @@ internal static class ExportCommand
             Required = true,
         };
         engine.AcceptOnlyFromAmong(builtIn, dotNext);
-        Command command = new("export", "Copy the data directory of a stopped replica for another consensus engine") { from, to, engine };
+        Command command = new("export", "Convert a data directory for another consensus engine (for settings, see config export)")
+        {
+            from, to, engine,
+        };
         globals.HandleLocally(command, (display, parsed) => Run(
             display, parsed.GetRequiredValue(from).ToString(), parsed.GetRequiredValue(to).ToString(),
             parsed.GetRequiredValue(engine) == dotNext ? ConsensusKind.DotNext : ConsensusKind.BuiltIn));

@@ -32,7 +32,7 @@ internal static class NodeCommand
         Argument<string> address = new("ADDRESS") { Description = "The node's IP address" };
         Option<string?> second = new("--second-ip") { Description = "The node's address in the other IP version", HelpName = "IP" };
         KeyOptions<NodeParameters> keys = new(NodeKeys.Parameters.Keys);
-        const string description = "Add a node that does not run gale-node, or change it; the replicas check its services";
+        const string description = "Add or change a static node, which runs no gale-node; the replicas check its services";
         return globals.HandleWrite(
             keys.AddTo(new Command("add", description) { name, address, second }),
             parsed => ApiRequest.Of(

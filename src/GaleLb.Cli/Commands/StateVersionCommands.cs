@@ -13,15 +13,15 @@ internal static class StateVersionCommands
     [
         Hold(globals),
         globals.HandleWrite(
-            new Command("release", "End the hold: the state version rises for good once all replicas support it"),
+            new Command("release", "Unpin the state version: it rises for good once all replicas support it"),
             _ => new ApiRequest(HttpMethod.Delete, Path), isAboutMembers: true),
     ];
 
-    /// <summary>Also shows the version that is held, because it may have risen already.</summary>
+    /// <summary>Also shows the version that is pinned, because it may have risen already.</summary>
     private static Command Hold(GlobalOptions globals)
     {
         WriteOptions write = new(globals.Environment, isAboutMembers: true);
-        Command command = new("hold", "Keep the state version, so that replicas can return to the former release");
+        Command command = new("hold", "Pin the state version, so that replicas can return to the former release");
         write.AddTo(command);
         return globals.Handle(command, async (call, parsed, cancellation) =>
         {
@@ -30,7 +30,7 @@ internal static class StateVersionCommands
             {
                 JsonObject state = ApiClient.Parse(await call.Api.GetAsync("state", cancellation), CliJson.Default.JsonObject);
                 call.Output.WriteLine(
-                    $"the cluster is held at state version {state["state_version"]}; releases that support it can return");
+                    $"the cluster is pinned at state version {state["state_version"]}; releases that support it can return");
             }
 
             return code;

@@ -20,7 +20,7 @@ internal static class TraceCommand
         Option<string?> node = new("--node") { Description = "Only packets to or from this node", HelpName = "NAME" };
         Option<string?> reason = new("--reason")
         {
-            Description = "Reasons, for example drop_no_nodes,reset_sent; all: include packets that are for no service",
+            Description = "Reasons, for example drop_no_nodes,reset_sent; all: include packets that match no service",
             HelpName = "REASON,…",
         };
         Option<int?> oneIn = new("--one-in") { Description = "Show about one in N matching packets", HelpName = "N" };

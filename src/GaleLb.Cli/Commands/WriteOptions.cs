@@ -151,7 +151,7 @@ internal sealed class WriteOptions
 
         foreach (RejectionDocument rejection in report?.Rejected ?? [])
         {
-            call.Error.WriteLine($"not taken: {rejection.Field}: {rejection.Detail}");
+            call.Error.WriteLine($"rejected: {rejection.Field}: {rejection.Detail}");
         }
     }
 

@@ -30,7 +30,7 @@ internal static class KeepalivedVocabulary
             set_supplementary_groups snmp_rs_* snmp_vs_* state_dump_file stats_dump_file use_symlink_paths v3_checksum_as_v2
             """)
         .Noted("notification_email", "GaleLB sends no mail; use its alert rules for Prometheus")
-        .Noted("lvs_sync_daemon", "open connections survive a failover only if each replica has source_addresses in [data_plane]")
+        .Noted("lvs_sync_daemon", "open connections survive a failover only if each entry of the quorum has source_addresses")
         .Noted("startup_script* shutdown_script* notify_fifo* lvs_notify_fifo* vrrp_notify_fifo vrrp_notify_fifo_script", NoScripts);
 
     public static readonly Vocabulary Instance = new Vocabulary()
@@ -43,7 +43,7 @@ internal static class KeepalivedVocabulary
             """)
         .Noted("notify*", NoScripts)
         .Noted("track_*", NoTracking)
-        .Noted("lvs_sync_daemon_interface", "open connections survive a failover only if each replica has source_addresses in [data_plane]")
+        .Noted("lvs_sync_daemon_interface", "open connections survive a failover only if each entry of the quorum has source_addresses")
         .Noted("use_vmac use_ipvlan", "the MAC address changes in a failover, so neighbours must accept its announcement")
         .Noted("virtual_routes virtual_rules vrf", "GaleLB sets no routes; set them on all replicas");
 

@@ -23,7 +23,7 @@ internal sealed class NginxImport(Statement stream, ImportedSetup setup)
             proxy_protocol_timeout proxy_ssl proxy_ssl_* proxy_timeout resolver resolver_timeout server set split_clients
             ssl_* status_zone tcp_nodelay upstream variables_hash_* proxy_half_close
             """)
-        .Noted("proxy_bind", "servers see the address of a replica; see source_addresses and source_nat in [data_plane]")
+        .Noted("proxy_bind", "servers see the address of a replica; see source_addresses and source_nat")
         .Noted("proxy_download_rate proxy_upload_rate", "GaleLB does not limit the speed of a connection")
         .Noted("proxy_requests proxy_responses", "GaleLB sends all packets of a UDP flow to one node")
         .Noted("proxy_socket_keepalive", "GaleLB sends no keepalive packets; clients and servers must send their own")

@@ -36,8 +36,8 @@ internal static partial class LoadBalancerSchema
         public static readonly ConfigurationKey<ImmutableArray<IPAddress>> SourceAddresses = Section.Key("source_addresses",
             NetworkKinds.SourceAddresses, "[]", (o, v) => o with { SourceAddresses = v },
             "Addresses that nodes see as the source of L4 connections. Empty: the address of the private interface. With failover "
-            + "\"arp\" or \"bgp\", set a different unused address on each replica. Open connections then continue if their replica fails. "
-            + "The replica's entry in load_balancer_quorum.addresses can name them instead.");
+            + "\"arp\" or \"bgp\", each replica needs its own unused address, so that open connections continue if it fails. "
+            + "Set them in the entries of load_balancer_quorum.addresses instead of here, so that all replicas have the same file.");
 
         public static readonly ConfigurationKey<bool> AnnounceSourceAddresses = Section.Key("announce_source_addresses",
             ValueKinds.Boolean, "false", (o, v) => o with { AnnounceSourceAddresses = v },

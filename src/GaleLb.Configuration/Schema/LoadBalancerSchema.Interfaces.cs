@@ -27,7 +27,8 @@ internal static partial class LoadBalancerSchema
     public static class PublicInterface
     {
         public static readonly ConfigurationSection Section = new("public_interface",
-            "The network of clients. Without [[services]], this section also defines the only service.");
+            "The network of clients. The keys clients_port, addresses, forwarding and protocols are the older way to define one service. "
+            + "They apply only in a file without [[services]]. Use [[services]] in new files.");
 
         public static readonly ConfigurationKey<ushort> ClientsPort = Section.Key("clients_port", ValueKinds.Port, "8080",
             "Port to which clients connect. Nodes serve on the same port unless they set service_port.",

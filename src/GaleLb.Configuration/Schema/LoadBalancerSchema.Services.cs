@@ -23,8 +23,8 @@ internal static partial class LoadBalancerSchema
     { Change = KeyChange.Api, InDigest = true }.With(ClientLimitKeys.All);
 
     public static readonly ConfigurationSection Nodes = new ConfigurationSection("nodes",
-        "Nodes that do not run gale-node (docs/operations/nodes.md). The replicas check their services. The first start of a cluster "
-        + "copies them into its log. After that, `galectl apply`, a reload and `galectl node` change them.")
+        "Static nodes, which do not run gale-node (docs/operations/nodes.md). The replicas check their services. The first start of a "
+        + "cluster copies them into its log. After that, `galectl apply`, a reload and `galectl node` change them.")
     { Repeated = true, Change = KeyChange.Api, InDigest = true }.With(NodeKeys.Defined).With(NodeKeys.Source).With(NodeKeys.Parameters);
 
     public static readonly ConfigurationKey<ImmutableArray<string>> OtherServices = Nodes.Key("other_services",

@@ -222,7 +222,7 @@ public static class CheckKeys
     public static readonly Key<ServiceCheck> FallbackPort = All.Add<long>(new(
         tag: 24, "fallback_port", KeyKinds.Port, c => c.FallbackPort, (c, v) => c with { FallbackPort = (ushort)v })
     {
-        Help = "TCP port whose handshake keeps a healthy defined node while port refuses connections, for tcp and http. Never use it "
+        Help = "TCP port whose handshake keeps a healthy static node while port refuses connections, for tcp and http. Never use it "
             + "for a check that finds a primary (docs/operations/checks.md).",
         Since = StateVersions.CheckFallbacks,
         WhenOmitted = "none",
@@ -233,7 +233,7 @@ public static class CheckKeys
         tag: 25, "refusal_grace", new DurationKind(DurationKind.Second, DurationKind.Day), c => c.RefusalGraceMs,
         (c, v) => c with { RefusalGraceMs = v })
     {
-        Help = "Time for which a healthy defined node stays while port refuses connections, in place of fallback_port.",
+        Help = "Time for which a healthy static node stays while port refuses connections, in place of fallback_port.",
         Since = StateVersions.CheckFallbacks,
         WhenOmitted = "none",
         AppliesTo = CanFallBack,
