@@ -88,8 +88,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         if (_binding.SelfAddresses.IsEmpty)
         {
             throw new DataPlaneException(
-                $"interface {string.Join(" or ", options.PublicInterfaces)} has no address for clients to connect to; add one to it, "
-                + "or list addresses under [public_interface]");
+                $"interface {string.Join(" or ", options.PublicInterfaces)} has no address for clients to connect to; add one to it");
         }
 
         _pins = PinDirectory.Open(options.PinDirectory, rollback);
