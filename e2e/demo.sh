@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # demo.sh [--once] - GaleLB at work in network namespaces: called by `./build.sh demo`, which builds first.
+# demo.sh --no-faults - only starts the cluster, with failover, and leaves it running: for the pictures of the dashboard.
 # demo.sh kill|start N - ends the processes of node N with SIGKILL, or starts them again, in the demo that runs.
 #
 # Three replicas, three nodes and a client come up; requests are balanced; a node and then the leading replica are killed
@@ -143,7 +144,18 @@ table() { # FILE : requests by replica and node
 }
 count() { awk -v from="$2" -v to="$3" -v want="$4" '$1 >= from && $1 < to && (want == "failed") == ($3 ~ /^!/)' "$1" | wc -l; }
 
-bring_up() {
+# configure N none|arp : writes the file of a replica. The files differ only in data_directory, because all are on one machine.
+configure() {
+	local edits=(-e '/^clients_port/d' -e "/^\[public_interface\]/a failover = \"$2\"")
+	if [[ $2 == arp ]]; then
+		edits+=(-e 's/ip = "10.98.2.\(.\)", port = 9090/&, source_addresses = ["10.98.2.5\1"]/')
+		in_ns "lb-$1" sysctl -qw net.ipv4.conf.all.arp_announce=2
+	fi
+	"${topology[@]}" lb-config "$1" "$work" | sed "${edits[@]}" >"$work/lb-$1/lb.toml"
+	printf '[[services]]\nname = "%s"\nport = 8080\naddresses = [%s]\n' web '' moving "\"$moving\"" >>"$work/lb-$1/lb.toml"
+}
+
+bring_up() { # FAILOVER
 	local n
 	title "1. Three replicas, three nodes and a client, each in a network namespace"
 	rm -rf "$work"
@@ -151,8 +163,7 @@ bring_up() {
 	"${topology[@]}" up
 	for ((n = 1; n <= replicas; n++)); do
 		mkdir -p "$work/lb-$n"
-		"${topology[@]}" lb-config "$n" "$work" >"$work/lb-$n/lb.toml"
-		printf '[[services]]\nname = "%s"\nport = 8080\naddresses = [%s]\n' web '' moving "\"$moving\"" >>"$work/lb-$n/lb.toml"
+		configure "$n" "$1"
 		start_replica "$n"
 	done
 	for ((n = 1; n <= nodes; n++)); do
@@ -282,9 +293,7 @@ begin_failover() {
 	for n in "${!pids[@]}"; do [[ $n != lb-* ]] || kill "${pids[$n]}"; done
 	for ((n = 1; n <= replicas; n++)); do
 		[[ -z ${pids[lb-$n]:-} ]] || within 30000 has_ended "lb-$n" || fail "lb-$n did not stop"
-		in_ns "lb-$n" sysctl -qw net.ipv4.conf.all.arp_announce=2
-		sed -i "/^\[public_interface\]/a failover = \"arp\"
-			/^\[data_plane\]/a source_addresses = [\"10.98.2.5$n\"]" "$work/lb-$n/lb.toml"
+		configure "$n" arp
 		start_replica "$n"
 	done
 	within 60000 all_held 1 && within 60000 routable_is $((nodes - 1)) 1 2 3 || fail "no replica holds $moving"
@@ -315,13 +324,11 @@ lose_machine() {
 	observed "$(count "$log.new" "$cut" 9e15 ok) new connections since then, 0 failed"
 }
 
-hints() {
-	say "starting node-2 again"
-	start_node 2
-	within 60000 all_held "$holder" || fail "not every replica has its source address again"
-	within 60000 routable_is "$nodes" 1 2 3 || fail "not every node is routable again"
+leave_running() { # until a signal ends the demo
+	within 60000 all_held "${holder:-1}" || fail "not every replica has its source address"
+	within 60000 routable_is "$nodes" 1 2 3 || fail "not every node is routable"
 	# shellcheck disable=SC2046 # one word an address
-	start requests client /dev/null "$root/e2e/http_client.py" --seconds 1e9 --rate 90 $(addresses 1 2 3)
+	start requests client /dev/null "$root/e2e/http_client.py" --seconds 1e9 --rate 90 $(addresses 1 2 3) "$moving"
 	trap 'exit 0' INT TERM
 	title "Left running with 90 requests a second. Ctrl-C ends it and removes the namespaces."
 	cat <<HINTS
@@ -336,7 +343,11 @@ HINTS
 	while :; do sleep 1; done
 }
 
-bring_up
+if [[ ${1:-} == --no-faults ]]; then
+	bring_up arp
+	leave_running
+fi
+bring_up none
 balance
 show_status
 lose_nodes
@@ -345,5 +356,7 @@ lose_machine
 if [[ ${1:-} == --once ]]; then
 	title "All of it was observed. Everything is taken down again."
 else
-	hints
+	say "starting node-2 again"
+	start_node 2
+	leave_running
 fi
