@@ -187,9 +187,7 @@ function changes(diff) {
     h(
       "ul",
       null,
-      diff.slots.map((one) =>
-        h("li", { key: one.service }, `${one.service}: ${count(one.moved)} of ${count(one.slots)} slots moved. ${one.summary}`),
-      ),
+      diff.slots.map((one) => h("li", { key: one.service }, one.summary)),
     ),
   ];
 }

@@ -146,7 +146,7 @@ function checks(all) {
     return h(
       "p",
       null,
-      badge(check.outcome, checkTones[check.outcome]),
+      badge(check.outcome === "unreached" ? "unreachable" : check.outcome, checkTones[check.outcome]),
       " ",
       check.detail,
       " ",
