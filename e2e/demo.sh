@@ -7,13 +7,13 @@
 # while requests go on, and then the machine that holds a service address is cut off. What is said to have happened was
 # observed: the first thing that did not ends the demo with 1.
 # Without --once all is left running until Ctrl-C, with requests to watch in the dashboard. GALE_DEMO_LISTEN is the address at
-# which a browser finds it (127.0.0.1:5555).
+# which a browser finds it (127.0.0.1:5555). Files and logs are in the directory "demo" below GALE_DEMO_DIRECTORY (.build).
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
 prefix=${GALE_DEMO_PREFIX:-galedemo-} replicas=3 nodes=3
-work=$root/.build/demo
+work=${GALE_DEMO_DIRECTORY:-$root/.build}/demo
 topology=("$root/e2e/topology.sh" -p "$prefix" -l "$replicas" -n "$nodes")
 moving=10.98.1.50 # the service address that step 6 lets move
 export GALE_CHECKS_TIMEOUT=1s
@@ -152,7 +152,7 @@ configure() {
 		in_ns "lb-$1" sysctl -qw net.ipv4.conf.all.arp_announce=2
 	fi
 	"${topology[@]}" lb-config "$1" "$work" | sed "${edits[@]}" >"$work/lb-$1/lb.toml"
-	printf '[[services]]\nname = "%s"\nport = 8080\naddresses = [%s]\n' web '' moving "\"$moving\"" >>"$work/lb-$1/lb.toml"
+	printf '[[services]]\nname = "%s"\nport = 8080\naddresses = [%s]\n' web '' shop "\"$moving\"" >>"$work/lb-$1/lb.toml"
 }
 
 bring_up() { # FAILOVER

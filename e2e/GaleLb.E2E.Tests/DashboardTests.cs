@@ -183,32 +183,6 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
         await Cluster.Api(1).WriteAsync(HttpMethod.Delete, $"/api/v1/nodes/{HostileName}");
     });
 
-    /// <summary>Creates the pictures for the documentation: <c>sudo ./build.sh e2e Category=Pictures</c>.</summary>
-    [BrowserFact]
-    [Trait("Category", "Pictures")]
-    public Task Pictures_OfALostNode_AreWritten() => ObserveAsync(async () =>
-    {
-        string[] addresses = [.. Cluster.AllReplicas.Select(replica => $"{Topology.PublicAddress(replica)}")];
-        using var load = Daemon.Start(
-            Topology.Client, "/dev/null", Repository.Script("http_client.py"), ["--seconds", "340", "--rate", "150", .. addresses]);
-        await using var browser = await Browser.StartAsync();
-        using var relay = await ApiRelay.StartAsync(1);
-        await using var light = await browser.OpenAsync(relay.Url, height: 760);
-        await using var dark = await browser.OpenAsync(relay.Url, height: 760, isDark: true);
-        await Task.Delay(TimeSpan.FromSeconds(250)); // fills the charts
-        Cluster.KillNode(2);
-        await Task.Delay(TimeSpan.FromSeconds(35));
-
-        Directory.CreateDirectory(Path.GetDirectoryName(Picture(""))!);
-        await light.PictureAsync(Picture("overview"));
-        await dark.GoAsync("Events");
-        await dark.ClickAsync("node down node-2", "[role=row] a");
-        await dark.SeesAsync("slots moved", ".inspector");
-        await dark.PictureAsync(Picture("events"));
-
-        static string Picture(string view) => Path.Combine(Repository.Root, "docs", "images", $"dashboard-{view}.png");
-    });
-
     private Task BrowseAsync(IEnumerable<int> through, Func<DashboardPage, Task> test) => ObserveAsync(() => BrowseOnAsync(through, test));
 
     /// <summary>

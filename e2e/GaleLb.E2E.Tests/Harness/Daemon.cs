@@ -27,12 +27,15 @@ public sealed partial class Daemon : IDisposable
 
     public string Log => File.Exists(LogPath) ? File.ReadAllText(LogPath) : "";
 
-    public static Daemon Start(NetworkNamespace space, string log, string file, params IEnumerable<string> arguments)
+    public static Daemon Start(NetworkNamespace space, string log, string file, params IEnumerable<string> arguments) =>
+        Start(log, "nsenter", [$"--net={space.Path}", file, .. arguments]);
+
+    /// <summary>Starts a program that enters its namespaces by itself.</summary>
+    public static Daemon Start(string log, string file, params IEnumerable<string> arguments)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(log)!);
         // The shell and nsenter replace themselves, so this is the process id of the program.
-        var start = new ProcessStartInfo(
-            "/bin/sh", ["-c", "exec nsenter --net=\"$0\" \"$@\" >>\"$LOG\" 2>&1 </dev/null", space.Path, file, .. arguments]);
+        var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$0\" \"$@\" >>\"$LOG\" 2>&1 </dev/null", file, .. arguments]);
         start.Environment["LOG"] = log;
         return new(Process.Start(start)!, log);
     }

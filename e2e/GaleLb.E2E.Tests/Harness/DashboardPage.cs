@@ -100,6 +100,16 @@ public sealed class DashboardPage : IAsyncDisposable
     /// <summary>Saves a screenshot.</summary>
     public Task PictureAsync(string path) => _page.ScreenshotAsync(path);
 
+    /// <summary>Saves a screenshot that ends just below the first element with this text, so that no line is cut.</summary>
+    public async Task PictureAsync(string path, string text, string selector)
+    {
+        const int margin = 14;
+        await SeesAsync(text, selector);
+        var box = await (await FindAsync(selector, text))!.BoundingBoxAsync();
+        await _page.ScreenshotAsync(
+            path, new ScreenshotOptions { Clip = new() { Width = _page.Viewport.Width, Height = box.Y + box.Height + margin } });
+    }
+
     public ValueTask DisposeAsync() => _page.DisposeAsync();
 
     private async Task<IElementHandle?> FindAsync(string selector, string text) => await _page.EvaluateFunctionHandleAsync(
