@@ -16,11 +16,9 @@ public sealed class UpgradePageTests(UpgradePageFixture fixture) : ManualPageTes
 {
     public const string Name = "upgrade.md";
 
-    /// <summary>The last release lacks the built-in engine, so the commands that return to that are not run.</summary>
     public static readonly string[] Headings =
     [
-        "By hand", "State versions", "Going back", "Going back with a backup", "From the built-in consensus engine",
-        "If the new version refuses the old maps", "From a release without `target_port_set`",
+        "By hand", "Finishing the upgrade", "Going back", "Going back with a backup", "If the new version refuses the old maps",
     ];
 
     private ManualPage Page => field ??= new(Name, Cluster);
@@ -47,10 +45,8 @@ public sealed class UpgradePageTests(UpgradePageFixture fixture) : ManualPageTes
         await Page.RunLineAsync(3, "galectl status # → These features wait for version");
         var decisions = await DecisionsAsync(1);
 
-        await UnnoticedAsync(() => Page.RunAsync("State versions", [2]));
+        await UnnoticedAsync(() => Page.RunAsync("Finishing the upgrade", [2]));
         (await VersionAsync()).Should().BeGreaterThan(version);
-        (Page.Variables["SERVICE"], Page.Variables["PORT"]) = (Cluster.Service, $"{Topology.ClientsPort}");
-        await Page.RunAsync("From a release without `target_port_set`", [1]);
         await InterruptedAsync(() => Page.RunAsync("If the new version refuses the old maps", [3]));
 
         await InterruptedAsync(() => Page.RunAsync("Going back with a backup", All, [1], All));
