@@ -1,50 +1,83 @@
 #!/usr/bin/env python3
-"""report.py BENCH RESULTS FIRST [JSON]: the table of a benchmark that compares contenders, and its records as of every bench.
+"""report.py BENCH RESULTS FIRST [JSON]: the tables of a benchmark that compares contenders, in Markdown, and its records.
 
-RESULTS has lines of round, contender, metric ("NAME, UNIT") and value, by tabs. A cell is minimum / median / maximum over the rounds and,
-in brackets, the median of the ratio to the contender FIRST in the same round: what disturbed a round disturbed both.
+RESULTS has lines of round, contender, metric ("NAME, UNIT") and value, separated by tabs. The first table has minimum / median / maximum,
+and the second one the ratios to the contender FIRST.
 """
 import json
+import pathlib
 import statistics
 import sys
 
-bench, results, first = sys.argv[1:4]
-values, contenders, metrics = {}, [first], []
-for line in open(results, encoding="ascii"):
-    turn, contender, metric, value = line.rstrip("\n").split("\t")
-    values.setdefault((metric, contender), {})[turn] = float(value)
-    for seen, name in ((contenders, contender), (metrics, metric)):
-        if name not in seen:
-            seen.append(name)
+import rounds
+
+NO_RATIO = dict.fromkeys(["ratio", "ratio_low", "ratio_high", "verdict"])
 
 
-def record(metric, contender):
-    """None where the contender has not that metric."""
-    rounds = values.get((metric, contender))
-    if not rounds:
-        return None
-    base = values.get((metric, first), {})
-    ratios = [rounds[turn] / base[turn] for turn in rounds if base.get(turn)]
-    name, _, unit = metric.rpartition(", ")
-    return {
-        "bench": bench, "name": name, "variant": contender, "unit": unit,
-        "min": min(rounds.values()), "median": statistics.median(rounds.values()), "max": max(rounds.values()),
-        "ratio": round(statistics.median(ratios), 3) if ratios else None,
-    }
+def number(value):
+    return f"{value:,.0f}" if abs(value) >= 100 else f"{value:.3g}"
 
 
-def cell(entry):
-    if entry is None:
-        return "–"
-    text = f"{entry['min']:g} / {entry['median']:g} / {entry['max']:g}"
-    return text + (f" ({entry['ratio']:.2f})" if entry["ratio"] and entry["variant"] != first else "")
+def spread(values):
+    return {"min": min(values), "median": statistics.median(values), "max": max(values)}
 
 
-records = {(metric, contender): record(metric, contender) for metric in metrics for contender in contenders}
-print("| | " + " | ".join(contenders) + " |")
-print("|---" * (len(contenders) + 1) + "|")
-for metric in metrics:
-    print(f"| {metric} | " + " | ".join(cell(records[metric, contender]) for contender in contenders) + " |")
-if len(sys.argv) > 4:
-    with open(sys.argv[4], "w", encoding="ascii") as out:
-        json.dump([entry for entry in records.values() if entry], out, indent=1)
+def spread_text(record):
+    return " / ".join(number(record[field]) for field in ("min", "median", "max"))
+
+
+def print_table(head, rows):
+    """None is a cell without a figure."""
+    print("|" + "".join(f" {title} |" if title else " |" for title in head))
+    print("|---" * len(head) + "|")
+    for row in rows:
+        print("| " + " | ".join("–" if cell is None else str(cell) for cell in row) + " |")
+    print()
+
+
+def print_legend(ratios):
+    verdicts = {ratio.verdict for ratio in ratios if ratio}
+    if verdicts - {rounds.TOO_FEW}:
+        print('A ratio is the median over the rounds, with its 95 % interval. "level": the interval includes 1.')
+    if rounds.TOO_FEW in verdicts:
+        print("A figure of fewer than 6 rounds has no ratio: these are too few rounds for a 95 % interval.")
+
+
+def write_json(path, records):
+    pathlib.Path(path).write_text(json.dumps(records, indent=1, allow_nan=False) + "\n")
+
+
+def report(bench, results, first, path=None):
+    """Each result is round, contender, metric and value. Several values of one round, as of three replicas, count as one round."""
+    samples = {}
+    for turn, contender, metric, value in results:
+        samples.setdefault((metric, contender), {}).setdefault(turn, []).append(float(value))
+    metrics = list(dict.fromkeys(metric for metric, _ in samples))
+    contenders = sorted(dict.fromkeys(contender for _, contender in samples), key=lambda contender: contender != first)
+    by_round = {key: {turn: statistics.median(values) for turn, values in turns.items()} for key, turns in samples.items()}
+    records, ratios = {}, {}
+    for metric, contender in [(metric, contender) for metric in metrics for contender in contenders if (metric, contender) in samples]:
+        key = metric, contender
+        ratio = rounds.compare(by_round[key], by_round.get((metric, first), {}))
+        if contender != first:
+            ratios[key] = ratio
+        elif bench == "raft":
+            ratio = None  # its records have null for the first contender, and those of the others have 1
+        name, _, unit = metric.rpartition(", ")
+        records[key] = {
+            "bench": bench, "name": name, "variant": contender, "unit": unit, **spread(sum(samples[key].values(), [])),
+            **(ratio.fields() if ratio else NO_RATIO), "rounds": by_round[key]}
+
+    texts = {key: spread_text(record) for key, record in records.items()}
+    print_table(["min / median / max", *contenders], [[metric, *(texts.get((metric, c)) for c in contenders)] for metric in metrics])
+    compared = dict.fromkeys(metric for (metric, _), ratio in ratios.items() if ratio and ratio.verdict != rounds.TOO_FEW)
+    if compared:
+        print_table(["", *contenders], [
+            [metric, number(records[metric, first]["median"]), *(ratios.get((metric, c)) for c in contenders[1:])] for metric in compared])
+    print_legend(ratios.values())
+    if path:
+        write_json(path, list(records.values()))
+
+
+if __name__ == "__main__":
+    report(sys.argv[1], [line.split("\t") for line in pathlib.Path(sys.argv[2]).read_text().splitlines()], *sys.argv[3:])

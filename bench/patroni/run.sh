@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
-json='' rounds=5
+json='' rounds=6
 while (($#)); do
 	case $1 in
 	--quick) rounds=1 ;;
