@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import os
 import pathlib
 import shutil
 import signal
@@ -45,6 +46,16 @@ class Process:
             if line.startswith("VmRSS:"):
                 return int(line.split()[1]) / 1024
         raise RuntimeError("no VmRSS")
+
+
+def output_in(prefix, namespace, *command):
+    return subprocess.check_output(["nsenter", f"--net=/run/netns/{prefix}{namespace}", *map(str, command)], text=True)
+
+
+def machine_cpu():
+    """The busy time of all processors in seconds."""
+    fields = pathlib.Path("/proc/stat").read_text().split()
+    return sum(int(fields[n]) for n in (1, 2, 3, 6, 7, 8)) / os.sysconf("SC_CLK_TCK")
 
 
 def get(replica, path):

@@ -130,7 +130,7 @@ int main(int count, char **arguments)
 	closes = !strcmp(arguments[2], "close");
 	connection.service_port = htons(atoi(arguments[5]));
 	rate = atol(arguments[6]);
-	bursts = atol(arguments[7]) * BURSTS;
+	bursts = (long)(atof(arguments[7]) * BURSTS + 0.5);
 	clock_gettime(CLOCK_MONOTONIC, &next);
 	for (long burst = 1; burst <= bursts; burst++) {
 		for (; done < rate * burst / BURSTS; done++) {

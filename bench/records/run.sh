@@ -4,7 +4,7 @@
 #   run.sh [--quick] [--json FILE] [--rounds N] [--seconds N] [--rate N] [CONTENDER...]
 #
 # The contenders are gale, gale-text, gale-json, haproxy and haproxy-log (all by default). Those with a log write it to standard output,
-# which is a file. They take turns on the replica lb-1 of e2e/topology.sh, and each load takes --seconds (3):
+# which is a file. Each has its own copy of e2e/topology.sh. In each of --rounds (21), each load takes --seconds (0.5):
 #   real    HTTP over a new connection for each request, 32 at a time. Times are for one connection: of the balancer's process, and of the
 #           whole machine with client, nodes and packet programs.
 #   paced   GaleLB only: --rate (20000) connections per second are opened, and then closed, by BPF_PROG_TEST_RUN. Times are for one second
@@ -13,14 +13,15 @@
 # --quick: one second of gale-text, to see that the benchmark works: no measurement
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-prefix=${GALE_BENCH_PREFIX:-galebench-}
-topology=(e2e/topology.sh -p "$prefix" -l 1 -n 4 -w -o) # the fourth node is where the measuring process runs
+source bench/networks.sh
+copies=1
 
 ((EUID == 0)) || {
 	echo "bench records: needs root, for network namespaces: sudo ./build.sh bench records" >&2
 	exit 1
 }
 if [[ " $* " != *" --quick "* ]]; then
+	copies=5
 	source bench/packages.sh
 	proxies=$(unpack_packages proxies haproxy nginx libnginx-mod-stream)
 	HAPROXY_LIBRARIES=$(libraries_of "$proxies")
@@ -29,14 +30,10 @@ fi
 make --silent -C bench/copies
 make --silent -C bench/wire
 data=$(mktemp -d)
-trap '"${topology[@]}" down; rm -rf "$data"' EXIT
+trap 'remove_networks; rm -rf "$data"' EXIT
 trap 'exit 130' INT TERM
-"${topology[@]}" up
-nsenter --net="/run/netns/${prefix}client" sysctl -qw net.ipv4.ip_local_port_range='1024 65535'
-# Contenders use the same ports towards the nodes. None should meet the TIME_WAIT of the one before.
-for n in 1 2 3; do nsenter --net="/run/netns/${prefix}node-$n" sysctl -qw net.ipv4.tcp_max_tw_buckets=0; done
-PYTHONPATH=bench PYTHONDONTWRITEBYTECODE=1 nsenter --net="/run/netns/${prefix}node-4" \
-	python3 bench/records/measure.py "$data" "$prefix" "$@" || {
-	tail -n 20 "$data/log" >&2
+for ((copy = 0; copy < copies; copy++)); do add_network -o; done
+PYTHONPATH=bench python3 -B bench/records/measure.py "$data" "${networks[*]}" "$@" || {
+	find "$data" -name log -exec tail -v -n 10 {} + >&2
 	exit 1
 }

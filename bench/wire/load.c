@@ -6,7 +6,8 @@
  *   load http ADDRESS PORT CONNECTIONS SECONDS close|keep
  *        one request after the other on each connection, or a new connection for each; prints
  *        "requests R errors E p50 MICROSECONDS p99 MICROSECONDS" (of close: from connect to the whole answer)
- *   load bulk ADDRESS PORT FLOWS SECONDS          prints "gbps G": payload acknowledged by the other end, after half a second of warm-up
+ *   load bulk ADDRESS PORT FLOWS SECONDS          prints "gbps G": payload acknowledged by the other end, after a warm-up of SECONDS / 2,
+ *                                                 at most half a second
  *   load udp ADDRESS PORT FLOWS SECONDS RATE      18-byte datagrams (60-byte frames) from FLOWS ports, RATE a second (0: as fast as
  *                                                 they go); prints "sent N"
  *   load hold ADDRESS PORT CONNECTIONS DOWNLOADS SECONDS
@@ -82,6 +83,17 @@ static int number(const char *text, int least, int most, const char *what)
 		exit(1);
 	}
 	return (int)value;
+}
+
+static uint64_t duration_ns(const char *text)
+{
+	char *end;
+	double seconds = strtod(text, &end);
+
+	if (!*end && seconds >= 0.01 && seconds <= 600)
+		return (uint64_t)(seconds * 1e9);
+	fprintf(stderr, "load: expected 0.01 to 600 seconds, not '%s'\n", text);
+	exit(1);
 }
 
 static void watch(int poll, int fd, uint32_t events, uint64_t data)
@@ -282,7 +294,7 @@ static int http(char **args)
 {
 	const struct addrinfo *to = resolve(args[0], args[1], SOCK_STREAM);
 	int count = number(args[2], 1, MAX_CONNECTIONS, "connections"), poll = epoll_create1(0);
-	uint64_t end = now_ns() + (uint64_t)number(args[3], 1, 600, "seconds") * 1000000000ull, look = 0;
+	uint64_t end = now_ns() + duration_ns(args[3]), look = 0;
 	bool keep = !strcmp(args[4], "keep");
 	struct epoll_event events[EVENTS];
 
@@ -415,8 +427,8 @@ static uint64_t acknowledged(const int *fds, int flows)
 static int bulk(char **args)
 {
 	int flows = number(args[2], 1, MAX_CONNECTIONS, "flows"), poll = epoll_create1(0), fds[MAX_CONNECTIONS];
-	uint64_t start = now_ns(), from = start + 500000000ull, base = 0, based = 0, now;
-	uint64_t end = from + (uint64_t)number(args[3], 1, 600, "seconds") * 1000000000ull;
+	uint64_t length = duration_ns(args[3]), base = 0, based = 0, now;
+	uint64_t from = now_ns() + (length < 1000000000ull ? length / 2 : 500000000ull);
 	struct epoll_event events[EVENTS];
 
 	for (int i = 0; i < flows; i++) {
@@ -424,7 +436,7 @@ static int bulk(char **args)
 		fcntl(fds[i], F_SETFL, O_NONBLOCK);
 		watch(poll, fds[i], EPOLLOUT, (uint64_t)fds[i]);
 	}
-	while ((now = now_ns()) < end) {
+	while ((now = now_ns()) < based + length || !based) {
 		int ready;
 
 		if (!based && now >= from) {
@@ -443,7 +455,7 @@ static int bulk(char **args)
 static int udp(char **args)
 {
 	int flows = number(args[2], 1, MAX_CONNECTIONS, "flows"), fds[MAX_CONNECTIONS];
-	uint64_t start = now_ns(), end = start + (uint64_t)number(args[3], 1, 600, "seconds") * 1000000000ull, sent = 0, now;
+	uint64_t start = now_ns(), end = start + duration_ns(args[3]), sent = 0, now;
 	uint64_t rate = (uint64_t)number(args[4], 0, 100000000, "rate");
 	struct iovec vector = { scratch, 18 };
 	struct mmsghdr messages[32] = {};
