@@ -2,10 +2,11 @@
 /*
  * What one packet costs, in ns, by program test-run:
  *
- *   packets [-r ROUNDS] [-n REPEATS] [-c CPU] [-j JSON] [-f FILTER] [-k KATRAN] LABEL=OBJECT...
+ *   packets [-n REPEATS] [-c CPU] [-f FILTER] [-k KATRAN] OBJECT
  *
- * OBJECT is a compiled galelb.bpf.o; with several of them the rounds alternate, so that they can be compared in pairs. Floors are
- * measured in the same rounds. The kernel reports whole ns.
+ * OBJECT is a compiled galelb.bpf.o. The program prints a line for each cell: its number, name and flows, and the number of Katran's cell
+ * with the same packets or -1. An empty line follows. Then it measures each cell whose number it reads, and prints whole ns, as the kernel
+ * reports them. measure.py chooses the order, so that harnesses for different map layouts can take turns.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -17,16 +18,7 @@
 #include <unistd.h>
 #include "measure.h"
 
-enum {
-	ROUNDS_MAX = 99,
-	OBJECTS_MAX = 4,
-	CELLS_MAX = 64,
-	FLOWS_FEW = 1024,
-	FLOWS_FULL = 65536,
-	FILL_CHUNK = 16384,
-	CHECKED = 20000,
-	FRESH = 32768
-};
+enum { CELLS_MAX = 64, FLOWS_FEW = 1024, FLOWS_FULL = 65536, FILL_CHUNK = 16384, CHECKED = 20000, FRESH = 32768 };
 enum { VERDICT_DROP = 1, VERDICT_PASS = 2, VERDICT_TX = 3, VERDICT_REDIRECT = 4 };
 
 struct spec {
@@ -90,7 +82,7 @@ static const struct spec specs[] = {
 };
 /* clang-format on */
 
-/* The measurements of one spec on one object, and the reset program that leads to it. */
+/* One spec on one object, and the reset program that leads to it. */
 struct measurement {
 	const struct spec *spec;
 	const char *label;
@@ -98,12 +90,9 @@ struct measurement {
 	const struct katran *katran;
 	const struct measurement *peer; /* Katran with the same packets */
 	int program;
-	double ns[ROUNDS_MAX];
-	double in_floors[ROUNDS_MAX];
-	double in_peers[ROUNDS_MAX];
 };
 
-static int rounds = 9, repeats = 400000;
+static int repeats = 50000;
 static char directory[4096];
 
 void fail(const char *format, ...)
@@ -224,93 +213,50 @@ static void check(const struct measurement *cell)
 		errno = 0, fail("%s (%s): %lu of %d packets went that way", spec->name, cell->label, (unsigned long)counted, CHECKED);
 }
 
-static int compare(const void *a, const void *b)
+static double measure(const struct measurement *cell)
 {
-	double x = *(const double *)a, y = *(const double *)b;
-
-	return x < y ? -1 : x > y;
-}
-
-static void sort(double *values)
-{
-	qsort(values, rounds, sizeof(*values), compare);
-}
-
-/* Returns the look-up baseline for this number of flows. */
-static const struct measurement *floor_for(const struct measurement *cells, int count, uint32_t flows)
-{
-	const struct measurement *best = NULL;
-
-	for (int n = 0; n < count; n++)
-		if (cells[n].spec->floor && !strcmp(cells[n].spec->name, "floor_lookup") && (!best || cells[n].spec->flows <= flows))
-			best = &cells[n];
-	return best;
-}
-
-static void print(const struct measurement *cell)
-{
-	char name[64], ratio[16] = "";
-
-	snprintf(name, sizeof(name), "%s%s%s", cell->spec->name, *cell->label ? ", " : "", cell->label);
-	if (cell->peer)
-		snprintf(ratio, sizeof(ratio), "%.2f", cell->in_peers[rounds / 2]);
-	printf("%-34s %8u %6.0f %6.0f %6.0f   %6.2f   %s\n", name, cell->spec->flows, cell->ns[0], cell->ns[rounds / 2],
-	       cell->ns[rounds - 1], cell->in_floors[rounds / 2], ratio);
-}
-
-static void write_json(const char *path, const struct measurement *cells, int count)
-{
-	FILE *file = fopen(path, "w");
-
-	if (!file)
-		fail("write %s", path);
-	fprintf(file, "[");
-	for (int n = 0; n < count; n++)
-		fprintf(
-		    file,
-		    "%s\n  {\"bench\": \"packets\", \"name\": \"%s%s%s\", \"variant\": \"%u flows\", \"unit\": \"ns/packet\", \"min\": %.0f, "
-		    "\"median\": %.0f, \"max\": %.0f, \"ratio\": %.3f}",
-		    n ? "," : "", cells[n].spec->name, *cells[n].label ? ", " : "", cells[n].label, cells[n].spec->flows, cells[n].ns[0],
-		    cells[n].ns[rounds / 2], cells[n].ns[rounds - 1], cells[n].in_floors[rounds / 2]);
-	fprintf(file, "\n]\n");
-	if (fclose(file))
-		fail("write %s", path);
-}
-
-/* Measures all cells of a round, in alternating order, so that a slow moment does not affect only one cell. */
-static void measure(struct measurement *cells, int count)
-{
+	const struct spec *spec = cell->spec;
+	int count = repeats;
 	uint32_t verdict;
+	double ns;
 
-	for (int round = 0; round < rounds; round++) {
-		for (int n = 0; n < count; n++) {
-			struct measurement *cell = &cells[round & 1 ? count - 1 - n : n];
-
-			if (cell->spec->is_fresh && cell->katran)
-				empty_katran(cell->katran);
-			else if (cell->spec->is_fresh)
-				forget_half_open(cell->world);
-			if (cell->world) {
-				/* The world has services of all modes, but users mostly have one. */
-				look_for_flows_first(cell->world, cell->spec->target != TO_L3 && cell->spec->target != TO_L2);
-				/* Remove expired flows as gale-lb does all the time. Otherwise the packet program would do it. */
-				run(cell->world->sweep_program, 1, NULL);
-			}
-			cell->ns[round] = run(cell->program, cell->spec->is_fresh ? FRESH : repeats, &verdict);
-			/* A refused packet shortens the frame, so the following repeats would measure nothing. */
-			if (!is_expected(cell, verdict))
-				errno = 0, fail("%s (%s): verdict %u in round %d", cell->spec->name, cell->label, verdict, round + 1);
-		}
-		for (int n = 0; n < count; n++) {
-			cells[n].in_floors[round] = cells[n].ns[round] / floor_for(cells, count, cells[n].spec->flows)->ns[round];
-			if (cells[n].peer)
-				cells[n].in_peers[round] = cells[n].ns[round] / cells[n].peer->ns[round];
-		}
+	if (spec->is_fresh && cell->katran)
+		empty_katran(cell->katran);
+	else if (spec->is_fresh)
+		forget_half_open(cell->world);
+	if (cell->world) {
+		/* The world has services of all modes, but users mostly have one. */
+		look_for_flows_first(cell->world, spec->target != TO_L3 && spec->target != TO_L2);
+		/* Remove expired flows as gale-lb does all the time. Otherwise the packet program would do it. */
+		run(cell->world->sweep_program, 1, NULL);
 	}
-	for (int n = 0; n < count; n++) {
-		sort(cells[n].in_floors);
-		sort(cells[n].in_peers);
-		sort(cells[n].ns);
+	if (spec->is_fresh)
+		count = FRESH;
+	else if (spec->flows > FLOWS_FULL)
+		count = 8 * repeats; /* a flood has to replace its own flows, not only those of other cells */
+	else
+		run(cell->program, 2 * spec->flows, NULL); /* other cells have pushed these flows out of the caches */
+	ns = run(cell->program, count, &verdict);
+	/* A refused packet shortens the frame, so the following repeats would measure nothing. */
+	if (!is_expected(cell, verdict))
+		errno = 0, fail("%s (%s): verdict %u", spec->name, cell->label, verdict);
+	return ns;
+}
+
+static void serve(const struct measurement *cells, int count)
+{
+	int asked;
+
+	setlinebuf(stdout);
+	for (int n = 0; n < count; n++)
+		if (!cells[n].katran)
+			printf("%d\t%s\t%u\t%td\n", n, cells[n].spec->name, cells[n].spec->flows,
+			       cells[n].peer ? cells[n].peer - cells : -1);
+	printf("\n");
+	while (scanf("%d", &asked) == 1) {
+		if (asked < 0 || asked >= count)
+			errno = 0, fail("there is no cell %d", asked);
+		printf("%.0f\n", measure(&cells[asked]));
 	}
 }
 
@@ -367,27 +313,22 @@ static void stay_on(int cpu)
 
 int main(int argc, char **argv)
 {
-	static struct measurement cells[CELLS_MAX * (OBJECTS_MAX + 1)];
-	static struct world worlds[OBJECTS_MAX], full_worlds[OBJECTS_MAX];
-	const char *json = NULL, *filter = "", *katran = NULL;
+	static struct measurement cells[2 * CELLS_MAX];
+	static struct world world, full_world;
+	const char *filter = "", *katran = NULL;
 	struct bpf_object *floors;
-	int option, objects, count = 0, cpu = sysconf(_SC_NPROCESSORS_ONLN) - 1;
+	int option, count = 0, cpu = sysconf(_SC_NPROCESSORS_ONLN) - 1;
 
-	while ((option = getopt(argc, argv, "r:n:c:j:f:k:")) != -1)
+	while ((option = getopt(argc, argv, "n:c:f:k:")) != -1)
 		switch (option) {
-		case 'r': rounds = atoi(optarg); break;
 		case 'n': repeats = atoi(optarg); break;
 		case 'c': cpu = atoi(optarg); break;
-		case 'j': json = optarg; break;
 		case 'f': filter = optarg; break;
 		case 'k': katran = optarg; break;
 		default: return 2;
 		}
-	objects = argc - optind;
-	if (objects < 1 || objects > OBJECTS_MAX || rounds < 1 || rounds > ROUNDS_MAX || repeats < 1) {
-		fprintf(stderr,
-			"usage: packets [-r 1..%d] [-n REPEATS] [-c CPU] [-j JSON] [-f FILTER] [-k KATRAN] LABEL=OBJECT... (at most %d)\n",
-			ROUNDS_MAX, OBJECTS_MAX);
+	if (argc != optind + 1 || repeats < 1) {
+		fprintf(stderr, "usage: packets [-n REPEATS] [-c CPU] [-f FILTER] [-k KATRAN] OBJECT\n");
 		return 2;
 	}
 	libbpf_set_print(print_warnings);
@@ -399,23 +340,18 @@ int main(int argc, char **argv)
 	if (bpf_object__load(floors))
 		fail("load the floors");
 
-	for (int n = 0; n < objects; n++) {
-		char *path = strchr(argv[optind + n], '=');
-
-		if (!path)
-			errno = 0, fail("%s: expected LABEL=OBJECT", argv[optind + n]);
-		*path++ = 0;
-		open_world(&worlds[n], path);
-		fill_flows(&worlds[n], FLOWS_FEW);
-		if (!is_any_full(filter))
-			continue;
-		open_world(&full_worlds[n], path);
-		fill_flows(&full_worlds[n], FLOWS_FULL);
+	open_world(&world, argv[optind]);
+	fill_flows(&world, FLOWS_FEW);
+	if (is_any_full(filter)) {
+		open_world(&full_world, argv[optind]);
+		fill_flows(&full_world, FLOWS_FULL);
 	}
 	for (unsigned n = 0; n < sizeof(specs) / sizeof(*specs); n++) {
 		const struct spec *spec = &specs[n];
+		const struct world *of = spec->flows == FLOWS_FULL ? &full_world : &world;
 		struct measurement *peer = NULL;
 		struct cell cell;
+		int target;
 
 		if (!spec->floor && !strstr(spec->name, filter))
 			continue;
@@ -424,25 +360,14 @@ int main(int argc, char **argv)
 		build_cell(&cell, spec->kind, spec->target, spec->clients, spec->flows);
 		if (spec->is_mixed)
 			cell.flow_step = STEP_OTHER;
-		for (int world = 0; world < (spec->floor ? 1 : objects); world++) {
-			struct world *of = spec->flows == FLOWS_FULL ? &full_worlds[world] : &worlds[world];
-			int target =
-			    spec->floor ? bpf_program__fd(bpf_object__find_program_by_name(floors, spec->floor)) : of->public_program;
-
-			cells[count].spec = spec;
-			cells[count].label = spec->floor ? "" : argv[optind + world];
-			cells[count].world = spec->floor ? NULL : of;
-			cells[count].peer = peer;
-			cells[count].program = load_reset(&cell, target);
-			check(&cells[count]);
-			count++;
-		}
+		target = spec->floor ? bpf_program__fd(bpf_object__find_program_by_name(floors, spec->floor)) : of->public_program;
+		cells[count].spec = spec;
+		cells[count].label = spec->floor ? "floor" : argv[optind];
+		cells[count].world = spec->floor ? NULL : of;
+		cells[count].peer = peer;
+		cells[count].program = load_reset(&cell, target);
+		check(&cells[count++]);
 	}
-	measure(cells, count);
-	printf("%-34s %8s %6s %6s %6s   %6s   %s\n", "ns a packet", "flows", "min", "median", "max", "floors", katran ? "to Katran" : "");
-	for (int n = 0; n < count; n++)
-		print(&cells[n]);
-	if (json)
-		write_json(json, cells, count);
+	serve(cells, count);
 	return 0;
 }

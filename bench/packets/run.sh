@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # bench/packets/run.sh - what one packet costs in the replica's program, in ns, by program test-run. Needs root.
 #
-#   run.sh [--quick] [--json FILE] [--rounds N] [--against OBJECT] [--only TEXT] [--katran OBJECT]
+#   run.sh [--quick] [--json FILE] [--rounds N] [--against OBJECT|CLONE] [--only TEXT] [--katran OBJECT]
 #     --quick           one round of few repeats over one cell, to see that the benchmark works: no measurement
 #     --json FILE       write the records there as well
-#     --rounds N        so many rounds over all cells (default 9)
-#     --against OBJECT  another galelb.bpf.o, measured in the same rounds: for comparing a change in pairs
+#     --rounds N        so many rounds over all cells (default 31)
+#     --against OBJECT  another galelb.bpf.o with the same map layout in the same rounds, and the ratio to it
+#     --against CLONE   the same with the sources of another clone, whose map layout may differ
 #     --only TEXT       only cells whose name contains TEXT, such as "l4 tcp4"
 #     --katran OBJECT   Katran's balancer.bpf.o with the same packets in the same rounds, and the ratio to it. Build it with
 #                       -DMAX_CONN_RATE=4000000000U, so that it stores every new flow
@@ -17,7 +18,7 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p}' "$0"; }
 
-json='' rounds=9 against='' only='' repeats='' katran=''
+json='' rounds=31 against='' only='' repeats=50000 katran=''
 while (($#)); do
 	case $1 in
 	--quick)
@@ -48,11 +49,27 @@ done
 "$root/bpf/build.sh"
 make --silent -C "$root/bench/packets"
 echo "$(uname -r), $(sed -n 's/^model name[^:]*: //p;T;q' /proc/cpuinfo), $(nproc) CPUs, JIT $(cat /proc/sys/net/core/bpf_jit_enable)"
-options=(-r "$rounds")
-[[ -z $repeats ]] || options+=(-n "$repeats")
-[[ -z $json ]] || options+=(-j "$json")
-[[ -z $only ]] || options+=(-f "$only")
-[[ -z $katran ]] || options+=(-k "$katran")
-objects=("=$root/.build/bpf/galelb.bpf.o")
-[[ -z $against ]] || objects=("now=$root/.build/bpf/galelb.bpf.o" "against=$against")
-"$root/.build/bench/packets/packets" "${options[@]}" "${objects[@]}"
+harness=$root/.build/bench/packets/packets
+options=("--rounds=$rounds" "--repeats=$repeats" "--json=$json" "--only=$only" "--katran=$katran")
+if [[ -d $against ]]; then
+	# The other program gets the same compiler and the same packets. Its own world.c fills its maps.
+	other=$root/.build/bench/packets/against
+	sources=$(cd "$against" && find bpf bench/packets/world.c -type f -print0 | sort -z | xargs -0 sha256sum)
+	compiler=$("$root/bpf/clang.sh")
+	if [[ ! -f $other/sources || $(<"$other/sources") != "$compiler $sources" ]]; then
+		rm -rf "$other"
+		mkdir "$other"
+		cp -r "$against/bpf" "$against/bench/packets/world.c" "$other"
+		find "$other/bpf" -maxdepth 1 -name '*.bpf.c' ! -name galelb.bpf.c -delete
+		CLANG=$compiler "$other/bpf/build.sh" "$other"
+		echo "$compiler $sources" >"$other/sources"
+	fi
+	make --silent -C "$root/bench/packets" "OUT=$other" "LAYOUT=$other/bpf" "WORLD=$other/world.c" || {
+		echo "bench packets: the harness does not compile with the headers and world.c of $against" >&2
+		exit 1
+	}
+	options+=(--against "$other/packets" "$other/galelb.bpf.o")
+elif [[ -n $against ]]; then
+	options+=(--against "$harness" "$against")
+fi
+PYTHONPATH=$root/bench python3 -B "$root/bench/packets/measure.py" "${options[@]}" --now "$harness" "$root/.build/bpf/galelb.bpf.o"
