@@ -10,42 +10,50 @@ namespace GaleLb.Bench.Raft;
 /// Measures the minimum cost of a replicated write on this machine. A client calls one process, which calls another. Both write to a file
 /// and sync it at the same time, and then respond. Uses plain TCP with one thread per process.
 /// </summary>
-internal static partial class Anchor
+internal sealed partial class Anchor : IDisposable
 {
     private const int Port = 2390;
     private const int RecordBytes = 256;
+    private readonly Process _peer;
+    private readonly Process _first;
+    private Socket? _client;
 
-    /// <summary>Returns the 50th and 99th percentile of round trips of one client, in microseconds.</summary>
-    public static (double P50, double P99) Measure(Site site, TimeSpan duration)
+    public Anchor(Site site)
     {
         string[] self = [Environment.ProcessPath!, typeof(Anchor).Assembly.Location, "anchor"];
         Directory.CreateDirectory(Path.Combine(site.Data, "anchor"));
-        using Process peer = site.Start(
+        _peer = site.Start(
             2, Path.Combine(site.Data, "anchor", "log"), [.. self, Path.Combine(site.Data, "anchor", "2"), $"{Site.Address(2)}"]);
-        using Process first = site.Start(
+        _first = site.Start(
             1, Path.Combine(site.Data, "anchor", "log"),
             [.. self, Path.Combine(site.Data, "anchor", "1"), $"{Site.Address(1)}", $"{Site.Address(2)}"]);
-        try
-        {
-            using Socket client = Connect(Site.Address(1));
-            byte[] record = new byte[RecordBytes];
-            List<double> times = [];
-            for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < duration;)
-            {
-                long sent = Stopwatch.GetTimestamp();
-                client.Send(record);
-                Receive(client, record);
-                times.Add(Stopwatch.GetElapsedTime(sent).TotalMicroseconds);
-            }
+    }
 
-            times.Sort();
-            return (times[times.Count / 2], times[(int)((times.Count - 1) * 0.99)]);
-        }
-        finally
+    /// <summary>Returns the 50th and 99th percentile of round trips of one client, in microseconds.</summary>
+    public (double P50, double P99) Measure(TimeSpan duration)
+    {
+        _client ??= Connect(Site.Address(1));
+        byte[] record = new byte[RecordBytes];
+        List<double> times = [];
+        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < duration;)
         {
-            first.Kill();
-            peer.Kill();
+            long sent = Stopwatch.GetTimestamp();
+            _client.Send(record);
+            Receive(_client, record);
+            times.Add(Stopwatch.GetElapsedTime(sent).TotalMicroseconds);
         }
+
+        times.Sort();
+        return (times[times.Count / 2], times[(int)((times.Count - 1) * 0.99)]);
+    }
+
+    public void Dispose()
+    {
+        _first.Kill();
+        _peer.Kill();
+        _first.Dispose();
+        _peer.Dispose();
+        _client?.Dispose();
     }
 
     /// <summary>Runs one of the two processes until it is killed.</summary>

@@ -20,9 +20,11 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
     /// <summary>Returns all systems to measure, one after the other.</summary>
     public static IEnumerable<Contender> All(Site site, TimeSpan election)
     {
-        if (site.HasEtcd)
+        if (site.Against is not null)
+            yield return new Gale(site, election, "against", site.Against, portOffset: 1);
+        else if (site.HasEtcd)
             yield return new Etcd(site, election);
-        yield return new Gale(site, election);
+        yield return new Gale(site, election, "gale-lb", Path.Combine(site.Root, "bin"), portOffset: 0);
     }
 
     public abstract string Name { get; }

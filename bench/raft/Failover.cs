@@ -9,23 +9,15 @@ internal static class Failover
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    /// <param name="kills">Of each contender in all rounds together.</param>
-    public static async Task MeasureAsync(Site site, Report report, TimeSpan election, int rounds, int kills)
+    public static async Task MeasureAsync(Site site, Report report, TimeSpan election, int kills)
     {
-        for (int round = 0; round < rounds; round++)
+        using Contenders contenders = new(site, election);
+        await contenders.FoundAsync();
+        string name = $"leader killed, election {election.TotalMilliseconds} ms";
+        for (int round = 1; round <= kills; round++)
         {
-            foreach (Contender contender in Contender.All(site, election))
-            {
-                using (contender)
-                {
-                    await contender.FoundAsync();
-                    for (int kill = kills * round / rounds; kill < kills * (round + 1) / rounds; kill++)
-                    {
-                        report.Add(
-                            $"leader killed, election {election.TotalMilliseconds} ms", "ms", contender.Name, await RunAsync(contender));
-                    }
-                }
-            }
+            foreach (Contender contender in contenders.InTurn())
+                report.Add(round, name, "ms", contender.Name, await RunAsync(contender));
         }
     }
 

@@ -10,17 +10,17 @@ namespace GaleLb.Bench.Raft;
 /// <summary>
 /// gale-lb without a data plane, used through its REST API. A write blocks a range of clients, with the value as the reason.
 /// </summary>
-internal sealed class Gale(Site site, TimeSpan election) : Contender(site, election)
+internal sealed class Gale(Site site, TimeSpan election, string name, string programs, int portOffset) : Contender(site, election)
 {
     private const string Token = "bench";
     private static readonly string Value = new('x', ValueBytes);
 
-    public override string Name => "gale-lb";
+    public override string Name => name;
 
     protected override byte[] StatusRequest { get; } = HttpConnection.Request(
         "GET", "/api/v1/status", $"Authorization: Bearer {Token}\r\n", "");
 
-    public override IPEndPoint Endpoint(int replica) => new(Site.Address(replica), 5555);
+    public override IPEndPoint Endpoint(int replica) => new(Site.Address(replica), 5555 + portOffset);
 
     public override byte[] Write(int key) => HttpConnection.Request(
         "POST", "/api/v1/blocks", $"Authorization: Bearer {Token}\r\n",
@@ -29,7 +29,8 @@ internal sealed class Gale(Site site, TimeSpan election) : Contender(site, elect
     /// <summary>Registers nodes with one heartbeat each.</summary>
     public override async Task FillAsync(int leader, int records)
     {
-        using RpcChannel channel = new(new RpcChannelOptions { Host = $"{Site.Address(leader)}", Port = 7070, Time = TimeProvider.System });
+        using RpcChannel channel = new(
+            new RpcChannelOptions { Host = $"{Site.Address(leader)}", Port = 7070 + portOffset, Time = TimeProvider.System });
         NodeService.NodeServiceClient nodes = new(channel);
         foreach (int[] some in Enumerable.Range(0, records).Chunk(64))
             await Task.WhenAll(some.Select(RegisterAsync));
@@ -58,6 +59,8 @@ internal sealed class Gale(Site site, TimeSpan election) : Contender(site, elect
         string config = Site.Run(
             "env", "GALE_XDP_MODE=off", "GALE_CHECKS_TIMEOUT=10m",
             Path.Combine(Site.Root, "e2e", "topology.sh"), "-p", Site.Prefix, "lb-config", $"{replica}", Path.Combine(Site.Data, Name));
+        foreach (int port in (int[])[5555, 7070, 9090])
+            config = config.Replace($"port = {port}", $"port = {port + portOffset}", StringComparison.Ordinal);
         File.WriteAllText(ConfigOf(replica), config
             .Replace("/lb-", "/", StringComparison.Ordinal)
             .Replace(
@@ -69,7 +72,7 @@ internal sealed class Gale(Site site, TimeSpan election) : Contender(site, elect
     }
 
     protected override Process Launch(int replica) => Site.Start(
-        replica, Path.Combine(DirectoryOf(replica), "log"), [Path.Combine(Site.Root, "bin", "gale-lb"), "--config", ConfigOf(replica)]);
+        replica, Path.Combine(DirectoryOf(replica), "log"), [Path.Combine(programs, "gale-lb"), "--config", ConfigOf(replica)]);
 
     protected override string? Leader(JsonElement status) => status.GetProperty("raft").GetProperty("leader").GetString();
 

@@ -17,7 +17,11 @@ internal static class Memory
                 int leader = await contender.SettleAsync();
                 await contender.FillAsync(leader, Records);
                 for (int replica = 1; replica <= Site.Replicas; replica++)
-                    report.Add($"resident memory with {Records:N0} nodes or keys", "MB", contender.Name, contender.Resident(replica) / 1e6);
+                {
+                    report.Add(
+                        round: 1, $"resident memory with {Records:N0} nodes or keys", "MB", contender.Name,
+                        contender.Resident(replica) / 1e6);
+                }
             }
         }
     }

@@ -4,7 +4,7 @@ using GaleLb.Bench.Raft;
 
 // Called by run.sh, in a client's namespace. Usage:
 // raft-bench ROOT PREFIX DATA [--quick] [--json FILE] [--rounds N] [--seconds N] [--kills N] [--entries N] [--only
-// orders,failover,memory,restart]
+// orders,failover,memory,restart] [--against DIRECTORY]
 //   raft-bench anchor FILE ADDRESS [PEER]
 if (args is ["anchor", var file, var own, ..])
 {
@@ -12,11 +12,18 @@ if (args is ["anchor", var file, var own, ..])
     return 0;
 }
 
-Arguments options = new("raft", args[3..], ["--quick"], ["--json", "--rounds", "--seconds", "--kills", "--entries", "--only"]);
+Arguments options = new(
+    "raft", args[3..], ["--quick"], ["--json", "--rounds", "--seconds", "--kills", "--entries", "--only", "--against"]);
 bool isQuick = options.Has("--quick");
-Site site = new(args[0], args[1], args[2]) { HasEtcd = !isQuick };
-int rounds = options.Count("--rounds", isQuick ? 1 : 3);
-TimeSpan seconds = options.Seconds("--seconds", isQuick ? 0.2 : 4);
+Site site = new(args[0], args[1], args[2]) { HasEtcd = !isQuick, Against = options.Text("--against") };
+if (site.Against is not null && !File.Exists(Path.Combine(site.Against, "gale-lb")))
+{
+    Console.Error.WriteLine($"bench raft: --against {site.Against}: a directory with gale-lb is expected");
+    return 2;
+}
+
+int rounds = options.Count("--rounds", isQuick ? 1 : 31);
+TimeSpan seconds = options.Seconds("--seconds", isQuick ? 0.2 : 0.5);
 int kills = options.Count("--kills", 20);
 int entries = options.Count("--entries", 1_000_000);
 string[] parts = isQuick && options.Text("--only") is null
@@ -25,18 +32,16 @@ string[] parts = isQuick && options.Text("--only") is null
 
 Report report = new();
 if (parts.Contains("orders"))
-    await Writes.MeasureAsync(site, report, rounds, seconds, warmUp: TimeSpan.FromSeconds(isQuick ? 0.2 : 20));
+    await Writes.MeasureAsync(site, report, rounds, seconds, warmUp: TimeSpan.FromSeconds(isQuick ? 0.2 : 4));
 if (parts.Contains("failover"))
 {
     foreach (int milliseconds in new[] { 1000, 300 })
-        await Failover.MeasureAsync(site, report, TimeSpan.FromMilliseconds(milliseconds), rounds, kills);
+        await Failover.MeasureAsync(site, report, TimeSpan.FromMilliseconds(milliseconds), kills);
 }
 
 if (parts.Contains("memory"))
     await Memory.MeasureAsync(site, report);
 if (parts.Contains("restart"))
-    await Restart.MeasureAsync(site, report, entries);
-report.Print();
-if (options.Text("--json") is { } json)
-    report.Write(json);
+    await Restart.MeasureAsync(site, report, rounds, entries);
+report.Print(site, options.Text("--json"));
 return 0;

@@ -8,29 +8,31 @@ namespace GaleLb.Bench.Raft;
 internal static class Restart
 {
     private const int Clients = 256;
-    private const int Times = 5;
     private static readonly TimeSpan Slice = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
-    public static async Task MeasureAsync(Site site, Report report, int entries)
+    public static async Task MeasureAsync(Site site, Report report, int rounds, int entries)
     {
-        foreach (Contender contender in Contender.All(site, TimeSpan.FromSeconds(1)))
+        using Contenders contenders = new(site, TimeSpan.FromSeconds(1));
+        await contenders.FoundAsync();
+        foreach (Contender contender in contenders.InTurn())
         {
-            using (contender)
-            {
-                await contender.FoundAsync();
-                int leader = await contender.SettleAsync();
-                while (await contender.AppliedAsync(leader) < entries)
-                    await Load.RunAsync(contender, leader, Clients, Slice);
-                int follower = leader % Site.Replicas + 1;
-                for (int time = 0; time < Times; time++)
-                    report.Add($"restart after {entries:N0} writes", "ms", contender.Name, await RunAsync(contender, leader, follower));
-            }
+            int leader = await contender.SettleAsync();
+            while (await contender.AppliedAsync(leader) < entries)
+                await Load.RunAsync(contender, leader, Clients, Slice);
+        }
+
+        for (int round = 1; round <= rounds; round++)
+        {
+            foreach (Contender contender in contenders.InTurn())
+                report.Add(round, $"restart after {entries:N0} writes", "ms", contender.Name, await RunAsync(contender));
         }
     }
 
-    private static async Task<double> RunAsync(Contender contender, int leader, int follower)
+    private static async Task<double> RunAsync(Contender contender)
     {
+        int leader = await contender.SettleAsync();
+        int follower = leader % Site.Replicas + 1;
         contender.Kill(follower);
         long applied = await contender.AppliedAsync(leader);
         long started = Stopwatch.GetTimestamp();

@@ -13,6 +13,9 @@ internal sealed record Site(string Root, string Prefix, string Data)
     /// <summary>Whether etcd is installed.</summary>
     public bool HasEtcd { get; init; } = true;
 
+    /// <summary>The directory with another build of gale-lb, which takes the place of etcd; null if there is none.</summary>
+    public string? Against { get; init; }
+
     public static IPAddress Address(int replica) => IPAddress.Parse($"10.98.2.{replica}");
 
     /// <summary>Starts a program in a replica's namespace. Its output goes to a file beside its data.</summary>

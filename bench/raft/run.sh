@@ -1,9 +1,15 @@
 #!/usr/bin/env bash
-# run.sh [--quick] [--json FILE] [--rounds N] [--seconds N] [--kills N] [--entries N] [--only orders,failover,memory,restart] - gale-lb's
-# replicated log beside etcd's.
+# bench/raft/run.sh - gale-lb's replicated log beside etcd's.
+#
+#   run.sh [--quick] [--json FILE] [--rounds N] [--seconds N] [--kills N] [--entries N] [--only PART,PART] [--against DIRECTORY]
 #
 # Three processes each on one disk, in the network namespaces of e2e/topology.sh, with the same writes by HTTP and JSON on
-# both sides, and fsync on both. Needs root and Debian's etcd-server, which it installs if it can. ./build.sh bench raft.
+# both sides, and fsync on both. Needs root. It unpacks the package etcd-server if etcd is not installed. The parts (all by default):
+#   orders     writes of 1, 16 and 256 clients, for --seconds (0.5) in each of --rounds (31)
+#   failover   the leader is killed, --kills (20) times with each of two election timeouts
+#   memory     resident memory with 10,000 records, measured once
+#   restart    a follower is restarted in each of --rounds, after --entries (1000000) writes
+# --against: the gale-lb in DIRECTORY takes the place of etcd.
 # --quick: gale-lb without etcd for a few seconds, to see that the benchmark works. These figures are no measurement.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -15,9 +21,9 @@ data=$root/.build/bench/raft
 	echo "bench raft: needs root, for network namespaces: sudo ./build.sh bench raft" >&2
 	exit 1
 }
-if [[ " $* " != *" --quick "* ]] && ! command -v etcd >/dev/null; then
-	echo "bench raft: etcd, to be measured against, is not installed: apt-get install etcd-server" >&2
-	{ apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends etcd-server; } >&2
+if [[ " $* " != *" --"@(quick|against)" "* ]] && ! command -v etcd >/dev/null; then
+	source bench/packages.sh
+	PATH=$PATH:$(unpack_packages etcd etcd-server)/usr/bin
 fi
 
 cleanup() { e2e/topology.sh -p "$prefix" -n 1 down; }
