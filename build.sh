@@ -47,6 +47,7 @@ usage: ./build.sh VERB [arguments]
                                 the packet programs of clang 18 to 22 load, by default in 5.10 and 6.1; gets the compilers itself
   bench NAME [--quick] [--json FILE]
                                 a benchmark; --quick: only to see that it works
+  bench release [COMMIT]        fails if packets, traffic or writes are clearly slower than in the last release, or in COMMIT; needs root
   guides [NAME...] [--config FILE | --import]
                                 the files of configs/examples with real servers, beside HAProxy; gets its packages itself; needs root.
                                 --config: another lb.toml for one guide
@@ -513,12 +514,13 @@ verb_test() { # [NAME...] [--filter FILTER]
 	totals
 }
 
-# check_sources : formatting and linters, each counted as a test
+# check_sources : formatting, linters and the tests in bench/tests, each counted as a test
 check_sources() {
 	check_files "$clang_format" "formatting of C" .clang-format check_c source_files '*.c' '*.h'
 	check_files dotnet "formatting of C#" .editorconfig check_cs source_files '*.cs'
 	check_files shellcheck "shell scripts" .shellcheckrc shellcheck shell_scripts
 	check_files mypy "Python" e2e/setup.cfg check_python source_files '*.py'
+	check_files python3 "statistics of benchmarks" bench/release/run.sh check_benchmarks find bench -name '*.py'
 	check_files ansible-playbook "playbooks" ansible/.yamllint check_playbooks playbooks
 }
 # check_files TOOL LABEL RULES CHECK LIST... : CHECK gets the files that LIST prints, if they have changed since they last passed
@@ -548,6 +550,7 @@ check_python() { # FILE... : the types of each suite as a whole, since its modul
 	done
 	mypy --config-file e2e/setup.cfg --cache-dir .build/mypy/tests tests/*.py
 }
+check_benchmarks() { PYTHONPATH=bench python3 -B -m unittest discover bench/tests; }
 check_playbooks() { ansible/lint.sh; } # as a whole, since roles include each other
 playbooks() { find ansible -type f; }
 check_c() { "$clang_format" --dry-run -Werror "$@"; }
@@ -641,21 +644,25 @@ verb_soak() {
 	totals
 }
 
-# Builds another commit beside this one and runs both in one cluster.
-verb_upgrade() {
-	need_root upgrade
-	local commit release tree
-	commit=$(git rev-parse --verify --quiet "${1:-$last_release}^{commit}") || die 2 "upgrade: there is no commit ${1:-$last_release} in this clone"
+# build_with_release COMMIT : optimized builds of this tree and of that commit; sets the caller's commit and tree
+build_with_release() {
+	commit=$(git rev-parse --verify --quiet "$1^{commit}") || die 2 "$verb: there is no commit $1 in this clone"
 	tree=$root/.build/release/$commit
-	release=$tree/bin
 	build_all release
-	if [[ ! -x $release/galectl ]]; then
+	if [[ ! -x $tree/bin/galectl ]]; then
 		rm -rf "$tree"
 		git clone --quiet --no-checkout "$root" "$tree" && git -C "$tree" checkout --quiet "$commit"
 		step "the release, ${commit:0:7}" release env -u CI "$tree/build.sh" build
 	fi
+}
+
+# Builds another commit beside this one and runs both in one cluster.
+verb_upgrade() {
+	need_root upgrade
+	local commit tree
+	build_with_release "${1:-$last_release}"
 	build_tests
-	export GALE_RELEASE_BIN=$release
+	export GALE_RELEASE_BIN=$tree/bin
 	if [[ $commit == "$last_release"* ]]; then
 		run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
 		# Several clusters of this size would lose their leases to each other's load.
@@ -864,8 +871,25 @@ run_named() { # VERB PATTERN NAME ARGUMENTS...
 		sed -n '2,${/^#/!q;s/^# \{0,1\}//p}' "$path"
 		return
 	fi
+	if [[ $path == bench/release/* ]]; then
+		bench_release "$@"
+		return
+	fi
 	if [[ $verb == bench ]]; then build_all release; fi # fuzzers build what they run
 	spawn "$path" "$@"
+}
+bench_release() {
+	local commit tree=''
+	commit=$(bench/release/run.sh --print-commit "$last_release" "$@") # rejects wrong arguments before the build
+	need_root "bench release"
+	if [[ -z $commit ]]; then
+		build_all release
+	else
+		build_with_release "$commit"
+		# A cache may have kept only bin. The packet programs are measured from their sources.
+		[[ -d $tree/bpf ]] || git archive "$commit" bpf bench/packets | tar -x -C "$tree"
+	fi
+	spawn bench/release/run.sh ${tree:+--built "$tree"} "$@"
 }
 verb_bench() { run_named bench 'bench/*/run.sh' "$@"; }
 verb_fuzz() { run_named fuzz 'tests/fuzz/*.sh' "$@"; }
