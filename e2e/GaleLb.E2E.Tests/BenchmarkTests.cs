@@ -29,6 +29,11 @@ public sealed class BenchmarkTests
     public Task Records_Quick_FindsLinesInTheLog() => MeasuresAsync("records", "paced: logged", "%");
 
     [RootFact]
+    public async Task Release_QuickAgainstItself_MeasuresAllParts() =>
+        (await RunAsync("release", "--against", Repository.Root)).Select(figure => figure.Variant).Distinct()
+            .Should().Equal("packets", "traffic", "writes");
+
+    [RootFact]
     public async Task Busy_Quick_FindsAllThreadsRaisedAndOneHolder()
     {
         var medians = (await RunAsync("busy")).ToDictionary(figure => figure.Name, figure => figure.Median);
