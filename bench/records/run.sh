@@ -9,7 +9,7 @@
 #           whole machine with client, nodes and packet programs.
 #   paced   GaleLB only: --rate (20000) connections per second are opened, and then closed, by BPF_PROG_TEST_RUN. Times are for one second
 #           of both: of gale-lb, and of the process that runs the packet programs. The log costs the differences to the contender gale.
-# "logged" is the share of the connections that have a line in the file.
+# "logged" is the share of the connections that have a line in the file. It can exceed 100, by those that were open when the load ended.
 # --quick: one second of gale-text, to see that the benchmark works: no measurement
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
