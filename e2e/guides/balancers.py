@@ -8,7 +8,7 @@ import re
 import socket
 from typing import Any
 
-from lab import ROOT, Lab, Stuck, wait
+from lab import OWN_VALUES, ROOT, Lab, Stuck, wait
 
 OTHERS = pathlib.Path(__file__).parent / "others"
 Endpoint = tuple[str, int]
@@ -68,9 +68,16 @@ class Gale(Balancer):
         self.config = config
         self.expected_findings: set[str] = set()
 
-    def configuration(self) -> str:
-        replicas = ", ".join(f'{{ ip = "{address}", port = 9090 }}' for address in self.private)
+    def in_own_network(self) -> str:
         text = self.config.read_text()
+        for example, own in OWN_VALUES.items():
+            text = text.replace(example, own)
+        return text
+
+    def configuration(self) -> str:
+        """Leaves out the moving addresses of the examples, so that clients can call each replica at its own address."""
+        replicas = ", ".join(f'{{ ip = "{address}", port = 9090 }}' for address in self.private)
+        text = re.sub(r'failover = "arp"\n|addresses = \["10.98.2.50"]\n|, source_addresses = \[.*?]', "", self.in_own_network())
         for pattern, value in (
                 (r'^(net_interface_private *= *)".*?"', '"priv"'),
                 (r'^(net_interface_public *= *)".*?"', '"pub"'),

@@ -19,6 +19,7 @@ from typing import Self, TypeVar
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SERVERS = (1, 2, 3)
 AUXILIARY = 4
+OWN_VALUES = {"10.0.0.": "10.98.2.", '"eth0"': '"priv"'}  # in place of those of the pages and of configs/examples
 NOBODY = ("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups")
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 

@@ -10,11 +10,10 @@ from collections.abc import Callable
 import keepalived
 from balancers import Balancer, Gale, HAProxy
 from clients import FAILED, Clients, Session
-from lab import AUXILIARY, ROOT, SERVERS, Lab, Stuck, node, wait
+from lab import AUXILIARY, SERVERS, Lab, Stuck, node, wait
 from report import Report
 
-ADDRESS = "10.98.2.250"
-EXAMPLE = ROOT / "configs/examples/three-machines.toml"
+ADDRESS = "10.98.2.50"
 NOT_WRITTEN = {FAILED, "standby", "READONLY"}
 
 
@@ -35,10 +34,11 @@ class SharedBalancer(Balancer):
 
 class SharedGale(SharedBalancer, Gale):
     def configuration(self) -> str:
-        """Changes the guide's file as docs/guides/three-machines.md says. Its quorum ends with the first bracket on a line of its own."""
-        head, bracket, _ = EXAMPLE.read_text().partition("\n]\n")
-        rest = self.config.read_text().partition(bracket)[2]
-        return head.replace('"eth0"', '"priv"') + bracket + rest.replace("[[services]]\n", f'[[services]]\naddresses = ["{ADDRESS}"]\n')
+        """Moves the replicas to the machines of the servers."""
+        text = self.in_own_network()
+        for n in SERVERS:
+            text = text.replace(f'"10.98.2.{n}"', f'"{node(n)}"')
+        return text
 
     def holder(self) -> str:
         return next((each.get("holder_address") or "" for each in self.get("addresses")["addresses"] if each["address"] == ADDRESS), "")

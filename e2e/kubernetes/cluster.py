@@ -14,7 +14,7 @@ from guides.lab import ROOT, call, etcd_options
 from rest import Api
 from workers import Worker
 
-API_SERVICE_ADDRESS = "10.98.1.250"  # as in configs/examples/kubernetes-api.toml
+API_SERVICE_ADDRESS = "10.98.1.250"
 KEEPALIVED_ADDRESS = "10.98.1.251"
 ROLE = ROOT / "configs/kubernetes/rbac.yaml"
 

@@ -45,8 +45,9 @@ class Lab:
         first = 1 if layout.shared else 7
         self.prod = Cluster("prod", self.files, (1, 2, 3), range(first, first + layout.workers), proxy_mode, layout.shared)
         self.staging = Cluster("staging", self.files, (4,), (5, 6), proxy_mode)
-        example = tomllib.loads((ROOT / "configs/examples/kubernetes-api.toml").read_text())
-        if layout.shared:  # as docs/guides/three-machines.md says
+        text = (ROOT / "configs/examples/kubernetes-api.toml").read_text()
+        example = tomllib.loads(text.replace("10.0.0.50", API_SERVICE_ADDRESS).replace("10.0.0.", "10.98.2."))
+        if layout.shared:  # as docs/guides/kubernetes-api.md says
             example["services"][0]["flow_grace"] = "0s"
             for n, node in enumerate(example["nodes"], 1):
                 node["ip"] = self.prod.control_address(n)

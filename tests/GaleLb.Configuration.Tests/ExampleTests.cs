@@ -21,12 +21,15 @@ public sealed class ExampleTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Guide_FirstBlockOfToml_StandsInItsExample(string name)
+    public void Example_BelowItsTitle_IsTheTutorialsFileWithTheServicesOfItsGuide(string name)
     {
-        string guide = File.ReadAllText(Path.Combine(TestFiles.RepositoryRoot, "docs", "guides", $"{name}.md"));
+        string cluster = FirstBlock("tutorial.md").Split("[[services]]")[0];
 
-        string block = guide.Split("```toml\n")[1].Split("```")[0];
+        string example = File.ReadAllText(Path.Combine(Examples, $"{name}.toml"));
 
-        File.ReadAllText(Path.Combine(Examples, $"{name}.toml")).Should().Contain(block);
+        example.Split("\n\n", 2)[1].Should().Be(cluster + FirstBlock($"guides/{name}.md"));
     }
+
+    private static string FirstBlock(string page) =>
+        File.ReadAllText(Path.Combine(TestFiles.RepositoryRoot, "docs", page)).Split("```toml\n")[1].Split("```")[0];
 }
