@@ -8,13 +8,22 @@ public sealed class DocumentTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(9);
 
-    /// <summary>Runs every block of docs/tutorial.md and every example of docs/rest.md, in the cluster that the tutorial creates.</summary>
     [RootFact]
-    public async Task TutorialAndRestExamples_TypedAsTheyStand_DoWhatThePagesSay()
+    public async Task ReadmeTutorialAndGuide_TypedAsTheyStand_DoWhatThePagesSay()
     {
-        var result = await Command.RunAsync(Limit, "env", $"GALE_TUTORIAL_PREFIX={Topology.Prefix}", Repository.Script("tutorial.sh"));
+        var result = await Command.RunAsync(
+            Limit, "env", $"GALE_GUIDES_PREFIX={Topology.Prefix}", Repository.Script("guides/run.sh"), "redis-pages");
 
         result.ExitCode.Should().Be(0, "{0}", result);
-        result.Output.Should().EndWith("tutorial: every block ran as the pages say\n");
+        result.Output.Should().Contain("docs/guides/redis.md does what it says");
+    }
+
+    [RootFact]
+    public async Task RestExamples_TypedAsTheyStand_DoWhatThePageSays()
+    {
+        var result = await Command.RunAsync(Limit, Repository.Script("rest-examples.sh"), Topology.Prefix);
+
+        result.ExitCode.Should().Be(0, "{0}", result);
+        result.Output.Should().EndWith("rest.md: every block ran as the page says\n");
     }
 }

@@ -7,11 +7,27 @@ import shutil
 import signal
 import subprocess
 import sys
+import types
 
 from balancers import OTHERS, Gale
 from lab import ROOT, Lab, Stuck, logged_findings
+from pages_in_lab import follow
 from report import Report
 from shared import SharedGale
+
+
+def compare(lab: Lab, guide: str, scenario: types.ModuleType, options: argparse.Namespace, report: Report) -> None:
+    shared = options.name.endswith("-shared")
+    gale = (SharedGale if shared else Gale)(lab, options.config or ROOT / f"configs/examples/{guide}.toml")
+    run = scenario.run_shared if shared else scenario.run
+    try:
+        (scenario.run_quickly if options.quick else run)(lab, gale, report)
+    except Stuck as stuck:
+        report.require(str(stuck), False)
+    finally:
+        gale.save_state()
+    findings = [line for log in sorted(lab.logs.glob("lb-?.log")) for line in logged_findings(log, gale.expected_findings)]
+    report.require("\n          ".join(["no replica has an unexpected finding", *findings]), not findings)
 
 
 def main() -> int:
@@ -38,18 +54,12 @@ def main() -> int:
     with Lab(options.prefix, options.usr, logs) as lab:
         # The clients' libraries exist only now, with the packages over /usr.
         importlib.invalidate_caches()
-        guide, _, shared = options.name.partition("-")
-        scenario = importlib.import_module(f"scenarios.{guide}")
-        gale = (SharedGale if shared else Gale)(lab, options.config or ROOT / f"configs/examples/{guide}.toml")
-        run = scenario.run_shared if shared else scenario.run
-        try:
-            (scenario.run_quickly if options.quick else run)(lab, gale, report)
-        except Stuck as stuck:
-            report.require(str(stuck), False)
-        finally:
-            gale.save_state()
-    findings = [line for log in sorted(logs.glob("lb-?.log")) for line in logged_findings(log, gale.expected_findings)]
-    report.require("\n          ".join(["no replica has an unexpected finding", *findings]), not findings)
+        guide = options.name.removesuffix("-shared").removesuffix("-pages")
+        scenario = importlib.import_module(f"scenarios.{guide.replace('-', '_')}")
+        if options.name.endswith("-pages"):
+            follow(lab, guide, scenario.start_servers, getattr(scenario, "PASSWORD", "example-password"), report)
+        else:
+            compare(lab, guide, scenario, options, report)
     report.print()
     if options.json:
         report.write(options.json)

@@ -7,6 +7,7 @@
 # Three replicas get configs/examples/NAME.toml with their own interfaces and addresses. HAProxy gets e2e/guides/others/NAME.cfg.
 # Both have their own clients and share the servers. Logs stay in .build/guides/NAME.
 # postgresql-shared, redis-shared and galera-shared run on three machines in all: first HAProxy with keepalived, then GaleLB.
+# NAME-pages and kubernetes-api-pages run the commands of README.md, the tutorial and the guide, one page after the other.
 #
 # --config FILE  another lb.toml for one guide, with the same ports and servers
 # --import       the result of galectl import for HAProxy's file, in place of each example
@@ -19,6 +20,7 @@ source "$root/bench/packages.sh"
 
 readonly all=(postgresql pgbouncer redis galera nginx unbound mosquitto consul)
 readonly shared=(postgresql-shared redis-shared galera-shared)
+readonly pages=("${all[@]/%/-pages}" kubernetes-api-pages)
 declare -rA packages=(
 	[postgresql]="patroni postgresql etcd-server python3-psycopg2 python3-dnspython"
 	[pgbouncer]="postgresql pgbouncer python3-psycopg2"
@@ -28,7 +30,9 @@ declare -rA packages=(
 	[unbound]="unbound python3-dnspython"
 	[mosquitto]="mosquitto"
 	[consul]="nginx"
+	[kubernetes-api]="nginx"
 )
+declare -rA clients=([unbound-pages]=bind9-dnsutils [mosquitto-pages]=mosquitto-clients)
 
 die() { # STATUS MESSAGE
 	echo "guides: $2" >&2
@@ -49,7 +53,8 @@ while (($#)); do
 	--unpack) unpack=true ;;
 	-*) die 2 "unknown option $1; --config, --import, --quick, --json and --unpack are known" ;;
 	*)
-		[[ $1 != *" "* && " ${all[*]} ${shared[*]} " == *" $1 "* ]] || die 2 "there is no guide $1; names: ${all[*]} ${shared[*]}"
+		[[ $1 != *" "* && " ${all[*]} ${shared[*]} ${pages[*]} " == *" $1 "* ]] ||
+			die 2 "there is no guide $1; names: ${all[*]} ${shared[*]} ${pages[*]}"
 		names+=("$1")
 		;;
 	esac
@@ -59,20 +64,21 @@ done
 [[ " ${options[*]} " != *" --quick "* || ${names[0]} == redis ]] || die 2 "--quick is only for redis"
 [[ " ${options[*]} " != *" --config "* ]] || ! $import || die 2 "--config and --import exclude each other"
 ! $import || options+=(--import)
-[[ ${names[*]} != *-shared* || ! " ${options[*]} " =~ \ --(config|import)\  ]] || die 2 "--config and --import are not for shared machines"
+[[ ${names[*]} != *-* || ! " ${options[*]} " =~ \ --(config|import)\  ]] || die 2 "--config and --import are not for -shared or -pages"
 if ((${#names[@]} == 0)); then
 	names=("${all[@]}")
-	$import || names+=("${shared[@]}")
+	$import || names+=("${shared[@]}" "${pages[@]}")
 fi
 ((EUID == 0)) || die 1 "needs root, for network namespaces: sudo ./build.sh guides"
 cd "$root"
 
 # get NAME : unpacks the packages of a guide, and prints the directory that the run lays over /usr.
 get() {
-	local directory top balancers=(haproxy)
+	local directory top balancers=(haproxy) guide=${1%-pages} cache=${1%-pages}
+	[[ -z ${clients[$1]:-} ]] || cache=$1
 	[[ $1 != *-shared ]] || balancers+=(keepalived)
 	# shellcheck disable=SC2086 # several names
-	directory=$(unpack_packages "guide-$1" "${balancers[@]}" ${packages[${1%-shared}]}) || return
+	directory=$(unpack_packages "guide-$cache" "${balancers[@]}" ${packages[${guide%-shared}]} ${clients[$1]:-}) || return
 	# Debian 12 still has packages with files in /lib, which is a link to /usr/lib.
 	for top in bin sbin lib; do
 		if [[ -d $directory/$top ]]; then cp -alf "$directory/$top" "$directory/usr/" && rm -r "${directory:?}/$top"; fi
@@ -101,8 +107,8 @@ for name in "${names[@]}"; do
 	if $import && [[ ! -f e2e/guides/others/$name.cfg ]]; then
 		echo "$name: skipped: it has no file of HAProxy"
 		skipped=$((skipped + 1))
-	elif [[ $name == consul ]] && ! find_consul; then
-		echo "consul: skipped: put consul into PATH, or micromamba, which gets it from conda-forge"
+	elif [[ $name == consul* ]] && ! find_consul; then
+		echo "$name: skipped: put consul into PATH, or micromamba, which gets it from conda-forge"
 		skipped=$((skipped + 1))
 	elif PATH=$PATH:/usr/sbin /usr/bin/python3 -B e2e/guides/main.py "$name" --prefix "$prefix" --usr "$usr" "${options[@]}"; then
 		passed=$((passed + 1))

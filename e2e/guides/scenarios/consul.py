@@ -49,13 +49,25 @@ def reached(balancer: Balancer, healthy: set[Endpoint]) -> set[str]:
     return answers
 
 
-def run(lab: Lab, gale: Gale, report: Report) -> None:
+def start_consul(lab: Lab) -> None:
     config = lab.install("consul.json", '{"disable_update_check": true}')
     lab.start(f"node-{AUXILIARY}", "consul", "consul", "agent", "-dev", "-node", "guide", "-bind", "127.0.0.1", "-client", node(AUXILIARY),
               "-log-level", "warn", "-config-file", config)
+    wait("Consul has a leader", lambda: json.loads(consul("status/leader")))
+
+
+def start_servers(lab: Lab) -> None:
+    """Starts and registers one instance on each machine."""
+    start_consul(lab)
+    for n in SERVERS:
+        nginx.start_server(lab, n, server(n, {n - 1}))
+        register(n - 1)
+
+
+def run(lab: Lab, gale: Gale, report: Report) -> None:
+    start_consul(lab)
     running = set(range(100))
     servers = {n: nginx.start_server(lab, n, server(n, running)) for n in SERVERS}
-    wait("Consul has a leader", lambda: json.loads(consul("status/leader")))
     haproxy = HAProxy(lab, "consul")
     haproxy.start()
     gale.start()

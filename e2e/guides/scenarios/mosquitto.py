@@ -56,8 +56,12 @@ class Devices:
         return [min(count(n) for _ in range(3)) for n in SERVERS]
 
 
+def start_servers(lab: Lab) -> dict[int, subprocess.Popen[bytes]]:
+    return {n: start_broker(lab, n) for n in SERVERS}
+
+
 def run(lab: Lab, gale: Gale, report: Report) -> None:
-    brokers = {n: start_broker(lab, n) for n in SERVERS}
+    brokers = start_servers(lab)
     haproxy = HAProxy(lab, "mosquitto")
     haproxy.start()
     gale.start()

@@ -73,10 +73,15 @@ def completes(response: http.client.HTTPResponse) -> bool:
         return False
 
 
-def run(lab: Lab, gale: Gale, report: Report) -> None:
+def start_servers(lab: Lab) -> dict[int, subprocess.Popen[bytes]]:
     (lab.data / "file").write_bytes(FILE)
     servers = {n: start_web_server(lab, n) for n in SERVERS}
     start_server(lab, AUXILIARY, MAINTENANCE)
+    return servers
+
+
+def run(lab: Lab, gale: Gale, report: Report) -> None:
+    servers = start_servers(lab)
     haproxy = HAProxy(lab, "nginx")
     haproxy.start()
     gale.start()

@@ -71,9 +71,13 @@ def ask_from_fixed_port(address: str) -> Iterator[str]:
                 yield FAILED
 
 
+def start_servers(lab: Lab) -> dict[int, subprocess.Popen[bytes]]:
+    return {n: start_server(lab, n, UPSTREAM if n == AUXILIARY else RESOLVER) for n in (AUXILIARY, *SERVERS)}
+
+
 def run(lab: Lab, gale: Gale, report: Report) -> None:
-    upstream = start_server(lab, AUXILIARY, UPSTREAM)
-    servers = {n: start_server(lab, n, RESOLVER) for n in SERVERS}
+    servers = start_servers(lab)
+    upstream = servers.pop(AUXILIARY)
     other = HAProxy(lab, "unbound", name="HAProxy (TCP), nftables (UDP)")
     other.start()
     lab.on("lb-4", "sysctl", "-w", "net.ipv4.ip_forward=1")

@@ -1,0 +1,56 @@
+"""Follows the pages for newcomers in network namespaces, up to a guide with its real servers."""
+
+import os
+from collections.abc import Callable
+
+from lab import AUXILIARY, OWN_VALUES, ROOT, Lab, Stuck, call, wait
+from pages import CLIENT, FIRST_STEPS, REPLICAS, Reader
+from report import Report
+
+
+class LabReader(Reader):
+    def __init__(self, lab: Lab, password: str) -> None:
+        super().__init__({**OWN_VALUES, "example-password": password})
+        self.lab = lab
+        lab.install("/etc/group", "root:x:0:\ngale-lb:x:999:\nnogroup:x:65534:\n")
+        os.makedirs("/etc/gale-lb", exist_ok=True)
+        for n in REPLICAS:
+            for directory in ("bin", "clone", "root", "units", "etc/gale-lb", "var/lib"):
+                lab.directory(f"machines/10.98.2.{n}/{directory}")
+            call("mount", "-t", "bpf", "bpf", lab.directory(f"machines/10.98.2.{n}/sys/fs/bpf"))
+
+    def shell(self, machine: int) -> list[object]:
+        enter = f"--net=/run/netns/{self.lab.prefix}"
+        if machine == CLIENT:
+            return ["nsenter", f"{enter}node-{AUXILIARY}", "env", "no_proxy=*", "bash", "-euc"]
+        disk = self.lab.data / f"machines/10.98.2.{machine}"
+        return ["nsenter", f"{enter}lb-{machine}", "unshare", "--mount", ROOT / "e2e/guides/machine.sh", disk, self.lab.logs]
+
+    def power_off(self, machine: int) -> None:
+        self.lab.on("switch-priv", "ip", "link", "set", f"lb-{machine}", "down")
+        self.run(machine, "lose_power")
+
+    def power_on(self, machine: int) -> None:
+        self.lab.on("switch-priv", "ip", "link", "set", f"lb-{machine}", "up")
+        self.run(machine, "boot")
+
+    def has_no_other_warning(self) -> bool:
+        for n in REPLICAS:
+            status = self.run(n, "galectl status")
+            if any(line.startswith("warning") and "[security]" not in line for line in status.splitlines()):
+                raise OSError(status)
+        return True
+
+
+def follow(lab: Lab, guide: str, start_servers: Callable[[Lab], object], password: str, report: Report) -> None:
+    reader = LabReader(lab, password)
+    try:
+        for page in (*FIRST_STEPS, f"docs/guides/{guide}.md"):
+            lab.say(page)
+            if page not in FIRST_STEPS:
+                start_servers(lab)
+            reader.follow(page)
+            report.require(f"{page} does what it says", True)
+        wait("the replicas have only the warnings that the tutorial explains", reader.has_no_other_warning)
+    except Stuck as stuck:
+        report.require(str(stuck), False)

@@ -1,0 +1,12 @@
+"""HTTPS servers in place of API servers, for the commands of the page. e2e/kubernetes runs the same service with real ones."""
+
+from lab import SERVERS, Lab, call
+from scenarios import nginx
+
+
+def start_servers(lab: Lab) -> None:
+    key, certificate = lab.data / "api.key", lab.data / "api.pem"
+    call("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=api", "-keyout", key, "-out", certificate)
+    server = f"listen 6443 ssl; ssl_certificate {certificate}; ssl_certificate_key {key}; location = /readyz {{ return 200 ok; }}"
+    for n in SERVERS:
+        nginx.start_server(lab, n, server)
