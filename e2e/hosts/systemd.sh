@@ -7,6 +7,8 @@
 #   systemd.sh start NAME      start one that stopped or crashed, with its disk as it was
 #   systemd.sh stop NAME       shut one down
 #   systemd.sh crash NAME      pull its plug
+#   systemd.sh erase NAME      pull its plug, and remove what it wrote
+#   systemd.sh link NAME STATE set its port of the private switch up or down
 #   systemd.sh in NAME CMD...  run a command in one
 #   systemd.sh network NAME... let some fetch packages, and give them this machine's .NET SDK; .build/hosts/source.yml is for their playbooks
 #   systemd.sh play ARGS...    ansible-playbook ARGS on the host control, with the inventories of these hosts
@@ -17,6 +19,8 @@
 #                        +--- eth1 lb-1 eth0 ---+--- eth0 node-1      node-0 to node-2 are .20 to .22.
 #                        +--- eth1 lb-2 eth0 ---+--- eth0 node-2      lb-3 is a spare, control runs ansible
 #                        +--- eth1 lb-3 eth0 ---+--- eth0 control     and is the client.
+#
+# new-1 to new-3 (.1 to .3) have only eth0, and are in no inventory. They are off until a test follows the tutorial on them.
 #
 # Each host has its own mount, pid, uts, ipc, cgroup and network namespaces, and its own overlay over one Debian tree, made once
 # by debootstrap (.build/hosts/root, about 45 s). The user vagrant logs in by the key .build/hosts/key and may sudo, as on Vagrant's
@@ -31,7 +35,8 @@ home=$root/.build/hosts tree=$root/.build/hosts/root
 cgroup2=/sys/fs/cgroup
 [[ $(stat -fc %T $cgroup2) == cgroup2fs ]] || cgroup2=$root/.build/hosts/cgroup2
 cgroups=$cgroup2/${prefix%-}
-hosts=(control lb-0 lb-1 lb-2 lb-3 node-0 node-1 node-2)
+running=(control lb-0 lb-1 lb-2 lb-3 node-0 node-1 node-2)
+hosts=("${running[@]}" new-1 new-2 new-3)
 packages=systemd,systemd-sysv,dbus,openssh-server,openssh-client,python3,python3-apt,kmod,iproute2,iputils-ping,sudo,udev,netbase
 packages+=,avahi-daemon,libnss-mdns,ca-certificates,libbpf1,libelf1,libssl3,libstdc++6,ethtool,procps,curl,jq,bpftool,init-system-helpers
 # What the tests themselves use: to cut a host off, to keep what passed its interfaces, and to pack the sources.
@@ -44,6 +49,7 @@ number() { # NAME : the last byte of its addresses
 	control) echo 100 ;;
 	lb-*) echo $((10 + ${1#lb-})) ;;
 	node-*) echo $((20 + ${1#node-})) ;;
+	new-*) echo "${1#new-}" ;;
 	esac
 }
 is_host() { [[ " ${hosts[*]} " == *" $1 "* ]] || die "there is no host ${1:-without a name}; there are: ${hosts[*]}"; }
@@ -110,7 +116,7 @@ cable() { # HOST INTERFACE NETWORK SWITCH
 	ip link add "$2" netns "$namespace" numrxqueues 1 numtxqueues 1 type veth peer name "$1" netns "$switch" numrxqueues 1 numtxqueues 1
 	in_ns "$1" ethtool -K "$2" gro on >/dev/null
 	in_ns "$4" ethtool -K "$1" tx off gro on >/dev/null
-	[[ $1 == lb-* ]] || in_ns "$1" ethtool -K "$2" tx off >/dev/null
+	[[ $1 == lb-* || $1 == new-* ]] || in_ns "$1" ethtool -K "$2" tx off >/dev/null
 	in_ns "$1" tc qdisc add dev "$2" root pfifo limit 1000
 	in_ns "$4" tc qdisc add dev "$1" root pfifo limit 1000
 	ip -n "$switch" link set "$1" master br0 up
@@ -128,7 +134,7 @@ make_networks() {
 		in_ns "$host" sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.default.rp_filter=0 net.ipv6.conf.default.accept_dad=0 \
 			net.ipv6.conf.default.accept_ra=0 net.ipv4.tcp_congestion_control=reno
 		cable "$host" eth0 2 switch-priv
-		[[ $host == node-* ]] || cable "$host" eth1 1 switch-pub
+		[[ $host == node-* || $host == new-* ]] || cable "$host" eth1 1 switch-pub
 	done
 }
 
@@ -349,12 +355,12 @@ up() {
 	mount_cgroup2
 	write_inventory
 	make_networks
-	for host in "${hosts[@]}"; do start "$host"; done
-	for host in "${hosts[@]}"; do wait_for "$host"; done
+	for host in "${running[@]}"; do start "$host"; done
+	for host in "${running[@]}"; do wait_for "$host"; done
 	for host in "${hosts[@]}"; do
 		[[ $host != node-* ]] || inside "$host" /repository/e2e/hosts/page.sh
 	done
-	echo "  hosts: ${hosts[*]}"
+	echo "  hosts: ${running[*]}"
 }
 
 down() {
@@ -388,6 +394,15 @@ start)
 stop | crash)
 	is_host "${2:-}"
 	"$1" "$2"
+	;;
+erase)
+	is_host "${2:-}"
+	crash "$2"
+	rm -rf "${home:?}/$2"
+	;;
+link)
+	is_host "${2:-}"
+	ip -n "${prefix}switch-priv" link set "$2" "${3:?up or down}"
 	;;
 network)
 	for name in "${@:2}"; do is_host "$name"; done

@@ -1,0 +1,16 @@
+using GaleLb.Hosts.Tests.Harness;
+
+namespace GaleLb.Hosts.Tests;
+
+/// <summary>Follows the pages for new users on hosts that no playbook has touched.</summary>
+public sealed class NewcomerTests
+{
+    [NeedsNewHostsFact]
+    public async Task ReadmeAndTutorial_OnNewHosts_DoWhatThePagesSay()
+    {
+        var result = await Command.RunAsync(TimeSpan.FromMinutes(10), "python3", "-B", Repository.Script("guides/pages_on_hosts.py"));
+
+        result.ExitCode.Should().Be(0, "{0}", result);
+        result.Output.Should().EndWith("docs/tutorial.md does what it says\n");
+    }
+}
