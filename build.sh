@@ -925,7 +925,7 @@ verb_clean() {
 	if ((EUID == 0)); then
 		local prefix
 		release_disks
-		for prefix in "$GALE_DEMO_PREFIX" "$GALE_E2E_PREFIX" "${GALE_BENCH_PREFIX:-galebench-}" "${GALE_TUTORIAL_PREFIX:-galetutorial-}" \
+		for prefix in "$GALE_DEMO_PREFIX" "$GALE_E2E_PREFIX" "${GALE_BENCH_PREFIX:-galebench-}" \
 			"${GALE_GUIDES_PREFIX:-galeguides-}" galedp-; do
 			e2e/topology.sh -p "$prefix" down
 		done
