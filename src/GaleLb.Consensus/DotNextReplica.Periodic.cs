@@ -83,8 +83,8 @@ public sealed partial class DotNextReplica
                     await CampaignAsync();
             }
 
-            if (IsFirstCampaignDue())
-                await _cluster.CampaignAsync(_stop.Token);
+            if (HasHeardALeader || _cluster.IsElected)
+                _cluster.EndFirstElection();
             NoteStall();
             // Read the term last. If it is that of a later leadership, the token ends this replication.
             CancellationToken leadership = _cluster.LeadershipToken;

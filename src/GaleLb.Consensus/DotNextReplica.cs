@@ -120,7 +120,10 @@ public sealed partial class DotNextReplica : IReplica
 
     internal TimeSpan RequestTimeout => _options.RequestTimeout ?? _options.ElectionTimeoutMax;
 
-    internal TimeSpan PreVoteTimeout => _options.ElectionTimeoutMin;
+    internal TimeSpan PreVoteTimeout =>
+        _cluster.IsInFirstElection && !HasHeardALeader ? _options.ShortestElectionTimeout : _options.ElectionTimeoutMin;
+
+    private bool HasHeardALeader => Volatile.Read(ref _heardAt) >= 0;
 
     /// <summary>
     /// A vote is answered only when it is on disk. Slightly shorter than a candidacy, so that its result is known in time.
@@ -260,7 +263,7 @@ public sealed partial class DotNextReplica : IReplica
                 long campaignAt = Now;
                 if (preVote && !IsSuccessorIn(new Term((ulong)term), preVote))
                 {
-                    int timeout = (int)(FirstElectionTimeout ?? _options.ElectionTimeoutMin).TotalMilliseconds;
+                    int timeout = (int)PreVoteTimeout.TotalMilliseconds;
                     // DotNext's timer has not seen every heartbeat.
                     campaignAt = Math.Max(campaignAt, Volatile.Read(ref _heardAt) + timeout) + _jitter.Next(timeout);
                 }

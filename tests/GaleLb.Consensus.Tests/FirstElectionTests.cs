@@ -1,5 +1,3 @@
-using GaleLb.Testing;
-
 namespace GaleLb.Consensus.Tests;
 
 public sealed class FirstElectionTests
@@ -7,12 +5,13 @@ public sealed class FirstElectionTests
     [Fact]
     public async Task Start_WithAnElectionTimeoutOfADay_CampaignsAfterTheFirstTimeout()
     {
-        await using TestCluster cluster = new(3, time: new ManualTime())
+        await using TestCluster cluster = new(3)
         {
+            ElectsByTimeout = true,
             Configure = options => options with
             {
                 Raft = options.Raft with { ElectionTicks = (int)(TimeSpan.FromDays(1) / options.Tick) },
-                FirstElectionTimeout = TimeSpan.FromSeconds(2),
+                FirstElectionTimeout = TestCluster.ElectionTimeout,
             },
         };
 
