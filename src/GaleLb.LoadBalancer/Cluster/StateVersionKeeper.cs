@@ -57,7 +57,7 @@ internal sealed class StateVersionKeeper(
                     + string.Join("; ", StateVersions.FeaturesAfter(state.StateVersion))
                 : "";
             if (Current.IsHeld)
-                return [$"the cluster is held at state version {state.StateVersion} until galectl cluster release{waiting}"];
+                return [$"the cluster is pinned at state version {state.StateVersion} until galectl cluster release{waiting}"];
             string[] older =
             [
                 .. peers.All.Where(p => p is { Refusal: null, Introduction: { } theirs } && theirs.StateVersionMax < machine.VersionMax)
@@ -108,7 +108,7 @@ internal sealed class StateVersionKeeper(
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
             if (_failure != error.Message)
-                Log.LogError("The hold of the state version cannot be saved; retrying: {Reason}", error.Message);
+                Log.LogError("The pin of the state version cannot be saved; retrying: {Reason}", error.Message);
             _failure = error.Message;
         }
     }

@@ -29,7 +29,7 @@ internal sealed class Problem(
     public static Problem TooNew(string field) => new(
         StatusCodes.Status409Conflict, "Not yet",
         "this request needs a later state version, which all replicas must support: upgrade all of them first, and start those that have "
-        + "not joined the cluster (galectl cluster). If the state version is held, release it (galectl cluster release)",
+        + "not joined the cluster (galectl cluster). If the state version is pinned, release it (galectl cluster release)",
         field);
 
     /// <summary>The header that RFC 9110 requires with this status, such as WWW-Authenticate with 401; null if none.</summary>

@@ -38,7 +38,7 @@ public sealed class StateVersionKeeperTests : IAsyncDisposable
         _side.State.StateVersion.Should().Be(6);
         StateVersionHold.Read(_directory, LogIndex.Zero).Should().Be(new StateVersionHold(held, IsHeld: true));
         StateVersionHold.Of(_side.Network.OwnIntroduction(to: "")).Should().Be(new StateVersionHold(held, IsHeld: true));
-        Keeper.Warnings.Should().ContainSingle().Which.Should().Contain("held at state version 6").And.Contain("galectl restore");
+        Keeper.Warnings.Should().ContainSingle().Which.Should().Contain("pinned at state version 6").And.Contain("galectl restore");
 
         _side.Replica.Apply(StateVersionHold.Command(isHeld: false));
         await _side.RoundAsync();
