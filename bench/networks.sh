@@ -2,12 +2,17 @@
 # Each contender gets a copy of the network of e2e/topology.sh, so that all of them keep running between their turns.
 networks=() # the prefixes of the copies
 
-# add_network OPTION... : makes a copy with one replica and three nodes, and sets prefix to that of its namespaces
-add_network() {
-	local n common=${GALE_BENCH_PREFIX:-galebench-}
+network_prefix() { # NUMBER : prints the prefix of that copy
+	local common=${GALE_BENCH_PREFIX:-galebench-}
 	# A prefix has room for one number. If it has one, that becomes longer.
 	if [[ $common =~ -[0-9]+-$ ]]; then common=${common%-}; fi
-	printf -v prefix '%s%03d-' "$common" "${#networks[@]}"
+	printf '%s%03d-' "$common" "$1"
+}
+
+# add_network OPTION... : makes a copy with one replica and three nodes, and sets prefix to that of its namespaces
+add_network() {
+	local n
+	prefix=$(network_prefix "${#networks[@]}")
 	networks+=("$prefix")
 	e2e/topology.sh -p "$prefix" -l 1 -n 3 -w "$@" up
 	in_ns client sysctl -qw net.ipv4.ip_local_port_range='1024 65535'

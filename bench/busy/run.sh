@@ -46,9 +46,11 @@ done
 }
 make --silent -C bench/wire
 
-prefix=${GALE_BENCH_PREFIX:-galebench-} data=$root/.build/bench/busy
+# shellcheck source=bench/networks.sh
+source bench/networks.sh
+data=$root/.build/bench/busy
 topology() { # CLUSTER ARGUMENT...
-	e2e/topology.sh -p "${prefix%-}$1-" -n 4 "${@:2}" # the fourth node is where the measuring process and PostgreSQL run
+	e2e/topology.sh -p "$(network_prefix "$1")" -n 4 "${@:2}" # the fourth node is where the measuring process and PostgreSQL run
 }
 # PostgreSQL refuses to run as root, and other users may have no access to the clone.
 database=$(mktemp -d /var/tmp/gale-busy.XXXXXX)
@@ -71,17 +73,17 @@ for cluster in "${!times[@]}"; do
 	files=$data/$cluster
 	mkdir -p "$files"
 	topology "$cluster" up
-	options+=(--cluster "${prefix%-}$cluster-" "$files" "${times[cluster]}")
+	options+=(--cluster "$(network_prefix "$cluster")" "$files" "${times[cluster]}")
 	for n in 1 2 3; do
-		nsenter --net="/run/netns/${prefix%-}$cluster-lb-$n" sysctl -qw net.ipv4.conf.all.arp_announce=2
+		nsenter --net="/run/netns/$(network_prefix "$cluster")lb-$n" sysctl -qw net.ipv4.conf.all.arp_announce=2
 		GALE_FAILOVER=arp GALE_MOVING_SOURCES=true GALE_FAILOVER_TIME=${times[cluster]} topology "$cluster" lb-config "$n" "$files" >"$files/lb-$n.toml"
 		if $shared; then sed -i '/^\[data_plane\]$/a shared_machines = true' "$files/lb-$n.toml"; fi
 		topology "$cluster" node-config "$n" >"$files/node-$n.toml"
 	done
 done
 # It has a session of its own, which gets no Ctrl-C. In the background, it does not delay the trap.
-PYTHONPATH=$root/bench PYTHONDONTWRITEBYTECODE=1 LD_LIBRARY_PATH=$(libraries_of "$database") nsenter --net="/run/netns/${prefix%-}0-node-4" \
-	python3 bench/busy/measure.py "$binaries" "$data" .build/bench/wire/load "${postgres%/*}" "$database" "${prefix%-}0-" \
+PYTHONPATH=$root/bench PYTHONDONTWRITEBYTECODE=1 LD_LIBRARY_PATH=$(libraries_of "$database") nsenter --net="/run/netns/$(network_prefix 0)node-4" \
+	python3 bench/busy/measure.py "$binaries" "$data" .build/bench/wire/load "${postgres%/*}" "$database" "$(network_prefix 0)" \
 	"${options[@]}" "${contenders[@]}" &
 wait $! || {
 	tail -n 20 "$data"/*log "$data"/*/log >&2

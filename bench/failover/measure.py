@@ -132,7 +132,7 @@ def main():
         parser.add_argument(path, type=pathlib.Path)
     parser.add_argument("prefix")
     parser.add_argument("--replicas", type=int, default=3)
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=6)
     parser.add_argument("--seconds", type=int, default=6)
     parser.add_argument("--only", default=",".join(NAMES))
     parser.add_argument("contenders", nargs="+")
