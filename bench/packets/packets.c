@@ -201,6 +201,8 @@ static void check(const struct measurement *cell)
 	uint64_t before, counted;
 	uint32_t verdict;
 
+	if (cell->katran && spec->is_flood)
+		run(cell->program, spec->flows / 2, NULL); /* fills its table, so that the first rounds evict flows too */
 	run(cell->program, spec->flows < FLOWS_FULL ? CHECKED : 2 * FLOWS_FULL, &verdict);
 	if (!is_expected(cell, verdict))
 		errno = 0, fail("%s (%s): verdict %u, not %u", spec->name, cell->label, verdict, expected(cell));
@@ -225,6 +227,7 @@ static double measure(const struct measurement *cell)
 	else if (spec->is_fresh)
 		forget_half_open(cell->world);
 	if (cell->world) {
+		forget_silence(cell->world);
 		/* The world has services of all modes, but users mostly have one. */
 		look_for_flows_first(cell->world, spec->target != TO_L3 && spec->target != TO_L2);
 		/* Remove expired flows as gale-lb does all the time. Otherwise the packet program would do it. */
