@@ -86,7 +86,7 @@ public sealed partial class DotNextReplica
     /// <param name="mayCampaign">False if DotNext has handled a request that restarts its timer, or begins another pre-vote.</param>
     private void EndRepetition(bool mayCampaign) => Interlocked.Exchange(ref _repeated, null)?.Ended.SetResult(mayCampaign);
 
-    private bool IsRecent(RepeatedHeartbeat heartbeat) => Now - heartbeat.At < _options.ShortestElectionTimeout.TotalMilliseconds / 2;
+    private bool IsRecent(RepeatedHeartbeat heartbeat) => Now - heartbeat.At < _options.ElectionTimeoutMin.TotalMilliseconds / 2;
 
     /// <summary>Counts in <see cref="_storing"/> until it is disposed.</summary>
     private sealed class Storing : IDisposable

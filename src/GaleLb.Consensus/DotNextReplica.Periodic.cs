@@ -83,8 +83,6 @@ public sealed partial class DotNextReplica
                     await CampaignAsync();
             }
 
-            if (HasHeardALeader || _cluster.IsElected)
-                _cluster.EndFirstElection();
             NoteStall();
             // Read the term last. If it is that of a later leadership, the token ends this replication.
             CancellationToken leadership = _cluster.LeadershipToken;

@@ -120,10 +120,7 @@ public sealed partial class DotNextReplica : IReplica
 
     internal TimeSpan RequestTimeout => _options.RequestTimeout ?? _options.ElectionTimeoutMax;
 
-    internal TimeSpan PreVoteTimeout =>
-        _cluster.IsInFirstElection && !HasHeardALeader ? _options.ShortestElectionTimeout : _options.ElectionTimeoutMin;
-
-    private bool HasHeardALeader => Volatile.Read(ref _heardAt) >= 0;
+    internal TimeSpan PreVoteTimeout => _options.ElectionTimeoutMin;
 
     /// <summary>
     /// A vote is answered only when it is on disk. Slightly shorter than a candidacy, so that its result is known in time.
@@ -263,7 +260,7 @@ public sealed partial class DotNextReplica : IReplica
                 long campaignAt = Now;
                 if (preVote && !IsSuccessorIn(new Term((ulong)term), preVote))
                 {
-                    int timeout = (int)PreVoteTimeout.TotalMilliseconds;
+                    int timeout = (int)_options.ElectionTimeoutMin.TotalMilliseconds;
                     // DotNext's timer has not seen every heartbeat.
                     campaignAt = Math.Max(campaignAt, Volatile.Read(ref _heardAt) + timeout) + _jitter.Next(timeout);
                 }

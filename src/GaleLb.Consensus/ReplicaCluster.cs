@@ -25,8 +25,6 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
 
     private readonly ConsensusLog _log;
     private readonly int _electionTimeout;
-    private readonly int _firstTimeout;
-    private volatile bool _isInFirstElection = true;
 
     [SetsRequiredMembers]
     public ReplicaCluster(ConsensusLog log, ReplicaOptions options, ILogger errors)
@@ -35,8 +33,6 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
         AuditTrail = _log = log;
         Logger = errors;
         _electionTimeout = TimeoutOf(options);
-        _firstTimeout = (int?)options.FirstElectionTimeout?.TotalMilliseconds ?? _electionTimeout;
-        Inside<ClusterPeer>.ElectionTimeout(this) = _firstTimeout;
     }
 
     protected override ILogger Logger { get; }
@@ -83,9 +79,6 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
     /// </summary>
     public ClusterPeer? Followed => Leader is { IsRemote: true } leader ? leader : null;
 
-    /// <summary>Whether <see cref="ReplicaOptions.FirstElectionTimeout"/> still applies.</summary>
-    public bool IsInFirstElection => _isInFirstElection;
-
     /// <summary>How long a candidate waits for votes.</summary>
     public static TimeSpan CandidacyTime(ReplicaOptions options) => CandidacyTimeouts * options.ElectionTimeoutMin;
 
@@ -97,13 +90,6 @@ internal sealed class ReplicaCluster : RaftCluster<ClusterPeer>
 
     /// <summary>Restores the time after which this replica misses a leader.</summary>
     public void CandidacyBegun() => Volatile.Write(ref Inside<ClusterPeer>.ElectionTimeout(this), _electionTimeout);
-
-    /// <summary>Uses the ordinary election timeout from now on. A candidacy that has just begun sets that itself.</summary>
-    public void EndFirstElection()
-    {
-        _isInFirstElection = false;
-        Interlocked.CompareExchange(ref Inside<ClusterPeer>.ElectionTimeout(this), _electionTimeout, _firstTimeout);
-    }
 
     /// <summary>Lets this member campaign at once.</summary>
     public async Task CampaignAsync(CancellationToken token)

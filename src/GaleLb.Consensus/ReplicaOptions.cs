@@ -50,9 +50,6 @@ public sealed record ReplicaOptions
     /// <summary>The shortest election timeout of any replica, on which reads under a lease rely; null if all have the same.</summary>
     public TimeSpan? PromisedTimeout { get; init; }
 
-    /// <summary>A shorter election timeout from the start until this replica hears a leader or is elected; null for none.</summary>
-    public TimeSpan? FirstElectionTimeout { get; init; }
-
     /// <summary>Whether the leader leaves out every second heartbeat while nothing is written and all members answer.</summary>
     public bool SkipsIdleHeartbeats { get; init; }
 
@@ -70,9 +67,6 @@ public sealed record ReplicaOptions
 
     /// <summary>How long a member that hears no leader waits at least before it starts an election or votes for another member.</summary>
     public TimeSpan ElectionTimeoutMin => Tick * Raft.ElectionTicks;
-
-    /// <summary>DotNext's timer may run with the first timeout until it ends, also if there is a leader by then.</summary>
-    internal TimeSpan ShortestElectionTimeout => FirstElectionTimeout ?? ElectionTimeoutMin;
 
     /// <summary>The longest time in which a member that hears no leader starts an election.</summary>
     public TimeSpan ElectionTimeoutMax => 2 * ElectionTimeoutMin;

@@ -79,7 +79,6 @@ internal sealed class Storm : IAsyncDisposable
                 // The production state is larger than the list.
                 Raft = plan.HasState ? Raft with { SnapshotChunkBytes = 4000 } : Raft,
                 LeaseReads = plan.LeaseReads,
-                FirstElectionTimeout = plan.ChangesFailoverTime ? TimeSpan.FromMilliseconds(100) : null,
                 // A replica that is blocked until a read ends must not recover before the rules are checked.
                 ReadTimeout = PatienceMax,
                 Bootstrap = new BootstrapOptions { Grace = TimeSpan.FromMilliseconds(100) },
