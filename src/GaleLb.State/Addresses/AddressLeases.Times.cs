@@ -12,7 +12,7 @@ public sealed partial class AddressLeases
     private static readonly TimeSpan ConfiguredLifetime = TimeSpan.FromSeconds(30);
 
     /// <summary>The failover time in the file of each replica that has asked in this term.</summary>
-    private readonly Dictionary<MemberId, FailoverTime> _configured = [];
+    private readonly SortedDictionary<MemberId, FailoverTime> _configured = [];
     private FailoverTimes _times = FailoverTimes.Default;
 
     /// <summary>When this replica first saw the last change. No lease from before that change counts from a later moment.</summary>
