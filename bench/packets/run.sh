@@ -10,6 +10,7 @@
 #     --only TEXT       only cells whose name contains TEXT, such as "l4 tcp4"
 #     --katran OBJECT   Katran's balancer.bpf.o with the same packets in the same rounds, and the ratio to it. Build it with
 #                       -DMAX_CONN_RATE=4000000000U, so that it stores every new flow
+#                       The published figures are for its commit 19f08fec
 #
 # Every cell: the real object, maps of the default sizes, flows opened by first packets. A reset program restores the frame
 # before each repeat, as the next of 1, 1,024 or 65,536 flows. "floors" is the median in units of the look-up floor (parse, one
