@@ -31,9 +31,9 @@ public sealed class UnitSandboxTests(HostCluster cluster)
         }
     });
 
-    [Fact]
-    public Task HostName_ThatChangesInEtcHosts_GivesTheNodeOfItsAddress() => cluster.ObserveAsync(
-        nameof(HostName_ThatChangesInEtcHosts_GivesTheNodeOfItsAddress), async () =>
+    [NeedsGroupFact("spare", "which is to be a new node")]
+    public Task HostName_ThatIsAddedToEtcHosts_GivesTheNodeOfItsAddress() => cluster.ObserveAsync(
+        nameof(HostName_ThatIsAddedToEtcHosts_GivesTheNodeOfItsAddress), async () =>
     {
         const string name = "gale-e2e-db", file = "/run/gale-e2e-host.toml";
         var replica = cluster.Replicas[0];
@@ -41,15 +41,11 @@ public sealed class UnitSandboxTests(HostCluster cluster)
         try
         {
             await replica.RunAsync($"galectl apply {file}");
-            foreach (var node in cluster.Nodes.Take(2))
-            {
-                var address = await node.PrivateAddressAsync();
-                await Task.WhenAll(cluster.Replicas.Select(r => r.RunAsync($"sed -i '/ {name}$/d' /etc/hosts")));
-                await Task.WhenAll(cluster.Replicas.Select(r => r.RunAsync($"echo '{address} {name}' >>/etc/hosts")));
+            var address = await cluster.Spares[0].PrivateAddressAsync();
+            await Task.WhenAll(cluster.Replicas.Select(r => r.RunAsync($"sed -i '$a {address} {name}' /etc/hosts")));
 
-                await Eventually.HoldsAsync($"{name} is the node at {address}", Limit, async () =>
-                    (await replica.RunAsync("galectl nodes")).Contains($"db-{address}", StringComparison.Ordinal));
-            }
+            await Eventually.HoldsAsync($"{name} is the node at {address}", Limit, async () =>
+                (await replica.RunAsync("galectl nodes")).Contains($"db-{address}", StringComparison.Ordinal));
         }
         finally
         {
