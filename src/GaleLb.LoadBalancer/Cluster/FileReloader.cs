@@ -273,7 +273,7 @@ internal sealed class FileReloader(
 
         if (keys[false].Any())
         {
-            yield return $"the cluster has changed since it took {path}, and differs from it in {List(keys[false])}. To update the file: "
+            yield return $"the cluster has changed since it read {path}, and differs from it in {List(keys[false])}. To update the file: "
                 + $"galectl config export{(canApply ? $". To go back to it: galectl apply {path}" : "")}";
         }
     }
