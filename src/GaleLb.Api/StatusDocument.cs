@@ -48,6 +48,12 @@ public sealed record RaftDocument
     public ulong LastIndex { get; set; }
     public ulong SnapshotIndex { get; set; }
 
+    /// <summary>The number of members, with witnesses and observers; 0 before this replica knows a cluster.</summary>
+    public int Members { get; set; }
+
+    /// <summary>How many of them this replica reaches, with itself.</summary>
+    public int MembersReachable { get; set; }
+
     /// <summary>Whether this replica is in contact with a leader.</summary>
     public bool LeaderContact { get; set; } = true;
 

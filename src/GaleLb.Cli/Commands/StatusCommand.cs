@@ -21,6 +21,13 @@ internal static class StatusCommand
         Line(output, "replica", $"{Quantity.OrDash(status.Replica.Address)}, member {Quantity.OrDash(status.Replica.Id)}, "
             + $"version {Quantity.OrDash(status.Replica.Version)}, up {Quantity.Milliseconds(status.Replica.UptimeMs)}");
         Line(output, "cluster", Quantity.OrDash(status.Replica.ClusterId));
+        if (raft.Members > 0)
+        {
+            Line(
+                output, "replicas", $"{raft.MembersReachable} of {raft.Members} reachable",
+                raft.MembersReachable == raft.Members ? Tone.Good : Tone.Attention);
+        }
+
         bool isWitness = status.Replica.Witness;
         Line(output, "role", $"{(isWitness ? "witness, " : "")}{raft.Role}, term {raft.Term}", raft.LeaderContact ? Tone.Good : Tone.Bad);
         if (status.Replica.Drained)

@@ -39,6 +39,7 @@ public sealed class ClusterApiTests : IAsyncLifetime
         cluster.Column("members", "version").Should().Equal("1.0", "0.9");
         cluster.Column("members", "match_index").Should().Equal("1", "7");
         cluster["waiting"].Should().Be("[]");
+        (await _api.GetAsync("status"))["raft"].Should().Contain($"\"members\":2,\"members_reachable\":{(isReachable ? 2 : 1)},");
     }
 
     [Theory]
