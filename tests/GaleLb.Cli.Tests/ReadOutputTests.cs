@@ -27,7 +27,8 @@ public sealed class ReadOutputTests
         """{"data_plane":{"interfaces":[{"name":"eth2","side":"public","mode":"tc","down":true}]}}""", "public side eth2 (down), tc")]
     [InlineData(
         """{"data_plane":{"shared_machines":true,"local_sources":["10.0.0.51","fd00::51"]}}""",
-        "machine shared: moving addresses are on no interface", "local nodes see connections from 10.0.0.51, fd00::51")]
+        "machine shared: nodes can run here, and ip address does not list moving addresses",
+        "local nodes see connections from 10.0.0.51, fd00::51")]
     [InlineData("""{"raft":{"members":3,"members_reachable":3}}""", "replicas green(3 of 3 reachable)")]
     [InlineData("""{"raft":{"members":3,"members_reachable":2}}""", "replicas yellow(2 of 3 reachable)")]
     public async Task Status_StateOfTheReplica_IsShown(string answer, params string[] lines) =>

@@ -274,7 +274,8 @@ internal sealed class FileReloader(
         if (keys[false].Any())
         {
             yield return $"the cluster has changed since it read {path}, and differs from it in {List(keys[false])}. To update the file: "
-                + $"galectl config export{(canApply ? $". To go back to it: galectl apply {path}" : "")}";
+                + "copy the one that you applied, or save the output of galectl config export"
+                + (canApply ? $". To undo the changes: galectl apply {path}" : "");
         }
     }
 
