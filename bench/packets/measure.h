@@ -72,7 +72,5 @@ uint64_t read_reason(const struct world *world, enum gale_reason reason);
 void establish(const struct world *world);
 
 void forget_half_open(const struct world *world);
-/* Nobody answers SYNs here, so nodes would count as dead from one round to the next. */
-void forget_silence(const struct world *world);
 
 #endif

@@ -215,6 +215,17 @@ static void check(const struct measurement *cell)
 		errno = 0, fail("%s (%s): %lu of %d packets went that way", spec->name, cell->label, (unsigned long)counted, CHECKED);
 }
 
+/* Nobody answers SYNs here, so nodes would count as dead from one round to the next. */
+static void forget_silence(const struct world *world)
+{
+	enum { NODES_USED_MAX = 128 }; /* above the indices in world.c */
+	int map = bpf_object__find_map_fd_by_name(world->object, "node_silence");
+	struct gale_silence none = {};
+
+	for (uint32_t node = 0; node < NODES_USED_MAX; node++)
+		put(map, &node, &none, "node_silence");
+}
+
 static double measure(const struct measurement *cell)
 {
 	const struct spec *spec = cell->spec;

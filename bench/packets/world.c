@@ -257,12 +257,3 @@ void forget_half_open(const struct world *world)
 		put(map, &node, &none, "node_ports");
 	end_half_open(world, 0);
 }
-
-void forget_silence(const struct world *world)
-{
-	int map = bpf_object__find_map_fd_by_name(world->object, "node_silence");
-	struct gale_silence none = {};
-
-	for (uint32_t node = 0; node < IPV6_NODES_FIRST + NODES; node++)
-		put(map, &node, &none, "node_silence");
-}
