@@ -114,6 +114,32 @@ static __always_inline __u32 copy_set_index(const struct packet *packet, __u64 h
 	return hash % FLOW_NODE_SETS + (packet->key.protocol == IPPROTO_UDP ? FLOW_NODE_SETS : 0);
 }
 
+/* Each first datagram looks for a copy. Fetched early, that bucket arrives together with the one of the flow's word. */
+static __always_inline void copy_prefetch(__u32 index)
+{
+	struct flow_node_set *set = bpf_map_lookup_elem(&node_copies, &index);
+
+	if (set)
+		prefetch(set);
+}
+
+/* Whether copy_find may find something. It has no branch for each word, so it can be inline without work for the verifier. */
+static __always_inline int copy_may_exist(__u32 index, __u32 hash)
+{
+	struct flow_node_set *set = bpf_map_lookup_elem(&node_copies, &index);
+	__u64 borrows = 0, difference;
+
+	if (!set)
+		return 0;
+#pragma clang loop unroll(full)
+	for (int i = 0; i < FLOW_NODE_WAYS; i++) {
+		difference = set->known[i] >> 32 ^ hash;
+		barrier_var(difference);
+		borrows |= difference - 1; /* The highest bit is set only by a difference of 0. */
+	}
+	return borrows >> 63;
+}
+
 /* Returns 1 + the way of a flow's copy, or 0. */
 __attribute__((noinline)) int copy_find(__u32 index, __u32 hash)
 {
@@ -237,7 +263,7 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 		__u32 family = service->forwarding == GALE_FORWARD_L2 ? FAMILY_L2 : FAMILY_ANY;
 
 		current = syn_node(service->ring, family, hash >> 32, known ? (__u32)known & KNOWN_NODE : NODE_UNKNOWN, current);
-	} else if (state != KNOWN_HALF_OPEN) {
+	} else if (state != KNOWN_HALF_OPEN && copy_may_exist(copy_set_index(packet, hash), hash >> 32)) {
 		int copied = flow_node_copied(hash, way, room);
 
 		if (copied >= 0)
@@ -298,6 +324,8 @@ static __always_inline int flow_node(struct public_md *ctx, struct packet *packe
 	if (likely(known >> 32 == own >> 32 && (known & KNOWN_CURRENT) == (__u32)(KNOWN_SPOKE | KNOWN_SETTLED | current) &&
 		   !(packet->tcp_flags & (TCP_SYN | TCP_FIN | TCP_RST))))
 		return current;
+	if (packet->key.protocol == IPPROTO_UDP)
+		copy_prefetch(copy_set_index(packet, own));
 	if (is_for_host(ctx, packet, service))
 		return NODE_IS_HOST;
 	opening = flow_opening();
