@@ -50,10 +50,9 @@ static __always_inline enum known_room known_room(__u64 known)
 	}
 }
 
-/* Returns a node in the format of a word, or 0 if it does not accept the packet in flow_openings. Not inlined, to save stack. */
-static __noinline __u32 known_mark(int node_index)
+/* Returns a node in the format of a word, or 0 if it does not accept the packet in flow_openings. */
+static __always_inline __u32 known_mark_inline(struct flow_opening *opening, int node_index)
 {
-	struct flow_opening *opening = flow_opening();
 	struct gale_node *node = node_index < 0 ? NULL : node_lookup(node_index);
 
 	if (!opening || !node || !node_takes(node, node->generation, opening->service.service_id, &opening->packet))
@@ -61,6 +60,12 @@ static __noinline __u32 known_mark(int node_index)
 	if (opening->service.forwarding == GALE_FORWARD_L2 && node_is_beyond_l2(node_index))
 		return 0;
 	return node->generation << KNOWN_GENERATION | KNOWN_SPOKE | node_index;
+}
+
+/* The same as a call, to save stack. */
+static __noinline __u32 known_mark(int node_index)
+{
+	return known_mark_inline(flow_opening(), node_index);
 }
 
 static __always_inline __u32 known_state(const struct packet *packet, __u64 known)
@@ -269,7 +274,7 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 		if (copied >= 0)
 			return copied;
 	}
-	mark = known_mark(current);
+	mark = known_mark_inline(opening, current);
 	if (!mark || packet->traits & (PACKET_QUOTED | PACKET_FRAGMENT_LATER) || is_explaining())
 		return current;
 	known_note_answer(packet, service, known, state, current);
