@@ -18,7 +18,7 @@ ORDINARY = ("setsid", "nice", "-n", -NICE)  # starts a child like a service with
 NOBODY = ("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups")
 PATIENCE = 0.9  # of a new connection, in seconds; clients repeat a SYN after 1 s
 SAMPLE_EVERY = 0.01
-CONNECTIONS, WRITERS = 500, 4
+CONNECTIONS, CONNECTIONS_BESIDE_OTHERS, WRITERS = 500, 30, 4
 SERVICE_PORT, SINK_PORT = 8080, 5001
 CLONE_NEWNET = 0x40000000
 
@@ -90,7 +90,7 @@ class Leases:
 def watch(gale, load):
     """The figures of the leases, until the load ends."""
     replicas = [Leases(pin) for pin in pathlib.Path("/sys/fs/bpf", gale.prefix[:-1]).rglob("address_leases")]
-    holders, lapsed, moves, doubles, rests, runnable = {}, set(), 0, 0, [], []
+    holders, lapsed, moves, doubles, handovers, rests, runnable = {}, set(), 0, 0, 0, [], []
     while load.child.poll() is None:
         before = time.clock_gettime(time.CLOCK_BOOTTIME)
         leases = [(replica, address, end) for replica in replicas for address, end in replica.ends()]
@@ -99,7 +99,12 @@ def watch(gale, load):
         lapsed.update((replica, end) for replica, _, end in leases if end < before)
         rests.append(min((end - before for _, _, end in leases), default=0))
         valid = [(address, replica) for replica, address, end in leases if end > after]
-        doubles += len(dict(valid)) < len(valid)
+        if len(dict(valid)) < len(valid):
+            # The maps are read in turn. A replica may have handed the address over after its own was read.
+            valid = [(address, replica) for address, replica in valid if dict(replica.ends()).get(address, 0) > after]
+            has_two_holders = len(dict(valid)) < len(valid)
+            doubles += has_two_holders
+            handovers += not has_two_holders
         moves += sum(holders.get(address, replica) != replica for address, replica in valid)
         holders.update(valid)
         runnable.append(int(pathlib.Path("/proc/loadavg").read_text().split()[3].split("/")[0]))
@@ -114,6 +119,7 @@ def watch(gale, load):
     yield "lapses of leases, in all", len(lapsed)
     yield "shortest rest of a lease, ms", 1000 * max(0, min(rests))
     yield "two holders, samples", doubles
+    yield "handovers while the maps were read, samples", handovers
 
 
 class Database:
@@ -163,22 +169,28 @@ def measure(options, clusters, database, clients):
         process.stop()
     yield "written to disk, MB/s", (written() - megabytes) / options.seconds
     for gale, term, figures in zip(clusters, terms, leases):
-        for name, value in (*figures, *outcome(gale, term)):
+        for name, value in (*figures, *outcome(options, gale, term)):
             yield f"{gale.setting}: {name}" if gale.setting else name, value
+
+
+def connections(options):
+    """The open connections of each cluster. All clients and servers share the processor time of one session, which allows no more."""
+    return CONNECTIONS if len(options.cluster) == 1 else CONNECTIONS_BESIDE_OTHERS
 
 
 def serve_clients(options, gale):
     """Runs the clients of one cluster, and returns the figures of its leases."""
     (gale.data / "load").unlink(missing_ok=True)
     load = Process(
-        gale.prefix, "client", gale.data / "load", options.load, "hold", gale.address, SERVICE_PORT, CONNECTIONS, 0, options.seconds)
+        gale.prefix, "client", gale.data / "load", options.load, "hold", gale.address, SERVICE_PORT, connections(options), 0,
+        options.seconds)
     figures = list(watch(gale, load))
     if load.child.returncode:
         raise SystemExit("bench: the clients ended early")
     return figures
 
 
-def outcome(gale, term):
+def outcome(options, gale, term):
     """The figures of one cluster and its clients after a run that began in this term."""
     yield "elections, in all", gale.term() - term
     yield "priority of gale-lb, nice", gale.nice()
@@ -187,7 +199,7 @@ def outcome(gale, term):
     times = [float(took) for _, begun, took in new if float(begun) < last]
     yield "new connections, in all", len(times)
     yield f"new connections not answered within {PATIENCE} s, in all", sum(took > PATIENCE for took in times)
-    yield f"open connections lost, of {CONNECTIONS}", int(lost[1])
+    yield f"open connections lost, of {connections(options)}", int(lost[1])
 
 
 def main():

@@ -9,7 +9,8 @@
 #   ordinary   gale-lb lacks CAP_SYS_NICE, so it has the priority of each process of PostgreSQL
 #   raised     gale-lb raises its priority, to about the weight of its systemd unit
 # The measured clients and their servers always have the raised priority, and gale-node never has.
-# --failover-times: a cluster for each of up to four values of failover_time, such as 200ms,550ms,5s; all run at once beside the same load
+# --failover-times: a cluster for each of up to four values of failover_time, such as 200ms,550ms,5s; all run at once beside the same load,
+#   each with 30 open connections
 # --shared: with shared_machines = true
 # --bin: the programs of another build
 # --quick: five seconds of "raised", to see that the benchmark works: no measurement
