@@ -49,12 +49,14 @@ internal static class StatusCommand
         foreach (InterfaceDocument side in plane.Interfaces)
         {
             string name = side.Down ? $"{side.Name} (down)" : side.Name;
-            Line(output, side.Side == "both" ? "both sides" : $"{side.Side} side", $"{name}, {side.Mode}{(side.Reason is { } reason ? $": {reason}" : "")}");
+            string label = side.Side == "both" ? "both sides" : $"{side.Side} side";
+            Line(output, label, $"{name}, {side.Mode}{(side.Reason is { } reason ? $": {reason}" : "")}");
         }
 
         if (!isWitness)
         {
-            Line(output, "machine", plane.SharedMachines ? "shared: nodes can run here, and ip address does not list moving addresses" : "not shared");
+            const string shared = "shared: nodes can run here, and ip address does not list moving addresses";
+            Line(output, "machine", plane.SharedMachines ? shared : "not shared");
         }
 
         if (plane.LocalSources.Count > 0)

@@ -83,7 +83,8 @@ public sealed class PacketApiTests : IAsyncLifetime
         ];
 
         ApiAnswer answer = (await _api.GetAsync(
-            "connections?client=198.51.100.0/24&service=web&node=node-2&protocol=tcp&state=established&source_port=20417&limit=1")).Being(200);
+            "connections?client=198.51.100.0/24&service=web&node=node-2&protocol=tcp&state=established&source_port=20417&limit=1"))
+            .Being(200);
 
         _api.DataPlane.AskedFor.Should().BeEquivalentTo(
             new FlowFilter(IPNetwork.Parse("198.51.100.0/24"), [Service.Id], node.Index, Protocol.Tcp, "established")
