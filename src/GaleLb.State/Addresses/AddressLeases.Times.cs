@@ -42,9 +42,13 @@ public sealed partial class AddressLeases
         }
 
         if (wanted != times.Granted)
-            return wanted.Wait > times.Granted.Wait || HaveAllAsked(members().Voters, now) ? new SetFailoverTime(wanted) : null;
+            return wanted.Wait > times.Granted.Wait || KnowsAllFiles(members(), now) ? new SetFailoverTime(wanted) : null;
         return wanted != times.InForce && now > _changeSeen.At + times.InForce.Wait ? new SetFailoverTime(wanted, times.Since) : null;
     }
+
+    /// <summary>A replica that restarts during an election has not told the new leader its time yet.</summary>
+    private bool KnowsAllFiles(Membership members, TimeSpan now) =>
+        now > _leadsSince + ConfiguredLifetime || members.Voters.All(_configured.ContainsKey);
 
     private void FollowTimes(ClusterState state)
     {

@@ -40,10 +40,14 @@ public sealed class FailoverTimeTests
         Ask(One, Short).Duration.Should().Be(Long.Lease);
     }
 
-    [Fact]
-    public void DecideFailoverTime_ReplicaWithTheLongestIsGone_ForgetsItsFile()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void DecideFailoverTime_ReplicaWithTheLongestIsGone_ForgetsItsFileAfterTheTimeOfARestart(bool isLeaderNew)
     {
         Run(1, (One, Short), (Two, Long));
+        if (isLeaderNew)
+            ReplaceLeader();
 
         Run(29, (One, Short));
         Times.Granted.Should().Be(Long);
@@ -67,11 +71,9 @@ public sealed class FailoverTimeTests
     public void Decide_TimeIsLoweredWhileTheHolderIsSilent_WaitsForItsLongLease(bool isLeaderNew)
     {
         Run(1, (One, Short), (Two, Long));
+        Run(0.02, (Two, Short));
         if (isLeaderNew)
-        {
-            _leases = new AddressLeases();
-            _leases.BecomeLeader(Term, _now);
-        }
+            ReplaceLeader();
 
         Run(4.9, (Two, Short));
         (Times.Granted, Times.InForce, Holder).Should().Be((Short, Long, One));
@@ -108,6 +110,12 @@ public sealed class FailoverTimeTests
     [InlineData(10_001u)]
     public void Apply_TimeOutOfRange_IsRefused(uint milliseconds) =>
         _cluster.Apply(new SetFailoverTime(new(milliseconds))).IsOk.Should().BeFalse();
+
+    private void ReplaceLeader()
+    {
+        _leases = new AddressLeases();
+        _leases.BecomeLeader(Term, _now);
+    }
 
     private void Run(double seconds, params (MemberId Member, FailoverTime? Time)[] asking)
     {
