@@ -87,8 +87,7 @@ internal sealed class ControllerReports(Func<ClusterState> state, PeerNetwork ne
 
     private Introduction[] Others() =>
     [
-        .. network.Directory.All.Where(peer => peer.Refusal is null && network.IsReachable(peer))
-            .Select(peer => peer.Introduction).OfType<Introduction>(),
+        .. network.Directory.All.Where(network.IsAvailable).Select(peer => peer.Introduction).OfType<Introduction>(),
     ];
 
     private ControllerReport Describe(Entry entry) =>

@@ -91,7 +91,7 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     private bool AreComplete(Func<PeerRecord, bool> isSender)
     {
         PeerRecord[] senders = [.. network.Directory.All.Where(isSender)];
-        bool isOneMissing = senders.Any(peer => peer.Refusal is null && network.IsReachable(peer) && !_complete.Contains(peer.Id));
+        bool isOneMissing = senders.Any(peer => network.IsAvailable(peer) && !_complete.Contains(peer.Id));
         return senders.Length == 0 || (!isOneMissing && senders.Any(peer => _complete.Contains(peer.Id)));
     }
 

@@ -85,7 +85,6 @@ internal sealed class ClusterApi(
 
         PeerRecord? peer = parts.Network.Directory.Find(member.Id);
         ulong? match = status.Progress.FirstOrDefault(p => p.Id == member.Id)?.Match.Value;
-        bool reachable = peer is { Refusal: null } && parts.Network.IsReachable(peer);
         return new MemberDocument
         {
             Id = member.Id.ToString(),
@@ -94,7 +93,7 @@ internal sealed class ClusterApi(
             Vacant = member.Vacant,
             Witness = peer?.Introduction?.Witness ?? false,
             Drained = states.State.DrainedMembers.Contains(member.Id),
-            Reachable = reachable,
+            Reachable = parts.Network.IsAvailable(peer),
             Obstacle = parts.Network.Directory.Find(member.Address)?.Obstacle,
             MatchIndex = match,
             ConfigDigest = peer?.Introduction?.ConfigDigest,
