@@ -41,7 +41,7 @@ internal static class Galectl
         {
             // Print received data before the error message.
             int code = await FlushAsync(environment, ExitCode.Failed);
-            WriteError(environment, e.Message);
+            WriteError(environment, LocalRead.Reword(e.Message, parsed.CommandResult.Command));
             return code;
         }
         catch (OperationCanceledException)

@@ -47,6 +47,19 @@ public sealed class FailoverTests
             + $"  {lonely.Url}: No leader: Nobody leads.\n");
     }
 
+    [Theory]
+    [InlineData("addresses", "With --local, it answers.")]
+    [InlineData("status", "With ?consistency=local, it answers.")]
+    public async Task Read_WithoutALeader_SuggestsTheOptionIfTheCommandHasIt(string command, string advice)
+    {
+        await using ReplicaDouble lonely = (await ReplicaDouble.StartAsync())
+            .Refuse($"GET /api/v1/{command}", 503, "No leader", "With ?consistency=local, it answers.");
+
+        GalectlRun run = await GalectlRun.OfAsync("--api", lonely.Url, command);
+
+        run.Error.Should().Contain(advice);
+    }
+
     [Fact]
     public async Task Status_ReplicaIsSilent_GivesUpAfterTheTimeout()
     {
