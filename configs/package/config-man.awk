@@ -28,7 +28,7 @@ BEGIN {
 }
 
 function common() { # gale-kube has no durations and no shared keys
-	print ".Pp\nA duration has whole numbers with the units d, h, m, s and ms, the largest first: \\(dq500ms\\(dq, \\(dq1m30s\\(dq, \\(dq24h\\(dq."
+	print ".Pp\nA duration has numbers with the units d, h, m, s and ms, the largest first: \\(dq500ms\\(dq, \\(dq1.5s\\(dq, \\(dq1m30s\\(dq, \\(dq24h\\(dq."
 	print ".Pp\nA changed key takes effect when the process restarts, unless its section calls it shared."
 	print "A shared key has one value for the whole cluster, which galectl apply, a reload or a command changes at once."
 }

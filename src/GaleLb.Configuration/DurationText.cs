@@ -3,14 +3,16 @@ using System.Text;
 
 namespace GaleLb.Configuration;
 
-/// <summary>Parses and formats durations such as <c>500ms</c>, <c>5s</c>, <c>1m30s</c>, <c>24h</c> and <c>7d</c>.</summary>
+/// <summary>Parses and formats durations such as <c>500ms</c>, <c>1.5s</c>, <c>1m30s</c>, <c>24h</c> and <c>7d</c>.</summary>
 /// <remarks>
-/// A duration consists of whole numbers with units. The units go from largest to smallest, each at most once. The resolution is 1 ms.
+/// A duration consists of numbers with units. The units go from largest to smallest, each at most once. The resolution is 1 ms.
 /// </remarks>
 public static class DurationText
 {
     /// <summary>Describes a valid duration in error messages.</summary>
     public const string Expected = "a duration such as \"500ms\", \"5s\", \"1m30s\" or \"24h\"";
+
+    private const long MillisecondsMax = long.MaxValue / TimeSpan.TicksPerMillisecond;
 
     private static readonly (string Unit, long Milliseconds)[] Units =
         [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
@@ -28,6 +30,12 @@ public static class DurationText
         {
             int numberStart = at;
             at += RunOfDigits(text, at);
+            bool hasFraction = at > numberStart && text.AsSpan(at) is ['.', >= '0' and <= '9', ..];
+            if (hasFraction)
+            {
+                at += 1 + RunOfDigits(text, at + 1);
+            }
+
             int unitStart = at;
             while (at < text.Length && char.IsAsciiLetterLower(text[at]))
             {
@@ -35,15 +43,13 @@ public static class DurationText
             }
 
             int unit = Array.FindIndex(Units, unitFrom, u => text.AsSpan(unitStart, at - unitStart).SequenceEqual(u.Unit));
-            if (unit < 0
-                || !long.TryParse(
-                    text.AsSpan(numberStart, unitStart - numberStart), NumberStyles.None, CultureInfo.InvariantCulture, out long count)
-                || count > ((long.MaxValue / TimeSpan.TicksPerMillisecond) - total) / Units[unit].Milliseconds)
+            if (unit < 0 || InMilliseconds(text.AsSpan(numberStart..unitStart), Units[unit].Milliseconds) is not { } part
+                || part > MillisecondsMax - total)
             {
                 return false;
             }
 
-            total += count * Units[unit].Milliseconds;
+            total += (long)part;
             unitFrom = unit + 1;
         }
 
@@ -69,6 +75,13 @@ public static class DurationText
         }
 
         return text.Length == 0 ? "0s" : text.ToString();
+    }
+
+    /// <summary>Returns null if the text is no number, is far too large, or is finer than a millisecond.</summary>
+    private static decimal? InMilliseconds(ReadOnlySpan<char> number, long unit)
+    {
+        bool isNumber = decimal.TryParse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal count);
+        return isNumber && count <= MillisecondsMax && decimal.IsInteger(count * unit) ? count * unit : null;
     }
 
     private static int RunOfDigits(string text, int start)

@@ -141,7 +141,7 @@ public sealed class ConfigurationErrorTests
         { "data_plane.timeouts", "tcp_time_wait", "''", $"\"\" is not a duration; {Duration}" },
         { "data_plane.timeouts", "tcp_reset", "'10 s'", $"\"10 s\" is not a duration; {Duration}" },
         { "data_plane.timeouts", "udp", "'1s1m'", $"\"1s1m\" is not a duration; {Duration}" },
-        { "data_plane.timeouts", "udp_one_way", "'1.5s'", $"\"1.5s\" is not a duration; {Duration}" },
+        { "data_plane.timeouts", "udp_one_way", "'1,5s'", $"\"1,5s\" is not a duration; {Duration}" },
         { "security", "ca", "'/ca.pem'", "is given without certificate and key; expected ca, certificate and key together" },
         { "security", "certificate", "''", "\"\" is not one; expected a path to a file" },
         { "security", "key", "'/key.pem'", "is given without ca and certificate" },

@@ -25,8 +25,8 @@ internal static class ConfigurationReference
 
                 FILE:LINE:COLUMN: KEY: what is wrong; what was expected
 
-            A duration has whole numbers with the units `d`, `h`, `m`, `s` and `ms`, the largest unit first: `"500ms"`, `"1m30s"`,
-            `"24h"`.
+            A duration has numbers with the units `d`, `h`, `m`, `s` and `ms`, the largest unit first: `"500ms"`, `"1.5s"`,
+            `"1m30s"`, `"24h"`. It must be a whole number of milliseconds.
 
             A changed key takes effect when its process restarts, unless its section calls it *shared*. A shared key has one value
             for the whole cluster, which [`galectl apply`, a reload](operations/changes.md) or a command changes at once. Replicas

@@ -12,6 +12,9 @@ public sealed class DurationTextTests
     [InlineData("24h", 86_400_000)]
     [InlineData("1d1h1m1s1ms", 90_061_001)]
     [InlineData("007s", 7_000)]
+    [InlineData("0.25s", 250)]
+    [InlineData("1.5h", 5_400_000)]
+    [InlineData("1m0.001s", 60_001)]
     public void TryParse_Duration_IsItsMilliseconds(string text, long milliseconds)
     {
         DurationText.TryParse(text, out TimeSpan duration).Should().BeTrue();
@@ -27,7 +30,13 @@ public sealed class DurationTextTests
     [InlineData("5 s")]
     [InlineData(" 5s")]
     [InlineData("5s ")]
-    [InlineData("1.5s")]
+    [InlineData("1.5ms")]
+    [InlineData("0.0001s")]
+    [InlineData("1.s")]
+    [InlineData(".5s")]
+    [InlineData("1,5s")]
+    [InlineData("1.2.3s")]
+    [InlineData("9999999999999999999999999999d")]
     [InlineData("5S")]
     [InlineData("5sec")]
     [InlineData("30s1m")]
