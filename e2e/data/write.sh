@@ -9,7 +9,8 @@
 # addresses of a pool. The log after it has their results, a confirmed failure and another claim.
 # SOURCES=1 adds what version 8 brought: in the log, a group's source defines a node from a file. The snapshot has a reserved pool, a
 # bound group, a check with a fallback, a node with two addresses, a service with withdraw_after, and one that logs and has a long check
-# of PostgreSQL. A second source has a host name.
+# of PostgreSQL. A second source has a host name. With FAILOVER, GALE_FAILOVER_TIME=5s puts that time into the snapshot, and its change to
+# 1 s into the log.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -141,6 +142,14 @@ id=$( (in_ns lb-1 "$bin/galectl" cluster -o json) | jq -r '.members[] | select(.
 # An answer can be lost with the leadership, but not the request.
 api "cluster/members/$id" -X DELETE || within 30 left "$id"
 kill -TERM "$other"
+if [[ -n ${GALE_FAILOVER_TIME:-} ]]; then
+	kill -TERM "$replica"
+	wait "$replica"
+	sed -i 's/^failover_time = .*/failover_time = "1s"/' "$work/lb.toml"
+	in_ns lb-1 "$bin/gale-lb" --config "$work/lb.toml" >>"$work/log" 2>&1 &
+	replica=$!
+	within 60 shows addresses '.failover_time_ms == 1000'
+fi
 within 30 api 'nodes/node-1/drain?force=true' -X POST -H 'Idempotency-Key: the last write'
 kill -TERM "$replica"
 wait "$replica" || true

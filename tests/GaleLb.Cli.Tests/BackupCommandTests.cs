@@ -109,6 +109,7 @@ public sealed class BackupCommandTests : IDisposable
     [Theory]
     [InlineData(6, "services: 4, nodes: 2")]
     [InlineData(7, "services: 3, nodes: 2")]
+    [InlineData(8, "services: 10, nodes: 4")]
     public void Restore_FixtureOfFormat1_GivesANewClusterAllOfIt(uint version, string content)
     {
         string path = Path.Combine(Repository.Root, "e2e", "data", $"backup-1-state-{version}.gz");
