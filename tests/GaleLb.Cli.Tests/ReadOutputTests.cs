@@ -29,10 +29,21 @@ public sealed class ReadOutputTests
         """{"data_plane":{"shared_machines":true,"local_sources":["10.0.0.51","fd00::51"]}}""",
         "machine shared: nodes can run here, and ip address does not list moving addresses",
         "local nodes see connections from 10.0.0.51, fd00::51")]
+    [InlineData("""{"data_plane":{"interfaces":[{"name":"eth0","side":"both","mode":"tc"}]}}""", "both sides eth0, tc")]
     [InlineData("""{"raft":{"members":3,"members_reachable":3}}""", "replicas green(3 of 3 reachable)")]
     [InlineData("""{"raft":{"members":3,"members_reachable":2}}""", "replicas yellow(2 of 3 reachable)")]
     public async Task Status_StateOfTheReplica_IsShown(string answer, params string[] lines) =>
         (await LinesAsync("status", "status", answer)).Should().Contain(lines);
+
+    [Theory]
+    [InlineData(550)]
+    [InlineData(5000, "failover_time in force: 5s")]
+    public async Task Addresses_FailoverTime_IsShownUnlessItIsTheDefault(int milliseconds, params string[] belowTheTable)
+    {
+        string answer = $$"""{"failover":"arp","failover_time_ms":{{milliseconds}},"addresses":[{"address":"192.0.2.1"}]}""";
+
+        (await LinesAsync("addresses", "addresses", answer)).Skip(2).Should().Equal(belowTheTable);
+    }
 
     [Fact]
     public async Task Cluster_InTrouble_NamesEachProblem()

@@ -1,4 +1,8 @@
+using System.Text;
+using GaleLb.Configuration;
+using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Addresses;
+using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
@@ -31,6 +35,27 @@ public sealed class FailoverTimeTests
 
         LeaseAnswer? answer = await side.Leader.AnswerAsync(request, CancellationToken.None);
         LeaseCodec.Read(LeaseCodec.Write(answer!)).Duration.Should().Be(TimeSpan.FromSeconds(5));
+    }
+
+    [Theory]
+    [InlineData("failover_time = '200ms'", null)]
+    [InlineData("failover_time = '5s'", 300.0)]
+    [InlineData("election_timeout = '1s'", null)]
+    public void WithTimes_LeaseReads_RelyOnNoTimeoutThatFailoverTimeHasProlonged(string key, double? promisedMs)
+    {
+        byte[] file = Encoding.UTF8.GetBytes($$"""
+            private_interface.net_interface_private = "priv"
+            public_interface.net_interface_public = "pub"
+            [load_balancer_quorum]
+            addresses = [{ ip = "10.0.1.1", port = 9090 }]
+            lease_reads = true
+            {{key}}
+            """);
+
+        ReplicaOptions engine = ConsensusEngine.WithTimes(
+            new() { Address = "a", Addresses = [] }, ConfigurationFile.ReadLoadBalancer("f", file).Options!.Quorum, leasesAddresses: true);
+
+        (engine.PromisedTimeout?.TotalMilliseconds).Should().Be(promisedMs);
     }
 
     [Theory]

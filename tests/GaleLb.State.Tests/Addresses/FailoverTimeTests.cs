@@ -63,6 +63,7 @@ public sealed class FailoverTimeTests
         Run(1, (One, Long), (Two, Long));
 
         Ask(One, Long).Duration.Should().Be(TimeSpan.FromMilliseconds(500));
+        _cluster.Apply(new SetFailoverTime(Long)).IsOk.Should().BeFalse();
     }
 
     [Theory]
