@@ -24,9 +24,11 @@ def cases_of(f):
     # With the next flow, the loads would be 1/500 and 1/200, 2/500 and 1/200, 3/500 and 1/200, then 3/500 and 2/200.
     case = Case("new flows go to the node with the fewest for its weight",
                 with_policy(f, SERVICE_LEAST, weights=(500, 200)) + [ring(0, 0, 1)])
+    # No node answers here. If the test stalls for half a second, that must not make a node the second choice.
+    not_silent = [entry("node_silence", struct.pack("<I", index), bytes(32)) for index in (0, 1)]
     for n, (index, port) in enumerate(((0, 20000), (0, 20001), (1, 20000), (0, 20002))):
         one = Conversation(f, port=CLIENT_PORT + n, node=index, source_port=port)
-        case.step(PUBLIC, one.from_client(**SYN), "redirect", one.to_node(**SYN), FORWARDED)
+        case.step(PUBLIC, one.from_client(**SYN), "redirect", one.to_node(**SYN), FORWARDED, given=not_silent, later=600 * (n == 2))
     yield case
 
     case = opened(Case("client with all its connections is reset", with_policy(f, SERVICE_CLIENT_LIMITS, connections=1)), talk)
