@@ -61,6 +61,8 @@ def many_services(run: Run) -> None:
         time.sleep(5)
         return run.gale.last_index() - first
 
+    # The end of a finding is an entry too.
+    becomes("the findings", lambda: [found for n in REPLICAS for found in run.gale.findings(n)], [], seconds=120, pause=1)
     becomes("the log entries in 5 s, once all kube-proxies have caught up", count_new_entries, 0, seconds=90)
     # A node gets connections only after its kube-proxy has answered, which would not compete with three replicas on a real machine.
     prompt = [worker.proxy for worker in run.prod.workers if worker.proxy and not worker.low_priority]
