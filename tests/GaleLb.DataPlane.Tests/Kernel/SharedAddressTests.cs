@@ -82,6 +82,8 @@ public sealed class SharedAddressTests
         {
             using Socket client = lab.Client.Do(
                 () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = 60_000 });
+            // The kernel may choose the port of a closed socket again, and two clients would then share a flow.
+            client.Bind(new IPEndPoint(IPAddress.Any, 20_000 + i));
             client.Connect(Lab.VipOne, Lab.ServicePort);
             client.Send([1, 2, 3]);
             client.Receive(new byte[10], SocketFlags.None, out SocketError error);
