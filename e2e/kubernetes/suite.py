@@ -82,7 +82,9 @@ class Run:
     def remove_services(self, cluster: Cluster) -> None:
         for namespace in self.namespaces[cluster]:
             path = f"/api/v1/namespaces/{namespace}/services"
-            cluster.api.send("DELETE", path)
+            # One request for the whole collection outlasts the timeout if there are hundreds.
+            for item in cluster.api.get(path)["items"]:
+                cluster.api.send("DELETE", f"{path}?fieldSelector=metadata.name={item['metadata']['name']}")
             becomes("the number of Services after the case", lambda: len(cluster.api.get(path)["items"]), 0, seconds=90)
             becomes("GaleLB's services after the case", lambda: list(self.gale.services(f"{cluster.name}.{namespace}.")), [])
 
