@@ -15,6 +15,8 @@ public sealed partial class DotNextReplica
 
     public bool IsLeading => _cluster.IsLeading;
 
+    public Membership Membership => _log.Members.Membership;
+
     public ReplicaStatus Status
     {
         get

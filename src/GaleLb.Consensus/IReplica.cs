@@ -15,6 +15,9 @@ public interface IReplica : IAsyncDisposable
     /// <summary>A snapshot of role, term, indexes, membership and progress, at most one event old.</summary>
     ReplicaStatus Status { get; }
 
+    /// <summary>The last membership in the log. Cheaper than <see cref="Status"/>.</summary>
+    Membership Membership { get; }
+
     /// <summary>Whether this replica is the leader. Cheaper than <see cref="Status"/>.</summary>
     bool IsLeading { get; }
 

@@ -186,7 +186,9 @@ public sealed class NextHopTable(NatSources sources, PublicHook hook)
                 changed.Add((entry.Node.Index, resolution.Value));
             if (entry.Resolution.Problem != resolution.Problem || entry.Resolution.L2Obstacle != resolution.L2Obstacle)
                 _status = null;
-            entry.Resolution = resolution;
+            // An equal one would only give the garbage collector an object to move, for each node and round.
+            if (entry.Resolution != resolution)
+                entry.Resolution = resolution;
         }
 
         LocalFamilies = [.. localFamilies];

@@ -12,7 +12,8 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <summary>Admits nodes on the machines of balancers, and finds the services that cannot work with them.</summary>
 /// <param name="self">The address of this replica in the quorum.</param>
 internal sealed class LocalNodes(
-    IPAddress self, MachineSharing sharing, DataPlaneOptions options, IDataPlane dataPlane, Func<ClusterState, OwnPorts> ownPortsIn)
+    IPAddress self, MemberAddresses members, MachineSharing sharing, DataPlaneOptions options, IDataPlane dataPlane,
+    Func<ClusterState, OwnPorts> ownPortsIn)
 {
     private const int WarningsMax = 3;
 
@@ -124,8 +125,9 @@ internal sealed class LocalNodes(
         }
     }
 
-    private BalancerMachine? FindBalancer(IPAddress address) =>
-        sharing.Balancers.FirstOrDefault(balancer => balancer.IsKnown && balancer.Address.Equals(address));
+    private BalancerMachine? FindBalancer(IPAddress address) => address.Equals(self) || members.Contains(address)
+        ? sharing.Balancers.FirstOrDefault(balancer => balancer.IsKnown && balancer.Address.Equals(address))
+        : null;
 
     /// <summary>The balancer with the node decides, so a witness gives the same answer. It may be about to follow the state.</summary>
     private bool IsShared(ClusterState state, BalancerMachine balancer) =>

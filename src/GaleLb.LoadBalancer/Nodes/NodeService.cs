@@ -118,7 +118,7 @@ internal sealed class NodeService(
             Load = request.HasLoad ? request.Load : null,
             ChecksIndex = request.HasChecksIndex ? request.ChecksIndex : null,
             PassedTrials = request.Trials is { } trials ? [.. trials.Passed.Where(machine.State.Services.ContainsKey).Distinct()] : null,
-            Draining = [.. notServing.Intersect(request.Draining)],
+            Draining = notServing.IsEmpty ? [] : [.. notServing.Intersect(request.Draining)],
         };
     }
 

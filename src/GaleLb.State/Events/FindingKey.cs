@@ -6,8 +6,12 @@ namespace GaleLb.State.Events;
 public sealed record FindingKey(string Code, string Service, string Node, string Subject, string Replica)
 {
     /// <summary>Returns the finding that an event begins or ends; null for other events.</summary>
-    public static FindingKey? Of(StateEvent recorded) =>
-        recorded.Text.Values is [{ Code: TextCode.Finding } key, ..] ? Of(key) : null;
+    public static FindingKey? Of(StateEvent recorded)
+    {
+        // The whole history is searched for each finding, and the kind costs no further access to memory.
+        bool isOfFinding = recorded.Kind is EventKind.FindingRaised or EventKind.FindingEnded;
+        return isOfFinding && recorded.Text.Values is [{ Code: TextCode.Finding } key, ..] ? Of(key) : null;
+    }
 
     public override string ToString() =>
         Code + Part("service ", Service) + Part("node ", Node) + Part("", Subject) + Part("replica ", Replica);

@@ -106,9 +106,20 @@ public static class NodeRows
     /// Returns the current row of each node. A node that has moved to another address also has a row for the old one, until the flows there
     /// are given up. Rows of second addresses are left out.
     /// </summary>
-    public static IEnumerable<NodeRow> Present(this IEnumerable<NodeRow> rows) =>
-        rows.Where(row => row.SecondOf is null).GroupBy(row => row.Name, StringComparer.Ordinal)
-            .Select(places => places.MaxBy(row => (!row.IsFormer, row.Generation.Value))!);
+    public static IEnumerable<NodeRow> Present(this IEnumerable<NodeRow> rows)
+    {
+        OrderedDictionary<string, NodeRow> present = new(rows.TryGetNonEnumeratedCount(out int count) ? count : 0, StringComparer.Ordinal);
+        foreach (NodeRow row in rows.Where(row => row.SecondOf is null))
+        {
+            if (!present.TryAdd(row.Name, row) && IsNewer(row, present[row.Name]))
+                present[row.Name] = row;
+        }
+
+        return present.Values;
+
+        static bool IsNewer(NodeRow row, NodeRow other) =>
+            row.IsFormer == other.IsFormer ? row.Generation.Value > other.Generation.Value : other.IsFormer;
+    }
 }
 
 /// <summary>

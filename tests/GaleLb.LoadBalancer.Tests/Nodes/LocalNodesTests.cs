@@ -206,6 +206,34 @@ public sealed class LocalNodesTests
     }
 
     [Fact]
+    public async Task Heartbeat_AtAnAddressThatJoinsAndLeavesTheQuorum_IsRefusedMeanwhile()
+    {
+        await using TenantCluster cluster = await CreateAsync();
+        Membership with = cluster.Api.Replica.Membership, without = new(with.Members.Where(m => m.Address != $"{Balancer}:9090"));
+
+        new[] { without, with, without }.Select(IsRefused).ToList().Should().Equal(false, true, false);
+
+        bool IsRefused(Membership membership)
+        {
+            cluster.Api.Replica.Membership = membership;
+            return cluster.Api.LocalNodes.FindObstacle(cluster.State, "c", Heartbeat()) is not null;
+        }
+    }
+
+    [Fact]
+    public async Task Heartbeat_OfAnotherMachine_IsAdmittedWithoutDescribingTheBalancers()
+    {
+        await using TenantCluster cluster = await CreateAsync();
+        NodeDescription node = Heartbeat() with { Address = IPAddress.Parse("10.98.2.99") };
+        cluster.Api.LocalNodes.FindObstacle(cluster.State, "c", node).Should().BeNull();
+        long before = GC.GetAllocatedBytesForCurrentThread();
+
+        cluster.Api.LocalNodes.FindObstacle(cluster.State, "c", node);
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).Should().BeLessThan(400, "a replica does this thousands of times a second");
+    }
+
+    [Fact]
     public async Task Status_ConflictThatWasNotRefused_HasAWarningAndBlocksNoOtherChange()
     {
         await using TenantCluster cluster = await CreateAsync();

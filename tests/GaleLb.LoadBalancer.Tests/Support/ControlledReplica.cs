@@ -15,6 +15,7 @@ internal sealed class ControlledReplica(SoleReplica inner) : IReplica
 
     public MemberId Self => inner.Self;
     public ReplicaStatus Status => Change(inner.Status);
+    public Membership Membership => Status.Membership;
     public bool IsLeading => inner.IsLeading;
     public ImmutableArray<Entry> FirstEntries => inner.FirstEntries;
     public TimeSpan ElectionTimeoutMax => inner.ElectionTimeoutMax;

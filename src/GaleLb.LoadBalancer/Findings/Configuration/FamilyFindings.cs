@@ -15,14 +15,18 @@ internal sealed class FamilyFindings(DataPlaneOptions options)
     /// <summary>Whether a ring has a node of an IP version. Only rings that have changed are searched.</summary>
     private Dictionary<(RingInput, AddressFamily), bool> _hasNode = [];
 
+    /// <summary>The nodes with a second address. They are searched only when a node has changed.</summary>
+    private (ClusterState? In, NodeRecord[] Nodes) _withSecond = (null, []);
+
     public List<Finding> Find(ClusterState state, MachineView machine)
     {
         Dictionary<(RingInput, AddressFamily), bool> known = _hasNode;
         _hasNode = [];
         ILookup<AddressFamily, NodeRecord>? nodes = null;
-        ILookup<AddressFamily, NodeRecord> seconds =
-            state.Nodes.Values.Where(node => node.SecondPlace is not null).ToLookup(node => node.SecondPlace!.Address.AddressFamily);
-        ILookup<(string, AddressFamily), NodeRecord> failing = state.Nodes.Values.Where(node => node.SecondPlace is not null)
+        if (!ReferenceEquals(_withSecond.In?.Nodes, state.Nodes))
+            _withSecond = (state, [.. state.Nodes.Values.Where(node => node.SecondPlace is not null)]);
+        ILookup<AddressFamily, NodeRecord> seconds = _withSecond.Nodes.ToLookup(node => node.SecondPlace!.Address.AddressFamily);
+        ILookup<(string, AddressFamily), NodeRecord> failing = _withSecond.Nodes
             .SelectMany(node => node.SecondNotServing, (node, service) => (node, service))
             .ToLookup(pair => (pair.service, pair.node.SecondPlace!.Address.AddressFamily), pair => pair.node);
         List<Finding> findings = [];
