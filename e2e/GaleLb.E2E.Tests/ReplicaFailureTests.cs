@@ -28,6 +28,36 @@ public sealed class ReplicaFailureTests(ClusterFixture fixture) : ClusterTests(f
     });
 
     [RootFact]
+    public Task Follower_BehindAFirewall_IsNamedUntilItsPortIsOpen() => ObserveAsync(async () =>
+    {
+        var leader = await Cluster.WaitForLeaderAsync(Cluster.AllReplicas);
+        var closed = Cluster.AllReplicas.Remove(leader)[0];
+        var cause = $"{Topology.PrivateAddress(closed)}:{Topology.LoadBalancerPort} runs, but accepts no connections";
+
+        await Partition.ClosePortAsync(closed);
+        try
+        {
+            await Eventually.HoldsAsync("the status names the port", async () => await ReadAsync() == (2, true));
+            await Eventually.HoldsAsync("the list of members names it", async () =>
+                (await Cluster.Api(leader).GetTextAsync("/api/v1/cluster")).Contains(cause, StringComparison.Ordinal));
+        }
+        finally
+        {
+            await Partition.HealAsync();
+        }
+
+        await Eventually.HoldsAsync("all are reachable again", async () => await ReadAsync() == (3, false));
+        await Cluster.MendAsync();
+
+        async Task<(int Reachable, bool Warns)> ReadAsync()
+        {
+            var status = await Cluster.Api(leader).GetAsync("/api/v1/status");
+            var warns = status.GetProperty("warnings").GetRawText().Contains(cause, StringComparison.Ordinal);
+            return (status.GetProperty("raft").GetProperty("members_reachable").GetInt32(), warns);
+        }
+    });
+
+    [RootFact]
     public Task Quorum_Lost_ForwardingGoesOnAndWritesWaitForItsReturn() => ObserveAsync(async () =>
     {
         await using var load = ClientRequests.LoadThrough(Cluster.AllReplicas);

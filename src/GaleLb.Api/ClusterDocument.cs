@@ -43,7 +43,7 @@ public sealed record MemberDocument
     public bool Drained { get; set; }
     public bool Reachable { get; set; }
 
-    /// <summary>Why the replica that answers cannot talk to the member although its port accepts connections; otherwise null.</summary>
+    /// <summary>Why the replica that answers cannot talk to a member that runs; otherwise null.</summary>
     public string? Obstacle { get; set; }
 
     /// <summary>The last log index that the member has stored, as far as the replica that answers knows.</summary>

@@ -12,6 +12,9 @@ public static class Partition
     /// <summary>Drops all packets from one replica to another, but not in the other direction.</summary>
     public static Task CutAsync(int from, int to) => DropAsync(Topology.Replica(to), $"ip saddr {Topology.PrivateAddress(from)}");
 
+    /// <summary>Drops the connections of other replicas to this one, as a firewall does. Its own connections to them work.</summary>
+    public static Task ClosePortAsync(int replica) => DropAsync(Topology.Replica(replica), $"tcp dport {Topology.LoadBalancerPort}");
+
     /// <summary>Drops all packets from a node to a replica itself, including heartbeats.</summary>
     public static Task CutNodeAsync(int node, int replica) =>
         DropAsync(Topology.Replica(replica), $"ip saddr {Topology.NodeAddress(node)}");

@@ -12,6 +12,9 @@ internal sealed record BalancerMachine(IPAddress Address, IEnumerable<IPAddress>
 {
     public IEnumerable<IPAddress> Addresses => Others.Prepend(Address).Distinct();
 
+    /// <summary>Whether the member has no log yet, and so knows no nodes.</summary>
+    public bool IsEmpty { get; private init; }
+
     /// <summary>Returns null for a witness.</summary>
     public static BalancerMachine? Of(string member, Introduction? theirs)
     {
@@ -19,6 +22,9 @@ internal sealed record BalancerMachine(IPAddress Address, IEnumerable<IPAddress>
             return null;
         IEnumerable<IPAddress> others = (theirs?.OwnAddresses.Concat(theirs.FurtherAddresses) ?? [])
             .Where(bytes => bytes.Length is 4 or 16).Select(bytes => new IPAddress(bytes.Span));
-        return new BalancerMachine(at.Address, others, theirs is not null, theirs is { SharedMachines: true });
+        return new BalancerMachine(at.Address, others, theirs is not null, theirs is { SharedMachines: true })
+        {
+            IsEmpty = theirs is { Empty: true },
+        };
     }
 }

@@ -110,7 +110,8 @@ internal sealed class MachineSharing(
 
     private string? FindDifference()
     {
-        ILookup<bool, string> byWay = Balancers.Where(balancer => balancer.IsKnown).ToLookup(b => b.IsShared, b => b.Address.ToString());
+        ILookup<bool, string> byWay =
+            Balancers.Where(balancer => balancer is { IsKnown: true, IsEmpty: false }).ToLookup(b => b.IsShared, b => b.Address.ToString());
         _differsSince = byWay.Count > 1 ? _differsSince ?? Time.GetTimestamp() : null;
         return _differsSince is { } since && Time.GetElapsedTime(since) >= DifferenceGrace
             ? $"shared machines are on at {string.Join(", ", byWay[true])} and off at {string.Join(", ", byWay[false])}; expected the "

@@ -37,12 +37,20 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
         int reached = members.Voters.Count(voter => voter == status.Self || Answers(voter, network));
         string reaches = $"{self.Address} reaches {reached} of {members.Voters.Length} voters";
         if (reached >= members.Quorum)
-            return new($"no leader: {reaches}, but hears no leader{obstacles}", LacksQuorum: false, isAlone);
+        {
+            string cause = obstacles.Length > 0 ? obstacles : ExplainSilentLeader(self, network);
+            return new($"no leader: {reaches}, but hears no leader{cause}", LacksQuorum: false, isAlone);
+        }
         string remedy = obstacles.Length > 0
             ? obstacles
             : $". Start the others; if they or their data are lost for good, {LastStep(isAlone)}";
         return new($"no quorum: {reaches}, and {members.Quorum} are needed{remedy}", LacksQuorum: true, isAlone);
     }
+
+    private static string ExplainSilentLeader(Member self, PeerNetwork network) =>
+        network.Accepted.FirstOrDefault(theirs => theirs.LeaderId == theirs.MemberId) is { } leader
+            ? $". {leader.Address} leads; check that firewalls admit its connections to {self.Address}"
+            : "";
 
     private static string LastStep(bool isAlone) => isAlone
         ? "run there: galectl cluster recover"
@@ -50,5 +58,5 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
 
     /// <summary>Whether a member answers, also if it is refused.</summary>
     private static bool Answers(MemberId member, PeerNetwork network) =>
-        network.Directory.Find(member) is { } peer && network.IsReachable(peer);
+        network.Directory.Find(member) is { } peer && network.IsReachable(peer) && !network.IsOneWay(peer);
 }

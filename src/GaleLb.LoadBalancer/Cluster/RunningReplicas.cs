@@ -30,7 +30,9 @@ internal static class RunningReplicas
 
     private static RunningReplica? Judge(PeerRecord peer, ReplicaStatus status, PeerNetwork network)
     {
-        if (peer.Introduction is not { } theirs || !network.IsReachable(peer))
+        // Each failed call makes a peer unreachable until its own next one.
+        bool isHeard = network.IsReachable(peer) || network.IsOneWay(peer);
+        if (peer.Introduction is not { } theirs || !isHeard)
             return peer.Obstacle is null ? null : new RunningReplica(peer.Address, peer.Obstacle);
         bool isMember = status.Membership.Find(peer.Id) is not null;
         if (network.HasAnotherLog(theirs))
@@ -39,7 +41,10 @@ internal static class RunningReplicas
             return isMember ? new RunningReplica(peer.Address, Recovered(peer.Address, theirs)) : null;
         }
         if (isMember)
-            return new RunningReplica(peer.Address, peer.Obstacle ?? Removal(peer.Address, theirs, status) ?? Refusal(peer));
+        {
+            string? cause = peer.Obstacle ?? Removal(peer.Address, theirs, status) ?? Refusal(peer);
+            return new RunningReplica(peer.Address, cause ?? network.FindObstacle(peer));
+        }
         if (theirs.Empty)
             return null;
         if (theirs.IsAheadOf(status))

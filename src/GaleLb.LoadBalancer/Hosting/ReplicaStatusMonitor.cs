@@ -84,7 +84,7 @@ internal sealed class ReplicaStatusMonitor(
 
     private void LogChanges(ReplicaStatus status)
     {
-        string? waiting = status.Bootstrap.Waiting ? status.Bootstrap.Reason : null;
+        string? waiting = status.Bootstrap.Waiting ? cluster.Network.ExplainBootstrap(status).Reason : null;
         if (waiting != _waiting)
         {
             if (waiting is not null)

@@ -50,6 +50,7 @@ internal sealed class RestModule : IAsyncDisposable
             [
                 .. options.Warnings(), .. machines.Warnings(cluster.Machine.State), .. nodes.OwnPortsIn(cluster.Machine.State).Warnings,
                 .. nodes.LocalNodes.Warnings(cluster.Machine.State), .. cluster.Sharing.Warnings, .. Pending.Warnings,
+                .. cluster.Network.Warnings,
             ],
             AddressUsers = machines.UsersIn,
         };

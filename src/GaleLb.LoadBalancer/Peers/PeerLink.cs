@@ -117,7 +117,8 @@ internal sealed class PeerLink : IAsyncDisposable
             try
             {
                 // Only an introduction of this side shows that an obstacle is gone.
-                bool isWorking = _isExchanging && _network.Directory.Find(Address) is { Refusal: null, Obstacle: null };
+                bool isWorking = _isExchanging
+                    && _network.Directory.Find(Address) is { Refusal: null, Obstacle: null, HasCallFailed: false };
                 if (isWorking && _network.SinceMet(Address) is { } since && since < RepetitionInterval - RepetitionLead)
                 {
                     delay = RepetitionInterval + RepetitionLead - since;

@@ -19,6 +19,12 @@ internal sealed record PeerRecord(string Address)
     /// <summary>Whether the outgoing stream of Raft messages is open.</summary>
     public bool Connected { get; init; }
 
+    /// <summary>Whether the last introduction that this replica has sent has failed.</summary>
+    public bool HasCallFailed { get; init; }
+
+    /// <summary>The peer's calls since this replica's have begun to fail; null if there are none.</summary>
+    public OneWayCalls? OneWay { get; init; }
+
     /// <summary>Why one of the two replicas refuses the other; null if both accept each other.</summary>
     public string? Refusal { get; init; }
 

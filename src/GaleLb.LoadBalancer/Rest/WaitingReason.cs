@@ -28,7 +28,9 @@ internal static class WaitingReason
             return new BootstrapStatus(true, otherEngine);
         }
 
-        return status.Bootstrap.Waiting && refusing.Length > 0 ? new BootstrapStatus(true, refusing[0].Refusal!) : status.Bootstrap;
+        return status.Bootstrap.Waiting && refusing.Length > 0
+            ? new BootstrapStatus(true, refusing[0].Refusal!)
+            : parts.Network.ExplainBootstrap(status);
     }
 
     private static BootstrapStatus Copy(string own, string other) => new(

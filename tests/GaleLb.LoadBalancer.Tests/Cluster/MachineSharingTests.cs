@@ -136,6 +136,17 @@ public sealed class MachineSharingTests : IAsyncDisposable
         (await WarningsAfterAsync(sharing, 1)).Should().BeEmpty();
     }
 
+    [Fact]
+    public async Task Round_OtherBalancerHasNoLogYet_DoesNotWarn()
+    {
+        await using MachineSharing sharing = Create(hasKey: true);
+        _side.Meet(new Introduction { Address = $"{Other}:9090", Empty = true });
+
+        await WarningsAfterAsync(sharing, 60);
+
+        (await WarningsAfterAsync(sharing, 10)).Should().BeEmpty();
+    }
+
     private MachineSharing Create(bool hasKey = false, bool wasOn = false)
     {
         _kernel.ShareMachine(wasOn);

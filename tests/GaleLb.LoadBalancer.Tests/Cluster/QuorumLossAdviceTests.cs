@@ -40,6 +40,31 @@ public sealed class QuorumLossAdviceTests : IAsyncDisposable
         Advice().Text.Should().Match("no quorum: * reaches 1 of 2 voters*galectl cluster recover");
     }
 
+    [Fact]
+    public void Of_LeaderThatAnswersAndSendsNothing_NamesTheOwnPort()
+    {
+        _side.AddMember(Second, Other);
+        _side.Meet(new Introduction { MemberId = Second.Value, Address = Other, LeaderId = Second.Value });
+
+        Advice().Text.Should().EndWith($"{Other} leads; check that firewalls admit its connections to {SoleReplica.Address}");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Of_MemberThatCallsAndCannotBeCalled_NamesTheFirewallAndNoRecovery(bool hasJustFailed)
+    {
+        _side.AddMember(Second, Other);
+        long first = _side.Time.GetTimestamp();
+        _side.Time.Advance(TimeSpan.FromSeconds(10));
+        _side.Meet(new Introduction { MemberId = Second.Value, Address = Other });
+        _side.Directory.Update(Other, record => record with { OneWay = new(first, _side.Time.GetTimestamp()) });
+        if (hasJustFailed)
+            _side.Network.Lost(Other, Status.DefaultCancelled);
+
+        Advice().Text.Should().Match("no quorum: * reaches 1 of 2 voters*firewalls").And.NotContain("cluster recover");
+    }
+
     [Theory]
     [InlineData(true, null, Other + " is refused: its file differs")]
     [InlineData(false, null, Other + " is refused: its file differs")]

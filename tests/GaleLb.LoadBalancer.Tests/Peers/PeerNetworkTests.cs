@@ -183,6 +183,66 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         _introduced.Should().ContainSingle();
     }
 
+    [Theory]
+    [InlineData(6, false)]
+    [InlineData(7, true)]
+    [InlineData(20, true)]
+    public void Peer_ThatCallsAndCannotBeCalled_IsNamedOnceIfThatLasts(int calls, bool isNamed)
+    {
+        CallOneWay(calls);
+
+        _network.IsAvailableBothWays(_directory.Find(Other)).Should().Be(!isNamed);
+        string[] expected = isNamed ? [$"{Other} runs, but accepts no connections from 127.0.0.1"] : [];
+        _network.Warnings.Should().Equal(expected, (warning, text) => warning.Contains(text, StringComparison.Ordinal));
+        _told.Lines.Should().Equal(expected, (line, text) => line.Contains(text, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Peer_ThatCanBeCalledAgain_IsAvailable()
+    {
+        CallOneWay();
+
+        _network.ProcessHandshake(With(SampleOptions.Of()), Other);
+
+        _network.IsAvailableBothWays(_directory.Find(Other)).Should().BeTrue();
+        _directory.Find(Other)!.HasCallFailed.Should().BeFalse();
+    }
+
+    [Fact]
+    public void Peer_ThatHasStoppedCalling_IsNotSaidToRun()
+    {
+        CallOneWay();
+
+        _time.Advance(TimeSpan.FromSeconds(6));
+
+        _network.FindObstacle(_directory.Find(Other)).Should().BeNull();
+        _network.Lost(Other, Status.DefaultCancelled);
+        _network.Lost(Other, Status.DefaultCancelled);
+        _told.Lines.Should().ContainSingle(line => line.Contains("cannot be reached", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Peer_ThatCallsAgainAfterAPause_GetsTimeToBeCalled()
+    {
+        CallOneWay(calls: 1);
+        _time.Advance(TimeSpan.FromSeconds(6));
+
+        _network.Answer(With(SampleOptions.Of()));
+
+        _network.IsAvailableBothWays(_directory.Find(Other)).Should().BeTrue();
+    }
+
+    [Fact]
+    public void Peer_WhosePortAcceptsConnections_IsNotBlamedOnAFirewall()
+    {
+        CallOneWay();
+
+        _network.Diagnosed(Other, new Status(StatusCode.DeadlineExceeded, ""));
+
+        _network.Warnings.Should().BeEmpty();
+        _network.FindObstacle(_directory.Find(Other)).Should().Contain("does not answer");
+    }
+
     [Fact]
     public Task Invite_OwnAddress_IsRefused() =>
         _network.Invoking(n => n.InviteAsync(Own, CancellationToken.None)).Should().ThrowAsync<RpcException>().WithMessage("*itself*");
@@ -209,11 +269,26 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         await WaitsAsync(900, 100);
         network.Answer(peer.Introduction);
         await WaitsAsync(100, 1100);
+        await WaitsAsync(1000, 100);
+        // After a failure, only a call of this side shows that the way is open.
+        network.Lost(peer.Address, Status.DefaultCancelled);
+        network.Answer(peer.Introduction);
+        await WaitsAsync(100, 1000);
 
         Task WaitsAsync(int afterMs, int nextMs)
         {
             _time.Advance(TimeSpan.FromMilliseconds(afterMs));
             return _time.UntilDueAsync(TimeSpan.FromMilliseconds(nextMs)).WaitAsync(TimeSpan.FromMinutes(2));
+        }
+    }
+
+    private void CallOneWay(int calls = 7)
+    {
+        for (int call = 0; call < calls; call++)
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            _network.Lost(Other, Status.DefaultCancelled);
+            _network.Answer(With(SampleOptions.Of()));
         }
     }
 

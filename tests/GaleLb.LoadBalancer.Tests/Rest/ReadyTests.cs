@@ -123,6 +123,18 @@ public sealed class ReadyTests : IAsyncLifetime
         await SaysAsync("it belongs to another cluster");
     }
 
+    [Fact]
+    public async Task Ready_OfAMemberThatNoLeaderHasReached_NamesThePort()
+    {
+        _api.Replica.HasLeaderContact = false;
+        _api.Replica.Bootstrap = new BootstrapStatus(true, "waits to be added to a cluster (galectl cluster add)");
+        _api.Time.Advance(TimeSpan.FromSeconds(1));
+        Rpc.V1.Introduction theirs = new() { MemberId = 0x22, Members = { new Rpc.V1.MemberAddress { MemberId = SoleReplica.Id.Value } } };
+        _api.Directory.Update("10.98.2.2:9090", peer => peer with { IntroducedAt = _api.Time.GetTimestamp(), Introduction = theirs });
+
+        await SaysAsync($"connect to {SoleReplica.Address}", "firewalls");
+    }
+
     /// <summary>Checks the reason in all answers that have it.</summary>
     private async Task SaysAsync(params string[] texts)
     {

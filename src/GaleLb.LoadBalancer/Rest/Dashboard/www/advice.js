@@ -96,7 +96,9 @@ function ofReplicas(status, cluster) {
     });
   }
   for (const member of cluster.members) {
-    if (!member.reachable) {
+    if (!member.reachable && member.obstacle) {
+      found.push({ bad: false, what: `Replica ${member.obstacle}.`, todo: "Correct that. The replica runs, so do not replace it." });
+    } else if (!member.reachable) {
       found.push({
         bad: false,
         what: `Replica ${member.address} does not answer.`,
