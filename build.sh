@@ -7,7 +7,7 @@ cd "$root"
 logs=$root/.build/logs
 stamps=$root/.build/stamps
 rid=linux-x64
-readonly last_release=3564d20f
+readonly last_release=b167706e
 # Another prefix lets a second clone run beside this one.
 export GALE_DEMO_PREFIX=${GALE_DEMO_PREFIX:-galedemo-} GALE_E2E_PREFIX=${GALE_E2E_PREFIX:-galee2e-}
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true

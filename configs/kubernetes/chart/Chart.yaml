@@ -1,4 +1,4 @@
 apiVersion: v2
 name: galelb
 description: GaleLB on three or five nodes of a cluster, for its Services of type LoadBalancer
-version: 0.2.0
+version: 0.3.0
