@@ -60,7 +60,10 @@ public sealed partial class NodeHealthEvaluator
         return null;
     }
 
-    /// <summary>Registers a process with its own description, unless another node that is not silent has the same address.</summary>
+    /// <summary>
+    /// Registers a process with its own description, unless another node has the same address and is defined or not silent. The silence of
+    /// a defined node only means that results of the replicas are missing.
+    /// </summary>
     private Command? Claim(NodeHealthTracker tracker, NodeInstance process, LogIndex seen, TimeSpan now)
     {
         NodeDescription description = Supported(process.Description!);
@@ -82,7 +85,7 @@ public sealed partial class NodeHealthEvaluator
 
         NodeHealthTracker holderTracker = _trackers[holder.Name];
         TimeSpan silence = now - (holderTracker.Find(holder.Instance)?.HeardAt ?? now);
-        if (silence < Timeout)
+        if (holder.IsDefined || silence < Timeout)
         {
             process.Refusal = $"address {description.Address} is held by node '{holder.Name}'";
             Notify(holderTracker, $"node '{tracker.Name}' claims this node's address {description.Address} and is refused", now);

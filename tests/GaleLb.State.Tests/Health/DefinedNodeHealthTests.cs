@@ -191,6 +191,18 @@ public sealed class DefinedNodeHealthTests
     }
 
     [Fact]
+    public void Decide_ProcessClaimsTheAddressWhileResultsAreMissing_IsRefused()
+    {
+        _simulation.Add("agent", "10.0.0.21");
+
+        _simulation.Run(20);
+
+        _simulation.Answer("agent").State.Should().Be(AnsweredState.Refused);
+        Run(1);
+        Db.Phase.Should().Be(NodePhase.Routable);
+    }
+
+    [Fact]
     public void Unanswered_ChecksStillPass_MustPassAgainForAWhile()
     {
         _simulation.Add("other", "10.0.0.22");
