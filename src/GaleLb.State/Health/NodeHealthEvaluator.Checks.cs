@@ -100,12 +100,19 @@ public sealed partial class NodeHealthEvaluator
 
     /// <summary>
     /// Returns the nodes that pass the check; null while results are missing. Otherwise the first node with a result would get all
-    /// connections. After twice checks_timeout, one node that can take them is enough.
+    /// connections. After twice checks_timeout, one node that can take them is enough. The first choice of the scheduler first may last,
+    /// so it waits longer, by the time that the check may take.
     /// </summary>
     private ImmutableArray<NodeIndex>? FindPassed(AwaitedCheck awaited, TimeSpan now)
     {
         ServiceRecord service = _state.Services[awaited.Service];
-        bool isLate = now - awaited.Since >= Timeout + Timeout, takesUnnamed = now - awaited.Since >= Interval + UnnamedChecksTime;
+        TimeSpan waited = now - awaited.Since;
+        bool choosesWriter = service.AwaitsFirstChoice;
+        if (choosesWriter && waited < Timeout && _state.SourcesOf(service.Definition.Group).Any(HasNoNode))
+            return null;
+        TimeSpan checkTime = TimeSpan.FromMilliseconds(service.Definition.EffectiveCheck is { } check ? check.Rise * check.TimeoutMs : 0);
+        bool isLate = waited >= Timeout + Timeout + (choosesWriter ? checkTime : TimeSpan.Zero);
+        bool takesUnnamed = waited >= Interval + UnnamedChecksTime;
         bool isComplete = true, isServed = false;
         List<NodeIndex> passed = [];
         foreach (NodeRecord node in _state.Nodes.Values.Where(service.Includes))
@@ -114,8 +121,8 @@ public sealed partial class NodeHealthEvaluator
                 continue;
             if (IsSilent(process, now))
             {
-                // A guard keeps it, because the fault may be that of this leader.
-                isComplete &= !node.InRing;
+                // A guard keeps it, because the fault may be that of this leader. A defined node is silent until its first checks end.
+                isComplete &= !node.InRing && !(choosesWriter && node is { IsDefined: true, Phase: NodePhase.Probing });
             }
             else if (process.Last is not { } last || (last.ChecksIndex is { } index ? index < awaited.Change.Value : !takesUnnamed))
             {
@@ -134,10 +141,12 @@ public sealed partial class NodeHealthEvaluator
         }
 
         // The former check must not pause for ever because a result is missing.
-        TimeSpan checkTime = TimeSpan.FromMilliseconds(service.Definition.EffectiveCheck is { } check ? check.Rise * check.TimeoutMs : 0);
-        bool givesUp = service.Pending!.Former is not null && now - awaited.Since >= Timeout + Timeout + UnnamedChecksTime + checkTime;
+        bool givesUp = service.Pending!.Former is not null && waited >= Timeout + Timeout + UnnamedChecksTime + checkTime;
         return isComplete || isServed || givesUp ? [.. passed] : null;
     }
+
+    private bool HasNoNode(NodeSource source) => !_state.Nodes.Values.Any(
+        node => node.Name.StartsWith(source.Name, StringComparison.Ordinal) && node.Definition is { } defined && source.Owns(defined));
 
     /// <summary>A node that asks for a drain works. It stays until the next decision about it, in case all nodes ask.</summary>
     private static bool IsPassed(Heartbeat last, NodeRecord node, string service)

@@ -69,6 +69,8 @@ public static class ChangeOutcome
             if (passed != node)
                 t.PutNode(node, passed);
         }
+        foreach (ServiceRecord service in t.State.Services.Values.Where(s => s.AwaitsFirstChoice && s.CheckChange == entry))
+            t.PutService((service with { Pending = null }).Count(t.State.Nodes.Values));
         foreach (NodeRecord node in t.State.Nodes.Values)
             ExpireLeft(t, node);
         t.AssignRings(after);

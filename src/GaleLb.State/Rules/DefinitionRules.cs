@@ -71,8 +71,12 @@ internal static class DefinitionRules
                 definition.Name, node?.LastChange ?? LogIndex.Zero, definition.Describe(isChecked ? node!.Instance : t.Index.Value),
                 Serving: !isChecked || node!.Phase != NodePhase.Down),
             isDefined: true, definition.Group);
-        if (answer.IsOk && node is not null && !isChecked)
+        if (!answer.IsOk || isChecked)
+            return answer;
+        if (node is not null)
             AwaitChecks(t, node);
+        foreach (ServiceRecord service in t.State.ServicesOf(t.State.Nodes[definition.Name]))
+            ServiceCheckRules.AwaitFirstChoice(t, service);
         return answer;
     }
 

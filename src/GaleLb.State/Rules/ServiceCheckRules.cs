@@ -15,6 +15,9 @@ namespace GaleLb.State.Rules;
 /// </summary>
 internal static class ServiceCheckRules
 {
+    /// <summary>The state version of <see cref="AwaitFirstChoice"/>.</summary>
+    private const uint FirstChoices = 9;
+
     /// <summary>Returns the service with the checks that it has to wait for.</summary>
     /// <param name="before">Null if the service is new.</param>
     public static ServiceRecord Await(Transition t, ServiceRecord? before, ServiceRecord after)
@@ -68,6 +71,19 @@ internal static class ServiceCheckRules
             NodeRecord after = With(t, node, node.NotServing.Add(service.Name), standsIn ? service.Name : null);
             t.PutNode(node, after with { IsDrainRequested = t.State.AsksForDrain(after) });
         }
+
+        AwaitFirstChoice(t, t.State.Services[service.Name]);
+    }
+
+    /// <summary>
+    /// Treats a service with the scheduler first like a new one if it has no node to use and gets one that nobody has checked. Otherwise,
+    /// the node whose result happens to come first would become the writer.
+    /// </summary>
+    public static void AwaitFirstChoice(Transition t, ServiceRecord service)
+    {
+        bool isOpen = service is { Definition: { Scheduler: Scheduler.First, EffectiveCheck: not null }, HasUsableNodes: false };
+        if (isOpen && service.Pending is not { IsNew: false } && t.State.StateVersion >= FirstChoices)
+            t.PutService(service with { CheckChange = t.Index, Pending = PendingCheck.New });
     }
 
     public static CommandAnswer Finish(Transition t, ServiceChecked command)

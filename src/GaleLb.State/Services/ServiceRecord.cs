@@ -65,6 +65,9 @@ public sealed record ServiceRecord
     /// <summary>Not null while the results for <see cref="CheckChange"/> are awaited.</summary>
     public PendingCheck? Pending { get; init; }
 
+    /// <summary>Whether the service has the scheduler first, and chooses its node when the awaited results are there.</summary>
+    internal bool AwaitsFirstChoice => Pending is { IsNew: true } && Definition.Scheduler == Scheduler.First;
+
     /// <summary>The definition by which packets are forwarded.</summary>
     public ServiceDefinition Forwarded => Pending?.ApplyTo(Definition) ?? Definition;
 

@@ -15,6 +15,7 @@ public sealed class RemovedNodeTests
     public void Edit_RemovesAndMovesNodes_EndsOnlyConnectionsWithFirstOrWithoutGrace(string way)
     {
         EditedCluster edited = new([Web, Db, Web with { Name = "now", Port = 82, FlowGraceMs = 0 }], way);
+        edited.Cluster.Pass("db");
 
         edited.Edit([Node("b", 9), C]);
 
@@ -164,11 +165,23 @@ public sealed class RemovedNodeTests
     {
         ServiceDefinition db = Db with { Failback = true, Nodes = List("a") };
         EditedCluster edited = new([db]) { Services = [db with { Nodes = List(next, "a") }] };
+        edited.Cluster.Pass("db");
 
         edited.Edit([A, B, C, Node("new", 9)]);
 
         edited.Ending().Should().Contain("db a");
         edited.Notes.Should().Equal($"service db: the writer would change to {next} when that node passes its check");
+    }
+
+    [Fact]
+    public void Notes_ListReplacesAllNodes_NameTheNextWriter()
+    {
+        EditedCluster edited = new([Db with { Nodes = List("a") }]) { Services = [Db with { Nodes = List("c", "b") }] };
+        edited.Cluster.Pass("db");
+
+        edited.Edit([A, B, C], force: true);
+
+        edited.Notes.Should().Contain("service db: the writer would change to c when that node passes its check");
     }
 
     [Fact]

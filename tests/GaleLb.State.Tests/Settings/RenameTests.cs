@@ -14,6 +14,7 @@ public sealed class RenameTests
     public void Edit_RenamesAllNodes_KeepsConnectionsHealthDrainAndBan(string way)
     {
         EditedCluster edited = new([Web, Db], way);
+        edited.Cluster.Pass("db");
         edited.Do(new DrainNode("b", Force: false));
         edited.Do(new BanNode("c", null, "", Force: false));
         edited.Fail("b", "db");
@@ -33,6 +34,7 @@ public sealed class RenameTests
     public void Edit_RenamesAServiceWithItsListedNodes_KeepsIdsHealthAndWriter(string first, string second)
     {
         EditedCluster edited = new([Db with { Nodes = List("a*", "b") }]);
+        edited.Cluster.Pass("db");
         edited.Edit([A with { Services = ["db"] }, B with { Services = ["db"] }]);
         edited.Fail("a", "db");
 
@@ -50,6 +52,7 @@ public sealed class RenameTests
     public void Edit_NewNamesLeaveAndJoinAnUnchangedList_EndsTheWriterAndChecksTheOther()
     {
         EditedCluster edited = new([Db with { Nodes = List("x*", "a", "b") }]);
+        edited.Cluster.Pass("db");
 
         edited.Edit([Node("gone", 1), B, Node("x", 3)]);
 

@@ -30,6 +30,7 @@ public sealed class RestoredHealthTests
     public void Restore_AfterRenames_KeepsHealthAndWriterButNoBan()
     {
         EditedCluster edited = new([Db]) { Services = [Db with { Name = "pg" }] };
+        edited.Cluster.Pass("db");
         RestoreState restore = RestoreState.Of(edited.State, force: true);
         edited.Edit([Node("x", 1), Node("y", 2), C]);
         edited.Cluster.Down("x");
@@ -46,6 +47,7 @@ public sealed class RestoredHealthTests
     public void Restore_OfRemovedNodes_KeepsTheirConnectionsAndMakesNoUncheckedWriter()
     {
         EditedCluster edited = new([Web, Db with { Failback = true }]);
+        edited.Cluster.Pass("db");
         RestoreState restore = RestoreState.Of(edited.State, force: true);
         edited.Edit([A, B, C, Node("later", 9)]);
         edited.Edit([B, C]);
@@ -61,9 +63,10 @@ public sealed class RestoredHealthTests
     public void Restore_BackupDoesNotListTheWriter_EndsItsConnections()
     {
         EditedCluster edited = new([Db with { Nodes = List("a") }]);
+        edited.Cluster.Pass("db");
         RestoreState restore = RestoreState.Of(edited.State, force: true);
         edited.Do(new ReplaceService(Db with { Nodes = List("b") }));
-        edited.Fail("b");
+        edited.Cluster.Pass("db");
 
         edited.Do(restore);
 
