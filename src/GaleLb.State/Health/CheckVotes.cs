@@ -51,6 +51,7 @@ internal sealed class CheckVotes
         {
             IsCombined = true,
             PassedTrials = PassedTrialsOf(votes),
+            Logins = CombineLogins(votes, state),
             Second = node.SecondPlace is { } second ? CombineSecond(votes, node, second, quorum) : null,
             ChecksIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1)),
         };
@@ -99,6 +100,20 @@ internal sealed class CheckVotes
         if (failsAll && !StaysRoutable(node, services, isAwaited, hasAnswered))
             return combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail };
         return combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
+    }
+
+    private static ImmutableArray<LoginResult> CombineLogins(Vote[] votes, ClusterState state)
+    {
+        if (Array.TrueForAll(votes, vote => vote.Result.Logins.IsEmpty))
+            return [];
+        IEnumerable<string> services = votes.SelectMany(vote => vote.Result.Logins).Select(login => login.Service).Distinct();
+        return [.. services.Select(state.FindService).OfType<ServiceRecord>().Select(Of).OfType<LoginResult>()];
+
+        LoginResult? Of(ServiceRecord service)
+        {
+            Vote[] current = Array.FindAll(votes, vote => vote.ChecksIndex >= service.CheckChange.Value);
+            return LoginResult.Combine(service.Name, [.. Voters(current, service.Name).Select(vote => vote.Result)]);
+        }
     }
 
     /// <summary>Returns null while too few replicas know the address. Ties are decided as in <see cref="IsOut"/>.</summary>

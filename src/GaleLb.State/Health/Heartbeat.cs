@@ -27,7 +27,8 @@ public sealed record Heartbeat(
     public bool IsCheck { get; init; }
 
     /// <summary>
-    /// Of a defined node: failing services that the replica reaches on none of their nodes, so that the fault may be its own.
+    /// Of a defined node: services whose result may be the replica's own fault. It reaches none of their nodes, or it has not reached this
+    /// one since it was cut off from the cluster.
     /// </summary>
     public ImmutableArray<string> Unreached { get; init; } = [];
 
@@ -48,6 +49,9 @@ public sealed record Heartbeat(
 
     /// <summary>The services with a held change whose new check passes; null if the sender runs no such trials.</summary>
     public ImmutableArray<string>? PassedTrials { get; init; }
+
+    /// <summary>One item for each service whose check asks a database. Earlier releases send none.</summary>
+    public ImmutableArray<LoginResult> Logins { get; init; } = [];
 
     /// <summary>Null if the node has no second address.</summary>
     public SecondReport? Second { get; init; }

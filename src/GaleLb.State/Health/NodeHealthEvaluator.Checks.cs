@@ -71,6 +71,15 @@ public sealed partial class NodeHealthEvaluator
             record.Phase == NodePhase.Routable && (record.Passes(service) || record.DrainRequests.Contains(service));
     }
 
+    /// <summary>A result for a change that this leader does not know yet may be that of another check, and stays as it is.</summary>
+    private Heartbeat WithKeptVerdicts(Heartbeat heartbeat, NodeRecord node, TimeSpan now)
+    {
+        return heartbeat.ChecksIndex > _state.AppliedIndex.Value ? heartbeat : new KeptVerdicts(_state, LastOf).Apply(heartbeat, node);
+
+        Heartbeat? LastOf(NodeRecord other) =>
+            _trackers[other.Name].Find(other.Instance) is { } process && !IsSilent(process, now) ? process.Last : null;
+    }
+
     private bool MayBeOfPendingCheck(Heartbeat result, ServiceRecord service)
     {
         if (!service.IsHeld)

@@ -106,6 +106,8 @@ public sealed partial class NodeHealthEvaluator
         NodeInstance? process = tracker.FindOrAdd(heartbeat.Description.Instance, at);
         if (process is null)
             return;
+        if (!heartbeat.Logins.IsEmpty)
+            heartbeat = heartbeat with { Logins = ImmutableArray.CreateRange(heartbeat.Logins, (l, t) => l.Shift(t), order ?? at) };
         if (defined is not null)
         {
             order = process.Votes.Take(via ?? "", heartbeat, at, order ?? at);
@@ -118,6 +120,8 @@ public sealed partial class NodeHealthEvaluator
             heartbeat = combined;
         }
 
+        if (!heartbeat.Logins.IsEmpty && tracker.Record is { } known)
+            heartbeat = WithKeptVerdicts(heartbeat, known, at);
         if (tracker.Record is { InRing: true } record && record.Instance == heartbeat.Description.Instance)
             _loadShares.Observe(heartbeat);
         bool isNew = process.Hear(heartbeat, at, order ?? at, via, Interval, Timeout, tracker.Record is { InRing: true, IsSuspect: false });

@@ -64,6 +64,9 @@ public sealed record ServiceCheck
 
     public bool IsSql => Type is CheckType.MySql or CheckType.PostgreSql;
 
+    /// <summary>Whether it logs in at a database, or may do so by a dialogue.</summary>
+    public bool MayLogIn => IsSql || (Type is CheckType.Tcp or CheckType.Tls && Send.Length + Steps.Length > 0);
+
     public bool BeginsWithTls => Type is CheckType.Https or CheckType.Tls;
 
     public bool UsesTls => BeginsWithTls || Tls;

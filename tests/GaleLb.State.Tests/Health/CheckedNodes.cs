@@ -44,6 +44,9 @@ internal sealed class CheckedNodes
     /// <summary>The replicas whose check of "web" fails at second addresses.</summary>
     public string[] FailAtSecond { get; set; } = [];
 
+    /// <summary>What all replicas find on the database of a node.</summary>
+    public Func<string, ImmutableArray<LoginResult>> Logins { get; set; } = _ => [];
+
     public void Run(double seconds)
     {
         for (int step = 0; step < seconds * 10; step++)
@@ -65,6 +68,7 @@ internal sealed class CheckedNodes
         return new Heartbeat(node.Name, node.Definition!.Describe(node.Instance), ServingStatus.Serving, failing, $"seen by {replica}")
         {
             IsCheck = true,
+            Logins = Logins(node.Name),
             Second = node.SecondPlace is { } second ? new(second.Address, FailAtSecond.Contains(replica) ? ["web"] : []) : null,
             ChecksIndex = Simulation.State.Services.Values.Where(s => Finds(replica, node.Name, s.Name) == Finding.Nothing)
                 .Select(s => s.CheckChange.Value - 1).Append(Simulation.State.FindChecksIndex().Value).Min(),

@@ -164,6 +164,7 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
     public ImmutableArray<string> NotServing { get; set; } = [];
     public ImmutableArray<string> Draining { get; set; } = [];
     public ImmutableArray<string>? PassedTrials { get; set; }
+    public ImmutableArray<LoginResult> Logins { get; set; } = [];
     public uint? Load { get; set; }
 
     public SecondReport? Second { get; set; }
@@ -181,5 +182,5 @@ internal sealed class SimulatedNode(string name, ulong instance, IPAddress addre
             Name,
             new NodeDescription(Instance, Address, Port, Weight, NodeDescription.Canonical(Services)) { MaxConnections = MaxConnections },
             Status, NodeDescription.Canonical(NotServing), "")
-        { Load = Load, Draining = Draining, PassedTrials = PassedTrials, Second = Second };
+        { Load = Load, Draining = Draining, PassedTrials = PassedTrials, Second = Second, Logins = Logins };
 }

@@ -1,0 +1,101 @@
+using GaleLb.State.Health;
+
+namespace GaleLb.State.Tests.Health;
+
+/// <summary>Databases that turn the check away, as gale-node and several replicas report them.</summary>
+public sealed class KeptVerdictsTests
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    [Theory]
+    [InlineData(ServingStatus.NotServing, "n1 n2")]
+    [InlineData(ServingStatus.Leaving, "n2")]
+    public void Observe_NodeHasNoVerdictOfItsOwn_KeepsThatOfTheClusterUnlessItLeaves(ServingStatus status, string ring)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+
+        (simulation["n1"].Status, simulation["n1"].Logins) = (status, [Read("full")!]);
+
+        string.Join(' ', simulation.Run(20).Ring("web")).Should().Be(ring);
+    }
+
+    [Fact]
+    public void Observe_NodeWithAKeptVerdictRegisters_GetsNoConnections()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(1);
+
+        simulation.Add("n2", "10.0.0.2").Logins = [Read("full")!];
+
+        simulation.Run(20).Ring("web").Should().Equal("n1");
+    }
+
+    [Fact]
+    public void Observe_OnlyASilentNodeHasPassed_ARefusedOneStays()
+    {
+        HealthSimulation simulation = new HealthSimulation(new() { MinRoutable = 2 }).AddRoutable(2);
+        simulation["n2"].Logins = [Read("passed")!];
+        simulation.Run(2)["n2"].Silent = true;
+
+        simulation.Run(6)["n1"].Logins = [new("web", LoginOutcome.Refused) { BlockedAt = -60 * Second }];
+
+        simulation.Run(3).Ring("web").Should().Contain("n1");
+    }
+
+    [Theory]
+    [InlineData("full full full", LoginOutcome.Full, false)]
+    [InlineData("full full passed", LoginOutcome.Passed, false)]
+    [InlineData("full full failed", LoginOutcome.Full, false)]
+    [InlineData("full failed", LoginOutcome.Full, false)]
+    [InlineData("full failed failed", LoginOutcome.Failed, false)]
+    [InlineData("full old old", LoginOutcome.Failed, false)]
+    [InlineData("full full standby", LoginOutcome.Full, true)]
+    [InlineData("full full once-standby", LoginOutcome.Full, false)]
+    public void Combine_ReplicasDiffer_OneThatGetsInKnowsMore(string votes, LoginOutcome outcome, bool hasWrongRole)
+    {
+        LoginResult combined = Combine(votes);
+
+        (combined.Outcome, combined.HasWrongRole).Should().Be((outcome, hasWrongRole));
+    }
+
+    [Theory]
+    [InlineData("promoted promoted passed", true)]
+    [InlineData("promoted passed", true)]
+    [InlineData("promoted passed passed", false)]
+    public void Combine_Promotion_NeedsHalfOfTheReplicas(string votes, bool counts) =>
+        Combine(votes).WrongRoleAt.HasValue.Should().Be(counts);
+
+    [Fact]
+    public void Observe_AllReplicasWereRestartedBesideAFullServer_ItStays()
+    {
+        CheckedNodes nodes = new(ClusterState.StateVersionMax, 2, Cluster.Web)
+        {
+            Finds = (_, node, _) => node == "n1" ? Finding.Refused : Finding.Passes,
+            Logins = node => node == "n1" ? [Read("full")!] : [],
+        };
+
+        nodes.Run(12);
+
+        nodes.Simulation.Ring("web").Should().Equal("n1", "n2");
+    }
+
+    private static LoginResult Combine(string votes) => LoginResult.Combine(
+        "web",
+        [
+            .. votes.Split(' ').Select(vote => new SimulatedNode("n1", 1, System.Net.IPAddress.Loopback)
+            {
+                Logins = Read(vote) is { } login ? [login] : [],
+            }.Heartbeat()),
+        ])!;
+
+    /// <summary>Returns null for a replica of an earlier release.</summary>
+    private static LoginResult? Read(string word) => word switch
+    {
+        "full" => new("web", LoginOutcome.Full) { BlockedAt = -5 * Second, PassedAt = -6 * Second },
+        "passed" => new("web", LoginOutcome.Passed) { PassedAt = -Second },
+        "promoted" => new("web", LoginOutcome.Passed) { PassedAt = -Second, WrongRoleAt = -2 * Second },
+        "standby" => new("web", LoginOutcome.WrongRole) { WrongRoleAt = -Second },
+        "once-standby" => new("web", LoginOutcome.Refused) { BlockedAt = -50 * Second, WrongRoleAt = -51 * Second },
+        "failed" => new("web", LoginOutcome.Failed),
+        _ => null,
+    };
+}
