@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.State.Health;
 
 namespace GaleLb.Checks;
 
@@ -24,7 +25,11 @@ public readonly record struct CheckResult(CheckOutcome Outcome, string Detail)
     /// <summary>Whether the node has refused the TCP connection, so that no server has seen the check.</summary>
     public bool IsRefusal { get; init; }
 
-    internal static CheckResult Failed(string detail) => new(CheckOutcome.Failed, detail);
+    /// <summary>Of a check that has not passed: what a database has answered.</summary>
+    public LoginOutcome Login { get; init; }
+
+    internal static CheckResult Failed(string detail, LoginOutcome login = LoginOutcome.Failed) =>
+        new(CheckOutcome.Failed, detail) { Login = login };
 
     /// <summary>The server has sent nothing until the timeout. Without a connection, nothing shows that its machine is alive.</summary>
     internal static CheckResult Late(IPEndPoint target, bool isUdp) => isUdp

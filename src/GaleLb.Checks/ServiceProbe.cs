@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using GaleLb.Checks.Protocols;
+using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Checks;
@@ -44,12 +45,13 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         catch (CheckSecretException error)
         {
             // That says nothing about the node, so other replicas decide.
-            return new CheckResult(CheckOutcome.Unreached, error.Message);
+            CheckResult unknown = new(CheckOutcome.Unreached, error.Message);
+            return target.Check.MayLogIn ? await VerifyAsync(unknown with { Login = LoginOutcome.Refused }) : unknown;
         }
 
         bool isMySql = target.Check.Type == CheckType.MySql;
         if (isMySql && _logins.FindWithheld(target, credentials) is { } withheld)
-            return withheld;
+            return withheld.Login == LoginOutcome.Refused ? await VerifyAsync(withheld) : withheld;
         Socket? socket = ProbeSocket.Create(target.EndPoint.AddressFamily, target.UsesUdp);
         try
         {
@@ -64,6 +66,11 @@ public sealed class ServiceProbe(CheckSecrets secrets, TimeProvider time)
         {
             socket?.Dispose();
         }
+
+        // A check that does not try to log in keeps the verdict only while the server accepts connections.
+        async Task<CheckResult> VerifyAsync(CheckResult refusal) => await ConnectAsync(target.EndPoint, Own, timeout) == CheckResult.Passed
+            ? refusal
+            : refusal with { Login = LoginOutcome.Failed };
     }
 
     /// <summary>Runs a check by UDP, and returns the address from which the answer comes, whatever it says; null without one.</summary>

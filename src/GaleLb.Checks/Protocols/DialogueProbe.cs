@@ -74,7 +74,8 @@ internal static class DialogueProbe
         }
 
         string answer = step.IsHex ? connection.Text.Hex(connection.Received) : connection.Text.Quote(connection.Received);
-        return CheckResult.Failed($"{target.EndPoint} answered {answer}; {expected}");
+        return CheckResult.Failed(
+            $"{target.EndPoint} answered {answer}; {expected}", DatabaseAnswers.OfDialogue(step.Text, connection.Received));
     }
 
     private static byte[] BytesOf(CheckStep step, Credentials credentials)

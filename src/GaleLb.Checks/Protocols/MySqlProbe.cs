@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Checks.Protocols;
@@ -32,6 +33,9 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
 
     private byte _sequence;
 
+    /// <summary>What a failure would mean now.</summary>
+    private LoginOutcome _failure;
+
     public async Task<CheckResult> RunAsync()
     {
         // The server never gets the password as a text. What looks like a piece of it is a word of the server.
@@ -55,7 +59,7 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
         }
         catch (InvalidDataException error)
         {
-            return CheckResult.Failed($"{target.EndPoint} {progress.Obstacle ?? error.Message}");
+            return CheckResult.Failed($"{target.EndPoint} {progress.Obstacle ?? error.Message}", _failure);
         }
     }
 
@@ -144,6 +148,7 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
                 rows.Add(ValuesOf(packet));
         }
 
+        _failure = LoginOutcome.WrongRole;
         rows.Verify();
     }
 
@@ -194,6 +199,7 @@ internal sealed class MySqlProbe(ProbeTarget target, Credentials credentials, Pr
         // '#' and an SQL state of five characters may precede the text.
         byte[] text = message is [(byte)'#', _, _, _, _, _, .. var rest] ? rest : message;
         int code = low | (high << 8);
+        _failure = DatabaseAnswers.OfMySql(code, isGreeting: _sequence == 1);
         progress.IsCounted &= CountedErrors.Contains(code);
         throw new InvalidDataException($"answered with error {code}, {connection.Text.Quote(text)}");
     }

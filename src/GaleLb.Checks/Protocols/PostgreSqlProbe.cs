@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Checks.Protocols;
@@ -24,6 +25,13 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
     private readonly ServiceCheck _check = target.Check;
     private byte[] _cancelKey = [];
     private string? _queryError;
+
+    /// <summary>What a failure would mean now.</summary>
+    private LoginOutcome _failure;
+    private bool _isLoggedIn;
+
+    /// <summary>Begins the reason if the server refuses the password.</summary>
+    private string _advice = "";
 
     /// <summary>What another connection must send to end the query; null if none is running.</summary>
     public byte[]? CancelRequest { get; private set; }
@@ -54,7 +62,8 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
         }
         catch (InvalidDataException error)
         {
-            return CheckResult.Failed($"{target.EndPoint} {_queryError ?? error.Message}");
+            string advice = _failure == LoginOutcome.Refused && !_isLoggedIn ? _advice : "";
+            return CheckResult.Failed($"{target.EndPoint} {advice}{_queryError ?? error.Message}", _failure);
         }
     }
 
@@ -92,6 +101,7 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
         // The server looks for the database and a free connection only now.
         while (await ReadAsync() is (not Ready, _) message)
             _cancelKey = message.Type == CancelKey ? message.Body : throw Unexpected(message);
+        _isLoggedIn = true;
     }
 
     private Task ProveAsync(int method, byte[] data)
@@ -99,9 +109,9 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
         switch (method)
         {
             case Cleartext or Md5 or Sasl when credentials.Password.Length == 0:
-                throw new InvalidDataException("asks for a password; password_file, or login = false, was expected in the check");
+                throw Refusal("asks for a password; password_file, or login = false, was expected in the check");
             case Cleartext when !_check.Tls:
-                throw new InvalidDataException("asks for the password in the clear, which the check sends only with tls = true");
+                throw Refusal("asks for the password in the clear, which the check sends only with tls = true");
             case Cleartext:
                 connection.Text.Hide(credentials.Password);
                 return SendAsync(Password, Bytes($"{credentials.Password}\0"));
@@ -112,12 +122,15 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
             case Sasl when TextsOf(data).Contains(ScramLogin.Name, StringComparer.Ordinal):
                 return ProveByScramAsync();
             default:
-                throw new InvalidDataException("asks for another login method than scram-sha-256, md5 and password");
+                throw Refusal("asks for another login method than scram-sha-256, md5 and password");
         }
     }
 
     private async Task ProveByScramAsync()
     {
+        // The programs have no tables of Unicode, so they cannot normalize it.
+        if (!Ascii.IsValid(credentials.Password))
+            _advice = "may need the password after SASLprep, which the check does not apply; use ASCII or Unicode's form NFKC. It ";
         ScramLogin scram = new(credentials.Password);
         await SendAsync(Password, [.. Bytes($"{ScramLogin.Name}\0"), .. Bytes(scram.First.Length), .. Bytes(scram.First)]);
         (string answer, string confirmation) = await scram.ProveAsync(await ReadStepAsync(SaslContinue), connection.Timeout);
@@ -135,6 +148,7 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
         await LogOutAsync();
         if (_queryError is not null)
             throw new InvalidDataException(_queryError);
+        _failure = LoginOutcome.WrongRole;
         rows.Verify();
     }
 
@@ -148,7 +162,7 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
             if (message.Type == Row)
                 rows.Add(ValuesOf(message.Body) ?? throw Unexpected(message));
             else if (message.Type == Error)
-                _queryError = DescribeError(message.Body);
+                _queryError = TakeError(message.Body);
             else if (message.Type is not (Columns or Complete or EmptyQuery))
                 throw Unexpected(message);
         }
@@ -217,12 +231,23 @@ internal sealed class PostgreSqlProbe(ProbeTarget target, Credentials credential
             $"answered {connection.Text.Quote(connection.Received)}; a message of PostgreSQL of at most 64 KiB was expected");
 
     private InvalidDataException Unexpected((char Type, byte[] Body) message) => new(message.Type == Error
-        ? DescribeError(message.Body)
+        ? TakeError(message.Body)
         : $"answered {connection.Text.Quote([(byte)message.Type, .. message.Body])}; another message of PostgreSQL was expected");
 
-    /// <summary>Each field of an error begins with a letter. That of the message is M.</summary>
-    private string DescribeError(byte[] body) =>
-        $"answered with the error {connection.Text.Quote(Bytes(TextsOf(body).FirstOrDefault(text => text.StartsWith('M'), "M")[1..]))}";
+    private InvalidDataException Refusal(string reason)
+    {
+        _failure = LoginOutcome.Refused;
+        return new InvalidDataException(reason);
+    }
+
+    /// <summary>Returns the description of an error. Each of its fields begins with a letter: M is the message, and C the code.</summary>
+    private string TakeError(byte[] body)
+    {
+        _failure = DatabaseAnswers.OfPostgreSql(Field('C'), Field('M'), isLogin: !_isLoggedIn);
+        return $"answered with the error {connection.Text.Quote(Bytes(Field('M')))}";
+
+        string Field(char letter) => TextsOf(body).FirstOrDefault(text => text.StartsWith(letter), $"{letter}")[1..];
+    }
 
     private static string[] TextsOf(byte[] body) => Encoding.UTF8.GetString(body).Split('\0');
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Checks;
 using GaleLb.Node.Tests.Support;
+using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Node.Tests.Checks;
@@ -39,6 +40,24 @@ public sealed class DialogueProbeTests : IDisposable
 
         (await _server.Result).Should().Be(CheckResult.Passed);
         (await _server.ReadAsync()).Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("+OK", "-ERR max number of clients reached\r\n", LoginOutcome.Full)]
+    [InlineData("+OK", "-WRONGPASS invalid username-password pair\r\n", LoginOutcome.Refused)]
+    [InlineData("role:master", "+OK\r\n-NOPERM no permissions\r\n", LoginOutcome.Refused)]
+    [InlineData("role:master", "$9\r\n# Replication\r\nrole:slave\r\n", LoginOutcome.WrongRole)]
+    [InlineData("master", "*5\r\n$5\r\nslave\r\n", LoginOutcome.WrongRole)]
+    [InlineData("loading:0", "role:master\r\nloading:1\r\n", LoginOutcome.Failed)]
+    [InlineData("role:master", "-LOADING Redis is loading the dataset in memory\r\n", LoginOutcome.Failed)]
+    public async Task Run_OtherAnswerOfRedis_SaysWhetherTheServerWorks(string expect, string answer, LoginOutcome outcome)
+    {
+        await _server.BeginAsync(new ServiceCheck { Send = "ask\r\n", Expect = expect });
+        await _server.ReadAsync("\n");
+
+        CheckResult result = await _server.EndAsync(answer);
+
+        (result.Outcome, result.Login).Should().Be((CheckOutcome.Failed, outcome));
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using GaleLb.Checks;
 using GaleLb.Node.Tests.Support;
+using GaleLb.State.Health;
 using GaleLb.State.Services;
 using GaleLb.Testing;
 
@@ -73,6 +74,21 @@ public sealed class MySqlProbeTests : IDisposable
 
         (await _server.Result).Detail.Should().Be($"{_server.EndPoint} answered with error 1045, \"{shown ?? message}\"");
         (await _server.ReadAsync()).Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(1040, true, LoginOutcome.Full)]
+    [InlineData(1226, false, LoginOutcome.Full)]
+    [InlineData(1045, false, LoginOutcome.Refused)]
+    [InlineData(1130, true, LoginOutcome.Refused)]
+    [InlineData(1130, false, LoginOutcome.Failed)]
+    [InlineData(1047, false, LoginOutcome.Failed)]
+    public async Task Run_Error_SaysWhetherTheServerWorks(int code, bool isGreeting, LoginOutcome outcome)
+    {
+        await (isGreeting ? _server.BeginAsync(Login) : GreetAsync(Login, Native));
+        await _server.WriteAsync(Packet(Error(code), (byte)(isGreeting ? 0 : 2)));
+
+        (await _server.Result).Login.Should().Be(outcome);
     }
 
     /// <summary>The lengths are those with which MariaDB counts a wrong password, and no error of the handshake.</summary>
@@ -313,7 +329,8 @@ public sealed class MySqlProbeTests : IDisposable
 
         CheckResult result = await _server.EndAsync(Packet(Ok, 1));
 
-        result.Should().Be(detail.Length == 0 ? CheckResult.Passed : new(CheckOutcome.Failed, $"{_server.EndPoint} {detail}"));
+        CheckResult wrong = new(CheckOutcome.Failed, $"{_server.EndPoint} {detail}") { Login = LoginOutcome.WrongRole };
+        result.Should().Be(detail.Length == 0 ? CheckResult.Passed : wrong);
     }
 
     [Fact]

@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using GaleLb.Checks;
 using GaleLb.Node.Tests.Support;
+using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.Node.Tests.Checks;
@@ -89,6 +90,54 @@ public sealed class PostgreSqlProbeTests : IDisposable
         await StartAsync(Login, messages);
 
         await EndsWithAsync(detail);
+    }
+
+    [Theory]
+    [InlineData(LoginOutcome.Full, "EC53300\0Msorry, too many clients already\0\0")]
+    [InlineData(LoginOutcome.Full, Accepted, "EC53300\0Mremaining connection slots are reserved\0\0")]
+    [InlineData(LoginOutcome.Full, "EC08P01\0Mno more connections allowed (max_client_conn)\0\0")]
+    [InlineData(LoginOutcome.Full, Accepted, "ZI", "EC08P01\0Mcached error: sorry, too many clients already\0\0")]
+    [InlineData(LoginOutcome.Refused, "EC28P01\0Mwrong\0\0")]
+    [InlineData(LoginOutcome.Refused, "EC08P01\0MSASL authentication failed\0\0")]
+    [InlineData(LoginOutcome.Refused, Accepted, "EC42501\0Mno privilege\0\0")]
+    [InlineData(LoginOutcome.Refused, "R\0\0\0\a")]
+    [InlineData(LoginOutcome.WrongRole, Accepted, "ZI", "D\0\u0001\0\0\0\u0001t", "ZI")]
+    [InlineData(LoginOutcome.Failed, Accepted, "ZI", "EC42501\0Mno privilege\0\0", "ZI")]
+    [InlineData(LoginOutcome.Failed, "EC57P03\0Mtoo many clients, they say\0\0")]
+    [InlineData(LoginOutcome.Failed, "EC08P01\0Mclient_login_timeout (server down)\0\0")]
+    public async Task Run_Fails_SaysWhetherTheServerWorks(LoginOutcome outcome, params string[] messages)
+    {
+        await StartAsync(Login with { Query = "SELECT 1", Expect = "f" }, messages);
+
+        CheckResult result = await _server.EndAsync("");
+
+        (result.Outcome, result.Login).Should().Be((CheckOutcome.Failed, outcome));
+    }
+
+    [Theory]
+    [InlineData("pencil", "28P01", false)]
+    [InlineData("pen\u00a0cil", "28P01", true)]
+    [InlineData("pen\u00a0cil", "53300", false)]
+    public async Task Run_ScramIsRefused_NamesSaslPrepIfThatCanBeTheCause(string password, string code, bool isNamed)
+    {
+        _server.WriteSecret("db", password);
+        await StartAsync(Login, Scram, $"EC{code}\0Mno\0\0");
+
+        (await _server.EndAsync("")).Detail.Contains("SASLprep", StringComparison.Ordinal).Should().Be(isNamed);
+    }
+
+    [Fact]
+    public async Task Run_PasswordFileIsMissing_CountsAsARefusalWhileThePortIsOpen()
+    {
+        ProbeTarget target = new(Login with { PasswordFile = "missing" }, _server.EndPoint);
+        using LocalPort closed = new();
+
+        CheckResult open = await _server.Probe.RunAsync(target, CancellationToken.None);
+        CheckResult refused = await _server.Probe.RunAsync(
+            target with { EndPoint = new(target.EndPoint.Address, closed.Number) }, CancellationToken.None);
+
+        (open.Outcome, open.Login).Should().Be((CheckOutcome.Unreached, LoginOutcome.Refused));
+        (refused.Outcome, refused.Login).Should().Be((CheckOutcome.Unreached, LoginOutcome.Failed));
     }
 
     [Fact]

@@ -41,11 +41,19 @@ internal sealed class ProbedServer : IDisposable
         _accepted = new NetworkStream(await _listener.AcceptSocketAsync(), ownsSocket: true);
     }
 
-    /// <summary>Starts a check, and returns it with its connection; null if it has ended without one.</summary>
+    /// <summary>Starts a check, and returns it with its connection; null if it has ended without talking to the server.</summary>
     public async Task<(Task<CheckResult> Result, Socket? Accepted)> TryAsync(ServiceCheck check, CancellationToken timeout)
     {
         Task<CheckResult> result = Probe.RunAsync(new ProbeTarget(check, EndPoint) { AsksByTcp = true }, timeout);
-        return (result, result.IsCompleted ? null : await _listener.AcceptSocketAsync(CancellationToken.None));
+        using CancellationTokenSource ended = new();
+        Task<Socket> accepted = _listener.AcceptSocketAsync(ended.Token).AsTask();
+        await Task.WhenAny(result, accepted);
+        await ended.CancelAsync();
+        await ((Task)accepted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A busy machine can complete the handshake of a connection that the server should not see.
+        if (result.IsCompleted && accepted.IsCompletedSuccessfully)
+            (await accepted).Dispose();
+        return (result, result.IsCompleted ? null : await accepted);
     }
 
     /// <summary>Accepts a further connection of a check.</summary>
