@@ -2,6 +2,7 @@ using System.Net;
 using System.Threading.Channels;
 using GaleLb.Configuration;
 using GaleLb.Configuration.Options;
+using GaleLb.Executable;
 using GaleLb.Node.Checks;
 using GaleLb.Node.Faults;
 using GaleLb.Node.Forwarding;
@@ -187,9 +188,14 @@ internal sealed class NodeAgent(
             else
                 TakeFailure(replica, $"{replica}: {cause}");
 
-            HeartbeatRequest Form(Beat beat) => identity.Form(
-                beat, _load.Read(), faults.Take(isNewStream: beat.Sequence == 1),
-                trials.Read(), second.Latest);
+            HeartbeatRequest Form(Beat beat)
+            {
+                HeartbeatRequest request = identity.Form(
+                    beat, _load.Read(), faults.Take(isNewStream: beat.Sequence == 1), trials.Read(), second.Latest);
+                // A service for which the host is not configured must not keep its verdict.
+                request.Logins.AddRange(checks.LoginsFor(beat.Report).ExceptBy(_unheld, one => one.Service).Select(LoginMessages.Write));
+                return request;
+            }
 
             Task<GetConfigResponse> AskConfigAsync(CancellationToken cancellationToken) => time.CallAsync(
                 _connectTimeout * 2,

@@ -71,6 +71,9 @@ internal sealed class ConsecutiveFailures(int fall, Action<string> pending)
             : new ServiceReport(ServingStatus.Serving, counted, result.Detail) { Draining = draining };
     }
 
+    /// <summary>Whether a service has passed a check, and does not count as failed since.</summary>
+    public bool IsPassing(string service) => _failures.GetValueOrDefault(service, fall) < fall;
+
     /// <summary>Forgets the results of all other services, whose checks have changed. Their next failure counts at once.</summary>
     public void Keep(IEnumerable<string> services)
     {

@@ -6,6 +6,7 @@ using GaleLb.DataPlane;
 using GaleLb.Node.Forwarding;
 using GaleLb.Node.Heartbeats;
 using GaleLb.Rpc.V1;
+using LoginResult = GaleLb.State.Health.LoginResult;
 
 namespace GaleLb.Node.Checks;
 
@@ -20,6 +21,8 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
 {
     // Kept when the ports change, so that services that are still checked in the same way keep their counts.
     private readonly ConsecutiveFailures _failures = new(options.HealthCheck.Fall, log);
+    private readonly DatabaseLogins _logins = new(options.HealthCheck);
+    private readonly long _startedAt = time.GetTimestamp();
     private readonly CheckSecrets _secrets = new(options.Security.SecretsDirectory);
     private readonly ServerAdvice _advice = new(options, Listeners.Read, time);
     private ImmutableArray<PortTarget> _ports;
@@ -30,6 +33,18 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
 
     /// <summary>The last result of the check that <see cref="UseAsync"/> has started.</summary>
     public ServiceReport Latest => _running!.Latest;
+
+    public TimeSpan Now => time.GetElapsedTime(_startedAt);
+
+    /// <summary>
+    /// Returns the results of database checks for a heartbeat with this report. Reports follow only changes, but each check has new times.
+    /// </summary>
+    public IEnumerable<LoginResult> LoginsFor(ServiceReport report)
+    {
+        ImmutableArray<LoginResult> latest = _logins.Latest;
+        TimeSpan now = Now;
+        return (report.IsAlike(report with { Logins = latest }) ? latest : report.Logins).Select(login => login.Shift(-now));
+    }
 
     /// <summary>Starts the check for these services, unless it is already running, and waits for its first round.</summary>
     /// <param name="own">The node's own address.</param>
@@ -47,7 +62,12 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         {
             await DisposeAsync();
             if (!_ports.IsDefault && !ports.SequenceEqual(_ports))
-                _failures.Keep(ports.Intersect(_ports).Select(port => port.Service));
+            {
+                string[] unchanged = [.. ports.Intersect(_ports).Select(port => port.Service)];
+                _failures.Keep(unchanged);
+                _logins.Keep(unchanged);
+            }
+
             (_ports, _newPorts, _own, _proxyPorts) = (ports, newPorts, addresses, proxyPorts);
             _running = Start(settings);
         }
@@ -85,8 +105,17 @@ internal sealed class NodeChecks(NodeOptions options, TimeProvider time, Action<
         };
         return new Running(withNewPorts, settings, time, Count, changed);
 
-        ServiceReport Count(ServiceReport result) =>
-            withNewPorts.AddRefusals(_failures.Count(result, services)) with { Warning = _advice.Find(passes: result.Detail.Length == 0) };
+        ServiceReport Count(ServiceReport result)
+        {
+            ServiceReport counted = _failures.Count(_logins.Take(result, services, _failures.IsPassing, Now), services);
+            return withNewPorts.AddRefusals(counted) with
+            {
+                Answers = [],
+                // A service whose new port refuses must not keep its verdict.
+                Logins = [.. _logins.Latest.ExceptBy(withNewPorts.Closed.Select(port => port.Service), login => login.Service)],
+                Warning = _advice.Find(passes: result.Detail.Length == 0),
+            };
+        }
     }
 
     private sealed class Running : IAsyncDisposable

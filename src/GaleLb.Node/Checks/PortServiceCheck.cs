@@ -21,12 +21,16 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Servi
         // Several services may use the same port in the same way.
         PortTarget[] ports = [.. targets.Select(Resolve).Distinct()];
         if (Slow is null)
-            return ReportOf(ports, await Task.WhenAll(ports.Select(port => probe.RunAsync(ProbeOf(port), cancellationToken))));
+        {
+            CheckResult[] all = await Task.WhenAll(ports.Select(port => probe.RunAsync(ProbeOf(port), cancellationToken)));
+            return ReportOf(ports, all) with { Answers = AnswersOf(ports, [.. all.Cast<CheckResult?>()]) };
+        }
 
         CheckResult?[] results = await Slow.RunAsync([.. ports.Select(ProbeOf)], cancellationToken);
         _last = [.. results.Zip(_last ?? results, (result, last) => result ?? last)];
         return ReportOf(ports, [.. _last.Select(result => result ?? CheckResult.Passed)]) with
         {
+            Answers = AnswersOf(ports, _last),
             Unfinished = ServicesAt([.. ports.Where((_, i) => results[i] is null)]),
             Awaited = ServicesAt([.. ports.Where((_, i) => _last[i] is null)]),
         };
@@ -42,6 +46,18 @@ internal sealed class PortServiceCheck(ImmutableArray<PortTarget> targets, Servi
         return failed.Count - draining.Count == ports.Length
             ? new ServiceReport(ServingStatus.NotServing, [], detail)
             : new ServiceReport(ServingStatus.Serving, ServicesAt(failed), detail) { Draining = ServicesAt(draining) };
+    }
+
+    private ImmutableArray<(string, CheckResult)> AnswersOf(PortTarget[] ports, CheckResult?[] results)
+    {
+        ImmutableArray<(string, CheckResult)> answers = [];
+        foreach (PortTarget target in targets.Where(target => target.Check.MayLogIn))
+        {
+            if (results[Array.IndexOf(ports, Resolve(target))] is { } result)
+                answers = answers.Add((target.Service, result));
+        }
+
+        return answers;
     }
 
     private ProbeTarget ProbeOf(PortTarget port) => new(port.Check, port.EndPoint)

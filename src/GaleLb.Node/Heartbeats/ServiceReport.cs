@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using GaleLb.Checks;
 using GaleLb.Rpc.V1;
+using LoginResult = GaleLb.State.Health.LoginResult;
 
 namespace GaleLb.Node.Heartbeats;
 
@@ -18,6 +20,12 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
 
     /// <summary>The services whose first check in this configuration still runs.</summary>
     public ImmutableArray<string> Awaited { get; init; } = [];
+
+    /// <summary>Before the results are counted: those of the checks that ask a database.</summary>
+    public ImmutableArray<(string Service, CheckResult Result)> Answers { get; init; } = [];
+
+    /// <summary>What these checks have found so far. The times are those of <see cref="Checks.NodeChecks.Now"/>.</summary>
+    public ImmutableArray<LoginResult> Logins { get; init; } = [];
 
     /// <summary>Names the services and checks that the report is for, as the cluster's configuration does.</summary>
     public ulong ChecksIndex { get; init; }
@@ -40,6 +48,11 @@ internal sealed record ServiceReport(ServingStatus Status, ImmutableArray<string
     public bool IsAlike(ServiceReport other) =>
         HasSameHealth(other) && (ChecksIndex, Warning, Awaited.IsEmpty) == (other.ChecksIndex, other.Warning, other.Awaited.IsEmpty);
 
+    private IEnumerable<(string, bool)> Blocked => Logins.Where(login => login.IsBlocked).Select(l => (l.Service, l.HasWrongRole));
+
     private bool HasSameHealth(ServiceReport other) =>
-        Status == other.Status && NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining);
+        Status == other.Status && HaveSameServices(other) && Blocked.SequenceEqual(other.Blocked);
+
+    private bool HaveSameServices(ServiceReport other) =>
+        NotServing.SequenceEqual(other.NotServing) && Draining.SequenceEqual(other.Draining);
 }
