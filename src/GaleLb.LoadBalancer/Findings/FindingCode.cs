@@ -16,6 +16,10 @@ internal static class FindingCode
     public const string TunnelSilent = "tunnel_silent";
     public const string MtuTooSmall = "mtu_too_small";
 
+    // From checks.
+    public const string ServerFull = "server_full";
+    public const string LoginRefused = "login_refused";
+
     // From gale-node.
     public const string NodeUnprepared = "node_unprepared";
     public const string WrongAnswerAddress = "wrong_answer_address";

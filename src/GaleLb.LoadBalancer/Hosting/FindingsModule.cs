@@ -21,6 +21,7 @@ internal sealed class FindingsModule : IAsyncDisposable
         _leader = new FindingLeader(
             () => Board.View, cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<FindingLeader>());
         cluster.PeerHandshake.Findings = () => Board.Report;
+        Board.Add(() => LoginFindings.Read(nodes.Observations.BlockedLogins));
         if (plane.DataPlane.Paths is not { } observer)
             return;
         Paths = new PathMonitor(

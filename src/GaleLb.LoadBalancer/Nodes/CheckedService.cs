@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Checks;
+using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes;
@@ -10,6 +11,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
 {
     /// <summary>The number of results in a row like the last one.</summary>
     private int _inRow;
+    private CheckOutcome? _lastCounted;
 
     private readonly ServiceCheck _asked = check.WithoutFallback() with { IntervalMs = 0, Rise = 0, Fall = 0 };
 
@@ -55,6 +57,12 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>The last result; null before the first one.</summary>
     public CheckResult? Last { get; private set; }
 
+    /// <summary>Null unless the check asks a database.</summary>
+    public LoginHistory? Logins { get; private set; } = check.MayLogIn ? new(check.Fall, TimeSpan.FromMilliseconds(check.TimeoutMs)) : null;
+
+    /// <summary>Whether failures were discarded, and the node has not answered since.</summary>
+    public bool IsInDoubt { get; private set; }
+
     /// <summary>When the next check begins.</summary>
     public TimeSpan NextAt { get; set; }
 
@@ -67,14 +75,20 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public TimeSpan StartsUntil { get; set; }
 
     /// <summary>Continues with the results of an equal check.</summary>
-    public void Join(CheckedService equal) => (State, Last, NextAt, _inRow) = (equal.State, equal.Last, equal.NextAt, equal._inRow);
+    public void Join(CheckedService equal)
+    {
+        (State, Last, NextAt, _inRow, _lastCounted) = (equal.State, equal.Last, equal.NextAt, equal._inRow, equal._lastCounted);
+        Logins = equal.Logins is { } logins ? logins with { } : null;
+    }
 
     /// <param name="isStarting">See <see cref="StartsUntil"/>. An earlier failure then says nothing about the server.</param>
-    public void Take(CheckResult result, bool isStarting = false)
+    public void Take(CheckResult result, bool isStarting = false, TimeSpan now = default)
     {
-        CheckOutcome outcome = Counted(result);
-        _inRow = Last is { } last && Counted(last) == outcome ? _inRow + 1 : 1;
-        Last = result;
+        bool isKept = Logins?.Take(result, State == CheckOutcome.Passed, now) == true;
+        CheckOutcome outcome = isKept ? CheckOutcome.Passed : Counted(result);
+        _inRow = _lastCounted == outcome ? _inRow + 1 : 1;
+        (Last, _lastCounted) = (result, outcome);
+        IsInDoubt &= result.Outcome == CheckOutcome.Unreached && _inRow < Check.Fall;
         int needed = outcome switch
         {
             CheckOutcome.Passed => Check.Rise,
@@ -90,6 +104,22 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
             State = outcome;
         if (!result.IsRefusal)
             Fallback?.Note(result, State);
+    }
+
+    /// <summary>Forgets the failures so far, because this replica was cut off. An answer with the wrong role stays valid.</summary>
+    /// <param name="agreed">The state in the log; null if the service does not work there, and its failures stay.</param>
+    public void Discard(CheckOutcome? agreed)
+    {
+        bool hasFailures = State == CheckOutcome.Failed || _lastCounted == CheckOutcome.Failed;
+        if (agreed is not null && hasFailures && Last?.Login != LoginOutcome.WrongRole)
+            (State, _inRow, _lastCounted, IsInDoubt) = (agreed, 0, null, true);
+    }
+
+    /// <summary>The same for a new or changed check, which then has no result.</summary>
+    public void Restart()
+    {
+        if (State == CheckOutcome.Failed)
+            (State, _inRow, _lastCounted) = (null, 0, null);
     }
 
     private static CheckOutcome Counted(CheckResult result) =>

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Consensus;
 using GaleLb.Consensus.Wire;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.Rpc.V1;
@@ -32,6 +33,8 @@ internal sealed class HeartbeatRegistry(
     /// <summary>The processes with an unsent heartbeat, in turn: a replica that falls behind must not always skip the same.</summary>
     private readonly ConcurrentQueue<(string Node, ulong Instance)> _unsent = new();
 
+    public BlockedLogins BlockedLogins { get; } = new(machine, time);
+
     /// <summary>Records a valid heartbeat.</summary>
     /// <exception cref="RpcException">There are too many nodes already.</exception>
     public void Hear(Heartbeat heartbeat)
@@ -51,6 +54,7 @@ internal sealed class HeartbeatRegistry(
         if (!leads && before is not { Unsent: true })
             _unsent.Enqueue(key);
         _latest[key.Node] = key.Instance;
+        BlockedLogins.Take(heartbeat);
         if (leads)
             Note(key, health.Observe(heartbeat, TimeSpan.Zero, identity.Address));
     }
@@ -102,7 +106,7 @@ internal sealed class HeartbeatRegistry(
     /// Reads a heartbeat that a follower received. Returns the error if it is not valid here, although the follower accepted it; otherwise
     /// null.
     /// </summary>
-    private static string? Read(HeartbeatObservation observation, bool isWitness, out Heartbeat? heartbeat)
+    private string? Read(HeartbeatObservation observation, bool isWitness, out Heartbeat? heartbeat)
     {
         heartbeat = null;
         if (NameRules.CheckNode(observation.Node) is { } wrongName)
@@ -125,6 +129,7 @@ internal sealed class HeartbeatRegistry(
             ChecksIndex = observation.HasChecksIndex ? observation.ChecksIndex : null,
             PassedTrials = observation.RunsTrials ? [.. observation.PassedTrials] : null,
             Second = SecondAddresses.Read(observation.SecondAddress, observation.SecondNotServing),
+            Logins = LoginMessages.Read(observation.Logins, machine.State),
             IsCheck = observation.Check,
             Unreached = [.. observation.Unreached],
             Silent = [.. observation.Silent],

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Health;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using Microsoft.Extensions.Logging;
@@ -63,6 +64,7 @@ internal sealed partial class NodeChecker
     {
         try
         {
+            TimeSpan begun = Now;
             CheckResult result = isAllowed(target.EndPoint.Address)
                 ? await RunAsync(target)
                 : new(CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
@@ -71,7 +73,7 @@ internal sealed partial class NodeChecker
                 return;
             lock (_gate)
             {
-                if (Array.FindAll(services, service => TakeAtSecond(node, service, result)).Length > 0)
+                if (Array.FindAll(services, service => TakeAtSecond(node, service, result, begun)).Length > 0)
                     Report(node);
             }
         }
@@ -87,12 +89,17 @@ internal sealed partial class NodeChecker
     }
 
     /// <summary>Returns whether the state has changed. The first address alone decides about drains and fallbacks.</summary>
-    private bool TakeAtSecond(CheckedNode node, CheckedService service, CheckResult result)
+    private bool TakeAtSecond(CheckedNode node, CheckedService service, CheckResult result, TimeSpan begun)
     {
         bool fallsBack = result.IsRefusal && service.Check.HasFallback
             && node.Services.Any(first => first.Service == service.Service && first.Last is { IsRefusal: true });
         CheckOutcome? before = service.State;
-        service.Take(fallsBack || result.Outcome == CheckOutcome.Draining ? result with { Outcome = CheckOutcome.Passed } : result);
+        // A database that turns the check away has answered at this address.
+        bool isBlocked = result.Login is LoginOutcome.Full or LoginOutcome.Refused;
+        bool works = fallsBack || isBlocked || result.Outcome == CheckOutcome.Draining;
+        service.Take(works ? result with { Outcome = CheckOutcome.Passed } : result, now: Now);
+        if (WasCutOffSince(begun))
+            DiscardAtSecond(node, service);
         if (service.State is null)
             service.NextAt = Now + AwaitedInterval;
         if (before != service.State)

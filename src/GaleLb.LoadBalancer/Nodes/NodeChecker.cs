@@ -74,6 +74,7 @@ internal sealed partial class NodeChecker(
         lock (_gate)
         {
             Follow(state);
+            FollowContact();
             foreach (CheckedNode node in _nodes.Values)
             {
                 StartDue(node, stop);
@@ -129,6 +130,7 @@ internal sealed partial class NodeChecker(
     {
         try
         {
+            TimeSpan begun = Now;
             CheckResult result = new(
                 CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
             if (isAllowed(target.EndPoint.Address))
@@ -144,9 +146,9 @@ internal sealed partial class NodeChecker(
             }
 
             if (isRefused)
-                await Task.WhenAll(services.GroupBy(s => s.Check.FallbackPort).Select(same => FallBackAsync(same.Key, [.. same], result)));
+                await Task.WhenAll(services.GroupBy(s => s.Check.FallbackPort).Select(s => FallBackAsync(s.Key, [.. s], result, begun)));
             else
-                Finish(node, services, result with { IsRefusal = false }, handshake: null, stop);
+                Finish(node, services, result with { IsRefusal = false }, handshake: null, begun, stop);
         }
         catch (Exception error)
         {
@@ -156,16 +158,17 @@ internal sealed partial class NodeChecker(
                 Array.ForEach(services, service => service.IsRunning = false);
         }
 
-        async Task FallBackAsync(ushort port, CheckedService[] same, CheckResult refusal)
+        async Task FallBackAsync(ushort port, CheckedService[] same, CheckResult refusal, TimeSpan begun)
         {
             CheckResult? handshake = port == 0 ? null : await RunAsync(
                 new ProbeTarget(new ServiceCheck { TimeoutMs = target.Check.TimeoutMs }, new IPEndPoint(target.EndPoint.Address, port)));
-            Finish(node, same, refusal, handshake, stop);
+            Finish(node, same, refusal, handshake, begun, stop);
         }
     }
 
     /// <param name="handshake">The result at the fallback port of these services; null if none was tried.</param>
-    private void Finish(CheckedNode node, CheckedService[] services, CheckResult result, CheckResult? handshake, CancellationToken stop)
+    private void Finish(
+        CheckedNode node, CheckedService[] services, CheckResult result, CheckResult? handshake, TimeSpan begun, CancellationToken stop)
     {
         lock (_gate)
         {
@@ -174,11 +177,20 @@ internal sealed partial class NodeChecker(
             if (stop.IsCancellationRequested || ((handshake ?? result).Outcome != CheckOutcome.Passed && lag() > PauseTolerantClock.LagMax))
                 return;
             _reached = null;
-            CheckedService[] changed = Array.FindAll(services, service => Take(service, Judge(node.Record, service, result, handshake)));
+            CheckedService[] changed = Array.FindAll(services, Changes);
             foreach (IGrouping<CheckOutcome?, CheckedService> equal in changed.Where(s => !s.IsTrial).GroupBy(s => s.State))
                 LogChange(node.Record.Name, [.. equal], equal.First().Last!.Value);
             if (changed.Length > 0)
                 Report(node);
+        }
+
+        bool Changes(CheckedService service)
+        {
+            CheckOutcome? before = service.State;
+            Take(service, Judge(node.Record, service, result, handshake));
+            if (WasCutOffSince(begun))
+                Discard(node, service);
+            return before != service.State;
         }
     }
 
@@ -189,15 +201,17 @@ internal sealed partial class NodeChecker(
         NoteUseOfPort(service, result);
         if (!result.IsRefusal || service.Fallback is not { } fallback)
             return result;
-        // The log has no results of a new or changed check yet.
-        bool isPending = service.IsTrial || _followed.FindService(service.Service) is { Pending: not null, IsHeld: false };
-        CheckOutcome? agreed = isPending ? null : StateOf(node, service.Service);
+        CheckOutcome? agreed = IsPending(service) ? null : StateOf(node, service.Service);
         // Whether the port is unused shows only after the other nodes have had the time to answer this process.
         bool passesOnlyIfUnused = agreed == CheckOutcome.Draining || (agreed is null && handshake is null);
         if (check.PortOptional && passesOnlyIfUnused && service.Last is null)
             return result with { Outcome = CheckOutcome.Draining };
         return fallback.Judge(result, handshake, agreed, Now < _portInUseUntil.GetValueOrDefault(service.Service), Now);
     }
+
+    /// <summary>Whether the check is new or changed, so that the log has no results of it yet.</summary>
+    private bool IsPending(CheckedService service) =>
+        service.IsTrial || _followed.FindService(service.Service) is { Pending: not null, IsHeld: false };
 
     private void NoteUseOfPort(CheckedService service, CheckResult? result)
     {
@@ -211,17 +225,14 @@ internal sealed partial class NodeChecker(
         return await Probe(target, timeout.Token);
     }
 
-    /// <summary>Counts a result. Returns whether it has changed the state of the service on this node.</summary>
-    private bool Take(CheckedService service, CheckResult result)
+    private void Take(CheckedService service, CheckResult result)
     {
-        CheckOutcome? before = service.State;
         bool isStarting = Now < service.StartsUntil;
-        service.Take(result, isStarting);
+        service.Take(result, isStarting, Now);
         if (service.State == CheckOutcome.Passed)
             service.StartsUntil = TimeSpan.Zero;
         else if (service.IsAwaited || (isStarting && result.Outcome != CheckOutcome.Unreached))
             service.NextAt = Now + AwaitedInterval;
-        return before != service.State;
     }
 
     /// <summary>Writes one line for the services that share a check and have the same new state.</summary>
@@ -266,12 +277,13 @@ internal sealed partial class NodeChecker(
         {
             IsCheck = true,
             Second = ReportOfSecond(node),
+            Logins = [.. counted.Where(s => s is { Logins: not null, Last: not null }).Select(s => s.Logins!.Report(s.Service, Now))],
             PassedTrials = [.. node.Services.Where(s => s is { IsTrial: true, Last.Outcome: CheckOutcome.Passed }).Select(s => s.Service)],
             ChecksIndex = counted.Where(s => s.IsAwaited).Select(s => s.AwaitedBy - 1).Append(_checksIndex).Min(),
             ForwardsNothing = ForwardsNothing,
             Silent = [.. failing.Where(s => s.Last is null or { Outcome: CheckOutcome.Unreached }).Select(s => s.Service)],
             Draining = [.. failing.Where(s => s.State == CheckOutcome.Draining).Select(s => s.Service)],
-            Unreached = [.. failing.Select(s => s.Service).Where(service => !_reached!.Contains(service))],
+            Unreached = [.. failing.Select(s => s.Service).Where(service => !_reached!.Contains(service)), .. InDoubt(counted)],
         });
     }
 

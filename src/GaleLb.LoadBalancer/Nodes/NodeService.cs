@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.Rpc.V1;
@@ -115,6 +116,7 @@ internal sealed class NodeService(
         return new Heartbeat(request.Node, description, (State.Health.ServingStatus)request.Status, notServing, Cut(request.Detail))
         {
             Second = ReadSecond(request),
+            Logins = LoginMessages.Read(request.Logins, machine.State),
             Load = request.HasLoad ? request.Load : null,
             ChecksIndex = request.HasChecksIndex ? request.ChecksIndex : null,
             PassedTrials = request.Trials is { } trials ? [.. trials.Passed.Where(machine.State.Services.ContainsKey).Distinct()] : null,

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
+using GaleLb.Executable;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
@@ -173,6 +174,7 @@ internal sealed class ObservationForwarder(
         observation.Draining.AddRange(heard.Heartbeat.Draining);
         observation.Unreached.AddRange(heard.Heartbeat.Unreached);
         observation.Silent.AddRange(heard.Heartbeat.Silent);
+        observation.Logins.AddRange(heard.Heartbeat.Logins.Select(LoginMessages.Write));
         return observation;
     }
 

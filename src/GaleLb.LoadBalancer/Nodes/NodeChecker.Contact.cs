@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+using GaleLb.Checks;
+
+namespace GaleLb.LoadBalancer.Nodes;
+
+/// <content>Discards the failures that this replica sees while it is cut off from the cluster. Their cause is likely the same.</content>
+internal sealed partial class NodeChecker
+{
+    /// <summary>Since when this replica reaches a quorum; null while it does not.</summary>
+    private TimeSpan? _connectedAt = TimeSpan.Zero;
+
+    /// <summary>Whether this replica reaches a quorum of the members. It does during an election.</summary>
+    public Func<bool> ReachesQuorum { get; set; } = static () => true;
+
+    /// <summary>The services for which this replica has no vote.</summary>
+    private static IEnumerable<string> InDoubt(ImmutableArray<CheckedService> services) =>
+        services.Where(service => service.IsInDoubt).Select(service => service.Service);
+
+    private bool WasCutOffSince(TimeSpan begun) => !(_connectedAt <= begun);
+
+    private void FollowContact()
+    {
+        if (ReachesQuorum())
+        {
+            _connectedAt ??= Now;
+            return;
+        }
+
+        if (_connectedAt is null)
+            return;
+        _connectedAt = null;
+        // The outage began before this replica noticed it. A new report replaces the one that waits for the leader.
+        foreach (CheckedNode node in _nodes.Values)
+        {
+            foreach (CheckedService service in node.Services)
+                Discard(node, service);
+            foreach (CheckedService service in node.AtSecond)
+                DiscardAtSecond(node, service);
+            node.ReportAt = TimeSpan.Zero;
+        }
+    }
+
+    /// <summary>The log has no verdict for a new or changed check, so that begins again.</summary>
+    private void Discard(CheckedNode node, CheckedService service)
+    {
+        if (IsPending(service))
+            service.Restart();
+        else
+            service.Discard(StateOf(node.Record, service.Service));
+    }
+
+    private static void DiscardAtSecond(CheckedNode node, CheckedService service) =>
+        service.Discard(node.Record.SecondNotServing.Contains(service.Service) ? null : CheckOutcome.Passed);
+}

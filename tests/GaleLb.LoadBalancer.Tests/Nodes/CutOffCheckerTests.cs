@@ -1,0 +1,105 @@
+using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.Rpc.V1;
+using GaleLb.State.Health;
+using GaleLb.State.Log;
+using static GaleLb.LoadBalancer.Tests.Support.Databases;
+
+namespace GaleLb.LoadBalancer.Tests.Nodes;
+
+/// <summary>What a replica reports about static nodes during and after an outage of its network.</summary>
+public sealed class CutOffCheckerTests
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Outage_Ends_ItsFailuresTakeNoNodeDown(bool isSilent)
+    {
+        await using Databases db = await StartAsync(First, Primary, Primary, Primary);
+        await db.AnswerAsync(isSilent ? Silent : Stopped, Primary, Primary, seconds: 2);
+
+        db.Side.Checker.ReachesQuorum = () => false;
+        (await db.AnswerAsync(isSilent ? Silent : Stopped, Primary, Primary)).Should().Be("a");
+        db.Side.Checker.ReachesQuorum = () => true;
+
+        (await db.AnswerAsync(Silent, Primary, Primary, seconds: 2)).Should().Be("a");
+        (await db.AnswerAsync(Primary, Primary, Primary)).Should().Be("a");
+        db.Failures.Should().Be(0);
+    }
+
+    [Fact]
+    public async Task Outage_ServersDiedMeanwhile_TheyFailAfterIt()
+    {
+        await using Databases db = await StartAsync(Spread, Primary, Primary, Primary);
+        db.Side.Checker.ReachesQuorum = () => false;
+        await db.AnswerAsync(Silent, Silent, Silent);
+
+        db.Side.Checker.ReachesQuorum = () => true;
+        await db.AnswerAsync(Silent, Silent, Silent, seconds: 4);
+
+        db.Failures.Should().Be(3);
+    }
+
+    [Fact]
+    public async Task Outage_CheckBeganBeforeItsEnd_DoesNotCount()
+    {
+        await using Databases db = await StartAsync(
+            First with { HealthCheck = First.HealthCheck! with { Fall = 1 } }, Primary, Primary, Primary);
+        db.Side.Checker.ReachesQuorum = () => false;
+        await db.AnswerAsync(null, Primary, Primary, seconds: 2);
+        db.Side.Checker.ReachesQuorum = () => true;
+        await db.AnswerAsync(Primary, Primary, Primary, seconds: 0.2);
+
+        db.Unanswered.SetResult(Silent);
+        await db.Side.Time.UntilAsync(() => db.Side.Checker.FindLastResult("a", "db") == Silent);
+
+        (await db.AnswerAsync(Primary, Primary, Primary)).Should().Be("a");
+    }
+
+    [Fact]
+    public async Task Outage_WriterReportsTheWrongRole_ThatCounts()
+    {
+        await using Databases db = await StartAsync(First, Primary, Standby, Standby);
+        db.Side.Checker.ReachesQuorum = () => false;
+
+        await db.AnswerAsync(Standby, Primary, Standby);
+
+        db.Ring.Should().Be("b");
+    }
+
+    [Fact]
+    public async Task Outage_Begins_TheWaitingReportLosesItsFailuresAndItsVote()
+    {
+        await using Databases db = await StartAsync(Spread, Primary, Primary, Stopped);
+        db.Side.Replica.Role = RaftRole.Follower;
+        await db.AnswerAsync(Silent, Primary, Stopped, seconds: 4);
+
+        db.Side.Checker.ReachesQuorum = () => false;
+        await db.AnswerAsync(Silent, Primary, Stopped, seconds: 0.1);
+        Reports(db).Should().Equal("a passes without a vote", "b passes", "c fails");
+
+        db.Side.Checker.ReachesQuorum = () => true;
+        await db.AnswerAsync(Primary, Primary, Stopped, seconds: 2);
+        Reports(db).Should().Equal("a passes", "b passes", "c fails");
+    }
+
+    [Fact]
+    public async Task ReachesQuorum_OtherVotersAreNotHeard_IsFalse()
+    {
+        await using NodeSide side = new();
+        side.Checker.ReachesQuorum().Should().BeTrue();
+        side.AddMember(new MemberId(2), "10.98.2.2:9090");
+        side.AddMember(new MemberId(3), "10.98.2.3:9090");
+        side.Checker.ReachesQuorum().Should().BeFalse();
+
+        side.Meet(new Introduction { MemberId = 2, Address = "10.98.2.2:9090" });
+
+        side.Checker.ReachesQuorum().Should().BeTrue();
+    }
+
+    private static IEnumerable<string> Reports(Databases db) =>
+        db.Side.Observations.TakeUnsent(10).Select(heard => Describe(heard.Heartbeat)).Order(StringComparer.Ordinal);
+
+    private static string Describe(Heartbeat report) =>
+        $"{report.Node} {(report.NotServing.IsEmpty ? "passes" : "fails")}{(report.Unreached.IsEmpty ? "" : " without a vote")}";
+}
