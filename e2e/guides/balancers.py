@@ -6,6 +6,7 @@ import json
 import pathlib
 import re
 import socket
+import time
 from typing import Any
 
 from lab import OWN_VALUES, ROOT, Lab, Stuck, wait
@@ -128,6 +129,13 @@ class Gale(Balancer):
         """Returns the longest time that the check of a service needs to fail, plus a second for the replicas to agree."""
         check = self.service(port)["check"]
         return max(seconds(check["interval"]), seconds(check["timeout"])) * int(check["fall"]) + seconds(check["timeout"]) + 1
+
+    def wait_for_finding(self, code: str, server: str) -> None:
+        """Returns when the finding has lasted for longer than a failed check would need to take the server out."""
+        self.expected_findings.add(code)
+        wait(f"{server} has the finding {code}",
+             lambda: any((each["code"], each["node"]) == (code, server) for each in self.get("status")["findings"]))
+        time.sleep(3)
 
     def galectl(self, *command: str) -> str:
         return self.lab.on(self.machine(1), ROOT / "bin/galectl", *command)

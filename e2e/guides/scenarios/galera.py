@@ -1,5 +1,6 @@
 """MariaDB with Galera: the writer dies and returns, a balancer loses its link to the writer, and a replica is cut off from the others."""
 
+import contextlib
 import itertools
 import time
 import uuid
@@ -126,6 +127,19 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
         report.figure(f"{event}: writers afterwards", {name: ", ".join(servers) for name, servers in used.items()})
         report.figure(f"{event}: two had connections for, s", {name: two_writers(sides[name], began) for name in names})
         report.require(f"{event}: all replicas use {writer}", used[gale.name] == [writer])
+
+    held_since = lab.say("the writer is full")
+    with pymysql.connect(unix_socket=f"{lab.data}/db-1/socket", user="root") as operator, operator.cursor() as cursor:
+        cursor.execute("SET GLOBAL max_connections = 10")
+        with contextlib.ExitStack() as idle:
+            for _ in range(20):
+                with contextlib.suppress(pymysql.MySQLError):
+                    idle.enter_context(pymysql.connect(host=node(1), user="app", password="example-password"))
+            gale.wait_for_finding("server_full", "db-1")
+        cursor.execute("SET GLOBAL max_connections = 151")
+    report.require("the writer is full: its sessions go on", held.answers() == {"db-1"} and not held.times([FAILED], held_since))
+    for clients in itertools.chain(*sides.values()):
+        clients.wait_for("db-1")
 
     began = lab.say("the writer's machine dies")
     lab.power_off(1)

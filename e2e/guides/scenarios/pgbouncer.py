@@ -9,6 +9,7 @@ import json
 import re
 import signal
 import subprocess
+import time
 import urllib.request
 from typing import Any
 
@@ -159,6 +160,14 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
     report.require("slow checks do not overlap", sleepers[0] <= len(gale.machines) and sleepers[1] <= 1)
     noise = [line for log, size in sizes.items() for line in log.read_bytes()[size:].decode().splitlines() if "streaming WAL" not in line]
     report.require("\n          ".join(["the servers log nothing of these checks", *noise[:10]]), not noise)
+
+    lab.say("the password of the check expires on all servers")
+    ask(node(1), "ALTER USER galelb VALID UNTIL '2001-01-01'; SELECT 1")
+    for server in ("db-1", "db-3"):
+        gale.wait_for_finding("login_refused", server)
+    time.sleep(gale.time_to_notice(5100))
+    report.require("all servers stay in use", gale.addresses_in_use(5100) == set(map(node, SERVERS)))
+    ask(node(1), "ALTER USER galelb VALID UNTIL 'infinity'; SELECT 1")
 
     lab.say("wrong checks name their cause")
     for port, (target, check, cause) in enumerate(WRONG, 5200):

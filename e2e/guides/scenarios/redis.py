@@ -6,7 +6,7 @@ from typing import Any
 
 import redis
 from balancers import Gale, HAProxy
-from clients import Clients
+from clients import FAILED, Clients
 from lab import SERVERS, Lab, node, wait
 from report import Report
 from shared import SharedGale, compare
@@ -92,9 +92,15 @@ def run_quickly(lab: Lab, gale: Gale, report: Report) -> None:
     start(gale)
     writers = Clients(gale, write)
     writers.wait_for(node(1))
-    lab.say("the primary hands over, and keeps its connections")
-    ask(1, "FAILOVER", "TO", node(2), PORT)
-    writers.wait_for(node(2))
+    with redis.Redis(node(1), PORT, password=PASSWORD, single_connection_client=True) as operator:
+        began = lab.say("the primary is full")
+        operator.config_set("maxclients", 1)
+        gale.wait_for_finding("server_full", "redis-1")
+        report.require("its writers keep their connections", writers.answers() == {node(1)} and not writers.times([FAILED], began))
+        lab.say("it hands over, and keeps its connections")
+        operator.execute_command("FAILOVER", "TO", node(2), PORT)
+        writers.wait_for(node(2))
+        operator.config_set("maxclients", 100)
     report.require("all writers move to the new primary", primaries() == [2])
 
 
