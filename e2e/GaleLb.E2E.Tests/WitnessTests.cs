@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
@@ -45,6 +46,27 @@ public sealed class WitnessTests(WitnessFixture fixture) : ClusterTests(fixture)
 
                 await held.ShouldContinueAsync(copied);
             }
+        }
+    });
+
+    [RootFact]
+    public Task Balancer_IsTheOnlyOneLeft_TakesANewAddress() => ObserveAsync(async () =>
+    {
+        await WaitForBalancersAsync();
+        var address = Topology.Address(1, 60, AddressFamily.InterNetwork);
+        await Cluster.Replica(1).TerminateAsync();
+        // After this time, the other balancer has noticed that nobody sends it flows.
+        await Task.Delay(TimeSpan.FromSeconds(4));
+
+        await Cluster.Api(2).WriteAsync(
+            HttpMethod.Post, "/api/v1/services", new { name = "late", port = 81, addresses = new[] { $"{address}" } });
+        try
+        {
+            await Eventually.HoldsAsync("lb-2 has it", async () => (await Cluster.Api(2).HoldersAsync()).GetValueOrDefault(address) == 2);
+        }
+        finally
+        {
+            await Cluster.Api(2).WriteAsync(HttpMethod.Delete, "/api/v1/services/late");
         }
     });
 

@@ -10,8 +10,16 @@ namespace GaleLb.LoadBalancer.Copies;
 /// <summary>Inserts copies of other replicas' flows into this replica's kernel. Thread-safe.</summary>
 internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, TimeProvider time, ILogger<FlowReceiver> log)
 {
-    /// <summary>Every replica sends something each second. If nobody does for so long, this one is cut off.</summary>
+    /// <summary>Every replica sends something each second. If nobody does for so long, they are gone, or this one is cut off.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
+
+    /// <summary>A replica that has no leader for longer is not waiting for an election. It has lost the quorum.</summary>
+    private static readonly TimeSpan ElectionTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// A replica that can be reached replaces a stream that hangs within this time. If it sends nothing, it cannot connect to this one.
+    /// </summary>
+    private static readonly TimeSpan StreamPatience = 2 * FlowStream.AnswerTimeout;
 
     /// <summary>
     /// If a source address is neither in the log nor reported for so long, the copies of its connections only take up room.
@@ -27,19 +35,22 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     private readonly Lock _inserting = new();
     private readonly SourceClaims _claims = new(time);
 
-    /// <summary>The stream on which each replica's last message arrived.</summary>
-    private readonly Dictionary<MemberId, long> _lastStream = [];
+    /// <summary>On which stream each replica's last message arrived, and when.</summary>
+    private readonly Dictionary<MemberId, (long Stream, long At)> _lastMessage = [];
     private long _streamCount;
 
     /// <summary>When each source address was last reported or in the log.</summary>
     private readonly Dictionary<GaleAddress, long> _reported = [];
 
-    /// <summary>The replicas that have sent all their flows and copies since this one started, or was cut off.</summary>
+    /// <summary>The replicas that have sent all their flows and copies since this one started, or since all were silent.</summary>
     private readonly HashSet<MemberId> _complete = [];
 
     /// <summary>Those that have done so at least once.</summary>
     private readonly HashSet<MemberId> _everComplete = [];
     private long? _heardAt;
+
+    /// <summary>When this replica was first and last seen with a leader; null while it is cut off from the quorum.</summary>
+    private (long First, long Last)? _contact;
     private bool _hasAll;
     private long? _readySince;
     private bool _isReadyForDirect;
@@ -50,12 +61,15 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     /// <summary>Takes the flows of L2 and L3.</summary>
     public IDirectCopier? Direct { get; init; }
 
+    /// <summary>Returns whether this replica hears a leader, or leads a quorum.</summary>
+    public Func<bool> HasLeader { get; init; } = static () => false;
+
     /// <summary>Prolongs <see cref="Silence"/>, so that a replica stays ready through a stall that its leases outlast.</summary>
     public TimeSpan SilenceExtension { get; init; }
 
     /// <summary>
     /// Whether this replica has had the L4 flows of all others since it started, or was cut off. Before, connections would end if it took
-    /// over an address. That another one starts or fails changes nothing.
+    /// over an address. That others start or fail changes nothing, and with a leader it does not wait for those that send nothing.
     /// </summary>
     public bool HasAll
     {
@@ -87,12 +101,20 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
         }
     }
 
-    /// <summary>Whether all senders that can be reached have sent everything, and at least one has unless there is none.</summary>
+    /// <summary>
+    /// Whether all senders that can be reached have sent everything. If none has, this replica must have had a leader for so long that
+    /// they would have been heard.
+    /// </summary>
     private bool AreComplete(Func<PeerRecord, bool> isSender)
     {
         PeerRecord[] senders = [.. network.Directory.All.Where(isSender)];
-        bool isOneMissing = senders.Any(peer => network.IsAvailable(peer) && !_complete.Contains(peer.Id));
-        return senders.Length == 0 || (!isOneMissing && senders.Any(peer => _complete.Contains(peer.Id)));
+        TimeSpan connected = _contact is var (first, last) ? time.GetElapsedTime(first, last) : TimeSpan.Zero;
+        if (senders.Any(peer => network.IsAvailable(peer) && !_complete.Contains(peer.Id) && MaySend(peer.Id)))
+            return false;
+        return senders.Length == 0 || connected >= Silence || senders.Any(peer => _complete.Contains(peer.Id));
+
+        bool MaySend(MemberId peer) => connected < StreamPatience
+            || (_lastMessage.TryGetValue(peer, out (long Stream, long At) message) && time.GetElapsedTime(message.At) < StreamPatience);
     }
 
     /// <summary>Whether a replica has sent all its flows and copies since this process started.</summary>
@@ -111,20 +133,36 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
         lock (_gate)
         {
             bool isLate = answeredAt is { } answered && time.GetElapsedTime(answered) >= FlowStream.AnswerTimeout;
-            if (isLate && _lastStream[peer] != stream)
+            if (isLate && _lastMessage[peer].Stream != stream)
                 throw new TimeoutException("the message is late, and another stream of flows has replaced this one");
-            _lastStream[peer] = stream;
+            _lastMessage[peer] = (stream, time.GetTimestamp());
             NoticeSilence();
             _heardAt = time.GetTimestamp();
         }
     }
 
+    /// <summary>Returns whether this replica has kept its contact with the quorum since the last call, but for elections.</summary>
+    private bool FollowLeader()
+    {
+        bool hasLeader = HasLeader();
+        // A process that was paused may hear its leader again before it looks.
+        TimeSpan gapMax = hasLeader ? Silence + SilenceExtension : ElectionTime;
+        bool isKept = _contact is var (_, last) && time.GetElapsedTime(last) < gapMax;
+        if (!isKept)
+            _contact = null;
+        if (hasLeader)
+            _contact = (_contact?.First ?? time.GetTimestamp(), time.GetTimestamp());
+        return isKept;
+    }
+
     private void NoticeSilence()
     {
+        bool isConnected = FollowLeader();
         if (_heardAt is not { } last || time.GetElapsedTime(last) < Silence + SilenceExtension)
             return;
         _complete.Clear();
-        _hasAll = false;
+        // Beside a quorum, it is the others that are gone, and nobody serves clients better.
+        _hasAll &= isConnected;
         // Without a quorum nobody has a source address, and its connections wait for one.
         foreach (GaleAddress address in _reported.Keys.ToArray())
             _reported[address] = time.GetTimestamp();

@@ -89,6 +89,7 @@ internal sealed class AddressModule : IAsyncDisposable
             Copies = new FlowReceiver(nat, cluster.Network, time, logging.CreateLogger<FlowReceiver>())
             {
                 Direct = direct,
+                HasLeader = () => cluster.Replica.Status.LeaderContact,
                 SilenceExtension = plane.Options.FailoverTime.Extension,
             };
             _sender = new FlowSender(

@@ -19,14 +19,82 @@ public sealed class FlowReceiverTests : IAsyncDisposable
     private readonly ManualTime _time = new();
     private readonly Table _table;
     private readonly FlowReceiver _receiver;
+    private bool _hasLeader;
 
     public FlowReceiverTests()
     {
         _table = new Table(_time);
-        _receiver = new FlowReceiver(_table, _side.Network, _time, new ToldLogger<FlowReceiver>());
+        _receiver = new FlowReceiver(_table, _side.Network, _time, new ToldLogger<FlowReceiver>()) { HasLeader = () => _hasLeader };
     }
 
     public ValueTask DisposeAsync() => _side.DisposeAsync();
+
+    /// <summary>The third replica is a witness, which sends no flows.</summary>
+    [Fact]
+    public void HasAll_TheOnlyOtherBalancerIsLost_StaysTrueAlsoThroughElections()
+    {
+        MeetBalancer(isReachable: false).Pass();
+
+        Watch(seconds: 2, hasLeader: true).Should().AllBeEquivalentTo(true);
+        Watch(seconds: 1, hasLeader: false).Should().AllBeEquivalentTo(true);
+        Watch(seconds: 30, hasLeader: true).Should().AllBeEquivalentTo(true);
+        Watch(seconds: 1, hasLeader: false).Should().AllBeEquivalentTo(true);
+        Watch(seconds: 30, hasLeader: true).Should().AllBeEquivalentTo(true);
+    }
+
+    [Fact]
+    public void HasAll_CutOffFromTheQuorum_IsFalseUntilTheOtherBalancerHasSentItsFlows()
+    {
+        Sender other = MeetBalancer(isReachable: true);
+        other.Pass();
+        Watch(seconds: 1, hasLeader: true).Should().AllBeEquivalentTo(true);
+
+        Watch(seconds: 2, hasLeader: false)[^1].Should().BeFalse();
+        Watch(seconds: 30, hasLeader: false).Should().AllBeEquivalentTo(false);
+        Watch(seconds: 9, hasLeader: true).Should().AllBeEquivalentTo(false);
+        other.Pass();
+
+        _receiver.HasAll.Should().BeTrue();
+    }
+
+    [Fact]
+    public void HasAll_AfterAPauseOfThisProcess_IsFalseAlthoughItHasALeader()
+    {
+        MeetBalancer(isReachable: true).Pass();
+        Watch(seconds: 1, hasLeader: true).Should().AllBeEquivalentTo(true);
+
+        _time.Advance(TimeSpan.FromSeconds(3));
+
+        _receiver.HasAll.Should().BeFalse();
+    }
+
+    /// <summary>The other balancer has failed during the start or an outage of the network, or cannot connect to this one.</summary>
+    [Theory]
+    [InlineData(false, 3)]
+    [InlineData(true, 10)]
+    public void HasAll_TheOtherBalancerNeverSendsItsFlows_IsTrueAfterSomeTimeWithALeader(bool isReachable, int seconds)
+    {
+        MeetBalancer(isReachable);
+        Watch(seconds: 30, hasLeader: false).Should().AllBeEquivalentTo(false);
+
+        Watch(seconds, hasLeader: true).Should().AllBeEquivalentTo(false);
+
+        Watch(seconds: 30, hasLeader: true).Should().AllBeEquivalentTo(true);
+    }
+
+    [Fact]
+    public void HasAll_WhileALongPassArrives_IsFalse()
+    {
+        MeetBalancer(isReachable: true);
+        FlowReceiver.FlowIntake intake = _receiver.Begin(Other);
+        intake.Take(new FlowBatch { Begins = new FlowPass() });
+
+        for (int message = 0; message < 30; message++)
+        {
+            Watch(seconds: 1, hasLeader: true).Should().AllBeEquivalentTo(false);
+            intake.Take(new FlowBatch());
+        }
+    }
 
     /// <summary>After an outage, TCP still delivers the last message of a stream that the sender has closed.</summary>
     [Theory]
@@ -195,6 +263,29 @@ public sealed class FlowReceiverTests : IAsyncDisposable
     private void Advance(int seconds) => _time.Advance(TimeSpan.FromSeconds(seconds));
 
     /// <summary>Opens a stream with a first message that names no source address.</summary>
+    private Sender MeetBalancer(bool isReachable)
+    {
+        _side.Time.Advance(TimeSpan.FromSeconds(1));
+        _side.Meet(new Introduction { MemberId = Other.Value, Address = "10.98.2.2:9090", TakesFlows = true });
+        if (!isReachable)
+            _side.Network.Lost("10.98.2.2:9090", Grpc.Core.Status.DefaultCancelled);
+        _side.Network.IsAvailable(_side.Directory.Find(Other)).Should().Be(isReachable);
+        return new Sender(_receiver.Begin(Other), _time);
+    }
+
+    /// <summary>Returns whether the receiver has all flows, after each quarter of a second.</summary>
+    private List<bool> Watch(int seconds, bool hasLeader)
+    {
+        _hasLeader = hasLeader;
+        List<bool> seen = [];
+        for (int quarter = 0; quarter < 4 * seconds; quarter++)
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(250));
+            seen.Add(_receiver.HasAll);
+        }
+        return seen;
+    }
+
     private Sender Open(MemberId peer)
     {
         Sender sender = new(_receiver.Begin(peer), _time);
