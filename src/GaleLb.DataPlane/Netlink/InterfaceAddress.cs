@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using GaleLb.DataPlane.Addresses;
+using GaleLb.State.Addresses;
 
 namespace GaleLb.DataPlane.Netlink;
 
@@ -12,6 +13,9 @@ public sealed record InterfaceAddress(int Ifindex, IPAddress Address, int Prefix
     private const byte Permanent = 0x80; // IFA_F_PERMANENT
     private const byte ScopeSite = 200;
 
+    /// <summary>The process that has added an address may have had any failover_time.</summary>
+    private static readonly TimeSpan MovingLifetimeMax = MovingAddresses.Lifetime + FailoverTime.Longest.Extension;
+
     /// <summary>The kernel removes the address when its lifetime is over.</summary>
     public bool HasLifetime { get; init; }
 
@@ -19,7 +23,8 @@ public sealed record InterfaceAddress(int Ifindex, IPAddress Address, int Prefix
     public bool IsDeprecated { get; init; }
 
     /// <summary>
-    /// It has at most <see cref="MovingAddresses.Lifetime"/> left, like the addresses that a replica holds, or held until it was killed.
+    /// It has no subnet and at most <see cref="MovingLifetimeMax"/> left, like the addresses that a replica holds, or held until it was
+    /// killed.
     /// </summary>
     public bool IsMoving { get; init; }
 
@@ -59,7 +64,7 @@ public sealed record InterfaceAddress(int Ifindex, IPAddress Address, int Prefix
         {
             HasLifetime = (payload[2] & Permanent) == 0,
             IsDeprecated = (payload[2] & Deprecated) != 0,
-            IsMoving = valid <= MovingAddresses.Lifetime.TotalSeconds,
+            IsMoving = valid <= MovingLifetimeMax.TotalSeconds && payload[1] == 8 * address.GetAddressBytes().Length,
         };
     }
 }

@@ -76,6 +76,23 @@ public sealed class NetlinkParsingTests
         InterfaceAddress.Parse(payload)!.HasLifetime.Should().BeTrue();
     }
 
+    [Theory]
+    [InlineData("10.73.0.50", 550u)]
+    [InlineData("10.73.0.50", 2000u)]
+    [InlineData("fd73::50", 10_000u)]
+    public void Address_ThatAReplicaHolds_IsMovingAtEveryFailoverTime(string address, uint failoverMs)
+    {
+        TimeSpan lifetime = DataPlane.Addresses.MovingAddresses.Lifetime + new State.Addresses.FailoverTime(failoverMs).Extension;
+        byte[] held = PayloadOf(lifetime);
+        InterfaceAddress.Parse(held)!.IsMoving.Should().BeTrue();
+
+        held[1] = 24;
+        InterfaceAddress.Parse(held)!.IsMoving.Should().BeFalse("an address with a subnet is the machine's own until it expires");
+        InterfaceAddress.Parse(PayloadOf(TimeSpan.FromSeconds(16)))!.IsMoving.Should().BeFalse();
+
+        byte[] PayloadOf(TimeSpan left) => NetlinkRequests.PutAddress(3, IPAddress.Parse(address), left)[16..];
+    }
+
     [Fact]
     public void Route_OnLink_HasNoGateway() =>
         Route.Parse(Payload(Captured.RouteOnLink, NetlinkType.NewRoute))
