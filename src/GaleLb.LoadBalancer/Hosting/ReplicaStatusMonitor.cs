@@ -25,12 +25,13 @@ internal sealed class ReplicaStatusMonitor(
     {
         ReplicaStatus status = cluster.Replica.Status;
         cluster.Contact.Set(status.LeaderContact, Patience());
-        // Nodes need both directions: this replica must hear the leader, and the leader must receive heartbeats from this replica.
-        nodes.Contact.Set(status.LeaderContact && nodes.Forwarder.Delivers, Patience());
         cluster.Machine.Clock.Run(status.LeaderContact);
         cluster.Machine.Clock.Reach(cluster.Network.LogTimeOf(status.Leader));
         cluster.Network.Follow(status);
         CatchUp(status, stop);
+        // Nodes need both directions: this replica must hear the leader, and the leader must receive heartbeats from this replica.
+        // From an old state, they would learn that services are gone, and remove their addresses.
+        nodes.Contact.Set(_caughtUp && status.LeaderContact && nodes.Forwarder.Delivers, Patience());
         plane.Readiness.Follow(plane.Tables.View);
         if (status.LeaderContact)
             plane.DataPlane.ConfirmControl();

@@ -37,7 +37,8 @@ public sealed class ReplicaStatusMonitorTests : IAsyncDisposable
     [InlineData(false, 0)]
     public async Task Round_OnlyWithALeader_ServesNodesAndRestartsDeadMan(bool hasLeader, int confirmations)
     {
-        _side.Replica.HasLeaderContact = hasLeader;
+        await _monitor.DisposeAsync();
+        (_side.Engine.Barrier, _side.Replica.HasLeaderContact) = (null, hasLeader);
 
         await RunAsync(3);
 
@@ -46,12 +47,13 @@ public sealed class ReplicaStatusMonitorTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Round_AfterTheStart_WritesToTheKernelOnlyWhenAReadBarrierHasPassed()
+    public async Task Round_AfterTheStart_WritesToTheKernelAndServesNodesOnlyWhenAReadBarrierHasPassed()
     {
         // This ends the rounds on other threads, so that only those of the test run.
         await _monitor.DisposeAsync();
         await RunAsync(3);
         _plane.Tables.View.InKernel.Should().BeFalse();
+        _side.Contact.Lost.IsCancellationRequested.Should().BeTrue("nodes would remove the addresses that an old state lacks");
 
         (_side.Engine.Barrier, _side.Replica.HasLeaderContact) = (null, false);
         await RunAsync(3);
@@ -60,6 +62,7 @@ public sealed class ReplicaStatusMonitorTests : IAsyncDisposable
         _side.Replica.HasLeaderContact = true;
         await RunAsync(2);
         _plane.Tables.View.InKernel.Should().BeTrue();
+        _side.Contact.Lost.IsCancellationRequested.Should().BeFalse();
     }
 
     [Fact]
