@@ -1,11 +1,12 @@
+using GaleLb.Consensus.Log;
 using GaleLb.Consensus.Wire;
 using GaleLb.State.Log;
 
 namespace GaleLb.Consensus;
 
 /// <content>
-/// Transfer of leadership to a chosen member (thesis §3.10). The leader asks it to campaign at once. The others vote for it although they
-/// hear a leader. </content>
+/// Transfer of leadership to a chosen member (thesis §3.10). The leader takes no more proposals, and asks it to campaign at once. The
+/// others vote for it although they hear a leader. </content>
 public sealed partial class DotNextReplica
 {
     /// <summary>The leader of this term has asked this replica to campaign, and until when it does, by <see cref="Now"/>.</summary>
@@ -16,6 +17,12 @@ public sealed partial class DotNextReplica
     /// their promise, so reads under a lease are not safe any more.
     /// </summary>
     private Term _transferred;
+
+    /// <summary>The number of transfers under way. An entry that the successor lacks would cost it the election.</summary>
+    private int _transfers;
+
+    /// <summary>The last proposal that this leader has accepted. It reaches the log a moment later.</summary>
+    private volatile ProposedEntry? _lastProposed;
 
     private bool _campaignsFirst;
 
@@ -33,18 +40,7 @@ public sealed partial class DotNextReplica
         if (!_cluster.IsLeading)
             return false;
         if (_cluster.Members.FirstOrDefault(p => p.IsRemote && p.Member.Id == to) is { } successor)
-        {
-            lock (_gate)
-                _transferred = term;
-            long until = Now + (long)_options.ElectionTimeoutMin.TotalMilliseconds;
-            // With a shorter log, it would get no votes.
-            while (successor.Match < _log.LastIndex && Now < until)
-                await Task.Delay(_options.Tick, _time, cancellation);
-            Calls.Notify(new TimeoutNow(Self, to, term));
-            while (_cluster.IsLeading && Now < until)
-                await Task.Delay(_options.Tick, _time, cancellation);
-        }
-
+            await AskToSucceedAsync(successor, term, cancellation);
         if (_cluster.IsLeading)
             await YieldAsync(cancellation);
         // If two candidates split the votes, the next election takes as long again.
@@ -59,12 +55,52 @@ public sealed partial class DotNextReplica
         return true;
     }
 
+    private async Task AskToSucceedAsync(ClusterPeer successor, Term term, CancellationToken cancellation)
+    {
+        lock (_gate)
+            (_transferred, _transfers) = (term, _transfers + 1);
+        try
+        {
+            long until = Now + (long)_options.ElectionTimeoutMin.TotalMilliseconds;
+            // With a shorter log, it would get no votes.
+            while (LacksEntries() && Now < until)
+                await Task.Delay(_options.Tick, _time, cancellation);
+            // The successor may end this term and then lose.
+            if (_cluster.IsLeading)
+                StandBack();
+            Calls.Notify(new TimeoutNow(Self, successor.Member.Id, term));
+            while (_cluster.IsLeading && Now < until)
+                await Task.Delay(_options.Tick, _time, cancellation);
+        }
+        finally
+        {
+            lock (_gate)
+                _transfers--;
+        }
+
+        bool LacksEntries() =>
+            _lastProposed is { IsAppended: false, Completion.Task.IsCompleted: false } || successor.Match < _log.LastIndex;
+    }
+
+    /// <summary>Returns false during a transfer. The caller then repeats the proposal at the next leader.</summary>
+    private bool TryAccept(ProposedEntry entry)
+    {
+        lock (_gate)
+        {
+            if (_transfers == 0)
+                _lastProposed = entry;
+            return _transfers == 0;
+        }
+    }
+
     /// <summary>Gives up leadership. Until another replica leads, this one lets the others campaign twice before it does.</summary>
     private async Task YieldAsync(CancellationToken cancellation)
     {
         if (await _cluster.StepDownAsync(cancellation))
-            Volatile.Write(ref _yieldsUntil, Now + (2 * (long)_options.ElectionTimeoutMax.TotalMilliseconds));
+            StandBack();
     }
+
+    private void StandBack() => Volatile.Write(ref _yieldsUntil, Now + (2 * (long)_options.ElectionTimeoutMax.TotalMilliseconds));
 
     private async Task SucceedAsync(TimeoutNow request)
     {

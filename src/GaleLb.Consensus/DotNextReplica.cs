@@ -183,6 +183,8 @@ public sealed partial class DotNextReplica : IReplica
         if (_log.DiskFull || Volatile.Read(ref _proposedBytes) >= ProposedBytesMax)
             return Unsuccessful(ProposalOutcome.Busy);
         ProposedEntry entry = new(term, command);
+        if (!TryAccept(entry))
+            return Unsuccessful(ProposalOutcome.NotLeader);
         _ = ReplicateAsync(entry, command.Length + ProposalOverheadBytes);
         return await entry.Completion.Task.WaitAsync(cancellation);
     }

@@ -59,6 +59,65 @@ public sealed class TransferTests
         }
     }
 
+    /// <summary>With that entry, the others would refuse the successor. Leases would end during the ordinary election.</summary>
+    [Fact]
+    public async Task TransferLeadershipAsync_AProposalComesMeanwhile_ItIsLeftToTheSuccessor()
+    {
+        ConcurrentQueue<Action> requests = new();
+        await using TestCluster cluster = new(3, time: new ManualTime())
+        {
+            Carry = (_, _, message, deliver) =>
+            {
+                if (message is CalledMessage { Body: TimeoutNow })
+                    requests.Enqueue(deliver);
+                else
+                    deliver();
+            },
+        };
+        await cluster.StartAllAsync();
+        await cluster.SettleAsync();
+        TestCluster.Node leader = await cluster.LeaderAsync();
+
+        await cluster.TransferAsync(cluster.Running.First(n => n != leader), async () =>
+        {
+            await cluster.UntilAsync("the leader asks its successor", () => !requests.IsEmpty);
+            ProposalResult result = await leader.Replica.ProposeAsync("late"u8.ToArray(), default).WaitAsync(TestCluster.Patience);
+            result.Outcome.Should().Be(ProposalOutcome.NotLeader);
+            requests.Single()();
+        });
+
+        await cluster.WriteAsync("late");
+    }
+
+    /// <summary>A leader that is about to stop would be elected again, and the others would wait for two elections.</summary>
+    [Fact]
+    public async Task TransferLeadershipAsync_TheSuccessorEndsTheTermButLoses_LetsTheOthersCampaignFirst()
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        await member.LeadAsync();
+        Task<bool> transfer = member.Replica.TransferLeadershipAsync(ScriptedMember.Second, CancellationToken.None);
+
+        (await member.VoteAsync(ScriptedMember.Second, term: 3, last: (1, 1))).Granted.Should().BeFalse();
+
+        member.Replica.IsLeading.Should().BeFalse();
+        member.Node.Engine.IsYielding.Should().BeTrue();
+        await member.UntilAsync(() => transfer.IsCompleted, ticks: true);
+    }
+
+    [Fact]
+    public async Task TransferLeadershipAsync_IsCancelled_TheLeaderTakesProposalsAgain()
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        await member.LeadAsync();
+        LogIndex last = member.Replica.Status.LastIndex;
+
+        Task transfer = member.Replica.TransferLeadershipAsync(ScriptedMember.Third, new CancellationToken(canceled: true));
+        await transfer.Invoking(t => t).Should().ThrowAsync<OperationCanceledException>();
+        _ = member.Replica.ProposeAsync("one"u8.ToArray(), CancellationToken.None);
+
+        await member.UntilAsync(() => member.Replica.Status.LastIndex > last);
+    }
+
     /// <summary>DotNext then still names the former leader as the leader.</summary>
     [Fact]
     public async Task TransferLeadershipAsync_TheLeaderLearnsTheNextTermFromAnAnswer_KnowsNoLeaderUntilItHearsTheSuccessor()
