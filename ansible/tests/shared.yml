@@ -40,6 +40,14 @@
         gale_public_interface: [eth1, eth1.20]
         expected: net_interface_public = ["eth1", "eth1.20"]
 
+    - name: Expect that an added replica only joins
+      ansible.builtin.assert:
+        that: "'\njoin_only = true\n' in written"
+        fail_msg: "{{ written }}"
+        quiet: true
+      vars:
+        gale_join_only: true
+
     - name: Give a replica a source address
       ansible.builtin.add_host:
         name: replica

@@ -7,7 +7,7 @@ lb_config() { # N DIRECTORY
 	[[ ${GALE_FAILOVER:-} != bgp ]] || network=9
 	network=${GALE_SERVICE_NETWORK:-$network}
 	[[ ${GALE_SERVICES:-default} == default ]] || port=''
-	for ((n = 1; n <= replicas; n++)); do peers+=("    { ip = \"10.98.2.$n\", port = 9090 },"); done
+	for ((n = 1; n <= ${GALE_LISTED:-$replicas}; n++)); do peers+=("    { ip = \"10.98.2.$n\", port = 9090 },"); done
 	cat <<CONFIG
 [private_interface]
 node_port = 7070
@@ -36,6 +36,7 @@ ${GALE_CONSENSUS:+consensus = \"$GALE_CONSENSUS\"}
 ${GALE_FAILOVER_TIME:+failover_time = \"$GALE_FAILOVER_TIME\"}
 ${GALE_ELECTION_TIMEOUT:+election_timeout = \"$GALE_ELECTION_TIMEOUT\"}
 ${GALE_LEASE_READS:+lease_reads = $GALE_LEASE_READS}
+${GALE_JOIN_ONLY:+join_only = $GALE_JOIN_ONLY}
 addresses = [
 $(printf '%s\n' "${peers[@]}")
 ]

@@ -121,10 +121,13 @@ public sealed partial class DotNextReplica
             return;
         TimeSpan now = TimeSpan.FromMilliseconds(Now);
         BootstrapDecision decision;
-        bool isObstructed;
+        bool isObstructed, isRefused;
         Membership others;
         lock (_bootstrapping)
-            (decision, isObstructed, others) = (_bootstrapping.Decide(now), _bootstrapping.MustGiveUp, _bootstrapping.Members);
+        {
+            decision = _bootstrapping.Decide(now);
+            (isObstructed, isRefused, others) = (_bootstrapping.MustGiveUp, _bootstrapping.IsRefused, _bootstrapping.Members);
+        }
         _bootstrapReason = decision.Reason;
         if (decision.Membership is { } membership)
             _log.Bootstrap(membership);
@@ -135,6 +138,8 @@ public sealed partial class DotNextReplica
         Membership present = _log.Members.Membership;
         // A replica with a log that is no member of this attempt has not won it, and could get no vote.
         bool mayArrive = present.IsVoter(Self) && others.Voters.All(present.IsVoter) && now - _agreedAt <= _options.Bootstrap.Arrival;
+        // A refusal is no sign of a first leader, so the attempt ends at once.
+        mayArrive &= !isRefused;
         if (!isObstructed)
             _agreedAt = now;
         else if (!mayArrive && !present.Equals(others))

@@ -219,6 +219,12 @@ public sealed partial class DotNextReplica : IReplica
             _vacantMembers.Introduced(peer);
     }
 
+    public void Refused(string address, string reason)
+    {
+        lock (_bootstrapping)
+            _bootstrapping.Refused(address, reason, TimeSpan.FromMilliseconds(Now));
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, true))

@@ -54,6 +54,12 @@ public interface IReplica : IAsyncDisposable
     /// <summary>Handles what another replica reports about itself. Called for each connection, and whenever the report changes.</summary>
     void Introduced(PeerIntroduction peer);
 
+    /// <summary>Handles that a replica runs but denies access or fails in TLS, so that it may have a cluster. Called each time.</summary>
+    /// <param name="reason">A sentence for the operator, which begins with the address.</param>
+    void Refused(string address, string reason)
+    {
+    }
+
     /// <summary>Proposes a command and completes once it is applied here. Only the leader accepts one.</summary>
     Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation);
 

@@ -182,6 +182,7 @@ public sealed class ConfigurationValueTests
             election_timeout = "1s"
             heartbeat_interval = "100ms"
             lease_reads = true
+            join_only = true
             consensus = "dotnext"
             [data_plane]
             xdp_mode = "generic"
@@ -243,6 +244,7 @@ public sealed class ConfigurationValueTests
             HasElectionTimeout = true,
             HasHeartbeatInterval = true,
             LeaseReads = true,
+            JoinsOnly = true,
             IsWitness = true,
         });
         options.DataPlane.Should().BeEquivalentTo(new ForwardingOptions

@@ -69,6 +69,26 @@ public sealed class InterruptedBootstrapTests
         await cluster.WriteAsync("one");
     }
 
+    [Fact]
+    public async Task Bootstrap_AListedReplicaRefusesDuringTheAttempt_EndsAtOnce()
+    {
+        await using TestCluster cluster = new(3)
+        {
+            Configure = options => options with
+            {
+                Bootstrap = new() { Grace = default, Arrival = TimeSpan.FromHours(1), RefusalMemory = TimeSpan.FromHours(1) },
+            },
+            Carry = static (_, _, _, _) => { },
+        };
+        DotNextReplica first = cluster.Start(0).Engine;
+        cluster.Start(1);
+        await cluster.UntilAsync("the attempt begins", () => first.Membership.IsVoter(first.Self));
+
+        first.Refused(TestCluster.AddressOf(2), "it refuses");
+
+        await cluster.UntilAsync("the replica neither campaigns nor votes", () => first.Membership.IsEmpty);
+    }
+
     private TestCluster Cluster(TimeSpan? arrival = null) => new(3)
     {
         ElectsByTimeout = true,

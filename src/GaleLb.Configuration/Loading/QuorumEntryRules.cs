@@ -23,6 +23,8 @@ internal sealed class QuorumEntryRules(InterfaceSections interfaces, SectionValu
             quorum.Error(Key, "has only witnesses; expected at least one balancer");
         else if (!quorum.Get(LoadBalancerSchema.Quorum.IsWitness))
             CheckKeyOfDataPlane();
+        if (_entries.Length == 1 && quorum.Get(LoadBalancerSchema.Quorum.JoinsOnly))
+            quorum.Warn(Key, "has only this replica, so no cluster can add it; with join_only, expected the members too");
         CheckAnnouncement();
         for (int i = 0; i < _entries.Length; i++)
         {

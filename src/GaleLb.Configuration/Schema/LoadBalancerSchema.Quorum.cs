@@ -30,6 +30,11 @@ internal static partial class LoadBalancerSchema
             + "`galectl cluster` adds and removes them. An entry can also have `source_addresses` and `role` of its replica, so that "
             + "all replicas can have the same file.");
 
+        public static readonly ConfigurationKey<bool> JoinsOnly = Section.Key("join_only", ValueKinds.Boolean, "false",
+            (o, v) => o with { JoinsOnly = v },
+            "Whether this replica never creates a cluster. With an empty data_directory, it waits for `galectl cluster add`. Set it on "
+            + "replicas that you add (docs/operations/maintenance.md). It has no effect on a member, and can stay in the file.");
+
         public static readonly ConfigurationKey<string> DataDirectory = Section.Key("data_directory", TextKinds.DirectoryPath,
             "\"/var/lib/gale-lb\"", (o, v) => o with { DataDirectory = v }, "Directory of the Raft log, the snapshots and the member id.");
 

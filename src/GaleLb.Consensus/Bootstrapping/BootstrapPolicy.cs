@@ -8,7 +8,7 @@ namespace GaleLb.Consensus.Bootstrapping;
 /// <param name="Reason">What the replica waits for, as a message; empty if it does not wait.</param>
 public readonly record struct BootstrapDecision(Membership? Membership, string Reason);
 
-/// <summary>Timeouts of the bootstrap, by the driver's clock.</summary>
+/// <summary>Settings of the bootstrap. Timeouts are by the driver's clock.</summary>
 public sealed record BootstrapOptions
 {
     /// <summary>How long a majority waits for the remaining replicas, so that placeholder members are rarely needed.</summary>
@@ -18,6 +18,12 @@ public sealed record BootstrapOptions
     /// How long the entries of a first leader may take to arrive before a replica without a log stops to campaign beside it.
     /// </summary>
     public TimeSpan Arrival { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a refusal counts unless it is repeated. It outlasts a restart of the replica that refuses.</summary>
+    public TimeSpan RefusalMemory { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Whether this replica never creates a cluster, and waits to be added to one.</summary>
+    public bool JoinsOnly { get; init; }
 }
 
 /// <summary>
@@ -29,13 +35,16 @@ public sealed record BootstrapOptions
 public sealed class BootstrapPolicy(
     MemberId self, string ownAddress, IEnumerable<string> addresses, BootstrapOptions options, Func<MemberId> newId)
 {
-    private readonly BootstrapCandidates _candidates = new(self, ownAddress, addresses);
+    private readonly BootstrapCandidates _candidates = new(self, ownAddress, addresses, options.JoinsOnly);
     private readonly SortedDictionary<string, MemberId> _vacantIds = new(StringComparer.Ordinal);
     private TimeSpan? _majoritySince;
     private Membership? _bootstrapping;
 
     /// <summary>Whether a running attempt must stop, for example because a cluster was found or the configured lists differ.</summary>
     public bool MustGiveUp => _candidates.Obstacle() is not null;
+
+    /// <summary>Whether a listed replica runs, and does not say whether it has a cluster.</summary>
+    public bool IsRefused => _candidates.IsRefused;
 
     /// <summary>The other replicas that have a log. An empty replica may vote for them.</summary>
     public Membership Members =>
@@ -44,8 +53,12 @@ public sealed class BootstrapPolicy(
     /// <summary>Records the introduction of a replica. It replaces an earlier one from the same address.</summary>
     public void Introduced(PeerIntroduction peer) => _candidates.Take(peer);
 
+    /// <inheritdoc cref="IReplica.Refused"/>
+    public void Refused(string address, string reason, TimeSpan now) => _candidates.TakeRefusal(address, reason, now);
+
     public BootstrapDecision Decide(TimeSpan now)
     {
+        _candidates.ForgetRefusals(before: now - options.RefusalMemory);
         if (_candidates.Obstacle() is { } obstacle)
         {
             _majoritySince = null;

@@ -34,6 +34,9 @@ internal sealed class Refusals(ILogger<Refusals> log)
     /// <summary>The maximum number of reasons to log for one caller, since some reasons contain text from the caller.</summary>
     public const int ReasonsMax = 8;
 
+    private const string PeerAdvice =
+        "; a new replica needs a certificate of this cluster's authority (galectl certs issue), and then: galectl cluster add IP:PORT";
+
     private static readonly int Reasons = Enum.GetValues<RefusalReason>().Length;
 
     private readonly long[] _counts = new long[Enum.GetValues<ListenerKind>().Length * Reasons];
@@ -52,8 +55,9 @@ internal sealed class Refusals(ILogger<Refusals> log)
     }
 
     /// <summary>Returns a callback that counts failed TLS handshakes on a port.</summary>
-    public Action<IPEndPoint?, TlsRefusal> OfHandshakes(ListenerKind port) => (caller, refusal) =>
-        Add(port, refusal.IsCertificate ? RefusalReason.Certificate : RefusalReason.Handshake, caller?.Address, refusal.Reason);
+    public Action<IPEndPoint?, TlsRefusal> OfHandshakes(ListenerKind port) => (caller, refusal) => Add(
+        port, refusal.IsCertificate ? RefusalReason.Certificate : RefusalReason.Handshake, caller?.Address,
+        port == ListenerKind.Peer ? refusal.Reason + PeerAdvice : refusal.Reason);
 
     public ulong Count(ListenerKind port, RefusalReason reason) => (ulong)Interlocked.Read(ref _counts[IndexOf(port, reason)]);
 

@@ -18,6 +18,9 @@ internal sealed record ReplicaIdentity(IPEndPoint Endpoint, ImmutableArray<strin
     /// <summary>Whether this replica only votes.</summary>
     public bool IsWitness { get; init; }
 
+    /// <summary>Whether this replica takes part in no bootstrap.</summary>
+    public bool JoinsOnly { get; init; }
+
     /// <summary>The limit for messages of replicas. One holds the largest log entry together with smaller ones.</summary>
     public const int PeerMessageBytesMax = EntrySize.BytesMax + (2 << 20);
 
@@ -47,6 +50,7 @@ internal sealed record ReplicaIdentity(IPEndPoint Endpoint, ImmutableArray<strin
             ProgramCommandLine.Version.Split('+')[0])
         {
             IsWitness = own[0].IsWitness ?? options.Quorum.IsWitness,
+            JoinsOnly = options.Quorum.JoinsOnly,
         };
     }
 }

@@ -23,6 +23,13 @@ internal sealed class LinkObstacles(ReplicaIdentity identity, TlsIdentity? tls, 
     /// <summary>Whether the other replica has sent this status.</summary>
     public static bool IsAnswer(Status failure) => failure.Cause() is null && !IsSilence(failure);
 
+    /// <summary>
+    /// Whether a port that accepts connections has denied access or failed in TLS. A server that rejects a certificate, or expects one,
+    /// only ends the connection.
+    /// </summary>
+    public static bool IsRefusal(Status failure) =>
+        IsAnswer(failure) ? failure.StatusCode == StatusCode.PermissionDenied : !IsSilence(failure);
+
     /// <summary>Returns a sentence that stays the same as long as the cause does.</summary>
     /// <param name="isMember">Whether both replicas are members by this replica's log.</param>
     public string Describe(string address, Status failure, bool isMember)

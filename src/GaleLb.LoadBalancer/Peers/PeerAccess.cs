@@ -23,9 +23,15 @@ internal sealed class PeerAccess(
     {
         if (identity.Peers.Concat(membership().Members.Select(m => m.Address)).Concat(guests()).Any(address => IsOf(address, context)))
             return Status.DefaultSuccess;
+        string reason = $"{Shown(context)} is neither listed in load_balancer_quorum.addresses nor a member";
         if (MemberClaim.Parse(context.Request.Headers[MemberClaim.Header]) is { } claim && IsOf(claim.Address, context))
+        {
             Claimed(claim);
-        return Refuse(context, $"{Shown(context)} is neither listed in load_balancer_quorum.addresses nor a member").Status;
+            return Refuse(context, reason).Status;
+        }
+        // Replicas usually have the same port. The caller has its own advice, with the exact one.
+        IPEndPoint caller = new(CallerAddress.Normalize(context.Connection.RemoteIpAddress)!, identity.Endpoint.Port);
+        return Refuse(context, reason, $"; if it is a new replica, run: galectl cluster add {caller}").Status;
     }
 
     /// <summary>Whether the caller is the replica at the given endpoint, "ip:port".</summary>
@@ -39,10 +45,11 @@ internal sealed class PeerAccess(
     }
 
     /// <summary>Logs and counts a caller that is not allowed, and returns the error for it.</summary>
-    public RpcException Refuse(HttpContext context, string reason)
+    /// <param name="advice">Follows the reason in the log.</param>
+    public RpcException Refuse(HttpContext context, string reason, string advice = "")
     {
         IPAddress? caller = CallerAddress.Normalize(context.Connection.RemoteIpAddress);
-        refusals.Add(ListenerKind.Peer, mutualTls ? RefusalReason.Certificate : RefusalReason.Address, caller!, reason);
+        refusals.Add(ListenerKind.Peer, mutualTls ? RefusalReason.Certificate : RefusalReason.Address, caller!, reason + advice);
         return new RpcException(new Status(StatusCode.PermissionDenied, reason));
     }
 

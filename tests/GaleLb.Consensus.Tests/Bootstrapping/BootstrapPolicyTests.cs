@@ -80,6 +80,7 @@ public sealed class BootstrapPolicyTests
     {
         { "nobody else", [], B },
         { "other list", [Empty(B, IdB) with { Peers = [A, B] }], "list differs" },
+        { "other only joins", [Empty(B, IdB) with { Peers = [] }], $"{B} (it has join_only)" },
         { "other has a cluster", [Empty(B, IdB), Empty(C, IdC) with { Empty = false }], "belongs to a cluster" },
         { "stranger has a cluster", [Empty(B, IdB), Empty(Stranger, IdC) with { Empty = false }], "belongs to a cluster" },
         { "only strangers", [Empty(Stranger, IdB)], B },
@@ -108,6 +109,43 @@ public sealed class BootstrapPolicyTests
         BootstrapPolicy policy = Policy(Stranger, IdA, Empty(A, IdB), Empty(B, IdC));
 
         policy.Decide(Long).Reason.Should().Contain(Stranger).And.Contain("not in the list");
+    }
+
+    [Fact]
+    public void Decide_JoinsOnly_WaitsAlthoughAllAreEmpty()
+    {
+        BootstrapPolicy policy = new(IdA, A, List, new BootstrapOptions { JoinsOnly = true }, () => IdC);
+        policy.Introduced(Empty(B, IdB));
+        policy.Introduced(Empty(C, IdC));
+
+        policy.Decide(Long).Should().Be(
+            new BootstrapDecision(null, $"has join_only, so it creates no cluster: waits to be added to one (galectl cluster add {A})"));
+    }
+
+    [Fact]
+    public void Decide_AListedReplicaRefuses_WaitsUntilItHasBeenAbsentForLongerThanARestart()
+    {
+        BootstrapPolicy policy = Policy(A, IdA, Empty(B, IdB));
+        policy.Decide(TimeSpan.Zero);
+        policy.Refused(C, $"{C} refuses", Long);
+
+        BootstrapDecision decision = policy.Decide(Long + TimeSpan.FromSeconds(10));
+
+        decision.Membership.Should().BeNull();
+        decision.Reason.Should().StartWith($"{C} refuses. ").And.Contain($"galectl cluster add {A}");
+        policy.Decide(Long + TimeSpan.FromSeconds(11));
+        policy.Decide(Long + TimeSpan.FromSeconds(12)).Membership.Should().NotBeNull();
+    }
+
+    [Fact]
+    public void Decide_RefusalOfAStrangerOrBeforeAnIntroduction_Bootstraps()
+    {
+        BootstrapPolicy policy = Policy(A, IdA, Empty(B, IdB));
+        policy.Refused(Stranger, "it refuses", TimeSpan.Zero);
+        policy.Refused(C, "it refuses", TimeSpan.Zero);
+        policy.Introduced(Empty(C, IdC));
+
+        policy.Decide(TimeSpan.Zero).Membership.Should().NotBeNull();
     }
 
     [Fact]

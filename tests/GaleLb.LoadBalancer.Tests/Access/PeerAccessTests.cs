@@ -15,8 +15,11 @@ public sealed class PeerAccessTests
 {
     private const string Listed = "10.98.2.2", Joined = "10.98.2.3", Guest = "10.98.2.4", Unknown = "10.98.2.9";
 
-    private readonly Refusals _refusals = new(new ToldLogger<Refusals>());
+    private readonly ToldLogger<Refusals> _log = new();
+    private readonly Refusals _refusals;
     private readonly List<MemberClaim> _claims = [];
+
+    public PeerAccessTests() => _refusals = new Refusals(_log);
 
     [Theory]
     [InlineData(Listed)]
@@ -40,6 +43,7 @@ public sealed class PeerAccessTests
         (status.StatusCode, status.Detail).Should()
             .Be((StatusCode.PermissionDenied, $"{Unknown} is neither listed in load_balancer_quorum.addresses nor a member"));
         _claims.Should().Equal(isReported ? [claim] : []);
+        _log.Lines.Single().Should().EndWith(isReported ? "nor a member" : $"run: galectl cluster add {Unknown}:9090");
         _refusals.Count(ListenerKind.Peer, RefusalReason.Address).Should().Be(1);
     }
 

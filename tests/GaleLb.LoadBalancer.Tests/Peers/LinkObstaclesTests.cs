@@ -20,6 +20,7 @@ public sealed class LinkObstaclesTests : IDisposable
     private readonly Certificates _strangers = new();
     private readonly ToldLogger<PeerNetwork> _told = new();
     private readonly ManualTime _time = new();
+    private volatile string? _refusing;
 
     public LinkObstaclesTests() => _time.SetWrong(DateTimeOffset.UtcNow - _time.GetUtcNow());
 
@@ -51,6 +52,22 @@ public sealed class LinkObstaclesTests : IDisposable
             obstacle.Should().BeNull();
         else
             obstacle.Should().StartWith(peer.Address).And.Match(cause);
+        _refusing.Should().Be(cause is null ? null : peer.Address);
+    }
+
+    [Theory]
+    [InlineData(StatusCode.PermissionDenied, true)]
+    [InlineData(StatusCode.Unavailable, false)]
+    [InlineData(StatusCode.DeadlineExceeded, false)]
+    public async Task Examine_TheCallFails_OnlyADenialPreventsABootstrap(StatusCode code, bool prevents)
+    {
+        await using PeerDouble peer = await PeerDouble.StartAsync(new MemberId(0x22));
+        peer.Introduced = () => throw new RpcException(new Status(code, "no"));
+        await using PeerNetwork network = Connect(peer, tls: null);
+
+        await network.Links.Single().ExamineAsync();
+
+        _refusing.Should().Be(prevents ? peer.Address : null);
     }
 
     [Fact]
@@ -116,6 +133,7 @@ public sealed class LinkObstaclesTests : IDisposable
     {
         ReplicaIdentity identity = new(IPEndPoint.Parse(SoleReplica.Address), [SoleReplica.Address], "127.0.0.1:5555", "1.0");
         PeerNetwork network = new(identity, new PeerDirectory(), tls, _time, _told) { ConnectionTimeout = TimeSpan.FromMinutes(2) };
+        network.Refused = (address, _) => _refusing = address;
         ClusterMachine machine = new(new LogClock(_time));
         SoleReplica replica = new(machine);
         replica.Membership = replica.Membership.With(new Member(peer.Id, peer.Address, MemberRole.Voter));

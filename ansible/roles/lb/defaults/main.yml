@@ -31,6 +31,9 @@ gale_router_id: >-
   | default(ansible_facts[gale_private_interface | replace('-', '_')].ipv4.address)
   | default('10.' ~ (inventory_hostname | hash('sha256'))[:6] | batch(2) | map('join') | map('int', base=16) | join('.')) }}
 
+# Set it in the inventory for each host that you add to a running cluster. Such a replica never creates a cluster of its own.
+gale_join_only: false
+
 gale_quorum:
   enforce_single_configuration: false
 
