@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# machine.sh DISK LOGS COMMAND - runs a command of a page for pages_in_lab.py, which gives it network and mount namespaces.
+# machine.sh DISK LOGS COMMAND - runs a command of a page for pages_in_lab.py, which gives it network, mount and UTS namespaces.
 #
 # DISK is a directory with the files of one machine, and is named by its address. The functions stand in for the build, the package
-# manager, ssh and systemd. They accept only what the pages need. pages_on_hosts.py uses the real programs.
+# manager, sudo, ssh and systemd. They accept only what the pages need. pages_on_hosts.py uses the real programs.
 # shellcheck disable=SC2317 # COMMAND calls the functions
 set -eu
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -43,6 +43,8 @@ install_package() { # FILE
 	ln -sf "$root/bin/${name%%_*}" "$disk/bin/"
 	grep '^net\.ipv4\.conf\.' "$root/configs/package/gale-lb/sysctl.conf" | sysctl --quiet --load=-
 }
+
+sudo() { "$@"; }
 
 scp() { # FILE... ADDRESS:[DIRECTORY]
 	local target=${*: -1}
@@ -92,6 +94,7 @@ lose_power() {
 }
 
 for directory in /etc/gale-lb /var/lib /sys/fs/bpf; do mount --bind "$disk$directory" "$directory"; done
-export HOME=$disk/root PATH=$disk/bin:$PATH GALECTL_TIMEOUT=1m no_proxy='*'
+hostname "machine-${disk##*.}"
+export HOME=$disk/root TMPDIR=$disk/root PATH=$disk/bin:$PATH GALECTL_TIMEOUT=1m no_proxy='*'
 cd "$disk/clone"
 eval "$3"

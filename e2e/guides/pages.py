@@ -1,28 +1,37 @@
 """Follows the pages for newcomers as a reader does: README.md, docs/tutorial.md and a guide.
 
-A toml block replaces lb.toml on the first machine, from the block's first table to the end of the file.
-An sh block runs on the first machine, unless it begins with "# on each replica", "# on a client" or "# on 10.0.0.N". That line can end
-with ", while 10.0.0.N is off". A command that ends with "# → words" is repeated until it prints them. All others must succeed at once.
+A place is "each replica", "each node", "a client" or "10.0.0.N".
+A toml block that begins with "# FILE, on PLACE" is that file. Any other replaces /etc/gale-lb/lb.toml on the first machine, from the
+block's first table to the end of the file.
+An sh block runs on the first machine, unless it begins with "# on PLACE". That line can end with ", while 10.0.0.N is off" or with
+", after Ctrl-C". A command that ends with "# keeps running" runs until such a block, and must then stop with 0.
+A command that ends with "# → words" is repeated until it prints them. All others must succeed at once.
 """
 
+import os
+import pathlib
 import re
+import signal
 import subprocess
 from collections.abc import Mapping
 
 from lab import ROOT, Stuck, wait
 
-FIRST_STEPS = ("README.md", "docs/tutorial.md")
+TUTORIAL = "docs/tutorial.md"
+FIRST_STEPS = ("README.md", TUTORIAL)
 REPLICAS = (1, 2, 3)
+NODES = (11, 12)
 CLIENT = 0
 FILE = "/etc/gale-lb/lb.toml"
-PLACES = {"each replica": REPLICAS, "a client": (CLIENT,), **{f"10.0.0.{n}": (n,) for n in REPLICAS}}
+PLACES = {"each replica": REPLICAS, "each node": NODES, "a client": (CLIENT,), **{f"10.0.0.{n}": (n,) for n in REPLICAS}}
 
 
 class Reader:
     """A subclass provides the machines."""
 
-    def __init__(self, own_values: Mapping[str, str]) -> None:
-        self.own_values = own_values
+    def __init__(self, own_values: Mapping[str, str], logs: pathlib.Path) -> None:
+        self.own_values, self.logs = own_values, logs
+        self.running: list[tuple[str, subprocess.Popen[bytes]]] = []
         self.off: set[int] = set()
 
     def shell(self, machine: int) -> list[object]:
@@ -44,8 +53,14 @@ class Reader:
                 (self.edit if language == "toml" else self.type)(block)
             except OSError as error:
                 raise Stuck(f"the commands of {page} succeed: {error}") from error
+        if self.running:
+            raise Stuck(f"{page} ends what it starts")
 
     def edit(self, block: str) -> None:
+        if named := re.match(r"# (\S+), on (.+)", block):
+            for machine in PLACES[named[2]]:
+                self.run(machine, f"cat >{named[1]}", self.with_own_values(block))
+            return
         table = block.splitlines(keepends=True)[0]
         kept = "" if table == "[private_interface]\n" else self.run(1, f"cat {FILE}").partition(table)[0]
         self.run(1, f"cat >{FILE}", kept + self.with_own_values(block))
@@ -53,15 +68,17 @@ class Reader:
     def type(self, block: str) -> None:
         lines = block.splitlines()
         where = lines.pop(0).removeprefix("# on ") if block.startswith("# on ") else "10.0.0.1"
-        place, _, lost = where.removesuffix(" is off").partition(", while ")
+        if where.endswith(", after Ctrl-C"):
+            self.interrupt()
+        place, _, lost = where.removesuffix(", after Ctrl-C").removesuffix(" is off").partition(", while ")
         off = set(PLACES[lost] if lost else ())
         for machine in off - self.off:
             self.power_off(machine)
         for machine in self.off - off:
             self.power_on(machine)
         self.off = off
-        for machine in PLACES[place]:
-            for line in lines:
+        for line in lines:  # on all machines before the next, which may need a quorum
+            for machine in PLACES[place]:
                 self.enter(machine, self.with_own_values(line))
 
     def enter(self, machine: int, line: str) -> None:
@@ -75,8 +92,28 @@ class Reader:
 
         if words:
             wait(f"machine {machine}: {line}", prints)
+        elif line.endswith("# keeps running"):
+            self.start(machine, line)
         else:
             self.run(machine, command)
+
+    def start(self, machine: int, command: str) -> None:
+        """Runs a command as in a terminal of its own."""
+        with open(self.logs / f"terminals-{machine}.log", "ab") as output:
+            process = subprocess.Popen(
+                ["env", "--default-signal=INT", *map(str, self.shell(machine)), command],
+                stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+        self.running.append((f"machine {machine}: {command}", process))
+
+    def interrupt(self) -> None:
+        for what, process in self.running:
+            if process.poll() is not None:
+                raise OSError(f"{what}: ended by itself with exit code {process.returncode}")
+            os.killpg(process.pid, signal.SIGINT)
+            wait(f"{what}: stops at Ctrl-C", lambda: process.poll() is not None)
+            if process.returncode:
+                raise OSError(f"{what}: exit code {process.returncode} after Ctrl-C")
+        self.running.clear()
 
     def run(self, machine: int, command: str, text: str = "") -> str:
         result = subprocess.run(

@@ -4,19 +4,20 @@ import os
 from collections.abc import Callable
 
 from lab import AUXILIARY, OWN_VALUES, ROOT, Lab, Stuck, call, wait
-from pages import CLIENT, FIRST_STEPS, REPLICAS, Reader
+from pages import CLIENT, FIRST_STEPS, NODES, REPLICAS, Reader
 from report import Report
 
 
 class LabReader(Reader):
     def __init__(self, lab: Lab, password: str) -> None:
-        super().__init__({**OWN_VALUES, "example-password": password})
+        super().__init__({**OWN_VALUES, "example-password": password}, lab.logs)
         self.lab = lab
         lab.install("/etc/group", "root:x:0:\ngale-lb:x:999:\nnogroup:x:65534:\n")
         os.makedirs("/etc/gale-lb", exist_ok=True)
-        for n in REPLICAS:
+        for n in (*REPLICAS, *NODES):
             for directory in ("bin", "clone", "root", "units", "etc/gale-lb", "var/lib"):
                 lab.directory(f"machines/10.98.2.{n}/{directory}")
+            (lab.data / f"machines/10.98.2.{n}/clone/bin").symlink_to(ROOT / "bin")
             call("mount", "-t", "bpf", "bpf", lab.directory(f"machines/10.98.2.{n}/sys/fs/bpf"))
 
     def shell(self, machine: int) -> list[object]:
@@ -24,7 +25,8 @@ class LabReader(Reader):
         if machine == CLIENT:
             return ["nsenter", f"{enter}node-{AUXILIARY}", "env", "no_proxy=*", "bash", "-euc"]
         disk = self.lab.data / f"machines/10.98.2.{machine}"
-        return ["nsenter", f"{enter}lb-{machine}", "unshare", "--mount", ROOT / "e2e/guides/machine.sh", disk, self.lab.logs]
+        name = f"node-{machine - 10}" if machine in NODES else f"lb-{machine}"
+        return ["nsenter", f"{enter}{name}", "unshare", "--mount", "--uts", ROOT / "e2e/guides/machine.sh", disk, self.lab.logs]
 
     def power_off(self, machine: int) -> None:
         self.lab.on("switch-priv", "ip", "link", "set", f"lb-{machine}", "down")

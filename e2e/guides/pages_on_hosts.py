@@ -1,9 +1,9 @@
-"""Follows README.md and docs/tutorial.md on three new hosts of e2e/hosts/systemd.sh, with the packages in .build/packages."""
+"""Follows docs/tutorial.md on three new hosts of e2e/hosts/systemd.sh, with the packages in .build/packages."""
 
 import sys
 
 from lab import ROOT, Stuck, call
-from pages import CLIENT, FIRST_STEPS, REPLICAS, Reader
+from pages import CLIENT, REPLICAS, TUTORIAL, Reader
 
 HOSTS = ROOT / "e2e/hosts/systemd.sh"
 
@@ -24,14 +24,14 @@ class HostReader(Reader):
 
 def main() -> int:
     # The hosts have no compilers. The suite has built the packages.
-    reader = HostReader({"10.0.0.": "10.97.2.", "./build.sh deps --build": "true", "./build.sh package": "true"})
+    own_values = {"10.0.0.": "10.97.2.", "./build.sh deps --build": "true", "./build.sh package": "true"}
+    reader = HostReader(own_values, ROOT / ".build/hosts")
     try:
         for n in REPLICAS:
             reader.power_on(n)
             reader.run(n, "install -D -m 600 -t /root/.ssh /home/vagrant/.ssh/{authorized_keys,id_ed25519}")
-        for page in FIRST_STEPS:
-            reader.follow(page)
-            print(f"{page} does what it says", flush=True)
+        reader.follow(TUTORIAL)
+        print(f"{TUTORIAL} does what it says", flush=True)
     except Stuck as stuck:
         print(f"FAILED  {stuck}")
         for n in sorted(set(REPLICAS) - reader.off):

@@ -23,13 +23,16 @@ public sealed class ExampleTests
     [MemberData(nameof(Names))]
     public void Example_BelowItsTitle_IsTheTutorialsFileWithTheServicesOfItsGuide(string name)
     {
-        string cluster = FirstBlock("tutorial.md").Split("[[services]]")[0];
+        string cluster = Blocks("tutorial.md")[^1].Split("[[services]]")[0];
 
         string example = File.ReadAllText(Path.Combine(Examples, $"{name}.toml"));
 
-        example.Split("\n\n", 2)[1].Should().Be(cluster + FirstBlock($"guides/{name}.md"));
+        example.Split("\n\n", 2)[1].Should().Be(cluster + Blocks($"guides/{name}.md")[0]);
     }
 
-    private static string FirstBlock(string page) =>
-        File.ReadAllText(Path.Combine(TestFiles.RepositoryRoot, "docs", page)).Split("```toml\n")[1].Split("```")[0];
+    private static string[] Blocks(string page) =>
+    [
+        .. File.ReadAllText(Path.Combine(TestFiles.RepositoryRoot, "docs", page)).Split("```toml\n").Skip(1)
+            .Select(rest => rest.Split("```")[0]),
+    ];
 }

@@ -2,11 +2,11 @@ using GaleLb.Hosts.Tests.Harness;
 
 namespace GaleLb.Hosts.Tests;
 
-/// <summary>Follows the pages for new users on hosts that no playbook has touched.</summary>
+/// <summary>Follows the tutorial on hosts that no playbook has touched.</summary>
 public sealed class NewcomerTests
 {
     [NeedsNewHostsFact]
-    public async Task ReadmeAndTutorial_OnNewHosts_DoWhatThePagesSay()
+    public async Task Tutorial_OnNewHosts_DoesWhatThePageSays()
     {
         var result = await Command.RunAsync(TimeSpan.FromMinutes(10), "python3", "-B", Repository.Script("guides/pages_on_hosts.py"));
 
