@@ -1,24 +1,24 @@
 #!/usr/bin/env bash
 # demo.sh [--once] - GaleLB at work in network namespaces: called by `./build.sh demo`, which builds first.
 # demo.sh --no-faults - only starts the cluster, with failover, and leaves it running: for the pictures of the dashboard.
-# demo.sh kill|start N - ends the processes of node N with SIGKILL, or starts them again, in the demo that runs.
+# demo.sh kill|start N - ends the processes of node N with SIGKILL, or starts them again, in the full demo that runs.
 #
-# Three replicas, three nodes and a client come up; requests are balanced; a node and then the leading replica are killed
-# while requests go on, and then the machine that holds a service address is cut off. What is said to have happened was
-# observed: the first thing that did not ends the demo with 1.
-# Without --once all is left running until Ctrl-C, with requests to watch in the dashboard. GALE_DEMO_LISTEN is the address at
-# which a browser finds it (127.0.0.1:5555). Files and logs are in the directory "demo" below GALE_DEMO_DIRECTORY (.build).
+# What is said to have happened was observed: the first thing that did not ends the demo with 1. Without --once all is left running
+# until Ctrl-C. GALE_DEMO_LISTEN is the address at which a browser finds the dashboard (127.0.0.1:5555, or a free port).
+# Files and logs are in the directory "demo" below GALE_DEMO_DIRECTORY (.build).
+# shellcheck disable=SC2317 # the parts in demo/ call these functions
 set -euo pipefail
+export LC_ALL=C.UTF-8             # for the numbers and messages that the demo reads
+export DOTNET_EnableDiagnostics=0 # a killed process would leave its sockets in /tmp
+unset LANGUAGE {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
-prefix=${GALE_DEMO_PREFIX:-galedemo-} replicas=3 nodes=3
-work=${GALE_DEMO_DIRECTORY:-$root/.build}/demo
-topology=("$root/e2e/topology.sh" -p "$prefix" -l "$replicas" -n "$nodes")
-moving=10.98.1.50 # the service address that step 6 lets move
-export GALE_CHECKS_TIMEOUT=1s
+replicas=3 nodes=3
+pause=0.02 # seconds between two looks at the cluster
 declare -A pids # by "lb-1", "node-1", "http-1"
-if [[ -t 1 ]]; then bold=$'\e[1m' dim=$'\e[2m' green=$'\e[32m' red=$'\e[31m' plain=$'\e[0m'; else bold='' dim='' green='' red='' plain=''; fi
+bold='' dim='' green='' red='' plain=''
+[[ ! -t 1 ]] || bold=$'\e[1m' dim=$'\e[2m' green=$'\e[32m' red=$'\e[31m' plain=$'\e[0m'
 
 title() { printf '\n%s%s%s\n' "$bold" "$*" "$plain"; }
 say() { printf '  %s\n' "$*"; }
@@ -32,58 +32,27 @@ fail() {
 	done >&2
 	exit 1
 }
-now_ms() { echo $((${EPOCHREALTIME/./} / 1000)); }
+now_ms() { echo $((${EPOCHREALTIME//[!0-9]/} / 1000)); }
 
-in_ns() { nsenter --net="/run/netns/$prefix$1" "${@:2}"; }
-start() { # KEY NAMESPACE LOG COMMAND...
-	local key=$1 namespace=$2 log=$3
-	shift 3
-	nsenter --net="/run/netns/$prefix$namespace" "$@" >>"$log" 2>&1 </dev/null &
-	pids[$key]=$!
+start() { # KEY LOG COMMAND...
+	"${@:3}" >>"$2" 2>&1 </dev/null &
+	pids[$1]=$!
 	disown
 }
-has_ended() { ! kill -0 "${pids[$1]}" 2>/dev/null; } # KEY
+# has_ended KEY : asks for the parent, because another process can get the id of one that has ended.
+has_ended() { ! grep -qsx "PPid:[[:space:]]*$$" "/proc/${pids[$1]}/status"; }
 # kill_hard KEY... : the processes, without a chance to say goodbye. Returns when their sockets are closed.
 kill_hard() {
 	local key
 	for key; do
-		kill -KILL "${pids[$key]}"
+		has_ended "$key" || kill -KILL "${pids[$key]}" 2>/dev/null || has_ended "$key"
 		until has_ended "$key"; do sleep 0.01; done
 		unset "pids[$key]"
 	done
 }
 
-start_node_service() { # N
-	start "http-$1" "node-$1" "$work/node-$1/http.log" "$root/e2e/http_node.py" "node-$1" "10.98.2.$((10 + $1))" 8080
-}
-start_node() { # N : its service and its gale-node
-	start_node_service "$1"
-	start "node-$1" "node-$1" "$work/node-$1/log" "$root/bin/gale-node" --config "$work/node-$1/node.toml"
-}
-start_replica() { # N
-	start "lb-$1" "lb-$1" "$work/lb-$1/log" "$root/bin/gale-lb" --config "$work/lb-$1/lb.toml"
-}
-
-if [[ ${1:-} == kill || ${1:-} == start ]]; then
-	[[ ${2:-} =~ ^[1-$nodes]$ && -e /run/netns/${prefix}node-$2 ]] ||
-		{ echo "demo: $1 expects the number of a node of the running demo, 1 to $nodes, not \"${2:-}\"" >&2 && exit 2; }
-	ip netns pids "${prefix}node-$2" | xargs -r kill -KILL
-	if [[ $1 == start ]]; then start_node "$2"; fi
-	exit
-fi
-
-stop() {
-	local status=$?
-	trap - EXIT INT TERM
-	[[ -z ${pids[relay]:-} ]] || kill "${pids[relay]}" || true
-	"${topology[@]}" down || status=1
-	exit "$status"
-}
-trap stop EXIT
-trap 'exit 130' INT TERM # until all was observed
-
-api() { in_ns "lb-$1" curl -fsS --max-time 2 "http://10.98.2.$1:5555$2" 2>/dev/null; } # REPLICA PATH
-status_of() { api "$1" /api/v1/status | jq -r "$2"; }                                   # REPLICA JQ
+# Each part defines api REPLICA PATH.
+status_of() { api "$1" /api/v1/status | jq -r "$2"; } # REPLICA JQ
 
 # within MILLISECONDS COMMAND... : waits until the command succeeds
 within() {
@@ -91,13 +60,14 @@ within() {
 	shift
 	until "$@"; do
 		(($(now_ms) < deadline)) || return 1
-		sleep 0.02
+		sleep "$pause"
 	done
 }
 
 all_ready() {
 	local n
-	for n in "$@"; do api "$n" /readyz >/dev/null || return 1; done
+	for n; do ! has_ended "lb-$n" || fail "lb-$n has ended"; done
+	for n; do api "$n" /readyz >/dev/null || return 1; done
 }
 routable_is() { # COUNT REPLICA... : on each of the replicas
 	local count=$1 n
@@ -124,239 +94,63 @@ same_table() { # REPLICA... : equal digests at equal index
 	digest=${seen#* }
 }
 
-addresses() { local n; for n; do echo "10.98.1.$n"; done; }
-requests() { in_ns client "$root/e2e/http_client.py" "$@"; }
-table() { # FILE : requests by replica and node
-	awk '
-		{ replica = "lb-" substr($2, 9); rows[replica]; if ($3 ~ /^!/) bad[replica]++; else { nodes[$3]; n[replica, $3]++ } }
-		END {
-			printf "    %-8s", "through"
-			for (i = 1; i <= 9; i++) if (("node-" i) in nodes) printf "%9s", "node-" i
-			printf "%9s\n", "failed"
-			for (r = 1; r <= 9; r++) {
-				replica = "lb-" r
-				if (!(replica in rows)) continue
-				printf "    %-8s", replica
-				for (i = 1; i <= 9; i++) if (("node-" i) in nodes) printf "%9d", n[replica, "node-" i]
-				printf "%9d\n", bad[replica]
-			}
-		}' "$1"
-}
-count() { awk -v from="$2" -v to="$3" -v want="$4" '$1 >= from && $1 < to && (want == "failed") == ($3 ~ /^!/)' "$1" | wc -l; }
-
-# configure N none|arp : writes the file of a replica. The files differ only in data_directory, because all are on one machine.
-configure() {
-	local edits=(-e '/^clients_port/d' -e "/^\[public_interface\]/a failover = \"$2\"")
-	if [[ $2 == arp ]]; then
-		edits+=(-e 's/ip = "10.98.2.\(.\)", port = 9090/&, source_addresses = ["10.98.2.5\1"]/')
-		in_ns "lb-$1" sysctl -qw net.ipv4.conf.all.arp_announce=2
-	fi
-	"${topology[@]}" lb-config "$1" "$work" | sed "${edits[@]}" >"$work/lb-$1/lb.toml"
-	printf '[[services]]\nname = "%s"\nport = 8080\naddresses = [%s]\n' web '' shop "\"$moving\"" >>"$work/lb-$1/lb.toml"
-}
-
-bring_up() { # FAILOVER
-	local n
-	title "1. Three replicas, three nodes and a client, each in a network namespace"
-	rm -rf "$work"
-	mkdir -p "$work"
-	"${topology[@]}" up
-	for ((n = 1; n <= replicas; n++)); do
-		mkdir -p "$work/lb-$n"
-		configure "$n" "$1"
-		start_replica "$n"
-	done
-	for ((n = 1; n <= nodes; n++)); do
-		mkdir -p "$work/node-$n"
-		"${topology[@]}" node-config "$n" >"$work/node-$n/node.toml"
-		start_node "$n"
-	done
+await_cluster() { # ADDRESSES : of the replicas, for the message
 	within 60000 all_ready 1 2 3 || fail "not every replica became ready within 60 s"
 	within 60000 find_leader 1 2 3 || fail "no replica leads after 60 s"
-	observed "replicas 10.98.1.1, .2 and .3 are ready; lb-$leader leads (term $(status_of "$leader" .raft.term))"
+	observed "replicas $1 are ready; lb-$leader leads (term $(status_of "$leader" .raft.term))"
 	within 60000 routable_is "$nodes" 1 2 3 || fail "not every node became routable within 60 s"
 	observed "all $nodes nodes passed their checks and are routable on every replica"
+}
+
+start_dashboard() { # REPLICA... : as api_relay.py takes them
 	: >"$work/dashboard" # the relay may start later than this reads it
-	"$root/e2e/api_relay.py" "${GALE_DEMO_LISTEN:-127.0.0.1:5555}" "$prefix"lb-{1..3} >"$work/dashboard" 2>"$work/relay.log" </dev/null &
+	python3 "$root/e2e/api_relay.py" "${GALE_DEMO_LISTEN:-127.0.0.1:5555}" "$@" >"$work/dashboard" 2>"$work/relay.log" </dev/null &
 	pids[relay]=$!
 	disown
-	within 10000 dashboard_answers || fail "the dashboard does not answer: $(tail -n 1 "$work/relay.log")"
+	within 60000 dashboard_answers || fail "the dashboard does not answer"
 	observed "the dashboard, for a browser on this machine: $bold$dashboard$plain"
 }
 dashboard_answers() {
+	! has_ended relay || fail "the dashboard does not answer: $(tail -n 1 "$work/relay.log")"
 	dashboard=$(<"$work/dashboard")
-	[[ -n $dashboard ]] && curl -fsS --noproxy '*' --max-time 2 "$dashboard" 2>/dev/null | grep -q '<title>GaleLB'
+	[[ -n $dashboard && $(curl -fsS --max-time 2 "$dashboard" 2>/dev/null) == *'<title>GaleLB'* ]]
 }
 
-balance() {
-	local n node each=300 got
-	title "2. The client asks each replica's public address $each times, a new connection each"
-	# shellcheck disable=SC2046 # one word an address
-	requests --count $((each * replicas)) --rate 600 $(addresses 1 2 3) >"$work/balance"
-	table "$work/balance"
-	[[ $(count "$work/balance" 0 9e15 failed) == 0 ]] || fail "some requests failed"
-	for ((n = 1; n <= replicas; n++)); do
-		for ((node = 1; node <= nodes; node++)); do
-			got=$(grep -c " 10.98.1.$n node-$node\$" "$work/balance" || true)
-			# A third of 300 is 100; with random ports 60 is five standard deviations away.
-			((got >= 60 && got <= 140)) || fail "lb-$n sent $got of $each requests to node-$node, far from a third"
-		done
-	done
-	observed "$((each * replicas)) of $((each * replicas)) answered, every node near a third through every replica"
-}
-
-show_status() {
-	title "3. The cluster as galectl shows it"
-	local command
-	for command in status nodes; do
-		printf '  %s$ galectl --api http://10.98.2.1:5555 %s%s\n' "$dim" "$command" "$plain"
-		in_ns lb-1 "$root/bin/galectl" --api http://10.98.2.1:5555 "$command" | sed 's/^/    /' || fail "galectl $command failed"
-	done
-	within 10000 same_table 1 2 3 || fail "the replicas do not show the same table"
-	observed "all three replicas forward by the same table, digest ${digest:0:16}…"
-}
-
-stop_service() { kill_hard http-1; }
-unplug() { ip -n "${prefix}switch-priv" link set node-3 down; }
-plug() { ip -n "${prefix}switch-priv" link set node-3 up; }
-kill_node() { kill_hard http-2 node-2; }
-
-lose_node() { # NODE COMMAND WHAT : while requests go on; none that is begun afterwards may fail
-	local node=$1 lost out client log=$work/loss-of-$1
-	# shellcheck disable=SC2046 # one word an address
-	requests --seconds 4 --rate 200 --timeout 4 $(addresses 1 2 3) >"$log" &
-	client=$!
-	sleep 1
-	"$2"
-	lost=$(now_ms)
-	within 10000 routable_is $((nodes - 1)) 1 2 3 || fail "$node is still in a ring 10 s after it was lost"
-	out=$(now_ms)
-	wait "$client"
-	[[ $(count "$log" 0 $((lost - 500)) failed) == 0 ]] || fail "requests failed before anything was lost"
-	[[ $(count "$log" "$lost" 9e15 failed) == 0 && $(count "$log" "$lost" 9e15 ok) -gt 100 ]] ||
-		fail "$(count "$log" "$lost" 9e15 failed) new connections failed after $3"
-	observed "$3: out of all rings after $((out - lost)) ms; $(count "$log" "$lost" 9e15 ok) new connections, 0 failed; $(count "$log" 0 "$lost" failed) open ones ended"
-}
-
-lose_nodes() {
-	title "4. Nodes are lost in three ways, while requests go on"
-	lose_node node-1 stop_service "only the service of node-1 is killed"
-	start_node_service 1
-	within 60000 routable_is "$nodes" 1 2 3 || fail "node-1 is not routable again"
-	lose_node node-3 unplug "node-3 disappears from the network"
-	plug
-	within 60000 routable_is "$nodes" 1 2 3 || fail "node-3 is not routable again"
-	lose_node node-2 kill_node "node-2 is killed with its gale-node"
-}
-
-kill_leader() {
-	local n killed client log=$work/leader-loss others=()
-	within 10000 find_leader 1 2 3 || fail "no replica leads"
-	old=$leader
+choose_leader() { # sets old and others
+	local n
+	within 60000 find_leader 1 2 3 || fail "no replica leads"
+	old=$leader others=()
 	for ((n = 1; n <= replicas; n++)); do ((n == old)) || others+=("$n"); done
-	title "5. kill -9: lb-$old, which leads, while requests go on"
-	# shellcheck disable=SC2046 # one word an address
-	requests --seconds 5 --rate 200 $(addresses 1 2 3) >"$log" &
-	client=$!
-	sleep 1
+}
+replace_leader() { # MILLISECONDS : kills old, and sets killed
 	killed=$(now_ms)
 	kill_hard "lb-$old"
-	within 10000 find_leader "${others[@]}" || fail "no new leader within 10 s"
+	within "$1" find_leader "${others[@]}" || fail "no new leader within $(($1 / 1000)) s"
 	say "lb-$leader leads now, $(($(now_ms) - killed)) ms after the kill (term $(status_of "$leader" .raft.term))"
-	wait "$client"
-	awk -v killed="$killed" '$1 >= killed' "$log" >"$log.after"
-	table "$log.after"
-	for n in "${others[@]}"; do
-		! grep -q " 10.98.1.$n !" "$log" || fail "requests through lb-$n failed"
-		[[ $(grep -c " 10.98.1.$n node-" "$log.after") -gt 50 ]] || fail "too few requests went through lb-$n to say anything"
-	done
-	observed "no request through lb-${others[0]} or lb-${others[1]} failed"
-	! grep -q " 10.98.1.$old !" "$log" || fail "lb-$old stopped forwarding when its process died"
-	observed "the kernel of lb-$old keeps forwarding by its last table, without the process"
-	within 10000 routable_is $((nodes - 1)) "${others[@]}" || fail "the surviving nodes are not all routable under the new leader"
-	observed "the nodes heartbeat through the others: $((nodes - 1)) routable"
 }
 
-# The addresses that move: a service address, and one of each replica to which nodes answer.
-moving() { api "$1" '/api/v1/addresses?consistency=local' | jq -r ".addresses | $2"; } # REPLICA JQ
-all_held() { [[ $(moving "$1" 'map(.holder != null and (.source_of == null or .source_of == .holder)) | length == 4 and all') == true ]]; }
-find_holder() { # REPLICA... : sets holder, once it is one of them
-	holder=$(moving "$1" ".[] | select(.address == \"$moving\").holder_address") && holder=${holder%:*} holder=${holder##*.}
-	[[ " $* " == *" $holder "* ]]
+quoted() { # WORD... : as a command that can be pasted
+	local words
+	printf -v words '%q ' "$@"
+	echo "${words% }"
 }
-has_lines() { [[ -s $2 ]] && (($(wc -l <"$2") >= $1)); } # COUNT FILE
-set_machine() { for side in pub priv; do ip -n "${prefix}switch-$side" link set "lb-$1" "$2"; done; }
-
-begin_failover() {
-	local n
-	title "6. Failover: the machine that holds a service address is cut off, under load"
-	for n in "${!pids[@]}"; do [[ $n != lb-* ]] || kill "${pids[$n]}"; done
-	for ((n = 1; n <= replicas; n++)); do
-		[[ -z ${pids[lb-$n]:-} ]] || within 30000 has_ended "lb-$n" || fail "lb-$n did not stop"
-		configure "$n" arp
-		start_replica "$n"
-	done
-	within 60000 all_held 1 && within 60000 routable_is $((nodes - 1)) 1 2 3 || fail "no replica holds $moving"
-	find_holder 1 2 3
-	observed "all replicas run with failover = \"arp\" and source_addresses; lb-$holder holds $moving"
-}
-
-lose_machine() {
-	local lost cut open others=() n log=$work/machine-loss clients=()
-	begin_failover
-	lost=$holder
-	for ((n = 1; n <= replicas; n++)); do ((n == lost)) || others+=("$n"); done
-	requests --count 100 --parallel 100 --rate 1000 --lines 60 --timeout 30 "$moving" >"$log.open" &
-	clients=($!)
-	requests --seconds 5 --rate 100 --parallel 1000 --timeout 20 "$moving" >"$log.new" &
-	clients+=($!)
-	within 20000 has_lines 150 "$log.new" || fail "no answers from $moving"
-	set_machine "$lost" down
-	cut=$(now_ms)
-	within 20000 find_holder "${others[@]}" || fail "no other replica took $moving over"
-	observed "both cables of lb-$lost are unplugged: lb-$holder holds $moving after $(($(now_ms) - cut)) ms"
-	wait "${clients[@]}"
-	set_machine "$lost" up
-	open=$(count "$log.open" 0 $((cut - 1000)) ok)
-	[[ $(count "$log.open" 0 9e15 failed) == 0 && $open -gt 50 ]] || fail "$(count "$log.open" 0 9e15 failed) of 100 open connections ended"
-	observed "all $open open connections went on"
-	[[ $(count "$log.new" "$cut" 9e15 failed) == 0 && $(count "$log.new" "$cut" 9e15 ok) -gt 100 ]] || fail "$(count "$log.new" "$cut" 9e15 failed) new connections failed"
-	observed "$(count "$log.new" "$cut" 9e15 ok) new connections since then, 0 failed"
-}
-
-leave_running() { # until a signal ends the demo
-	within 60000 all_held "${holder:-1}" || fail "not every replica has its source address"
-	within 60000 routable_is "$nodes" 1 2 3 || fail "not every node is routable"
-	# shellcheck disable=SC2046 # one word an address
-	start requests client /dev/null "$root/e2e/http_client.py" --seconds 1e9 --rate 90 $(addresses 1 2 3) "$moving"
-	trap 'exit 0' INT TERM
-	title "Left running with 90 requests a second. Ctrl-C ends it and removes the namespaces."
-	cat <<HINTS
-  the dashboard        $bold$dashboard$plain  (from another machine: ssh -L 5555:${dashboard:7:-1} THIS_MACHINE)
-  kill node-1          sudo GALE_DEMO_PREFIX=$prefix $root/e2e/demo.sh kill 1
-  start it again       sudo GALE_DEMO_PREFIX=$prefix $root/e2e/demo.sh start 1
-  a request            sudo nsenter --net=/run/netns/${prefix}client curl http://10.98.1.$leader:8080/
-  the status           $root/bin/galectl --api ${dashboard%/} status
-  by REST              curl -s ${dashboard}api/v1/nodes | jq
-  logs                 tail -f $work/*/log
-HINTS
+hint() { printf '  %-20s %s\n' "$1" "$2"; } # PURPOSE COMMAND
+wait_for_ctrl_c() {
+	hint "the status" "$(quoted "$root/bin/galectl" --api "${dashboard%/}" status)"
+	hint "by REST" "curl -s ${dashboard}api/v1/nodes | jq"
+	hint "logs" "tail -f $(quoted "$work")/*/log"
+	hint "the dashboard" "$bold$dashboard$plain  (from another machine: ssh -L 5555:${dashboard:7:-1} THIS_MACHINE)"
 	while :; do sleep 1; done
 }
 
-if [[ ${1:-} == --no-faults ]]; then
-	bring_up arp
-	leave_running
-fi
-bring_up none
-balance
-show_status
-lose_nodes
-kill_leader
-lose_machine
-if [[ ${1:-} == --once ]]; then
-	title "All of it was observed. Everything is taken down again."
-else
-	say "starting node-2 again"
-	start_node 2
-	leave_running
-fi
+trap 'exit 130' INT TERM # until all was observed
+case $* in
+'' | --once | --no-faults | kill | kill\ * | start | start\ *)
+	# shellcheck source=e2e/demo/namespaces.sh
+	source e2e/demo/namespaces.sh
+	;;
+*)
+	echo "demo: unknown arguments $*; --once, --no-faults, kill and start are known" >&2
+	exit 2
+	;;
+esac
