@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 """Makes the REST API of replicas reachable outside their network namespaces, for a browser.
 
-    api_relay.py ADDRESS:PORT NAMESPACE...
+    api_relay.py ADDRESS:PORT REPLICA...
 
+A replica is the name of its namespace, or the port of its API on this loopback interface.
 Prints the URL on which it listens: another port if this one is in use. A connection goes to the replica that took the one
 before. If that replica does not answer, the next one gets it. Replicas see a caller on loopback, so whoever reaches the URL
 may change everything. SIGTERM ends it.
@@ -38,16 +39,22 @@ def socket_in(namespace):
     return made
 
 
-async def connect(namespaces):
+async def connect_to(replica):
+    if replica.isdigit():
+        return await asyncio.open_connection(API[0], int(replica))
+    made = socket_in(replica)
+    await asyncio.get_running_loop().sock_connect(made, API)
+    return await asyncio.open_connection(sock=made)
+
+
+async def connect(replicas):
     """Connects to a replica, and moves those that do not answer to the end of the list."""
-    for replica in list(namespaces):
+    for replica in list(replicas):
         try:
-            made = socket_in(replica)
-            await asyncio.wait_for(asyncio.get_running_loop().sock_connect(made, API), 1)
-            return await asyncio.open_connection(sock=made)
+            return await asyncio.wait_for(connect_to(replica), 1)
         except (OSError, asyncio.TimeoutError):
-            if namespaces[0] == replica:  # another connection may have moved it
-                namespaces.append(namespaces.pop(0))
+            if replicas[0] == replica:  # another connection may have moved it
+                replicas.append(replicas.pop(0))
     return None
 
 
@@ -61,9 +68,9 @@ async def copy(reader, writer):
     writer.close()
 
 
-async def serve(address, port, namespaces):
+async def serve(address, port, replicas):
     async def relay(reader, writer):
-        replica = await connect(namespaces)
+        replica = await connect(replicas)
         if replica is None:
             writer.close()
             return

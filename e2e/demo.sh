@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # demo.sh [--once] - GaleLB at work in network namespaces: called by `./build.sh demo`, which builds first.
+# demo.sh --loopback [--once] - the part that needs no privilege: the replicas decide, but forward no packets.
 # demo.sh --no-faults - only starts the cluster, with failover, and leaves it running: for the pictures of the dashboard.
 # demo.sh kill|start N - ends the processes of node N with SIGKILL, or starts them again, in the full demo that runs.
 #
 # What is said to have happened was observed: the first thing that did not ends the demo with 1. Without --once all is left running
 # until Ctrl-C. GALE_DEMO_LISTEN is the address at which a browser finds the dashboard (127.0.0.1:5555, or a free port).
-# Files and logs are in the directory "demo" below GALE_DEMO_DIRECTORY (.build).
+# Files and logs are in the directory "demo" below GALE_DEMO_DIRECTORY (.build). --loopback uses a temporary directory and free ports.
 # shellcheck disable=SC2317 # the parts in demo/ call these functions
 set -euo pipefail
 export LC_ALL=C.UTF-8             # for the numbers and messages that the demo reads
@@ -145,12 +146,16 @@ wait_for_ctrl_c() {
 
 trap 'exit 130' INT TERM # until all was observed
 case $* in
+--loopback | '--loopback --once' | '--once --loopback')
+	# shellcheck source=e2e/demo/loopback.sh
+	source e2e/demo/loopback.sh
+	;;
 '' | --once | --no-faults | kill | kill\ * | start | start\ *)
 	# shellcheck source=e2e/demo/namespaces.sh
 	source e2e/demo/namespaces.sh
 	;;
 *)
-	echo "demo: unknown arguments $*; --once, --no-faults, kill and start are known" >&2
+	echo "demo: unknown arguments $*; --once, --loopback, --no-faults, kill and start are known" >&2
 	exit 2
 	;;
 esac
