@@ -13,7 +13,7 @@ internal static class LoginFindings
         bool isFull = login.Outcome == LoginOutcome.Full;
         string message = isFull
             ? "The server has too many connections, so new clients fail and its role is unknown. Raise its limit, or close connections."
-            : "The check cannot log in, so the server's role is unknown. Correct the user or the password of the check.";
+            : "The check cannot log in, so the server's health is unknown. Correct the check's user, password or files.";
         return new Finding(isFull ? FindingCode.ServerFull : FindingCode.LoginRefused, $"{message} The check says: {login.Detail}")
         {
             Service = login.Service,

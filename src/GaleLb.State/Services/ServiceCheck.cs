@@ -64,8 +64,8 @@ public sealed record ServiceCheck
 
     public bool IsSql => Type is CheckType.MySql or CheckType.PostgreSql;
 
-    /// <summary>Whether it logs in at a database, or may do so by a dialogue.</summary>
-    public bool MayLogIn => IsSql || (Type is CheckType.Tcp or CheckType.Tls && Send.Length + Steps.Length > 0);
+    /// <summary>Whether it logs in at a database, may do so by a dialogue, or needs a password or certificate for TCP.</summary>
+    public bool MayLogIn => !SpeaksUdp && (IsSql || Send.Length + Steps.Length + PasswordFile.Length + CaFile.Length + CertFile.Length > 0);
 
     public bool BeginsWithTls => Type is CheckType.Https or CheckType.Tls;
 

@@ -126,10 +126,13 @@ public sealed class PostgreSqlProbeTests : IDisposable
         (await _server.EndAsync("")).Detail.Contains("SASLprep", StringComparison.Ordinal).Should().Be(isNamed);
     }
 
-    [Fact]
-    public async Task Run_PasswordFileIsMissing_CountsAsARefusalWhileThePortIsOpen()
+    [Theory]
+    [InlineData(CheckType.PostgreSql, "missing", "")]
+    [InlineData(CheckType.Http, "missing", "")]
+    [InlineData(CheckType.Https, "", "missing")]
+    public async Task Run_FileIsMissing_CountsAsARefusalWhileThePortIsOpen(CheckType type, string password, string authority)
     {
-        ProbeTarget target = new(Login with { PasswordFile = "missing" }, _server.EndPoint);
+        ProbeTarget target = new(new ServiceCheck { Type = type, PasswordFile = password, CaFile = authority }, _server.EndPoint);
         using LocalPort closed = new();
 
         CheckResult open = await _server.Probe.RunAsync(target, CancellationToken.None);
