@@ -130,11 +130,11 @@ public sealed class FailoverTimeReleaseTests(FailoverTimeReleaseFixture fixture)
     : FailoverTimeChangeTests(fixture), IClassFixture<FailoverTimeReleaseFixture>
 {
     [RootFact]
-    public Task Time_SetBesideReleasedReplicas_AppliesOnlyAfterTheUpgrade() => WatchAsync(() => WithConnectionsAsync(async () =>
+    public Task Time_SetBesideReleasedReplicas_AppliesToThemToo() => WatchAsync(() => WithConnectionsAsync(async () =>
     {
         Cluster.Binary = Repository.Binary;
         await RestartAsync(2000, 1);
-        await WaitForWarningAsync("failover_time is 2s here, but 550ms in the cluster; it needs state version");
+        await WaitForTimeAsync(2000);
         await CutLeaderOffAsync();
 
         Cluster.Binary = Repository.ReleasedBinary;
