@@ -29,6 +29,10 @@ internal sealed record ReplicaIdentity(IPEndPoint Endpoint, ImmutableArray<strin
     {
         ImmutableArray<ReplicaAddress> list = options.Quorum.Addresses;
         ReplicaAddress[] own = [.. list.Where(a => privateSide.Has(a.Ip))];
+        // Replicas that share one address differ in their ports.
+        ReplicaAddress[] atOwnPort = [.. own.Where(a => a.Port == options.PrivateInterface.LoadBalancerPort)];
+        if (atOwnPort is [var only] && own.All(a => a.Ip.Equals(only.Ip)))
+            own = atOwnPort;
         string has = string.Join(", ", privateSide.Addresses.Select(a => a.Address));
         if (own.Length == 0)
         {

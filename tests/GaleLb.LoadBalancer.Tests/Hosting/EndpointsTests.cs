@@ -115,6 +115,15 @@ public sealed class EndpointsTests
     }
 
     [Fact]
+    public void Find_EntriesWithOneAddress_TakesTheOneAtLoadBalancerPort()
+    {
+        LoadBalancerOptions options = SampleOptions.Of();
+        options = options with { Quorum = options.Quorum with { Addresses = [new(ReplicaOne, 9091), new(ReplicaOne, 9090)] } };
+
+        ReplicaIdentity.Find(options, PrivateSide).Address.Should().Be("10.98.2.1:9090");
+    }
+
+    [Fact]
     public void Check_PortInUse_NamesItsKey()
     {
         using TcpListener other = new(IPAddress.Loopback, 0);
