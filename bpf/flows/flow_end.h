@@ -7,6 +7,7 @@
 #define GALELB_FLOW_END_H
 
 #include "flows/flow_change.h"
+#include "services/service.h"
 
 /* Marks the flow that was found last as ended, and adds enum gale_end_mark to its sides. 0, or -ENOENT. */
 __attribute__((noinline)) int flow_mark_ended(__u32 args_index, __u32 client_marks, __u32 node_marks)
@@ -65,10 +66,26 @@ static __always_inline int flow_ends_when_idle(const struct gale_config *setting
 	return settings->on_node_failure == GALE_REFUSE_RESET && flow_has_port(args);
 }
 
-/* Ends a connection for its idle timeout, or notes that another replica has seen a later packet. Returns enum gale_end_result. */
-static __always_inline int flow_end_idle(const struct gale_end_request *request, const struct flow_args *args, struct gale_flow_slot *slot)
+/*
+ * Returns the service at the address and port of the flow in a slot, or NULL. Its timeout decides: after a range of ports was divided, the
+ * flow may have the id of another service. Writes args->key.
+ */
+static __always_inline struct gale_service *slot_service(const struct gale_flow_slot *slot, __u32 slot_number, struct flow_args *args)
 {
-	__u32 service_id = slot->service_id, now_ms = clock_ms(), timeout_ms;
+	struct gale_flow_addresses *addresses = flow_addresses_of(slot_number);
+	struct gale_flow_key *key = &args->key;
+
+	if (!addresses)
+		return NULL;
+	slot_copy_key(slot, addresses, slot_number, key);
+	return service_find(&key->destination, key->destination_port, key->protocol);
+}
+
+/* Ends a connection for its idle timeout, or notes that another replica has seen a later packet. Returns enum gale_end_result. */
+static __always_inline int flow_end_idle(const struct gale_end_request *request, struct flow_args *args, struct gale_flow_slot *slot)
+{
+	struct gale_service *service = slot_service(slot, request->slot, args);
+	__u32 service_id = service ? service->service_id : slot->service_id, now_ms = clock_ms(), timeout_ms;
 	__u32 *of_service_ms = bpf_map_lookup_elem(&idle_timeouts, &service_id);
 	struct gale_config *settings = config_lookup();
 

@@ -123,6 +123,12 @@ static __always_inline __u16 *mark_at(__u16 *marks, __u64 index)
 	return marks + (index & SLOT_MASK);
 }
 
+/* Whether the idle_timeout of a service applies to a flow. */
+static __always_inline int state_has_idle_timeout(__u8 state)
+{
+	return state == GALE_FLOW_ESTABLISHED || state == GALE_FLOW_FIN || state >= GALE_FLOW_UDP_ONE_WAY;
+}
+
 /*
  * An answered UDP flow is kept as long as a confirmed one, and a half-closed connection as long as an open one, unless others need their
  * slots. The idle_timeout of a service replaces the timeouts of these and of unanswered UDP flows.
@@ -136,7 +142,7 @@ static __always_inline __u32 flow_timeout_ms(const struct gale_config *settings,
 		state = GALE_FLOW_UDP;
 	else if (state == GALE_FLOW_FIN)
 		state = GALE_FLOW_ESTABLISHED;
-	if (state == GALE_FLOW_ESTABLISHED || state >= GALE_FLOW_UDP_ONE_WAY) {
+	if (state_has_idle_timeout(state)) {
 		idle_ms = bpf_map_lookup_elem(&idle_timeouts, &service_id);
 		if (idle_ms && *idle_ms)
 			return *idle_ms + LAST_SEEN_GRAIN_MS; /* the last packet may be that much later than its time stamp */

@@ -31,18 +31,6 @@ static __always_inline int set_is_empty(const struct gale_flow_set *set)
 	return !all;
 }
 
-/* Whether the service of the flow in a slot was removed. */
-static __always_inline int slot_is_removed(const struct gale_flow_slot *slot, __u32 slot_number, struct flow_args *args)
-{
-	struct gale_flow_addresses *addresses = flow_addresses_of(slot_number);
-	struct gale_flow_key *key = &args->key;
-
-	if (!addresses)
-		return 0;
-	slot_copy_key(slot, addresses, slot_number, key);
-	return !service_find(&key->destination, key->destination_port, key->protocol);
-}
-
 /* Counts the flow in a slot for its node and its client, unless that node is gone and another one has its index. */
 static __always_inline void sweep_count(const struct gale_flow_slot *slot, __u32 slot_number)
 {
@@ -65,9 +53,10 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	struct gale_sweep *counts = bpf_map_lookup_elem(&sweep, &walk);
 	struct gale_flow_set *set = bpf_map_lookup_elem(&flow_table, &number);
 	struct gale_config *settings = config_lookup();
+	struct gale_service *service;
 	struct gale_flow_slot *slot;
 	__u32 now_ms, timeout_ms;
-	int is_half_open, has_port, is_removed = 0;
+	int is_half_open, is_idle, has_port, is_removed = 0;
 
 	if (!counts || !args || !set)
 		return 0;
@@ -86,10 +75,17 @@ __attribute__((noinline)) int sweep_slot(__u32 slot_number, __u32 walk)
 	is_half_open = flow_is_half_open(&args->found);
 	now_ms = clock_ms();
 	timeout_ms = flow_timeout_ms(settings, &args->found);
-	if (unlikely(settings->flags & GALE_CONFIG_REMOVED) && slot_is_removed(slot, slot_number, args)) {
-		is_removed = 1;
-		if (timeout_ms > settings->timeout_ms[GALE_FLOW_FIN])
-			timeout_ms = settings->timeout_ms[GALE_FLOW_FIN];
+	is_idle = ms_since(slot->last_seen_ms, now_ms) > timeout_ms && state_has_idle_timeout(args->found.state);
+	if (unlikely(is_idle || settings->flags & GALE_CONFIG_REMOVED)) {
+		service = slot_service(slot, slot_number, args);
+		if (service) {
+			args->found.service_id = service->service_id;
+			timeout_ms = flow_timeout_ms(settings, &args->found);
+		} else if (settings->flags & GALE_CONFIG_REMOVED) {
+			is_removed = 1;
+			if (timeout_ms > settings->timeout_ms[GALE_FLOW_FIN])
+				timeout_ms = settings->timeout_ms[GALE_FLOW_FIN];
+		}
 	}
 	if (ms_since(slot->last_seen_ms, now_ms) > timeout_ms && !is_removed && flow_ends_when_idle(settings, args, args->found.state)) {
 		timeout_ms += IDLE_KEPT_MS;

@@ -19,7 +19,7 @@
 
 #define likely(x) __builtin_expect(!!(x), 1)
 #define unlikely(x) __builtin_expect(!!(x), 0)
-#define maybe_unused __attribute__((unused)) /* used only in XDP or only in TC */
+#define maybe_unused __attribute__((unused)) /* used only by some programs */
 
 enum {
 	PACKET_VLAN_DEPTH_MAX = 2,

@@ -103,7 +103,7 @@ static __always_inline struct gale_service *service_lookup(const struct gale_flo
 }
 
 /* Whether a packet to a control port is for a service all the same, or may belong to a connection of a removed one. */
-static __noinline int service_has_control_port(const struct gale_flow_key *key)
+maybe_unused static __noinline int service_has_control_port(const struct gale_flow_key *key)
 {
 	struct gale_config *settings = config_lookup();
 	struct gale_service *service;
@@ -145,7 +145,7 @@ static __always_inline void mark_blocked(struct packet *packet)
 }
 
 /* Whether a service with GALE_SERVICE_ALLOW is for this client. */
-static __noinline int is_allowed(const struct packet *packet, __u32 service_id)
+maybe_unused static __noinline int is_allowed(const struct packet *packet, __u32 service_id)
 {
 	struct gale_allowed_key key;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.InteropServices;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
@@ -81,6 +82,26 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
         Sweep().Expired.Should().Be(applies ? 1ul : 0);
         Add(3, LongAgo, state, service: Patient);
         Sweep().Expired.Should().Be(applies ? 0 : 1ul);
+    }
+
+    [RootTheory]
+    [InlineData(0u, true)]
+    [InlineData(Lately / 4, false)]
+    public void Idle_FlowHasTheIdOfAnotherService_GoesByTheServiceAtItsPort(uint ownTimeoutMs, bool stays)
+    {
+        const ushort Brief = 7, Own = 8;
+        Begin();
+        rig.Map("config").TryLookUp(0u, out GaleConfig config);
+        rig.PutConfig(config with { OnNodeFailure = RefusalPolicy.Reset });
+        rig.Map("idle_timeouts").Update((uint)Brief, Lately / 2);
+        rig.Map("idle_timeouts").Update((uint)Own, ownTimeoutMs);
+        rig.Map("services").Update(
+            new GaleServiceKey { Address = Vip, Port = new Be16(80), Protocol = PacketBuilder.Tcp }, new GaleService { ServiceId = Own });
+        Add(1, Lately, service: Brief);
+
+        Sweep().Expired.Should().Be(stays ? 0 : 1ul);
+        Add(2, Lately, service: Brief);
+        EndIdle().Should().NotBeEmpty().And.AllBeEquivalentTo(stays ? GaleEndResult.Kept : GaleEndResult.Closed);
     }
 
     [RootTheory]
@@ -201,6 +222,30 @@ public sealed class SweepTests(PacketRig rig) : IClassFixture<PacketRig>
         }
         while (walked.Next < end);
         return walked with { Next = 0 };
+    }
+
+    /// <summary>Asks gale_end to end each flow if it is idle.</summary>
+    private List<GaleEndResult> EndIdle()
+    {
+        List<GaleEndResult> results = [];
+        for (int set = 0; set < rig.Table.Sets; set++)
+        {
+            foreach (int slot in Enumerable.Range(0, GaleLimit.FlowSlots).Where(slot => rig.Table.At(set).Tag[slot] != 0))
+            {
+                byte[] frame = new byte[64];
+                MemoryMarshal.Write(frame.AsSpan(14), new GaleEndRequest
+                {
+                    Slot = (uint)((set * FlowEnder.SlotsInSet) + slot),
+                    Version = rig.Table.At(set).Slot[slot].Version,
+                    OnlyIdle = 1,
+                    IdleMs = uint.MaxValue,
+                    KnownMs = uint.MaxValue,
+                });
+                results.Add((GaleEndResult)rig.Program(GaleObject.End).TestRun(frame, frame).ReturnValue);
+            }
+        }
+
+        return results;
     }
 
     /// <param name="clientPort">The port itself, if not given.</param>
