@@ -87,6 +87,7 @@ public sealed partial class KernelDataPlane
             _groups.Follow([]);
         int? localIfindex = _isShared ? _privateLink.Ifindex : null;
         _nextHops.SetLocalIfindex(localIfindex);
+        _clientRoutes.ShareMachine(_isShared);
         FixedSources.RemoveRoutes(_pins, _machineRequests, except: localIfindex);
         _machineFilters.DetachUnused(_shouldShare);
         _sharing = (_shouldShare, _isShared);

@@ -121,7 +121,8 @@ public sealed partial class KernelDataPlane : IPathObserver
             maps.ChangeMachine(plan.WithUsualNetworks);
             maps.ChangeConfig(config => config with { Flags = (config.Flags & ~RouteFlags) | plan.Flags });
         });
-        return new ClientRouteMonitor(new([.. _publicLinks.Select(link => link.Ifindex)], _privateLink.Ifindex, subnet), map.Write, _time);
+        RoutingSides sides = new([.. _publicLinks.Select(link => link.Ifindex)], _privateLink.Ifindex, subnet) { IsShared = _shouldShare };
+        return new ClientRouteMonitor(sides, map.Write, _time);
     }
 
     private ProbeSender? OpenProbes(List<string> warnings)

@@ -31,7 +31,8 @@ internal sealed class ClientRouteMonitor(RoutingSides sides, Action<ClientRouteP
     private volatile ClientRouting[] _routing = [];
     private volatile string? _failure;
     private volatile bool _isStopping;
-    private bool _linksChanged, _routesChanged;
+    private volatile bool _isShared = sides.IsShared;
+    private bool _linksChanged, _routesChanged, _wasShared;
     private int _summarizedChanges;
     private long _readAt;
 
@@ -44,6 +45,13 @@ internal sealed class ClientRouteMonitor(RoutingSides sides, Action<ClientRouteP
         Update(readsRoutes: true);
         _thread = new Thread(Run) { IsBackground = true, Name = "client routes" };
         _thread.Start();
+    }
+
+    /// <summary>Changes <see cref="RoutingSides.IsShared"/>. The map follows soon. Thread-safe.</summary>
+    public void ShareMachine(bool isShared)
+    {
+        _isShared = isShared;
+        _signal.Set();
     }
 
     /// <summary>Returns the next hops of an answer; none if it has no route. Thread-safe, after <see cref="Start"/>.</summary>
@@ -73,6 +81,7 @@ internal sealed class ClientRouteMonitor(RoutingSides sides, Action<ClientRouteP
         {
             try
             {
+                _routesChanged |= _isShared != _wasShared;
                 Hear(UntilRead);
                 // A lost link does not wait for a large table.
                 if (_linksChanged && _routes.Count > RouteCollector.GroupMax)
@@ -122,7 +131,8 @@ internal sealed class ClientRouteMonitor(RoutingSides sides, Action<ClientRouteP
         NetworkSnapshot network = NetworkSnapshot.Read(netlink);
         if (readsRoutes)
             ReadRoutes(netlink);
-        ClientRouting[] routing = [.. _tables.Select(tables => new ClientRouting(tables, network, sides))];
+        _wasShared = _isShared;
+        ClientRouting[] routing = [.. _tables.Select(tables => new ClientRouting(tables, network, sides with { IsShared = _wasShared }))];
         ClientRoutePlan plan = new(routing);
         write(plan);
         (_routing, _failure) = (routing, plan.Warning);

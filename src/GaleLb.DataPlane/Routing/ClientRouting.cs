@@ -7,7 +7,11 @@ namespace GaleLb.DataPlane.Routing;
 
 /// <summary>The interfaces of a replica, by their indexes.</summary>
 /// <param name="PrivateSubnet">The IPv6 clients that are answered on the private interface; null if there are none.</param>
-internal sealed record RoutingSides(ImmutableArray<int> Public, int Private, Prefix? PrivateSubnet);
+internal sealed record RoutingSides(ImmutableArray<int> Public, int Private, Prefix? PrivateSubnet)
+{
+    /// <summary>Only a shared machine serves clients that it routes itself, such as containers and peers of a VPN.</summary>
+    public bool IsShared { get; init; }
+}
 
 /// <summary>A next hop of answers.</summary>
 /// <param name="Gateway">Null if the client is on the link.</param>
@@ -16,7 +20,7 @@ internal sealed record ClientHop(Link Link, IPAddress? Gateway, int Weight, bool
 
 /// <summary>
 /// Decides where the answers of one IP version leave: by a route of a public interface if there is one, otherwise by the best route.
-/// Interfaces without a carrier have no routes. Immutable.
+/// Clients behind this machine are answered where they are. Interfaces without a carrier have no routes. Immutable.
 /// </summary>
 internal sealed class ClientRouting
 {
@@ -62,7 +66,10 @@ internal sealed class ClientRouting
     {
         if (IsInPrivateSubnet(client) && FindOn(_sides.Private, service, client) is [{ IsFoundByKernel: true }, ..] near)
             return near;
-        if (Find(service, client, _sides.Public.Contains) is [_, ..] found)
+        ClientHop[] found = Find(service, client, _sides.Public.Contains);
+        if (_sides.IsShared && Find(service, client, _ => true) is [{ } best] && LeadsBehind(best, found))
+            return [best];
+        if (found.Length > 0)
             return found;
         // Some rules apply only when the interface is given.
         int home = HomeOf(service);
@@ -80,6 +87,19 @@ internal sealed class ClientRouting
             return false;
         int usual = IsInPrivateSubnet(client) ? _sides.Private : only;
         return hops.Length == 0 ? client.Length > 0 : Array.TrueForAll(hops, hop => hop.IsFoundByKernel && hop.Link.Ifindex == usual);
+    }
+
+    /// <summary>
+    /// Whether a hop is more specific than the public ones, and leads to a network that has no other router. The clients of a private or
+    /// management network may have come through its router, which must then see the answers.
+    /// </summary>
+    private bool LeadsBehind(ClientHop hop, ClientHop[] publicHops)
+    {
+        int ifindex = hop.Link.Ifindex;
+        if (ifindex == _sides.Private || _sides.Public.Contains(ifindex) || _tables.Uplinks.Contains(ifindex))
+            return false;
+        return (hop.Gateway is null || hop.Link.IsHeaderless)
+            && Array.TrueForAll(publicHops, other => other.Route.Destination.Length < hop.Route.Destination.Length);
     }
 
     private bool IsInPrivateSubnet(Prefix client) => _sides.PrivateSubnet?.Contains(client) == true;

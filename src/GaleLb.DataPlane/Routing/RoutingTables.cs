@@ -25,6 +25,8 @@ internal sealed class RoutingTables
         Destinations = [default, .. _rules.Select(r => r.To), .. own.Select(r => r.Destination)];
         Subnets = own.Where(r => r is { Type: RouteType.Unicast, Destination.Length: > 0, Hops: [{ Gateway: null }] })
             .ToLookup(r => r.Hops[0].Ifindex, r => r.Destination);
+        Uplinks =
+            [.. own.Where(r => r is { Type: RouteType.Unicast, Destination.Length: <= 1 }).SelectMany(r => r.Hops, (_, h) => h.Ifindex)];
         SummarizedInterfaces = [.. own.Where(r => r.IsSummary).SelectMany(r => r.Hops).Select(hop => hop.Ifindex)];
     }
 
@@ -38,6 +40,9 @@ internal sealed class RoutingTables
 
     /// <summary>What each interface reaches without a gateway.</summary>
     public ILookup<int, Prefix> Subnets { get; }
+
+    /// <summary>The interfaces with a default route in any table. VPN clients add it in two halves.</summary>
+    public HashSet<int> Uplinks { get; }
 
     public HashSet<int> SummarizedInterfaces { get; }
 

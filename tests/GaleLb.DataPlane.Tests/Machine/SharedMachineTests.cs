@@ -65,6 +65,39 @@ public sealed class SharedMachineTests
         lab.Plane.ReadCounters().Nodes.Select(node => node.Traffic.Connections).Should().Equal(1, 1, 0, 0);
     }
 
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void RoutedClient_BehindTheHolderWithADefaultRoute_GetsItsAnswers(bool isContainer)
+    {
+        using SharedLab lab = new();
+        using TunNetwork vpn = new(leavesChecksums: false);
+        lab.Machine.Run("nft", "delete table inet host");
+        lab.Machine.Ip("route add default via 10.71.0.2", "route add ::/0 via fd71::2");
+        if (!isContainer)
+        {
+            lab.Machine.Ip("link del box");
+            vpn.Add(lab.Machine, "tun0", lab.Addresses);
+            vpn.Add(lab.Container, "tun0", IPAddress.Parse("10.8.0.6"), IPAddress.Parse("fd08::6"));
+            lab.Machine.Ip(
+                "link set tun0 up", "addr add 10.8.0.1 peer 10.8.0.2 dev tun0", "route add 10.8.0.0/24 via 10.8.0.2",
+                "addr add fd08::1/64 dev tun0 nodad");
+            lab.Container.Ip(
+                "link set tun0 up", "addr add 10.8.0.6 dev tun0", "addr add fd08::6 dev tun0 nodad", "route add default dev tun0",
+                "route add ::/0 dev tun0");
+            vpn.Start();
+        }
+
+        lab.Start(isShared: false);
+        lab.Share(true);
+
+        foreach (IPAddress address in lab.Addresses)
+        {
+            GreetedClient.ByTcp(lab.Container, address, SharedLab.Remote).Should().StartWith("server-8003");
+            GreetedClient.ByTcp(lab.Container, address, SharedLab.Native).Should().StartWith("server-8001");
+        }
+    }
+
     [RootFact]
     public void ProxyHeader_ForALocalClientAndNode_HasTheClientsAddress()
     {

@@ -43,6 +43,23 @@ public sealed class ClientRouteMonitorTests : IDisposable
     }
 
     [RootTheory]
+    [InlineData(true, "route add 172.17.0.2 dev box", "box")]
+    [InlineData(true, "route add 172.17.0.0/16 dev box", "box")]
+    [InlineData(false, "route add 172.17.0.0/16 dev box", "pub")]
+    [InlineData(true, "route add 172.17.0.0/16 dev priv", "pub")]
+    [InlineData(true, "route add 172.17.0.0/16 via 10.3.0.2", "pub")]
+    [InlineData(true, "route add 172.17.0.0/16 dev box; route add default via 10.3.0.2 table 7", "pub")]
+    [InlineData(true, "route add 172.17.0.0/16 dev box; route add 172.17.0.0/16 via 10.1.0.2 metric 9", "pub")]
+    [InlineData(true, "route add 128.0.0.0/1 dev box", "pub")]
+    public void Find_ClientHasARouteOnAFurtherInterface_TakesItIfTheClientIsBehindThisMachine(bool isShared, string commands, string link)
+    {
+        using ClientRouteMonitor monitor = Start(
+            $"{Defaults}; link add box up type veth peer name peer; link set peer up; addr add 10.3.0.1/24 dev box; {commands}", isShared);
+
+        monitor.Find(IPAddress.Parse("10.1.0.80"), IPAddress.Parse("172.17.0.2")).Single().Link.Name.Should().Be(link);
+    }
+
+    [RootTheory]
     [InlineData("route add 10.3.0.0/16 via 10.2.0.2; route add blackhole 192.0.2.0/24", GaleConfigFlag.None)]
     [InlineData("route add ::/0 via fd02::2 metric 2000; route append ::/0 via fd01::3", GaleConfigFlag.None)]
     [InlineData("route add fd03::/64 via fd02::2", GaleConfigFlag.RoutesUla)]
@@ -103,7 +120,7 @@ public sealed class ClientRouteMonitorTests : IDisposable
         _plan.Flags.Should().NotHaveFlag(GaleConfigFlag.RoutesV4);
     }
 
-    private ClientRouteMonitor Start(string commands)
+    private ClientRouteMonitor Start(string commands, bool isShared = false)
     {
         _space.Ip([
             "link add pub index 11 type veth peer name priv index 12", "link set pub up", "link set priv up",
@@ -111,7 +128,7 @@ public sealed class ClientRouteMonitorTests : IDisposable
             "addr add fd01::1/64 dev pub nodad", "addr add fd02::1/64 dev priv nodad",
             .. commands.Split("; "),
         ]);
-        RoutingSides sides = new([11], 12, Prefix.Of([0xfd, 2], 64));
+        RoutingSides sides = new([11], 12, Prefix.Of([0xfd, 2], 64)) { IsShared = isShared };
         ClientRouteMonitor monitor = _space.Do(() => new ClientRouteMonitor(sides, plan => _plan = plan, TimeProvider.System));
         _space.Do(monitor.Start);
         return monitor;
