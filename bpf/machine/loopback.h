@@ -14,6 +14,8 @@ static __always_inline int loopback_is_for_service(struct __sk_buff *skb, struct
 
 	if (likely(!service) || service->forwarding != GALE_FORWARD_L4 || is_for_control_plane(packet, service))
 		return 0;
+	if (lease_is_released(&packet->key.destination))
+		return 0;
 	return !host_has_socket(skb, packet, service->flags & GALE_SERVICE_HOST_PORTS ? service->flags : 0);
 }
 

@@ -13,6 +13,9 @@ enum gale_lease_flag {
 	GALE_LEASE_ROUTED = 4,	/* clients come by routes. Without a lease, SYNs are dropped, since repeated ones reach another replica */
 	GALE_LEASE_LEAVING = 8, /* being handed over: this replica does not answer for it, but serves packets that still arrive */
 	GALE_LEASE_LOCAL_SOURCE = 16, /* a service address that is also the NAT source of its connections to nodes on this machine */
+	GALE_LEASE_RELEASED = 32,     /* a clean stop has given it up. Its ARP, solicitations and new connections go to the kernel */
+	GALE_LEASE_ON_LOOPBACK = 64,  /* released, but on lo for an L2 node. Connections are balanced until this machine claims it */
+	GALE_LEASE_HIDDEN = 128,      /* released, but the kernel would answer ARP for it on lo. Fenced until this machine claims it */
 	GALE_LEASE_RELAYED = 512,     /* not held, and without a link here. claimed_ns is the private MAC address of the holder */
 };
 

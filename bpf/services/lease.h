@@ -2,6 +2,7 @@
 /*
  * Leases of service addresses that move between replicas. While this replica has no lease for such an address, it must not answer for it:
  * ARP requests and neighbour solicitations do not reach the kernel, and no new flow is opened. Packets of existing flows are not checked.
+ * A clean stop releases the addresses, so that another program can have them (sides/public_released.h).
  */
 #ifndef GALELB_LEASE_H
 #define GALELB_LEASE_H
@@ -9,6 +10,7 @@
 #include "packets/hook.h"
 #include "maps/leases.h"
 #include "services/node.h"
+#include "services/service.h"
 #include "packets/machine.h"
 #include "packets/packet.h"
 
@@ -49,6 +51,27 @@ static __noinline int lease_is_source(const struct gale_address *address)
 		return 0;
 	lease = bpf_map_lookup_elem(&address_leases, address);
 	return lease && lease->flags & (GALE_LEASE_SOURCE | GALE_LEASE_LOCAL_SOURCE);
+}
+
+/* Whether a clean stop has left the new connections of an address to the kernel. */
+static __always_inline int lease_is_released(const struct gale_address *address)
+{
+	struct gale_lease *lease = bpf_map_lookup_elem(&address_leases, address);
+
+	return lease && (lease->flags & (GALE_LEASE_RELEASED | GALE_LEASE_ON_LOOPBACK)) == GALE_LEASE_RELEASED;
+}
+
+/* Whether the kernel must not be asked for an address. */
+static __always_inline int lease_is_fenced(const struct gale_address *address)
+{
+	struct gale_lease *lease = bpf_map_lookup_elem(&address_leases, address);
+	struct gale_config *settings = config_lookup();
+
+	if (!lease || !settings)
+		return 0;
+	if (lease->flags & GALE_LEASE_RELEASED)
+		return lease->flags & GALE_LEASE_HIDDEN && !has_stopped(settings);
+	return lease_is_silent(lease);
 }
 
 /* Returns the interface on which a moving address belongs. */
@@ -125,7 +148,6 @@ static __always_inline int arp_is_fenced(void *data, void *end, __u32 l3_offset)
 {
 	struct arp_packet *arp = data + ((l3_offset - sizeof(__be16)) & HEADER_OFFSET_MASK);
 	struct gale_address address;
-	struct gale_lease *lease;
 
 	if ((void *)(arp + 1) > end || arp->ethertype != bpf_htons(ETH_P_ARP))
 		return 0;
@@ -136,8 +158,7 @@ static __always_inline int arp_is_fenced(void *data, void *end, __u32 l3_offset)
 	if (arp->operation != bpf_htons(ARP_REQUEST) || arp_is_announcement(arp))
 		return 0;
 	address.word[3] = arp->target[0] | (__u32)arp->target[1] << 16;
-	lease = bpf_map_lookup_elem(&address_leases, &address);
-	return lease && lease_is_silent(lease);
+	return lease_is_fenced(&address);
 }
 
 /* The same for an ICMPv6 message. */
@@ -146,7 +167,6 @@ static __always_inline int neighbour_is_fenced(void *data, void *end, __u32 l4_o
 	struct neighbour_message *message = data + (l4_offset & HEADER_OFFSET_MASK);
 	struct ethhdr *eth = data;
 	struct gale_address address;
-	struct gale_lease *lease;
 
 	/* Hides from the compiler that the second check implies the first, which the verifier needs. */
 	asm volatile("" : "+r"(eth));
@@ -157,8 +177,7 @@ static __always_inline int neighbour_is_fenced(void *data, void *end, __u32 l4_o
 		lease_note_claim(&address, (const __u16 *)eth->h_source);
 	if (message->type != ICMPV6_NEIGHBOUR_SOLICITATION)
 		return 0;
-	lease = bpf_map_lookup_elem(&address_leases, &address);
-	return lease && lease_is_silent(lease);
+	return lease_is_fenced(&address);
 }
 
 /* Functions of their own, because both sides rarely get such packets. The context's type differs between them. */

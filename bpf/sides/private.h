@@ -158,7 +158,7 @@ static __noinline int flow_update_state_reverse(struct packet *packet, struct ga
  */
 static __always_inline int may_have_flow(struct packet *packet, const struct gale_config *settings, struct flow_args *args)
 {
-	if (is_control_port(packet->key.protocol, packet->key.destination_port))
+	if (is_control_port(packet->key.protocol, packet->key.destination_port) || lease_is_released(&packet->key.destination))
 		return 0;
 	return (settings->flags & GALE_CONFIG_NO_SOURCE_NAT && packet->key.protocol == IPPROTO_TCP) ||
 	       is_nat_destination(args, &packet->key);

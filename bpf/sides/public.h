@@ -10,6 +10,7 @@
 #include "packets/options.h"
 #include "forwarding/proxy.h"
 #include "sides/public_icmp.h"
+#include "sides/public_released.h"
 #include "forwarding/local_node.h"
 #include "forwarding/refuse.h"
 #include "forwarding/removed.h"
@@ -364,6 +365,8 @@ static __always_inline int public_packet(struct public_md *ctx)
 	if (unlikely(protocol != IPPROTO_TCP && protocol != IPPROTO_UDP)) {
 		if (lease_fences(ctx, packet, protocol))
 			return public_exit(packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
+		if (unlikely(settings->flags & GALE_CONFIG_RELEASED) && lease_is_released(&packet->key.destination))
+			return public_released(ctx, packet);
 		if (protocol == (packet->traits & PACKET_IPV6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP))
 			return public_icmp(ctx, packet);
 		return public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
@@ -374,6 +377,8 @@ static __always_inline int public_packet(struct public_md *ctx)
 
 	if (unlikely(is_control_port(protocol, packet->key.destination_port)) && !service_has_control_port(&packet->key))
 		return public_exit(packet, GALE_PASS_CONTROL, PUBLIC_PASS);
+	if (unlikely(settings->flags & GALE_CONFIG_RELEASED) && released_is_for_kernel())
+		return public_released(ctx, packet);
 	args = flow_args(FLOW_ARGS_PACKET);
 	if (unlikely(!args))
 		return public_exit(packet, GALE_DROP_NO_FLOW, PUBLIC_DROP);

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Bpf.Tests.Support;
 using GaleLb.DataPlane.Layout;
+using GaleLb.State.Forwarding;
 
 namespace GaleLb.Bpf.Tests;
 
@@ -95,6 +96,88 @@ public abstract class LeaseTests(PacketRig rig)
         Send(ArpRequest(World.VipFour.Address, Other, World.VipFour.Address));
 
         Send(ArpRequest(World.VipFour.Address, Other)).Should().Be(Drop);
+    }
+
+    [RootTheory]
+    [InlineData(true, ForwardingMode.L4)]
+    [InlineData(false, ForwardingMode.L4)]
+    [InlineData(true, ForwardingMode.L2)]
+    [InlineData(false, ForwardingMode.L3)]
+    public void Address_IsReleased_LeavesAllButOpenConnectionsToTheKernel(bool ipv4, ForwardingMode forwarding)
+    {
+        World.SetUp(rig, 1, _ => 0, flags: GaleConfigFlag.Leases | GaleConfigFlag.Released, forwarding: forwarding);
+        Lease(ipv4, Running);
+        Segment(1, PacketBuilder.Syn).Should().Be(Verdict.Redirect);
+        Datagram(1).Should().Be(Verdict.Redirect);
+        AnswerHalfOpenFlows();
+
+        Lease(ipv4, NotHeld, GaleLeaseFlag.Released);
+
+        Send(ipv4 ? ArpRequest(World.VipFour.Address, Other) : Solicitation(World.VipSix.Address)).Should().Be(Verdict.Pass);
+        new[] { Segment(2, PacketBuilder.Syn), Segment(2, PacketBuilder.Ack), Datagram(2) }.Should().AllBe(Verdict.Pass);
+        new[] { Segment(1, PacketBuilder.Ack), Datagram(1) }.Should().AllBe(Verdict.Redirect);
+        new[] { Segment(1, PacketBuilder.Syn), Segment(1, PacketBuilder.Ack) }.Should().AllBe(Verdict.Pass, "the port is used again");
+
+        string Segment(int client, byte flags) =>
+            Send(PacketBuilder.Build(World.Client(ipv4, client), World.Vip(ipv4), PacketBuilder.Tcp, flags));
+
+        string Datagram(int client) =>
+            Send(PacketBuilder.Build(World.Client(ipv4, client), World.Vip(ipv4), PacketBuilder.Udp, payload: new byte[8]));
+    }
+
+    /// <summary>A client with a fixed port, such as that of a VPN, would otherwise never get an answer.</summary>
+    [RootTheory]
+    [InlineData(true, GaleLeaseFlag.Source | GaleLeaseFlag.Released)]
+    [InlineData(false, GaleLeaseFlag.Source)]
+    public void Datagram_OfAFlowThatIsUnconfirmedOrHasAReleasedSource_GoesToTheKernel(bool isConfirmed, GaleLeaseFlag source)
+    {
+        World.SetUp(rig, 1, _ => 0, flags: GaleConfigFlag.Leases | GaleConfigFlag.Released);
+        byte[] datagram = PacketBuilder.Build(World.Client(true, 1), World.VipFour, PacketBuilder.Udp, payload: new byte[8]);
+        Send(datagram).Should().Be(Verdict.Redirect);
+        if (isConfirmed)
+            AnswerHalfOpenFlows();
+
+        Lease(ipv4: true, NotHeld, GaleLeaseFlag.Released);
+        rig.Map("address_leases").Update(GaleAddress.From(World.SourceFour), new GaleLease { Flags = source });
+
+        Send(datagram).Should().Be(Verdict.Pass);
+    }
+
+    /// <summary>A machine that routes packets would send the frame to itself again and again.</summary>
+    [RootFact]
+    public void LocalFrame_ForAReleasedAddress_IsDropped()
+    {
+        World.SetUp(rig, 1, _ => 0, flags: GaleConfigFlag.Leases | GaleConfigFlag.Released, forwarding: ForwardingMode.L2);
+        Lease(ipv4: true, NotHeld, GaleLeaseFlag.Released);
+        byte[] frame = PacketBuilder.Build(World.Client(true, 1), World.VipFour, PacketBuilder.Tcp, PacketBuilder.Syn);
+        frame.AsSpan(0, 6).CopyTo(frame.AsSpan(6));
+
+        Send(frame).Should().Be(Drop);
+    }
+
+    [RootTheory]
+    [InlineData(ulong.MaxValue, Drop)]
+    [InlineData(1, Verdict.Pass)]
+    public void Resolution_OfAHiddenAddress_ReachesTheKernelAfterOnExit(ulong forwardUntil, string verdict)
+    {
+        World.SetUp(rig, 1, _ => 0, flags: GaleConfigFlag.Leases | GaleConfigFlag.Released | GaleConfigFlag.Stopped);
+        Lease(ipv4: true, NotHeld, GaleLeaseFlag.Released | GaleLeaseFlag.OnLoopback | GaleLeaseFlag.Hidden);
+        rig.Map("forward_until").Update(0u, forwardUntil);
+
+        Send(ArpRequest(World.VipFour.Address, Other)).Should().Be(verdict);
+    }
+
+    /// <summary>Sends so many answers that a UDP flow is confirmed.</summary>
+    private void AnswerHalfOpenFlows()
+    {
+        foreach ((GaleFlowKey key, _) in rig.Flows(halfOpen: true).Where(f => f.Flow.Direction == GaleFlowDirection.Reverse))
+        {
+            byte[] answer = PacketBuilder.Build(
+                new(key.Source.ToIPAddress(), key.SourcePort.Host), new(key.Destination.ToIPAddress(), key.DestinationPort.Host),
+                key.Protocol, PacketBuilder.Syn | PacketBuilder.Ack);
+            for (int i = 0; i < 8; i++)
+                rig.Run(GaleObject.TcPrivate, answer);
+        }
     }
 
     private void SetUp(bool ipv4, ulong until, GaleLeaseFlag flags = GaleLeaseFlag.None)

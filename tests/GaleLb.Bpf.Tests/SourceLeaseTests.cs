@@ -26,6 +26,20 @@ public sealed class SourceLeaseTests(PacketRig rig) : IClassFixture<PacketRig>
             .Should().Be(ToKernel);
     }
 
+    [RootFact]
+    public void Source_IsReleasedWhileCopiesAreExpected_IsTheKernelsAndOpensNoFlow()
+    {
+        World.SetUp(rig, 1, _ => 0, flags: GaleConfigFlag.Leases | GaleConfigFlag.Released | GaleConfigFlag.Moving);
+        rig.Map("address_leases").Update(
+            GaleAddress.From(World.SourceFour), new GaleLease { Flags = GaleLeaseFlag.Source | GaleLeaseFlag.Released });
+
+        FromNode(LeaseTests.ArpRequest(World.SourceFour, "0200000000c1")).Verdict.Should().Be(ToKernel);
+        FromNode(PacketBuilder.Build(new(World.NodeFour(0), 8080), new(World.SourceFour, 30_000), PacketBuilder.Tcp, PacketBuilder.Ack))
+            .Verdict.Should().Be(ToKernel);
+        rig.Run(GaleObject.XdpPublic, PacketBuilder.Build(World.Client(true, 1), World.VipFour, PacketBuilder.Tcp, PacketBuilder.Syn));
+        rig.Flows(halfOpen: true).Should().BeEmpty();
+    }
+
     /// <summary>The replica that opened the connection is lost. This one has a copy, and another address and ports of its own.</summary>
     [RootTheory]
     [InlineData(true)]

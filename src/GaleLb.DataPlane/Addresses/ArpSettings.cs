@@ -25,6 +25,9 @@ internal sealed class ArpSettings(Link publicLink, Link privateLink, bool movesA
     /// <summary>The replica has other public interfaces, with service addresses of their own.</summary>
     public bool IsOneOfSeveral { get; init; }
 
+    /// <summary>Whether one of the interfaces answers ARP requests for addresses on the loopback interface.</summary>
+    public bool AnswersForLoopback => Read("arp_ignore", publicLink) is not (1 or 2) || Read("arp_ignore", privateLink) is not (1 or 2);
+
     /// <summary>Returns a warning with the command that helps; null if the settings are right. Called repeatedly.</summary>
     /// <param name="isMachineShared">Moving addresses are on no interface, so the kernel never names them.</param>
     public string? Check(TimeSpan now, bool isMachineShared = false)

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 
@@ -252,6 +253,8 @@ internal sealed partial class MovingAddresses : IDisposable
             // The programs expect copies from the start. The first leases are applied when this replica has them.
             if (haveMoved || !_hasApplied)
                 ExpectCopies(now);
+            if (!_hasApplied)
+                _maps.SetFlag(GaleConfigFlag.Released, on: false);
             _hasApplied = true;
             if (isOther)
             {
@@ -275,6 +278,33 @@ internal sealed partial class MovingAddresses : IDisposable
             }
 
             _failure = problem;
+        }
+    }
+
+    /// <summary>
+    /// Removes all addresses at a clean stop, also those of an earlier process, and leaves them to the kernel until leases are applied
+    /// again. Another program can then have them.
+    /// </summary>
+    /// <param name="answersForLoopback">The kernel answers ARP requests for addresses on the loopback interface.</param>
+    /// <exception cref="BpfException">The kernel refused. The remaining addresses stay fenced.</exception>
+    public void ReleaseAll(bool answersForLoopback)
+    {
+        const GaleLeaseFlag Kept = GaleLeaseFlag.Source | GaleLeaseFlag.Routed | GaleLeaseFlag.Relayed;
+        lock (_gate)
+        {
+            _held.Clear();
+            foreach (NeighbourKey moving in Interfaces)
+                _addresses.Remove(moving.Ifindex, moving.Address);
+            ILookup<IPAddress, int> present = NetworkSnapshot.Read(_requests).Addresses.ToLookup(a => a.Address, a => a.Ifindex);
+            _maps.SetFlag(GaleConfigFlag.Released, _written.Count > 0);
+            foreach ((GaleAddress address, GaleLease lease) in _written)
+            {
+                GaleLeaseFlag flags = (lease.Flags & Kept) | GaleLeaseFlag.Released;
+                // During a restart, the node on this machine must neither attract clients nor take those of other nodes.
+                if (present[address.ToIPAddress()].Distinct().ToArray() is [MachineValue.LoopbackIfindex])
+                    flags |= GaleLeaseFlag.OnLoopback | (address.IsIPv4 && answersForLoopback ? GaleLeaseFlag.Hidden : GaleLeaseFlag.None);
+                _maps.AddressLeases.Update(address, lease with { UntilNs = 0, Flags = flags });
+            }
         }
     }
 

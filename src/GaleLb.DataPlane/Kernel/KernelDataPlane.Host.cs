@@ -12,17 +12,22 @@ public sealed partial class KernelDataPlane
     private (string Interfaces, int Count, TimeSpan At)? _removal;
     private volatile string[] _hostWarnings = [];
 
+    private ArpSettings[] Arp => _arpSettings ??=
+    [
+        .. _publicLinks.Select(link => new ArpSettings(link, _privateLink, _options.MovesAddresses && !_options.RoutesAddresses)
+        {
+            IsOneOfSeveral = _publicLinks.Length > 1,
+        }),
+    ];
+
     private void CheckHost()
     {
         lock (_gate)
         {
             if (_stopping)
                 return;
-            bool movesByArp = _options.MovesAddresses && !_options.RoutesAddresses, areSeveral = _publicLinks.Length > 1;
-            _arpSettings ??=
-                [.. _publicLinks.Select(link => new ArpSettings(link, _privateLink, movesByArp) { IsOneOfSeveral = areSeveral })];
             TimeSpan now = BootClock.Now;
-            string? arp = _arpSettings.Select(settings => settings.Check(now, _isShared)).OfType<string>().FirstOrDefault();
+            string? arp = Arp.Select(settings => settings.Check(now, _isShared)).OfType<string>().FirstOrDefault();
             string?[] warnings = [RestorePrograms(now), arp, CheckStrayClients(now)];
             _hostWarnings = [.. warnings.OfType<string>()];
             // Another process may have removed all programs with their pins (--detach).

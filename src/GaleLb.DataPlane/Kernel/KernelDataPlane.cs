@@ -146,7 +146,7 @@ public sealed partial class KernelDataPlane : IDataPlane
             GaleConfigFlag.Blocks | GaleConfigFlag.Ranges | GaleConfigFlag.Removed | GaleConfigFlag.FlowsFirst | Counting
             | GaleConfigFlag.ReplicaMacs | GaleConfigFlag.Shared | RouteFlags;
         if (_moving is not null)
-            kept |= GaleConfigFlag.Leases;
+            kept |= GaleConfigFlag.Leases | GaleConfigFlag.Released;
         // While XDP is replaced in another mode, TC forwards all packets.
         if (!changesXdp)
             kept |= GaleConfigFlag.XdpAttached;
@@ -411,11 +411,16 @@ public sealed partial class KernelDataPlane : IDataPlane
                     ClsactQdisc.Remove(_pins, NetworkSnapshot.Read(netlink), netlink);
                 _pins.RemoveAll();
             }
-            else if (_options.ForwardAfterStop != Timeout.InfiniteTimeSpan)
+            else
             {
-                _programs.Maps.ForwardUntil.Update(
-                    0u, MonotonicClock.Nanoseconds(_time) + (ulong)(_options.ForwardAfterStop.TotalMilliseconds * 1_000_000));
-                _programs.Maps.SetFlag(GaleConfigFlag.Stopped, on: true);
+                if (_options.ForwardAfterStop != Timeout.InfiniteTimeSpan)
+                {
+                    _programs.Maps.ForwardUntil.Update(
+                        0u, MonotonicClock.Nanoseconds(_time) + (ulong)(_options.ForwardAfterStop.TotalMilliseconds * 1_000_000));
+                    _programs.Maps.SetFlag(GaleConfigFlag.Stopped, on: true);
+                }
+
+                _moving?.ReleaseAll(Array.Exists(Arp, settings => settings.AnswersForLoopback));
             }
         }
 

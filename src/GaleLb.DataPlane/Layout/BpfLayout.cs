@@ -778,6 +778,8 @@ public enum GaleConfigFlag : uint
     Shared = 16384,
     /// <summary>gale_xdp_public has seen what gale_tc_public gets from outside</summary>
     XdpAttached = 32768,
+    /// <summary>some leases have GALE_LEASE_RELEASED</summary>
+    Released = 65536,
     /// <summary>answers to IPv4 clients follow client_routes</summary>
     RoutesV4 = 16777216,
     /// <summary>so do those to fc00::/7</summary>
@@ -884,6 +886,12 @@ public enum GaleLeaseFlag : uint
     Leaving = 8,
     /// <summary>a service address that is also the NAT source of its connections to nodes on this machine</summary>
     LocalSource = 16,
+    /// <summary>a clean stop has given it up. Its ARP, solicitations and new connections go to the kernel</summary>
+    Released = 32,
+    /// <summary>released, but on lo for an L2 node. Connections are balanced until this machine claims it</summary>
+    OnLoopback = 64,
+    /// <summary>released, but the kernel would answer ARP for it on lo. Fenced until this machine claims it</summary>
+    Hidden = 128,
     /// <summary>not held, and without a link here. claimed_ns is the private MAC address of the holder</summary>
     Relayed = 512,
 }

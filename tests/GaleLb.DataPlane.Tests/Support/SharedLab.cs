@@ -92,6 +92,8 @@ internal sealed class SharedLab : IDisposable
     /// <summary>The service addresses, that of IPv4 first.</summary>
     public IPAddress[] Addresses { get; }
 
+    public TimeSpan ForwardAfterStop { get; init; }
+
     public KernelDataPlane Plane => _plane!;
 
     public DataPlaneStatus Status => Machine.Do(() => Plane.Status);
@@ -104,7 +106,7 @@ internal sealed class SharedLab : IDisposable
         {
             _plane?.Dispose();
             _plane = null;
-            _plane = Lab.StartDataPlane(_options with { SharedMachines = isShared });
+            _plane = Lab.StartDataPlane(_options with { SharedMachines = isShared, ForwardAfterStop = ForwardAfterStop });
         }
 
         IEnumerable<(IPAddress Address, Protocol Protocol, ushort Port, uint? Ring)> services =
