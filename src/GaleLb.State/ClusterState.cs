@@ -139,6 +139,9 @@ public sealed record ClusterState
     internal ImmutableList<ushort> NodeIndexesFree { get; init; } = [];
     internal uint GenerationNext { get; init; } = 1;
 
+    /// <summary>Released ids of services, in the order of their release.</summary>
+    internal ImmutableArray<Forwarding.ServiceId> ServiceIdsFree { get; init; } = [];
+
     public bool IsBootstrapped => !ClusterId.IsNone;
 
     /// <summary>Whether the settings are still the incomplete ones of a bootstrap with <see cref="Bootstrap.PartialOrigin"/>.</summary>

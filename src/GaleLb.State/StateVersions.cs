@@ -134,6 +134,9 @@ public static class StateVersions
     /// <summary>A node can have an address of each IP version.</summary>
     public const uint SecondAddresses = 8;
 
+    /// <summary>The id of a service stays with its address and port, and a free id is used again as late as possible.</summary>
+    public const uint LastingServiceIds = 9;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [

@@ -34,7 +34,11 @@ public readonly record struct NodeIndex(ushort Value);
 public readonly record struct Generation(uint Value);
 
 /// <summary>The id of a service address in the BPF maps, assigned when the service is added.</summary>
-public readonly record struct ServiceId(ushort Value);
+public readonly record struct ServiceId(ushort Value)
+{
+    /// <summary>The size of the maps allows more than twice <see cref="ForwardingTable.AddressesMax"/>.</summary>
+    public const ushort Max = 4095;
+}
 
 /// <summary>
 /// The id of a ring, from 1. It is the lowest one that neither the previous nor this table uses. Services with the same nodes, weights and

@@ -28,6 +28,7 @@ public static class CommandRules
         HeldChangeRules.ReleasePorts(transition);
         LastNodeRules.Apply(transition, state);
         AddressRules.Release(transition);
+        ServiceIdRules.Follow(transition);
         transition.AssignRings(state);
         if (transition.HasChangedServices || envelope.Command is RestoreState)
             WithdrawalRules.Follow(transition, state);

@@ -119,7 +119,10 @@ internal static class ServiceRules
             ? null : t.Conflict($"at most {ForwardingTable.ServicesMax} services are possible");
     }
 
-    /// <summary>Assigns ids to addresses. An existing address keeps its id; a new one gets the lowest id that is free.</summary>
+    /// <summary>
+    /// Assigns ids to addresses. An existing address keeps its id; a new one gets the lowest id that is free. From state version
+    /// <see cref="StateVersions.LastingServiceIds"/> on, <see cref="ServiceIdRules"/> replaces them at the end of the entry.
+    /// </summary>
     private static ImmutableArray<ServiceEndpoint> Number(
         ClusterState state, ServiceDefinition definition, ImmutableArray<ServiceEndpoint> old)
     {

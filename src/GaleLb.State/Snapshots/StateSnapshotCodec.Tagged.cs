@@ -19,6 +19,8 @@ public static partial class StateSnapshotCodec
     private static readonly ListKind<MemberId> Members =
         new(new(static (scoped ref codec, member) => codec.Member(member)), SetMemberDrain.MembersMax);
 
+    private static readonly ListKind<ServiceId> ServiceIds = new(new(FreeServiceId), ServiceId.Max);
+
     private static readonly KeyTable<NodeRecord> NodeFields = new KeyTable<NodeRecord>(
             new() { Name = "", Instance = 0, Place = null, Phase = default, PhaseSince = default, RegisteredIndex = default })
         .Field(tag: 1, ServiceNames, n => n.Bypassed, (n, v) => n with { Bypassed = v })
@@ -35,9 +37,15 @@ public static partial class StateSnapshotCodec
         .Field(tag: 2, new LingeringKind(), s => s.Lingering, (s, v) => s with { Lingering = v })
         .Field(tag: 3, Settings.GroupBinding.ByGroup, s => s.Bindings, (s, v) => s with { Bindings = v })
         .Field(tag: 6, AddressList, s => s.WithdrawnAddresses, (s, v) => s with { WithdrawnAddresses = v })
-        .Field(tag: 7, new KeyKind<FailoverTimes>(FailoverTimes.Fields), s => s.FailoverTimes, (s, v) => s with { FailoverTimes = v });
+        .Field(tag: 7, new KeyKind<FailoverTimes>(FailoverTimes.Fields), s => s.FailoverTimes, (s, v) => s with { FailoverTimes = v })
+        .Field(tag: 8, ServiceIds, s => s.ServiceIdsFree, (s, v) => s with { ServiceIdsFree = v });
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
+
+    private static ServiceId FreeServiceId(scoped ref FieldCodec codec, ServiceId id) =>
+        codec.U16(id.Value) is > 0 and <= ServiceId.Max and var value
+            ? new ServiceId(value)
+            : throw codec.Bad($"the id of a service must be 1 to {ServiceId.Max}");
 
     private static FormerCheck FormerCheck(scoped ref FieldCodec codec, FormerCheck? value) => new(
         codec.Bool(value?.Check is not null) ? codec.Tagged(CheckKeys.All, value?.Check) : null,

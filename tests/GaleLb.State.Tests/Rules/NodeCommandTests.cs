@@ -302,11 +302,11 @@ public sealed class NodeCommandTests
         cluster.Apply(new ReplaceService(Cluster.Service("a", 5, "192.0.2.3", "192.0.2.2"))).IsOk.Should().BeTrue();
 
         ImmutableArray<ServiceRow> rows = cluster.Table().Services;
-        rows.Select(r => (r.Id.Value, $"{r.Address}", r.Port)).Should().Equal((1, "192.0.2.3", 5), (2, "192.0.2.2", 5), (3, "", 2));
+        rows.Select(r => (r.Id.Value, $"{r.Address}", r.Port)).Should().Equal((2, "192.0.2.2", 5), (3, "", 2), (4, "192.0.2.3", 5));
     }
 
     [Fact]
-    public void RemoveService_TheNextOne_GetsTheLowestNumber()
+    public void RemoveService_TheNextOne_GetsAnUnusedNumber()
     {
         Cluster cluster = Cluster.Bootstrapped(null, Cluster.Service("a", 1), Cluster.Service("b", 2)).WithRoutable(1);
         cluster.Apply(new RemoveService("a")).IsOk.Should().BeTrue();
@@ -314,7 +314,7 @@ public sealed class NodeCommandTests
         cluster.Apply(new AddService(Cluster.Service("c", 3))).IsOk.Should().BeTrue();
         cluster.Pass("c");
 
-        cluster.Table().Services.Select(r => (r.Name, r.Id.Value)).Should().Equal(("c", 1), ("b", 2));
+        cluster.Table().Services.Select(r => (r.Name, r.Id.Value)).Should().Equal(("b", 2), ("c", 3));
         cluster.State.Rings.Values.Should().ContainSingle().Which.Services.Should().Be(2);
     }
 
