@@ -33,7 +33,7 @@ public sealed record ChangesDocument
     /// <summary>Null if the replica no longer has the state before the change, as for a request that is repeated late.</summary>
     public IReadOnlyList<ChangeDocument>? Changes { get; set; }
 
-    /// <summary>Lines about renames, about the weights that apply, and about services whose writer changes.</summary>
+    /// <summary>Lines about renames, the weights that apply, changed writers, shorter idle timeouts and shared machines.</summary>
     public IReadOnlyList<string> Notes { get; set; } = [];
 
     /// <summary>Of a group: the services and nodes that were not taken. Their former definitions stay.</summary>

@@ -13,7 +13,7 @@ public sealed record DryRunDocument : AnswerDocument
     public string? Detail { get; set; }
     public IReadOnlyList<ImpactDocument> Services { get; set; } = [];
 
-    /// <summary>Present if the request applies a file, a group or a backup, or if it would end connections.</summary>
+    /// <summary>Present if the request applies a file, a group or a backup, or if it would take something from clients.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ChangesDocument? Report { get; set; }
 

@@ -24,9 +24,12 @@ internal sealed class RestModule : IAsyncDisposable
         {
             UsualTimeout = options.ChecksTimeout,
         };
+        ReplicaParts parts = Parts = new(
+            cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
+            cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Records, nodes.LocalNodes, plane.Missing);
         CommandRunner runner = new(cluster.Proposer, cluster.Replica, states, cluster.Applied, Pending, time)
         {
-            Endings = new ChangeReport(cluster.Machine, plane.DataPlane, SettingsInEffect.Of),
+            Endings = new ChangeReport(parts, SettingsInEffect.Of),
         };
         MachineAddresses machines = nodes.Machines;
         SelfPorts selfPorts = new(machines, () => plane.DataPlane.SelfAddresses);
@@ -40,9 +43,6 @@ internal sealed class RestModule : IAsyncDisposable
         NodeConnections open = new(
             cluster.Connections, () => cluster.Machine.State,
             () => cluster.Survey.ReadProgress(new(plane.Tables.View.KernelIndex, cluster.Identity.IsWitness)), time);
-        ReplicaParts parts = new(
-            cluster.Identity, cluster.File, cluster.Machine, cluster.Replica, cluster.Network, cluster.Contact, cluster.Settings,
-            cluster.Digests, plane.DataPlane, plane.Options, plane.Tables, plane.Capacity, plane.Records, plane.Missing);
         RestOptions status = options with
         {
             Sources = () => nodes.Sources.Problems,
@@ -93,6 +93,8 @@ internal sealed class RestModule : IAsyncDisposable
     }
 
     public DefinitionObstacles Obstacles { get; }
+
+    public ReplicaParts Parts { get; }
 
     public PendingChanges Pending { get; }
 

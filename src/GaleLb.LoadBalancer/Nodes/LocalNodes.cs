@@ -5,6 +5,7 @@ using GaleLb.LoadBalancer.Cluster;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes;
@@ -109,8 +110,21 @@ internal sealed class LocalNodes(
         return loopback.SelectMany(state.NodesAt)
             .Select(node => $"node '{node.Name}': {LocalNodeLimits.ExplainLoopback(node.Place!.Address, [self])}")
             .Concat(sharing.Balancers.Where(balancer => balancer.IsKnown).SelectMany(balancer => Warnings(state, balancer)))
-            .Distinct().Take(WarningsMax);
+            .Distinct().Take(WarningsMax).Concat(FindOwnStandbys(state, ServicesIn(state)));
     }
+
+    /// <summary>Warns of services with one writer whose nodes have the service address on the machines of balancers.</summary>
+    public IEnumerable<string> FindOwnStandbys(ClusterState state, IEnumerable<ServiceDefinition> services) => services
+        .Where(service => service is { Forwarding: ForwardingMode.L2, Scheduler: Scheduler.First })
+        .Where(service => GuardedAddresses().SelectMany(state.NodesAt).Any(service.Includes))
+        .Where(service => state.Nodes.Values.Where(service.Includes).Skip(1).Any())
+        .Select(service => $"service {service.Name}: clients on the machine of a node reach that node, even a standby, because with L2 "
+            + "the service address is on its loopback interface; use forwarding = \"l4\", or run the clients elsewhere")
+        .Take(WarningsMax);
+
+    /// <summary>Returns the node with which a change turns on shared machines at some balancer; null if it does not.</summary>
+    public NodeRecord? FindFirstToShare(ClusterState before, ClusterState after) =>
+        sharing.Balancers.Any(balancer => balancer.IsKnown && !IsShared(before, balancer)) ? sharing.FindOperatorNode(after) : null;
 
     public static IEnumerable<ServiceDefinition> ServicesIn(ClusterState state) => state.Services.Values.Select(s => s.Definition);
 

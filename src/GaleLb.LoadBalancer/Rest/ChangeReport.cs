@@ -1,18 +1,20 @@
 using GaleLb.Api;
+using GaleLb.Configuration;
 using GaleLb.Configuration.Writing;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Flows;
-using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Nodes;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Preview;
+using GaleLb.State.Services;
 using GaleLb.State.Settings;
 
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>Describes what a request with many services and nodes has changed, or would change.</summary>
 /// <param name="view">Returns the definitions that the request is about.</param>
-internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane, Func<ClusterState, ClusterSettings> view)
+internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, ClusterSettings> view)
 {
     /// <summary>The connections that a dry run looks at.</summary>
     private const int FlowsMax = 1_000_000;
@@ -26,17 +28,31 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
 
     /// <summary>Describes an entry that this replica has applied.</summary>
     public ChangesDocument Of(CommandAnswer answer) =>
-        Of(answer, machine.History.Find(answer.Index.Previous()), machine.History.Find(answer.Index));
+        Of(answer, parts.Machine.History.Find(answer.Index.Previous()), parts.Machine.History.Find(answer.Index));
 
-    public ChangesDocument OfDryRun(CommandAnswer answer, ClusterState before, ClusterState after) =>
-        Of(answer, before, after, isDryRun: true) with { Ending = CountEnding(before, after) };
+    public ChangesDocument OfDryRun(CommandAnswer answer, ClusterState before, ClusterState after)
+    {
+        EndingConnections ending = new(before, after) { Timeouts = parts.Options.Timeouts };
+        ChangesDocument report = Of(answer, before, after, isDryRun: true);
+        return report with { Ending = Count(ending), Notes = [.. report.Notes, .. DescribeTimeouts(ending)] };
+    }
 
-    /// <summary>Returns only the connections that would end; null if none would.</summary>
+    /// <summary>Returns only what clients would lose; null if they would lose nothing.</summary>
     public ChangesDocument? OfEnding(ClusterState before, ClusterState after)
     {
-        EndingDocument[] ending = CountEnding(before, after);
-        string[] withdrawals = [.. ChangeOutcome.DescribeWithdrawals(before, after)];
-        return ending.Length + withdrawals.Length > 0 ? new() { Changes = [], Ending = ending, Notes = withdrawals } : null;
+        EndingConnections ending = new(before, after) { Timeouts = parts.Options.Timeouts };
+        EndingDocument[] counted = Count(ending);
+        string[] notes =
+            [.. ChangeOutcome.DescribeWithdrawals(before, after), .. DescribeSharing(before, after), .. DescribeTimeouts(ending)];
+        IEnumerable<ServiceDefinition> services = LocalNodes.ServicesIn(after);
+        string[] warnings =
+        [
+            .. parts.LocalNodes.FindOwnStandbys(after, services)
+                .Except(parts.LocalNodes.FindOwnStandbys(before, LocalNodes.ServicesIn(before).Intersect(services))),
+        ];
+        return counted.Length + notes.Length + warnings.Length > 0
+            ? new() { Changes = [], Ending = counted, Notes = notes, Warnings = warnings }
+            : null;
     }
 
     public ChangesDocument Of(CommandAnswer answer, ClusterState? before, ClusterState? after, bool isDryRun = false) => new()
@@ -44,11 +60,16 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
         Changes = before is null || after is null ? null : DescribeChanges(before, after),
         Notes = before is null || after is null || ReferenceEquals(before, after)
             ? []
-            : [.. ChangeOutcome.Describe(before, after, isDryRun)],
-        Warnings = Warnings,
+            : [.. ChangeOutcome.Describe(before, after, isDryRun), .. DescribeSharing(before, after)],
+        Warnings = after is null ? Warnings : [.. Warnings, .. parts.LocalNodes.FindOwnStandbys(after, view(after).Services)],
         NeedsRestart = NeedsRestart,
         Rejected = [.. Rejected, .. answer.Items.Select(item => new RejectionDocument { Field = item.Field, Detail = item.Message })],
     };
+
+    /// <summary>Other replicas may have connections that this one cannot count, or whose last packet it does not know.</summary>
+    private static IEnumerable<string> DescribeTimeouts(EndingConnections ending) => ending.FindShorterTimeouts().Select(change =>
+        $"service {change.Service}: the idle timeout falls from {DurationText.Format(change.From)} to {DurationText.Format(change.To)}, "
+        + "which also ends open connections that are idle for longer");
 
     private static ChangeDocument Describe(SettingsChange change) => new()
     {
@@ -59,16 +80,27 @@ internal sealed class ChangeReport(ClusterMachine machine, IDataPlane dataPlane,
         Summary = change.ToString(),
     };
 
+    private string[] DescribeSharing(ClusterState before, ClusterState after)
+    {
+        bool movesByArp = parts.Options is { MovesAddresses: true, RoutesAddresses: false };
+        return movesByArp && parts.LocalNodes.FindFirstToShare(before, after) is { } node
+            ? [$"node {node.Name} is on a replica's machine and turns on shared machines: moving addresses leave the interfaces, so "
+                + "their other ports, such as SSH, are refused, and connections of clients on the holder may end"]
+            : [];
+    }
+
     private ChangeDocument[] DescribeChanges(ClusterState before, ClusterState after) =>
         ReferenceEquals(before, after) ? [] : [.. SettingsChange.Between(view(before), view(after)).Select(Describe)];
 
     /// <summary>Counts the connections with L4 that end, and names the services and nodes of those with L2 and L3.</summary>
-    private EndingDocument[] CountEnding(ClusterState before, ClusterState after)
+    private EndingDocument[] Count(EndingConnections ending)
     {
-        EndingConnections ending = new(before, after);
+        IDataPlane dataPlane = parts.DataPlane;
         IEnumerable<EndingDocument> counted = dataPlane.ListFlows(FlowFilter.Everything, FlowsMax)
             .Where(flow => flow is { State: not ("closed" or "time_wait"), WasEnded: false })
-            .Select(flow => ending.Find(flow.Protocol, flow.Client.Address, flow.Service, flow.NodeIndex))
+            .Select(flow => ending.Find(
+                flow.Protocol, flow.Client.Address, flow.Service, flow.NodeIndex,
+                flow.State is "syn_sent" or "syn_received" ? TimeSpan.Zero : flow.Idle))
             .OfType<(string Service, string Node)>().CountBy(pair => pair)
             .Select(count => new EndingDocument { Service = count.Key.Service, Node = count.Key.Node, Connections = count.Value });
         HashSet<string> inUse = [.. dataPlane.CountDirectConnections().Where(count => count.Value > 0).Select(count => count.Key)];

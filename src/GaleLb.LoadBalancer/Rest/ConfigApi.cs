@@ -88,7 +88,7 @@ internal sealed class ConfigApi(
         bool prunes = TableQuery.Flag(request, prune);
         return obstacles.Find(settings) ?? obstacles.FindOnBalancers(settings, prunes) ?? await runner.CarryOutAsync(
             request, options, _ => new ApplySettings(settings, members.List(), prunes, options.Force),
-            new ChangeReport(parts.Machine, parts.DataPlane, SettingsInEffect.Of)
+            new ChangeReport(parts, SettingsInEffect.Of)
             {
                 Warnings = warnings,
                 NeedsRestart = OwnSections.Differences(parts.File.Started, file.Options!),

@@ -107,7 +107,7 @@ internal sealed class GroupApi(ReplicaParts parts, StateReader states, GroupRequ
     }
 
     private ChangeReport Report(string group, GroupContent? content = null) =>
-        new(parts.Machine, parts.DataPlane, state => SettingsInEffect.Of(state, group))
+        new(parts, state => SettingsInEffect.Of(state, group))
         {
             Warnings = content?.Warnings ?? [],
             Rejected = content?.Rejected ?? [],

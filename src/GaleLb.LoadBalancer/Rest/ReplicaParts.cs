@@ -3,6 +3,7 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Traffic;
@@ -14,7 +15,7 @@ namespace GaleLb.LoadBalancer.Rest;
 internal sealed record ReplicaParts(
     ReplicaIdentity Identity, FileSettings File, ClusterMachine Machine, IReplica Replica, PeerNetwork Network, LeaderContact Contact,
     ConfigurationDriftMonitor Settings, TableDivergenceMonitor Digests, IDataPlane DataPlane, DataPlaneOptions Options,
-    TableReconciler Tables, CapacityMonitor Capacity, ConnectionLog Records, Func<BootstrapStatus, string?> Missing)
+    TableReconciler Tables, CapacityMonitor Capacity, ConnectionLog Records, LocalNodes LocalNodes, Func<BootstrapStatus, string?> Missing)
 {
     /// <summary>Why this replica has no leader; null if it has one.</summary>
     public QuorumLossAdvice? Advice => QuorumLossAdvice.Of(Replica.Status, Network, Contact);

@@ -18,8 +18,13 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
     private readonly Rows[] _later = [new(after), new(ChangeOutcome.Settle(before, after))];
     private readonly ClientPrefix[] _newBlocks = [.. after.Blocks.Keys.Where(prefix => !before.Blocks.ContainsKey(prefix))];
 
+    /// <summary>The idle timeouts of services without their own.</summary>
+    public FlowTimeoutOptions Timeouts { get; init; } = new();
+
     /// <summary>Returns the service and the node of a flow with L4 if it ends; null if it lasts or has ended before.</summary>
-    public (string Service, string Node)? Find(Protocol protocol, IPAddress client, IPEndPoint destination, NodeIndex index)
+    /// <param name="idle">The time since its last packet; zero if no idle timeout applies to it.</param>
+    public (string Service, string Node)? Find(
+        Protocol protocol, IPAddress client, IPEndPoint destination, NodeIndex index, TimeSpan idle = default)
     {
         ServiceRow? service = _before.Find(protocol, destination.Address, destination.Port)
             ?? _before.Find(protocol, address: null, destination.Port);
@@ -33,6 +38,8 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
                 ?? rows.Find(protocol, service.Address, destination.Port);
             if (next is not { Forwarding: ForwardingMode.L4 } || !rows.Serves(next, node))
                 return false;
+            if (idle > IdleTimeoutOf(next) && IdleTimeoutOf(next) < IdleTimeoutOf(service))
+                return false;
             return next.Allow.IsEmpty || next.Allow.Any(allowed => Contains(allowed, client));
         }
     }
@@ -43,6 +50,14 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
     /// </param>
     public IEnumerable<(string Service, string Node)> FindDirect(IReadOnlySet<string> inUse) =>
         _before.Services.Where(service => service.Forwarding != ForwardingMode.L4).SelectMany(row => FindDirect(row, inUse)).Distinct();
+
+    /// <summary>Returns the services with L4, by their new names, that give open connections a shorter idle timeout.</summary>
+    public IEnumerable<(string Service, TimeSpan From, TimeSpan To)> FindShorterTimeouts() => (
+        from old in _before.Services
+        from next in _later[0].At(old.Protocol, old.Address)
+        where (old.Forwarding, next.Forwarding) is (ForwardingMode.L4, ForwardingMode.L4) && (next.Has(old.Port) || old.Has(next.Port))
+        where IdleTimeoutOf(next) < IdleTimeoutOf(old)
+        select (next.Name, IdleTimeoutOf(old), IdleTimeoutOf(next))).Distinct();
 
     private static bool Contains(ClientPrefix prefix, IPAddress address) =>
         new IPNetwork(prefix.Normalize().Address, prefix.Length).Contains(address);
@@ -68,6 +83,13 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
             successors.Add(next);
         }
         return successors;
+    }
+
+    private TimeSpan IdleTimeoutOf(ServiceRow service)
+    {
+        if (service.IdleTimeoutMs > 0)
+            return TimeSpan.FromMilliseconds(service.IdleTimeoutMs);
+        return service.Protocol == Protocol.Tcp ? Timeouts.Established : Timeouts.Udp;
     }
 
     private IEnumerable<(string Service, string Node)> FindDirect(ServiceRow row, IReadOnlySet<string> inUse)
@@ -104,8 +126,10 @@ public sealed class EndingConnections(ClusterState before, ClusterState after)
 
         public Dictionary<NodeIndex, NodeRow> Nodes { get; }
 
+        public IEnumerable<ServiceRow> At(Protocol protocol, IPAddress? address) => _byAddress[(protocol, address)];
+
         public ServiceRow? Find(Protocol protocol, IPAddress? address, int port) =>
-            _byAddress[(protocol, address)].FirstOrDefault(service => service.Has(port));
+            At(protocol, address).FirstOrDefault(service => service.Has(port));
 
         /// <param name="node">A row of any table.</param>
         public bool Serves(ServiceRow service, NodeRow node)

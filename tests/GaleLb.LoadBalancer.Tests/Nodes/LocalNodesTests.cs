@@ -257,6 +257,49 @@ public sealed class LocalNodesTests
         (await StatusAsync(cluster))["warnings"].Should().NotContain(Balancer);
     }
 
+    [Theory]
+    [InlineData(Balancer, true)]
+    [InlineData("10.98.2.21", false)]
+    [InlineData(Witness, false)]
+    public async Task DryRun_NodeTurnsOnSharedMachines_SaysThatMovingAddressesCloseTheirOtherPorts(string address, bool says)
+    {
+        const string Note = "other ports";
+        await using TenantCluster cluster = await CreateAsync();
+
+        (await DryRunAsync("a")).Contains(Note).Should().Be(says);
+        (await ApplyAsync(cluster, Node("a", address), "&dry_run=true")).Being(200).Json.GetRawText().Contains(Note).Should().Be(says);
+
+        (await DefineAsync(cluster, address)).Being(200);
+        (await DryRunAsync("b")).Should().NotContain(Note);
+
+        async Task<string> DryRunAsync(string node) =>
+            (await cluster.SendAsync("operator", "PUT", $"nodes/{node}?dry_run=true", $$"""{"address":"{{address}}","port":82}"""))
+                .Being(200).Json.GetRawText();
+    }
+
+    [Theory]
+    [InlineData("l2", "first", Balancer, true)]
+    [InlineData("l2", "first", "10.98.2.22", false)]
+    [InlineData("l4", "first", Balancer, false)]
+    [InlineData("l2", "maglev", Balancer, false)]
+    public async Task StatusAndDryRun_L2WithOneWriterOnSharedMachines_Warn(string forwarding, string scheduler, string address, bool warns)
+    {
+        const string Warning = "even a standby";
+        await using TenantCluster cluster = await CreateAsync(isShared: true);
+        string service = Service("s", 81, $"addresses = ['10.98.1.50']\nforwarding = '{forwarding}'\nscheduler = '{scheduler}'");
+        (await ApplyAsync(cluster, service + Node("a", address))).Being(200);
+        (await StatusAsync(cluster))["warnings"].Should().NotContain(Warning, "a single node is no standby");
+        string file = service + Node("a", address) + Node("b", "10.98.2.21");
+
+        ApiAnswer[] answers =
+        [
+            await cluster.SendAsync("operator", "PUT", "nodes/b?dry_run=true", """{"address":"10.98.2.21"}"""),
+            await ApplyAsync(cluster, file, "&dry_run=true"), await ApplyAsync(cluster, file), await StatusAsync(cluster),
+        ];
+
+        answers.Select(answer => answer.Being(200).Json.GetRawText().Contains(Warning)).Should().AllBeEquivalentTo(warns);
+    }
+
     /// <param name="isShared">Whether the other balancer uses shared machines.</param>
     private static async Task<TenantCluster> CreateAsync(bool isShared = false, uint version = ClusterState.StateVersionMax)
     {

@@ -169,10 +169,36 @@ public sealed class ApplyApiTests : IAsyncLifetime
     public void Report_WithoutOneOfItsStates_LeavesTheChangesUnknown()
     {
         CommandAnswer answer = _api.Replica.Apply(new RemoveService("default"));
-        ChangeReport report = new(_api.Machine, _api.DataPlane, state => state.Baseline);
+        ChangeReport report = new(_api.Parts, state => state.Baseline);
 
         report.Of(answer, before: null, _api.State).Changes.Should().BeNull();
         report.Of(answer, _api.State, after: null).Changes.Should().BeNull();
+    }
+
+    [Theory]
+    [InlineData("", "idle_timeout = '30s'", 2, "from 2h4m to 30s")]
+    [InlineData("idle_timeout = '1d'", "", 1, "from 24h to 2h4m")]
+    [InlineData("idle_timeout = '10s'", "idle_timeout = '30s'", 0, null)]
+    [InlineData("", "idle_timeout = '1d'", 0, null)]
+    public async Task Put_AsADryRunWithAShorterIdleTimeout_AnnouncesWhatEnds(string before, string after, int ending, string? note)
+    {
+        (await _api.SendAsync("PUT", "config", $"{Web}{before}\n{Node}")).Being(200);
+        _api.DataPlane.Flows = [Idle(10), Idle(35), Idle(10_000), Idle(35) with { State = "syn_received" }];
+
+        ApiAnswer preview = await _api.SendAsync("PUT", "config?dry_run=true", $"{Web}{after}\n{Node}");
+
+        JsonElement report = preview.Being(200).Json.GetProperty("report");
+        report.GetProperty("ending").EnumerateArray().Sum(e => e.GetProperty("connections").GetInt32()).Should().Be(ending);
+        report.GetProperty("notes").EnumerateArray().Select(line => line.GetString()).Should().Equal(
+            note is null ? [] : [$"service web: the idle timeout falls {note}, which also ends open connections that are idle for longer"]);
+
+        FlowRow Idle(int seconds)
+        {
+            IPEndPoint end = new(IPAddress.Loopback, 80);
+            return new FlowRow(
+                Protocol.Tcp, end, end, end, end, _api.State.Nodes["web-1"].Place!.Index, _api.State.Services["web"].Endpoints[0].Id,
+                "established", TimeSpan.FromDays(1), TimeSpan.FromSeconds(seconds));
+        }
     }
 
     [Fact]

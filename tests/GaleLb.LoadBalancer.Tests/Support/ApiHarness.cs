@@ -130,6 +130,8 @@ internal sealed class ApiHarness : IAsyncDisposable
     /// <summary>A network that opens no connections. Tests use it to simulate handshakes of other replicas.</summary>
     public PeerNetwork Network => _cluster.Network;
 
+    public ReplicaParts Parts => _rest.Parts;
+
     /// <summary>A data plane that returns the answers that a test sets, instead of those of a kernel.</summary>
     public ScriptedDataPlane DataPlane { get; }
 
