@@ -9,7 +9,8 @@ namespace GaleLb.LoadBalancer.Nodes.Discovery;
 
 /// <summary>
 /// Finds the nodes of a host name, on which the replicas must agree. Witnesses and replicas that are down do not count. Nor does one that
-/// finds only loopback addresses, as Debian gives them for the machine's own name.
+/// finds only loopback addresses, as Debian gives them for the machine's own name. Other resolvers give the addresses of all interfaces for
+/// that name, so these need only include what the others find.
 /// </summary>
 /// <param name="warning">Returns the present warning about the source, for the status of the other replicas.</param>
 internal sealed class HostReader(string group, NodeSource source, HostResolver resolver, Func<string?> warning) : ISourceReader
@@ -40,7 +41,7 @@ internal sealed class HostReader(string group, NodeSource source, HostResolver r
         string? loopback = DescribeLoopback([.. all.Where(one => one.Loopback.Length > 0)]);
         Found[] counted = [.. all.Where(one => one.Addresses.Length > 0 || one.Failure.Length > 0)];
         if (counted.Length == 0)
-            throw new SourceException(loopback ?? $"no balancer is there to resolve {source.Location}");
+            throw new SourceException(loopback ?? DescribeLack(all));
 
         IPAddress[] agreed = Agree(counted, awaited);
         if (awaited.Length > 0 && !agreed.ToHashSet().SetEquals(present.Select(node => node.Address)))
@@ -49,7 +50,9 @@ internal sealed class HostReader(string group, NodeSource source, HostResolver r
                 $"the replicas have resolved {source.Location} differently, so its nodes stay until {awaited[0].Address} answers again or "
                 + "is removed");
         }
-        _disagreeing = [];
+        // Alone, the replica that finds more would turn all addresses of its machine into nodes.
+        bool findsMore = counted.Any(one => one.Addresses.Length > agreed.Length);
+        _disagreeing = findsMore ? [.. counted.Where(one => !one.IsOwnName).Select(one => one.Replica.Id.Value)] : [];
         return new SourceAnswer([.. agreed.Select(at => source.Define(at, source.Port, source.Weight))], ValidFor) { Remark = loopback };
     }
 
@@ -60,12 +63,17 @@ internal sealed class HostReader(string group, NodeSource source, HostResolver r
         Found[] resolved = [.. counted.Where(one => one.Addresses.Length > 0)];
         if (resolved.Length == 0)
             throw new SourceException($"{source.Location} cannot be resolved: {Describe(counted)}");
-        if (counted.All(one => one.Addresses.SequenceEqual(resolved[0].Addresses)))
-            return resolved[0].Addresses;
-        if (resolved.Any(one => !one.Addresses.SequenceEqual(resolved[0].Addresses)))
+        IPAddress[] usual = resolved.MinBy(one => one.IsOwnName)!.Addresses;
+        if (counted.All(one => one.Confirms(usual)))
+            return usual;
+        if (!resolved.All(one => one.Confirms(usual)))
             _disagreeing = [.. resolved.Select(one => one.Replica).Concat(awaited).Select(member => member.Id.Value)];
         throw new SourceException($"the replicas resolve {source.Location} differently, so its nodes stay: {Describe(counted)}");
     }
+
+    private string DescribeLack(Found[] all) => all.Any(one => one.HasLinkLocal)
+        ? $"{source.Location} has only link-local addresses, which are not unique; expected another address of the node"
+        : $"no balancer is there to resolve {source.Location}";
 
     private string? DescribeLoopback(Found[] found) => found.Length == 0
         ? null
@@ -89,11 +97,17 @@ internal sealed class HostReader(string group, NodeSource source, HostResolver r
 
         public string Failure { get; } = answer.Failure;
 
-        public IPAddress[] Addresses { get; } = [.. Parse(answer).Where(address => !IPAddress.IsLoopback(address))];
+        public bool IsOwnName { get; } = answer.IsOwnName;
+
+        public IPAddress[] Addresses { get; } = [.. Parse(answer).Where(at => !IPAddress.IsLoopback(at) && !at.IsIPv6LinkLocal)];
+
+        public bool HasLinkLocal { get; } = Parse(answer).Any(address => address.IsIPv6LinkLocal);
 
         public IPAddress[] Loopback { get; } = [.. Parse(answer).Where(IPAddress.IsLoopback)];
 
         public string Text => Failure.Length > 0 ? $"\"{Failure}\"" : List(Addresses);
+
+        public bool Confirms(IPAddress[] addresses) => IsOwnName ? addresses.All(Addresses.Contains) : Addresses.SequenceEqual(addresses);
 
         private static IEnumerable<IPAddress> Parse(HostAddresses answer) =>
             answer.Addresses.Distinct().Order(StringComparer.Ordinal).Select(IPAddress.Parse);

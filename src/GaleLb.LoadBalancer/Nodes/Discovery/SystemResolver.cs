@@ -29,7 +29,7 @@ internal static unsafe partial class SystemResolver
             return new() { Failure = error == SystemError ? Marshal.GetLastPInvokeErrorMessage() : new string(gai_strerror(error)) };
         try
         {
-            HostAddresses found = new();
+            HostAddresses found = new() { IsOwnName = name.Equals(Dns.GetHostName(), StringComparison.OrdinalIgnoreCase) };
             for (AddressInfo* info = first; info != null; info = info->Next)
             {
                 IPAddress address = info->Family == IPv4

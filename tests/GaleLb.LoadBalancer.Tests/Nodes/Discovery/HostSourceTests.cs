@@ -16,6 +16,9 @@ public sealed class HostSourceTests : IAsyncLifetime
 {
     private const string Old = "10.98.2.11", New = "10.98.2.12", Fails = "fails", Down = "down", Witness = "";
 
+    /// <summary>Begins the answer for the name of the replica's own machine.</summary>
+    private const string Own = "own";
+
     private PeerDouble _peer = null!;
     private NodeSide _side = null!;
     private HostQuery _asked = null!;
@@ -46,6 +49,10 @@ public sealed class HostSourceTests : IAsyncLifetime
     [InlineData(New, Down)]
     [InlineData(New, Witness)]
     [InlineData(Witness, New)]
+    [InlineData($"{New} fe80::1", New)]
+    [InlineData(New, "fe80::1")]
+    [InlineData($"{Own} 172.17.0.1 {New} fe80::1", New)]
+    [InlineData(New, $"{Own} {New} fd00::1")]
     public async Task Round_AllThatCountAgree_DefinesTheNode(string here, string there)
     {
         await ResolveAsync(here, there);
@@ -74,6 +81,8 @@ public sealed class HostSourceTests : IAsyncLifetime
     [InlineData(New, Fails, "*differently*\"fails\" at 127.0.0.1:*")]
     [InlineData(Fails, Fails, "*db1 cannot be resolved: \"fails\" at * and *")]
     [InlineData("127.0.1.1", Down, "*loopback addresses are left out*")]
+    [InlineData("fe80::1", "fe80::1", "*db1 has only link-local addresses*")]
+    [InlineData($"{Own} {Old} 172.17.0.1", New, "*differently*")]
     [InlineData(Witness, Down, "*no balancer is there to resolve db1")]
     public async Task Round_NoAgreedAddress_KeepsTheNodesAndSaysWhy(string here, string there, string warning)
     {
@@ -116,6 +125,16 @@ public sealed class HostSourceTests : IAsyncLifetime
         await ResolveAsync(New, Down);
 
         Addresses.Should().Equal(Old, New);
+    }
+
+    [Fact]
+    public async Task Round_OnlyTheMachineItselfIsLeft_AddsNoneOfItsOtherAddresses()
+    {
+        await ResolveAsync($"{Own} {Old} 172.17.0.1", Old);
+
+        await ResolveAsync($"{Own} {Old} 172.17.0.1", Down);
+
+        Addresses.Should().Equal(Old);
     }
 
     [Fact]
@@ -186,6 +205,10 @@ public sealed class HostSourceTests : IAsyncLifetime
     {
         Down => throw new RpcException(new Status(StatusCode.Unavailable, "")),
         Fails => new() { Failure = Fails },
-        _ => new() { Addresses = { text.Split(' ', StringSplitOptions.RemoveEmptyEntries) } },
+        _ => new()
+        {
+            Addresses = { text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Where(word => word != Own) },
+            IsOwnName = text.StartsWith(Own, StringComparison.Ordinal),
+        },
     };
 }
