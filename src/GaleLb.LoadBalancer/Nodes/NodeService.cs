@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <summary>The gRPC service for nodes. It receives heartbeats and answers each of them.</summary>
 internal sealed class NodeService(
     ClusterMachine machine, HeartbeatRegistry observations, LocalNodes localNodes, NodeDeparture departure, LeaderContact contact,
-    EarlierNodeWarnings earlier, SecondAddresses seconds) : Rpc.V1.NodeService.NodeServiceBase
+    EarlierNodeWarnings earlier, NodeAccess access, SecondAddresses seconds) : Rpc.V1.NodeService.NodeServiceBase
 {
     private readonly NodeConfig _config = new(machine, () => seconds.Allowed);
     private readonly ReportedFaults _faults = new(machine);
@@ -113,7 +113,9 @@ internal sealed class NodeService(
 
         if (localNodes.FindObstacle(machine.State, request.Node, description) is { } obstacle)
             throw Invalid("address", obstacle);
-        return new Heartbeat(request.Node, description, (State.Health.ServingStatus)request.Status, notServing, Cut(request.Detail))
+        string warning = Admit(request.Node, description.Address, source);
+        string detail = Cut(request.Detail.Length > 0 ? request.Detail : warning);
+        return new Heartbeat(request.Node, description, (State.Health.ServingStatus)request.Status, notServing, detail)
         {
             Second = ReadSecond(request),
             Logins = LoginMessages.Read(request.Logins, machine.State),
@@ -122,6 +124,22 @@ internal sealed class NodeService(
             PassedTrials = request.Trials is { } trials ? [.. trials.Passed.Where(machine.State.Services.ContainsKey).Distinct()] : null,
             Draining = notServing.IsEmpty ? [] : [.. notServing.Intersect(request.Draining)],
         };
+    }
+
+    /// <summary>
+    /// Refuses an address outside the allowed networks, unless the node is registered there: another replica or an earlier release has then
+    /// admitted it. Returns the warning about such a node; empty for none.
+    /// </summary>
+    private string Admit(string node, IPAddress address, IPAddress source)
+    {
+        // The access to the port has covered the source.
+        if (address.Equals(source) || access.Allows(address))
+            return "";
+        if (!address.Equals(machine.State.FindNode(node)?.Place?.Address))
+            throw Invalid("address", access.Refusal(address));
+        // This replica may be a witness without that IP version.
+        bool lacksVersion = access.FollowsInterface && access.Allowed!.All(net => net.BaseAddress.AddressFamily != address.AddressFamily);
+        return lacksVersion ? "" : $"warning: the node could not register again: {access.Refusal(address)}";
     }
 
     private static SecondReport? ReadSecond(HeartbeatRequest request)

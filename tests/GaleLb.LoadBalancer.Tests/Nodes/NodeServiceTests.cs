@@ -276,6 +276,41 @@ public sealed class NodeServiceTests : IAsyncDisposable
         (await _answers.ReadAsync()).Should().BeEquivalentTo(new { HasReplicasBehind = true, ReplicasBehind = 0u });
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Heartbeat_NamesAnAddressOutsideTheAllowedNetworks_IsRefused(bool isRegisteredElsewhere)
+    {
+        if (isRegisteredElsewhere)
+            await _side.RunAsync(4, ("n1", "10.98.2.101"));
+        _side.Access.Allowed = [IPNetwork.Parse("10.98.2.0/24")];
+        await _requests.WriteAsync(Beat(1, r => r.Address = "10.7.0.1"));
+        _requests.Complete();
+
+        Func<Task> stream = () => Open(From("10.98.2.101"));
+
+        (await stream.Should().ThrowAsync<RpcException>()).Which.Status.Detail.Should()
+            .Be("heartbeat: address: 10.7.0.1 is in none of the allowed networks (10.98.2.0/24); [security] allowed_nodes names them");
+    }
+
+    [Theory]
+    [InlineData("10.98.2.7", false, "^$")]
+    [InlineData("10.7.0.1", true, "^warning: .*10.7.0.1 is in none of the allowed networks")]
+    [InlineData("fd00::1", false, "^warning: .*allowed_nodes")]
+    [InlineData("fd00::1", true, "^$")]
+    public async Task Heartbeat_NodeIsRegisteredAtItsAddress_StaysAcrossARestart(string address, bool followsInterface, string detail)
+    {
+        await _side.RunAsync(4, ("n1", address));
+        (_side.Access.Allowed, _side.Access.FollowsInterface) = ([IPNetwork.Parse("10.98.2.0/24")], followsInterface);
+        _side.Replica.Role = RaftRole.Follower;
+        await _requests.WriteAsync(Beat(1, r => (r.Address, r.Instance) = (address, 2)));
+        _requests.Complete();
+
+        await Open(From("10.98.2.101"));
+
+        _side.Observations.TakeUnsent(9).Last().Heartbeat.Detail.Should().MatchRegex(detail);
+    }
+
     private static HeartbeatRequest Beat(ulong sequence, Action<HeartbeatRequest>? change = null)
     {
         HeartbeatRequest request = new() { Node = "n1", Instance = 1, Sequence = sequence, Status = ServingStatus.Serving };
