@@ -3,18 +3,23 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using GaleLb.Checks;
+using GaleLb.State;
 using GaleLb.State.Forwarding;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>Connects to the TCP services of nodes that have not answered clients, to find out which of them are alive.</summary>
-internal sealed class ConnectionProbe(Func<ForwardingTable> table, TimeProvider time)
+internal sealed class ConnectionProbe(Func<ForwardingTable> table, Func<ClusterState> state, TimeProvider time)
 {
     /// <summary>
     /// Includes the second SYN, which follows after a second. The first one may meet a full queue or a short pause of a healthy node.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(1200);
+
+    /// <summary>When a second attempt begins, so that it follows an interruption of one second.</summary>
+    private static readonly TimeSpan Repetition = TimeSpan.FromMilliseconds(1100);
 
     private const int EndpointsMax = 8;
     private const int NeighboursMax = 3;
@@ -34,10 +39,17 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, TimeProvider 
         if (node is null)
             return true;
         RingRow[] rings = [.. RingsOf(current.Rings, node)];
-        ImmutableArray<Target> targets = TargetsOf(current, rings, node);
+        ServiceRow[] served = ServicesOf(current, rings);
+        ImmutableArray<Target> targets = TargetsOf(served, node);
         if (targets.IsEmpty)
             return true;
-        Task<bool> own = AnyAnswersAsync(targets, stop), neighbours = AnyAnswersAsync(NeighboursOf(current, rings, node), stop);
+        ClusterState cluster = state();
+        ServiceRecord[] services = [.. served.Select(row => row.Name).Distinct().Select(cluster.FindService).OfType<ServiceRecord>()];
+        // A change of the writer ends all connections. So only the service's check decides about a server that restarts.
+        if (services.Any(service => service.Definition.Scheduler == Scheduler.First))
+            targets = [.. targets.Select(target => target with { AliveIfRefused = true, RepeatsAfterError = true })];
+        IEnumerable<Target> others = NeighboursOf(current, rings, node).Concat(StandbysOf(current, cluster, services)).Take(EndpointsMax);
+        Task<bool> own = AnyAnswersAsync(targets, stop), neighbours = AnyAnswersAsync(others, stop);
         // If no other node answers either, the cause may be a firewall, the network or a general overload. This replica cannot tell then.
         return await own || !await neighbours;
     }
@@ -50,8 +62,22 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, TimeProvider 
     {
         HashSet<NodeIndex> others = [.. rings.SelectMany(r => r.Slots.Where(i => i != node.Index).Distinct().Take(NeighboursMax))
             .Take(NeighboursMax)];
-        return current.Nodes.Where(n => others.Contains(n.Index)).SelectMany(n => TargetsOf(current, RingsOf(rings, n), n))
-            .Take(EndpointsMax);
+        return current.Nodes.Where(n => others.Contains(n.Index)).SelectMany(n => TargetsOf(ServicesOf(current, RingsOf(rings, n)), n));
+    }
+
+    /// <summary>The endpoints of the nodes that are in no ring of these services, but would take over, such as backup nodes.</summary>
+    private static IEnumerable<Target> StandbysOf(ForwardingTable current, ClusterState cluster, ServiceRecord[] services) =>
+        from service in services
+        let rows = current.Services.Where(row => row.Name == service.Name).ToArray()
+        from standby in cluster.Nodes.Values.Where(other => service.CanServe(other) && !service.HasInRing(other)).Take(NeighboursMax)
+        from node in current.Nodes.Where(row => row.Name == standby.Name).Present()
+        from target in TargetsOf(rows, node)
+        select target;
+
+    private static ServiceRow[] ServicesOf(ForwardingTable current, IEnumerable<RingRow> rings)
+    {
+        HashSet<RingId> ids = [.. rings.Select(r => r.Id)];
+        return [.. current.Services.Where(s => s.Ring is { } ring && ids.Contains(ring))];
     }
 
     private static IEnumerable<RingRow> RingsOf(IEnumerable<RingRow> rings, NodeRow node) =>
@@ -62,10 +88,8 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, TimeProvider 
     /// Services that are not checked, such as those of UDP, may work as well. In these cases, a refused connection shows that the machine
     /// is alive.
     /// </summary>
-    private static ImmutableArray<Target> TargetsOf(ForwardingTable current, IEnumerable<RingRow> rings, NodeRow node)
+    private static ImmutableArray<Target> TargetsOf(ServiceRow[] served, NodeRow node)
     {
-        HashSet<RingId> ids = [.. rings.Select(r => r.Id)];
-        ServiceRow[] served = [.. current.Services.Where(s => s.Ring is { } ring && ids.Contains(ring))];
         bool aliveIfRefused = served.Length > EndpointsMax
             || served.Any(s => s.Protocol != Protocol.Tcp || s.Forwarding != ForwardingMode.L4 || s.IsRange);
         return
@@ -78,9 +102,21 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, TimeProvider 
 
     private async Task<bool> AnswersAsync(Target target, CancellationToken stop)
     {
+        Task timeout = Task.Delay(Timeout, time, stop);
+        if (!target.RepeatsAfterError)
+            return await AcceptsAsync(target, timeout, stop);
+        Task repetition = Task.Delay(Repetition, time, stop);
+        if (await AcceptsAsync(target, timeout, stop))
+            return true;
+        await repetition;
+        return !timeout.IsCompleted && await AcceptsAsync(target, timeout, stop);
+    }
+
+    private static async Task<bool> AcceptsAsync(Target target, Task timeout, CancellationToken stop)
+    {
         using Socket socket = ProbeSocket.CreateUnseen(target.Endpoint.AddressFamily);
         Task connecting = socket.ConnectAsync(target.Endpoint, stop).AsTask();
-        await Task.WhenAny(connecting, Task.Delay(Timeout, time, stop));
+        await Task.WhenAny(connecting, timeout);
         // If this process was delayed, the answer may have arrived in time all the same.
         if (!connecting.IsCompleted && !socket.Poll(0, SelectMode.SelectWrite))
         {
@@ -100,5 +136,6 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, TimeProvider 
         }
     }
 
-    private readonly record struct Target(IPEndPoint Endpoint, bool AliveIfRefused);
+    /// <param name="RepeatsAfterError">Whether a second SYN also follows an error, which a router sends while a link is down.</param>
+    private readonly record struct Target(IPEndPoint Endpoint, bool AliveIfRefused, bool RepeatsAfterError = false);
 }

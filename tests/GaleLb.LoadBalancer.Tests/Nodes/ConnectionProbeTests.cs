@@ -2,8 +2,12 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Tests.Support;
+using GaleLb.State;
+using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
@@ -25,7 +29,7 @@ public sealed class ConnectionProbeTests : IDisposable
     [InlineData(ForwardingMode.L2, "listening, refusing")]
     public async Task FindAnswering_ByMode_TakesARefusalForAnAnswerWhereTheServiceMayListenElsewhere(ForwardingMode mode, string expected)
     {
-        ConnectionProbe probe = new(() => Table(mode, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2")), new ManualTime());
+        ConnectionProbe probe = ProbeOf(Table(mode, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2")));
 
         IReadOnlySet<string> answering = await probe.FindAnsweringAsync(["listening", "refusing"], CancellationToken.None);
 
@@ -36,8 +40,7 @@ public sealed class ConnectionProbeTests : IDisposable
     public async Task FindAnswering_NodeUnknownOrWithoutTcp_IsGivenTheBenefitOfTheDoubt()
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("node", "127.0.0.2"));
-        ConnectionProbe probe = new(
-            () => table with { Services = [.. table.Services.Select(s => s with { Protocol = Protocol.Udp })] }, new ManualTime());
+        ConnectionProbe probe = ProbeOf(table with { Services = [.. table.Services.Select(s => s with { Protocol = Protocol.Udp })] });
 
         (await probe.FindAnsweringAsync(["node", "unknown"], CancellationToken.None)).Should().BeEquivalentTo("node", "unknown");
     }
@@ -46,7 +49,7 @@ public sealed class ConnectionProbeTests : IDisposable
     [Fact]
     public async Task FindAnswering_NoOtherNodeAnswersEither_IsUndecided()
     {
-        ConnectionProbe probe = new(() => Table(ForwardingMode.L4, ("one", "127.0.0.2"), ("two", "127.0.0.3")), new ManualTime());
+        ConnectionProbe probe = ProbeOf(Table(ForwardingMode.L4, ("one", "127.0.0.2"), ("two", "127.0.0.3")));
 
         (await probe.FindAnsweringAsync(["one", "two"], CancellationToken.None)).Should().BeEquivalentTo("one", "two");
     }
@@ -56,7 +59,7 @@ public sealed class ConnectionProbeTests : IDisposable
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
         ServiceRow dns = table.Services[0] with { Id = new ServiceId(2), Name = "dns", Protocol = Protocol.Udp };
-        ConnectionProbe probe = new(() => table with { Services = table.Services.Add(dns) }, new ManualTime());
+        ConnectionProbe probe = ProbeOf(table with { Services = table.Services.Add(dns) });
 
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Should().BeEquivalentTo("refusing");
     }
@@ -68,8 +71,7 @@ public sealed class ConnectionProbeTests : IDisposable
     public async Task FindAnswering_ListeningServer_DoesNotSeeTheConnection(bool proxyProtocol)
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"));
-        ConnectionProbe probe = new(
-            () => table with { Services = [table.Services[0] with { ProxyProtocol = proxyProtocol }] }, new ManualTime());
+        ConnectionProbe probe = ProbeOf(table with { Services = [table.Services[0] with { ProxyProtocol = proxyProtocol }] });
         int unseen = 0;
 
         for (int n = 0; n < 20; n++)
@@ -94,10 +96,65 @@ public sealed class ConnectionProbeTests : IDisposable
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
         ServiceRow other = table.Services[0] with { LastPort = (ushort)(Port + furtherPorts), Ring = new RingId(areOfTheNode ? 1u : 2u) };
-        ConnectionProbe probe = new(
-            () => table with { Services = [table.Services[0], .. Enumerable.Repeat(other, services - 1)] }, new ManualTime());
+        ConnectionProbe probe = ProbeOf(table with { Services = [table.Services[0], .. Enumerable.Repeat(other, services - 1)] });
 
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Contains("refusing").Should().Be(answers);
+    }
+
+    [Theory]
+    [InlineData(Scheduler.First, true, false)]
+    [InlineData(Scheduler.First, false, true)]
+    [InlineData(Scheduler.Maglev, true, false)]
+    public async Task FindAnswering_OnlyNodeInTheRingIsSilent_IsComparedWithAStandby(Scheduler scheduler, bool standbyWorks, bool answers)
+    {
+        // A full queue makes the kernel drop further SYNs.
+        using TcpListener silent = new(IPAddress.Parse("127.0.0.2"), Port);
+        silent.Start(backlog: 0);
+        using TcpClient waiting = new();
+        await waiting.ConnectAsync((IPEndPoint)silent.LocalEndpoint);
+        silent.Server.Poll(-1, SelectMode.SelectRead);
+        await using NodeSide side = WithStandby(scheduler, standbyWorks ? "127.0.0.1" : "127.0.0.3");
+
+        Task<IReadOnlySet<string>> finding = ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None);
+        side.Time.Advance(TimeSpan.FromMilliseconds(1199));
+        finding.IsCompleted.Should().BeFalse("the node may only pause");
+        side.Time.Advance(TimeSpan.FromMilliseconds(1));
+
+        (await finding).Contains("active").Should().Be(answers);
+    }
+
+    [Theory]
+    [InlineData(Scheduler.First, true)]
+    [InlineData(Scheduler.Maglev, false)]
+    public async Task FindAnswering_ServerRestarts_LeavesAWriterToItsCheck(Scheduler scheduler, bool answers)
+    {
+        await using NodeSide side = WithStandby(scheduler, "127.0.0.1");
+
+        (await ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None)).Contains("active").Should().Be(answers);
+    }
+
+    internal static ConnectionProbe ProbeOf(ForwardingTable table) => new(() => table, () => ClusterState.Empty, new ManualTime());
+
+    private static ConnectionProbe ProbeOf(NodeSide side) =>
+        new(() => ForwardingTableBuilder.Derive(side.State), () => side.State, side.Time);
+
+    /// <summary>Returns a cluster whose service uses the node "active" at 127.0.0.2, and has a backup node.</summary>
+    private NodeSide WithStandby(Scheduler scheduler, string standby)
+    {
+        NodeSide side = new();
+        side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
+        side.Apply(new ReplaceService(new("default", [], Port, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, Port)
+        {
+            Scheduler = scheduler,
+            BackupNodes = ["standby"],
+        }));
+        foreach ((string name, string address) in new[] { ("active", "127.0.0.2"), ("standby", standby) })
+        {
+            side.Apply(new NodeRegister(name, LogIndex.Zero, NodeSide.Heartbeat(name, address).Description, Serving: true));
+            side.Route(name);
+        }
+
+        return side;
     }
 
     private ForwardingTable Table(ForwardingMode mode, params (string Name, string Address)[] nodes) => TableOf(Port, mode, nodes);

@@ -31,7 +31,7 @@ public sealed class UnansweredNodeMonitorTests
             [.. side.Replica.Membership.Members, .. Enumerable.Range(2, voters - 1)
                 .Select(n => new Member(new MemberId((ulong)n), $"10.98.2.{n}:9090", MemberRole.Voter))]);
         await using UnansweredNodeMonitor monitor = new(
-            side.Replica, side.Network, side.Health, _ => [], new ConnectionProbe(() => table, new ManualTime()), side.Time,
+            side.Replica, side.Network, side.Health, _ => [], ConnectionProbeTests.ProbeOf(table), side.Time,
             NullLogger<UnansweredNodeMonitor>.Instance);
 
         await monitor.ConsiderAsync(["listening", "refusing"], CancellationToken.None);
@@ -89,6 +89,6 @@ public sealed class UnansweredNodeMonitorTests
     }
 
     private static UnansweredNodeMonitor Reporting(NodeSide side, ForwardingTable table) => new(
-        side.Replica, side.Network, side.Health, _ => ["refusing"], new ConnectionProbe(() => table, new ManualTime()), side.Time,
+        side.Replica, side.Network, side.Health, _ => ["refusing"], ConnectionProbeTests.ProbeOf(table), side.Time,
         NullLogger<UnansweredNodeMonitor>.Instance);
 }
