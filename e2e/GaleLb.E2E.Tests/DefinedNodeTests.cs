@@ -214,6 +214,45 @@ public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixt
         await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);
     });
 
+    /// <summary>The writer is at a further address of the machine, whose loss looks like a power cut.</summary>
+    [RootTheory]
+    [InlineData("tcp")]
+    [InlineData("udp")]
+    public Task First_MachineOfTheWriterDies_ChoosesTheNextNodeAlthoughNoCheckSaysSo(string protocol) => WithNodeAsync(async _ =>
+    {
+        const string Service = "/api/v1/services/single", Writer = "/api/v1/nodes/writer";
+        const int Port = 81;
+        var (machine, address) = (Topology.Node(Defined), Topology.NodeAddress(Defined + 30));
+        await Command.SucceedAsync("ip", "-n", machine.Name, "address", "add", $"{address}/32", "dev", "priv");
+        using var tcp = machine.Listen(new IPEndPoint(IPAddress.Any, Port));
+        await Partition.DropDatagramsAsync(Defined, Port);
+        object check = protocol == "udp" ? new { type = "udp", interval = "500ms", timeout = "250ms" } : new { fall = 100 };
+        var nodes = new[] { new { name = "writer" }, new { name = "node-4" } };
+        await Cluster.Api(1).WriteAsync(
+            HttpMethod.Post, "/api/v1/services", new { name = "single", port = Port, protocol, scheduler = "first", nodes, check });
+        await Cluster.Api(1).WriteAsync(HttpMethod.Put, Writer, new { address = $"{address}", services = new[] { "single" } });
+        await WaitForChoiceAsync("writer");
+
+        await Command.SucceedAsync("ip", "-n", machine.Name, "address", "del", $"{address}/32", "dev", "priv");
+        await WaitForChoiceAsync("node-4");
+
+        await Partition.HealAsync();
+        await Cluster.Api(1).WriteAsync(HttpMethod.Delete, $"{Writer}?force=true");
+        await Cluster.Api(1).WriteAsync(HttpMethod.Delete, Service);
+
+        Task WaitForChoiceAsync(string node) => Eventually.HoldsAsync($"{node} gets the connections", async () =>
+        {
+            // Only clients make the replicas look at a silent TCP server.
+            using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(300));
+            Task client = ConnectAsync(patience.Token);
+            await client.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            return (await Cluster.Api(1).RingAsync("single")).GetValueOrDefault(node) > 0;
+        });
+
+        static async Task ConnectAsync(CancellationToken end) =>
+            (await Topology.Client.ConnectAsync(new IPEndPoint(Topology.PublicAddress(1), Port), end)).Dispose();
+    });
+
     [RootFact]
     public Task Node_LeaderDies_StaysRoutable() => WithNodeAsync(async _ =>
     {

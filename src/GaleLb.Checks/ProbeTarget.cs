@@ -13,4 +13,7 @@ public sealed record ProbeTarget(ServiceCheck Check, IPEndPoint EndPoint)
     public bool AsksByTcp { get; init; }
 
     public bool UsesUdp => Check.SpeaksUdp && !(Check.Type == CheckType.Dns && AsksByTcp);
+
+    /// <summary>Whether the check expects no answer, so that a dead machine passes it too.</summary>
+    public bool PassesOnSilence => Check is { Type: CheckType.Udp, Expect: "" } && Check.Steps.All(step => step.Sends);
 }

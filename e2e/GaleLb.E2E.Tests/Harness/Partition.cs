@@ -31,6 +31,9 @@ public static class Partition
             Topology.Node(node), $"ip6 saddr {Topology.Address(2, replica, AddressFamily.InterNetworkV6)} tcp flags syn / syn,ack");
     }
 
+    /// <summary>Makes a UDP port of a node look like that of a server that answers nothing.</summary>
+    public static Task DropDatagramsAsync(int node, int port) => DropAsync(Topology.Node(node), $"udp dport {port}");
+
     /// <summary>Drops packets in both directions.</summary>
     public static async Task CutBothAsync(int one, int other)
     {

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Native;
 
 namespace GaleLb.DataPlane.Netlink;
 
@@ -35,6 +36,28 @@ public sealed record Neighbour(NeighbourKey Key, MacAddress? Mac, NeighbourState
 
     /// <summary>The kernel confirms the entry only when it sends a packet itself.</summary>
     public bool IsStale => State is NeighbourState.Stale;
+
+    /// <summary>The kernel never asks for the address, because it was configured or the link needs none.</summary>
+    public bool IsFixed => State is NeighbourState.NoArp or NeighbourState.Permanent;
+
+    /// <summary>Requests an entry from the kernel; null if it has none.</summary>
+    /// <exception cref="BpfException">The kernel refused.</exception>
+    public static Neighbour? Ask(NetlinkSocket.Requester request, NeighbourKey key)
+    {
+        Neighbour? found = null;
+        try
+        {
+            request(
+                NetlinkRequests.GetNeighbour(key), (in NetlinkMessage m) => found = Parse(m.Payload),
+                $"read the neighbour entry of {key.Address}");
+        }
+        catch (BpfException e) when (e.Errno == Errno.ENOENT)
+        {
+            return null;
+        }
+
+        return found;
+    }
 
     /// <summary>Parses RTM_NEWNEIGH and RTM_DELNEIGH. Returns null if the message is truncated or belongs to a bridge's table.</summary>
     public static Neighbour? Parse(ReadOnlySpan<byte> payload)

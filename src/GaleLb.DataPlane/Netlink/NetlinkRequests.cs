@@ -95,6 +95,10 @@ public static class NetlinkRequests
         return Message(NetlinkType.NewNeighbour, Request | Acknowledge | Create, NeighbourPayload(key, Use));
     }
 
+    /// <summary>Makes the kernel probe a valid neighbour entry at once. Packets go on using the entry meanwhile.</summary>
+    public static byte[] ProbeNeighbour(NeighbourKey key) =>
+        Message(NetlinkType.NewNeighbour, Request | Acknowledge, NeighbourPayload(key, flags: 0, NeighbourState.Probe));
+
     /// <summary>
     /// Adds an address to an interface, or gives it a new lifetime. It is no part of a subnet. The kernel does not choose an IPv6 address
     /// as a source that is deprecated (RFC 6724, rule 3), so this one is.
@@ -181,9 +185,10 @@ public static class NetlinkRequests
     }
 
     /// <summary>struct ndmsg, and NDA_DST.</summary>
-    private static byte[] NeighbourPayload(NeighbourKey key, byte flags) =>
+    private static byte[] NeighbourPayload(NeighbourKey key, byte flags, NeighbourState state = NeighbourState.None) =>
     [
-        Family(key.Address), 0, 0, 0, .. BitConverter.GetBytes(key.Ifindex), 0, 0, flags, 0, .. Attribute(1, key.Address.GetAddressBytes()),
+        Family(key.Address), 0, 0, 0, .. BitConverter.GetBytes(key.Ifindex), .. BitConverter.GetBytes((ushort)state), flags, 0,
+        .. Attribute(1, key.Address.GetAddressBytes()),
     ];
 
     private static byte[] GenericMessage(NetlinkType family, byte command, ushort attribute, byte[] value)

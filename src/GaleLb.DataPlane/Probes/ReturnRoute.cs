@@ -1,5 +1,4 @@
 using System.Net;
-using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Routing;
 
@@ -26,20 +25,5 @@ internal static class ReturnRoute
     }
 
     /// <summary>Whether the kernel has a neighbour's MAC address; null if it has not asked for it.</summary>
-    private static bool? Answers(NetlinkSocket netlink, NeighbourKey key)
-    {
-        Neighbour? neighbour = null;
-        try
-        {
-            netlink.Request(
-                NetlinkRequests.GetNeighbour(key), (in NetlinkMessage m) => neighbour = Neighbour.Parse(m.Payload),
-                $"read the neighbour entry of {key.Address}");
-        }
-        catch (BpfException e) when (e.Errno == Errno.ENOENT)
-        {
-            return null;
-        }
-
-        return neighbour?.IsUsable;
-    }
+    private static bool? Answers(NetlinkSocket netlink, NeighbourKey key) => Neighbour.Ask(netlink.Request, key)?.IsUsable;
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.Checks;
+using GaleLb.DataPlane.Probes;
 using GaleLb.State.Health;
 using GaleLb.State.Services;
 
@@ -62,6 +63,12 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
 
     /// <summary>Whether failures were discarded, and the node has not answered since.</summary>
     public bool IsInDoubt { get; private set; }
+
+    /// <summary>For a check that passes on silence: the signs of life that the machine gave when it last gave any.</summary>
+    public LifeSigns Signs { get; set; }
+
+    /// <summary>Whether it gave none of them in the last check.</summary>
+    public bool LacksSigns { get; set; }
 
     /// <summary>When the next check begins.</summary>
     public TimeSpan NextAt { get; set; }

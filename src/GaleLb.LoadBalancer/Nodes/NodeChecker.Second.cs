@@ -66,7 +66,7 @@ internal sealed partial class NodeChecker
         {
             TimeSpan begun = Now;
             CheckResult result = isAllowed(target.EndPoint.Address)
-                ? await RunAsync(target)
+                ? await RunAsync(target, services)
                 : new(CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
             // A failure during a delay of this process may be its own.
             if (stop.IsCancellationRequested || (result.Outcome != CheckOutcome.Passed && lag() > PauseTolerantClock.LagMax))

@@ -134,7 +134,7 @@ internal sealed partial class NodeChecker(
             CheckResult result = new(
                 CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
             if (isAllowed(target.EndPoint.Address))
-                result = await RunAsync(target);
+                result = await RunAsync(target, services);
             bool isRefused = result.IsRefusal;
             if (result.Outcome == CheckOutcome.Passed && services[0].NewPortProbe is { } newPort)
             {
