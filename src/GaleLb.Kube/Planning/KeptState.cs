@@ -23,8 +23,11 @@ internal sealed record KeptState(
     public static bool Keeps(Service service) =>
         service is { Fault: not null, Spec.Type: "LoadBalancer" or "", Metadata.DeletionTimestamp: null };
 
+    /// <summary>Whether a Node cannot be read, or reports no address. Its checks then decide whether it works.</summary>
+    public static bool Keeps(KubeNode node) => node.Fault is not null || node.Status.Addresses.Count == 0;
+
     public static bool IsNeeded(ClusterSnapshot cluster) => cluster.Services.Values.Any(Keeps)
-        || cluster.Slices.Values.Any(slice => slice.Fault is not null) || cluster.Nodes.Values.Any(node => node.Fault is not null);
+        || cluster.Slices.Values.Any(slice => slice.Fault is not null) || cluster.Nodes.Values.Any(Keeps);
 
     /// <param name="services">Those of the group.</param>
     /// <param name="addresses">Those of the group.</param>

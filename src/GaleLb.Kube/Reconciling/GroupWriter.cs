@@ -143,7 +143,7 @@ internal sealed class GroupWriter(KubeOptions options, BalancerClient client, Li
             return KeptState.None;
         GroupNames names = new(options.Group);
         List<(string, NodeDocument)> nodes = [];
-        foreach (string node in cluster.Nodes.Values.Where(node => node.Fault is not null).Select(node => node.Metadata.Name))
+        foreach (string node in cluster.Nodes.Values.Where(KeptState.Keeps).Select(node => node.Metadata.Name))
         {
             string[] defined = [names.Of(node, AddressFamily.InterNetwork), names.Of(node, AddressFamily.InterNetworkV6)];
             foreach (string name in defined.Where(view.Nodes.Contains))

@@ -166,6 +166,17 @@ public sealed class UnreadableObjectTests : IDisposable
     }
 
     [Fact]
+    public async Task Round_NodesReportNoAddresses_ChangesNothing()
+    {
+        await _test.ServeAsync();
+
+        foreach (KubeNode node in Cluster.Snapshot.Nodes.Values)
+            Cluster.Receive(Change(node, "status/addresses", new JsonArray()), typeof(KubeNode));
+
+        (await _test.RunAsync(3)).Should().BeEmpty();
+    }
+
+    [Fact]
     public async Task Round_ClosedServiceWithASharedAddressCannotBeRead_KeepsTheAddress()
     {
         Cluster.Add("web", spec => spec.LoadBalancerSourceRanges = ["wrong"], "share-address=k");
