@@ -81,6 +81,9 @@ public sealed partial class NodeHealthEvaluator
             bool neverHeard = record.Phase == NodePhase.Probing && (holder.Last is null || holder.HeardAt <= tracker.ProbationAt);
             if (silent && neverHeard && record.IsDefined)
                 return null; // The replicas have not finished its first checks.
+            bool hasTimedOut = silent && !holder.IsUnanswered;
+            if (hasTimedOut && IsWriter(record) && AreOthersTimingOut(record, now))
+                return null;
             DownReason reason = silent ? ReasonOfSilence(holder, neverHeard) : ReasonOfFailedCheck(record, holder);
             bool isConfirmed = reason == DownReason.NotServing && holder.Last is { Silent.IsEmpty: true }
                 && _state.StateVersion >= StateVersions.ConfirmedFailures;
@@ -94,7 +97,7 @@ public sealed partial class NodeHealthEvaluator
         if (holder.Last is null)
             return null;
         if (record.IsSuspect)
-            return new NodeSuspectCleared(record.Name, record.LastChange);
+            return AwaitsWriter(record, holder, now) ? null : new NodeSuspectCleared(record.Name, record.LastChange);
         if (Describes(holder, record) is false)
             return Claim(tracker, holder, record.LastChange, now);
         if ((DecideServices(record, holder) ?? DecideSecond(record, holder.Last)) is { } health)
@@ -214,6 +217,8 @@ public sealed partial class NodeHealthEvaluator
         {
             if (!IsSilent(process, now))
                 Earlier(process.HeardAt + Timeout);
+            else if (record is { InRing: true, IsSuspect: false })
+                Earlier(now); // Writers that wait for other nodes to time out must follow them with one entry.
         }
 
         if (record is not null)

@@ -24,6 +24,9 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
     /// </summary>
     public TimeSpan HeardAt { get; set; } = heardAt;
 
+    /// <summary>When it was heard again after a silence of checks_timeout; null if this leader has seen no such silence.</summary>
+    public TimeSpan? ReturnedAt { get; private set; }
+
     /// <summary>The last heartbeat; null until this leader receives one.</summary>
     public Heartbeat? Last { get; private set; }
     public NodeDescription? Description => Last?.Description;
@@ -78,6 +81,8 @@ internal sealed class NodeInstance(ulong instance, TimeSpan heardAt)
         _lastAt = order;
         Via = via;
         IsUnanswered &= isUndecided;
+        if (at - HeardAt >= timeout)
+            ReturnedAt = at;
         if (at - HeardAt >= timeout || heartbeat.Status != ServingStatus.Serving)
             RestartPasses();
         HeardAt = at > HeardAt ? at : HeardAt;

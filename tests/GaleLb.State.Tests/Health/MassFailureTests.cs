@@ -1,7 +1,9 @@
 using GaleLb.State.Commands;
 using GaleLb.State.Health;
+using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 using GaleLb.State.Settings;
+using GaleLb.State.Tests.Services;
 
 namespace GaleLb.State.Tests.Health;
 
@@ -9,6 +11,60 @@ namespace GaleLb.State.Tests.Health;
 public sealed class MassFailureTests
 {
     private static readonly ServiceDefinition WithBackup = Cluster.Web with { BackupNodes = ["n5"] };
+
+    [Theory]
+    [InlineData(2, 1)]
+    [InlineData(3, 0)]
+    [InlineData(5, 0)]
+    public void Decide_AllHeartbeatsPause_KeepsTheWriter(int count, int minRoutable)
+    {
+        HealthSimulation simulation = WithWriter(count, minRoutable);
+        SimulatedNode[] nodes = [.. Enumerable.Range(1, count).Select(n => simulation[$"n{n}"])];
+
+        // The writer is the first to fall silent, and the last to return.
+        foreach (SimulatedNode node in nodes)
+            (node.Silent, _) = (true, simulation.Run(1.0 / count));
+        simulation.Run(30);
+        simulation.Record("n1").IsSuspect.Should().BeTrue();
+        foreach (SimulatedNode node in nodes.Reverse())
+            (node.Silent, _) = (false, simulation.Run(2.0 / count));
+        simulation.Run(10);
+
+        simulation.State.Events.Select(e => e.Cause).Where(cause => cause.EndsWith("gets the connections", StringComparison.Ordinal))
+            .Should().Equal("n1 gets the connections");
+        Ring(simulation).Should().Be("n1");
+    }
+
+    [Fact]
+    public void Decide_TwoWritersAreEachOthersStandby_BecomeSuspectsTogether()
+    {
+        HealthSimulation simulation = WithWriter(3);
+        ServiceDefinition db = Cluster.Service("db", 5432) with { Scheduler = Scheduler.First, Nodes = NodeListTests.List("n2", "n1") };
+        simulation.Apply(new AddService(db)).IsOk.Should().BeTrue();
+        simulation.Run(2);
+        simulation["n1"].Silent = simulation["n3"].Silent = true;
+        simulation.Run(1);
+        simulation["n2"].Silent = true;
+
+        simulation.Until(() => simulation.Record("n1").IsSuspect, atMost: 6);
+
+        simulation.Record("n2").IsSuspect.Should().BeTrue();
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    public void Decide_OnlyTheWriterStaysSilent_ReplacesItAfterChecksTimeout(int commonSeconds)
+    {
+        HealthSimulation simulation = WithWriter(3);
+        simulation["n1"].Silent = simulation["n2"].Silent = simulation["n3"].Silent = true;
+        simulation.Run(commonSeconds);
+
+        simulation["n2"].Silent = simulation["n3"].Silent = false;
+        simulation.Run(5);
+
+        Ring(simulation).Should().BeOneOf("n2", "n3");
+    }
 
     [Theory]
     [InlineData(6, "n3 n4")]
@@ -131,6 +187,13 @@ public sealed class MassFailureTests
         Cluster cluster = Cluster.BootstrappedAt(6).WithRoutable(2);
 
         cluster.Apply(new NodeFailureConfirmed("node-1", cluster.Seen("node-1"))).Message.Should().Contain("no command is of kind 25");
+    }
+
+    private static HealthSimulation WithWriter(int nodes, int minRoutable = 0)
+    {
+        HealthSimulation simulation = new(new NodeHealthSettings { MinRoutable = minRoutable });
+        simulation.Apply(new ReplaceService(Cluster.Web with { Scheduler = Scheduler.First, Failback = false })).IsOk.Should().BeTrue();
+        return simulation.AddRoutable(nodes);
     }
 
     private static HealthSimulation Start(uint version, ServiceDefinition web, NodeHealthSettings? health = null)
