@@ -43,6 +43,7 @@ internal sealed class NodeAgent(
     private static readonly TimeSpan ConnectTimeoutMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ConnectTimeoutMin = TimeSpan.FromMilliseconds(500);
     private readonly Lock _reporting = new();
+    private readonly KnownServices _known = new();
     private readonly ReplicaSelector _selector = new(options.LoadBalancers.Length, random);
     private readonly Dictionary<LoadBalancerAddress, string> _failures = [];
     private volatile Channel<NodeEvent> _events = Channel.CreateUnbounded<NodeEvent>();
@@ -152,7 +153,7 @@ internal sealed class NodeAgent(
             Progress.Expect(options.HealthCheck.Timeout);
             host.AddReplica(channel.RemoteAddress!);
             // Configure the host first, because the check may use the service addresses, and replicas may route packets here afterwards.
-            TakeServices(own, config.Services);
+            TakeServices(own, config);
             Channel<NodeEvent> events = Channel.CreateUnbounded<NodeEvent>();
             ServiceReport report = await CheckAsync(checks, trials, second, config, own, events, giveUp);
             using AsyncDuplexStreamingCall<HeartbeatRequest, HeartbeatResponse> call = client.Heartbeat(
@@ -226,7 +227,7 @@ internal sealed class NodeAgent(
                 try
                 {
                     GetConfigResponse next = await AskConfigAsync(ended.Token);
-                    TakeServices(own, next.Services);
+                    TakeServices(own, next);
                     await CheckAsync(checks, trials, second, next, own, events, ended.Token);
                     config = next;
                 }
@@ -291,11 +292,11 @@ internal sealed class NodeAgent(
                     text => text.Length > 0)),
         };
 
-    private void TakeServices(IPAddress own, IReadOnlyCollection<ServiceConfig> services)
+    private void TakeServices(IPAddress own, GetConfigResponse config)
     {
-        _unheld = [.. host.Hold(own, services)];
-        LogIgnoredPorts(services);
-        _load.Ports = CheckPlan.LoadPorts(options, services);
+        _unheld = [.. host.Hold(own, _known.Take(config)).Distinct()];
+        LogIgnoredPorts(config.Services);
+        _load.Ports = CheckPlan.LoadPorts(options, config.Services);
     }
 
     /// <summary>Logs for which services the <c>service_port</c> of this node is ignored, once for each change.</summary>

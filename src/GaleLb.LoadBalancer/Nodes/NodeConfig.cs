@@ -38,9 +38,11 @@ internal sealed class NodeConfig(ClusterMachine machine, Func<IReadOnlyCollectio
                 // A new ring also changes the service record. Nodes do not need to know.
                 GetConfigResponse next = Describe(state, _current.ConfigVersion);
                 next.AllowedNetworks.AddRange((allowed ?? []).Distinct().Select(network => network.ToString()));
+                next.StateIndex = _current.StateIndex;
                 if (!next.Equals(_current))
                 {
                     next.ConfigVersion++;
+                    next.StateIndex = state.AppliedIndex.Value;
                     _current = next;
                 }
 

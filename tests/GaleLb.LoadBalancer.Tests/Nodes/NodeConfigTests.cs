@@ -12,6 +12,20 @@ namespace GaleLb.LoadBalancer.Tests.Nodes;
 /// <summary>Tests what nodes learn about services and their checks.</summary>
 public sealed class NodeConfigTests
 {
+    [Fact]
+    public async Task Current_AfterOtherEntries_HasTheIndexOfItsLastChange()
+    {
+        await using NodeSide side = new();
+        NodeConfig config = new(side.Machine);
+        ulong first = config.Current.StateIndex;
+
+        side.Apply(new RaiseStateVersion(2));
+        config.Current.StateIndex.Should().Be(first).And.BePositive();
+        side.Apply(new AddService(Databases.Spread with { HealthCheck = null }));
+
+        config.Current.StateIndex.Should().Be(side.State.AppliedIndex.Value);
+    }
+
     [Theory]
     [InlineData(CheckType.Tcp, 81, "tcp", false, "tcp:81")]
     [InlineData(CheckType.Http, 0, "tcp", true, "http:0")]
