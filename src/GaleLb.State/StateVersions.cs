@@ -137,6 +137,9 @@ public static class StateVersions
     /// <summary>The id of a service stays with its address and port, and a free id is used again as late as possible.</summary>
     public const uint LastingServiceIds = 9;
 
+    /// <summary>A service with the scheduler first and without a usable node waits for the first checks of its new nodes.</summary>
+    public const uint FirstChoices = 9;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -173,6 +176,7 @@ public static class StateVersions
         (TargetLimits, "nodes from DNS for tokens with nodes: or allow:local"),
         (Findings, "events of findings, and services that bypass nodes which clients cannot reach"),
         (SharedMachines, "defined nodes on the machines of balancers"),
+        (FirstChoices, "the scheduler first waiting for the first checks of its nodes"),
     ];
 
     /// <summary>Returns the features that need a later version than <paramref name="version"/>.</summary>

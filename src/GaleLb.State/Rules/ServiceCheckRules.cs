@@ -15,9 +15,6 @@ namespace GaleLb.State.Rules;
 /// </summary>
 internal static class ServiceCheckRules
 {
-    /// <summary>The state version of <see cref="AwaitFirstChoice"/>.</summary>
-    private const uint FirstChoices = 9;
-
     /// <summary>Returns the service with the checks that it has to wait for.</summary>
     /// <param name="before">Null if the service is new.</param>
     public static ServiceRecord Await(Transition t, ServiceRecord? before, ServiceRecord after)
@@ -82,7 +79,7 @@ internal static class ServiceCheckRules
     public static void AwaitFirstChoice(Transition t, ServiceRecord service)
     {
         bool isOpen = service is { Definition: { Scheduler: Scheduler.First, EffectiveCheck: not null }, HasUsableNodes: false };
-        if (isOpen && service.Pending is not { IsNew: false } && t.State.StateVersion >= FirstChoices)
+        if (isOpen && service.Pending is not { IsNew: false } && t.State.StateVersion >= StateVersions.FirstChoices)
             t.PutService(service with { CheckChange = t.Index, Pending = PendingCheck.New });
     }
 
