@@ -12,6 +12,12 @@ public sealed record LoginHistory(int Fall, TimeSpan Longest)
     /// <summary>The checks that were turned away since the last other answer, and those that have failed in a row.</summary>
     private int _blocked, _failed;
 
+    /// <summary>Whether the server has failed in another way since it had the wrong role. A pass is then no promotion.</summary>
+    private bool _wasDown;
+
+    /// <inheritdoc cref="LoginResult.HasWrongRole"/>
+    public bool HasWrongRole => _result.HasWrongRole;
+
     /// <summary>Returns the summary for the leader, with times that count from <paramref name="now"/>.</summary>
     public LoginResult Report(string service, TimeSpan now) => _result.Shift(-now) with { Service = service };
 
@@ -34,13 +40,16 @@ public sealed record LoginHistory(int Fall, TimeSpan Longest)
         }
 
         _failed = outcome == LoginOutcome.Passed ? 0 : Math.Min(_failed + 1, Fall);
+        _wasDown = outcome == LoginOutcome.Failed || (_wasDown && outcome == LoginOutcome.Passed);
         _result = outcome switch
         {
             // The check may be quicker than that, and still follows the last answer of a standby.
             LoginOutcome.Passed => _result with { PassedAt = new[] { now - Longest, _result.WrongRoleAt }.Max() },
             LoginOutcome.WrongRole => _result with { WrongRoleAt = now },
-            _ => _result with { WrongRoleAt = null },
+            _ => _result,
         };
+        if (_wasDown && !_result.HasWrongRole)
+            _result = _result with { WrongRoleAt = null };
         // The kept verdict must not look like a pass while failures are still being counted.
         if (!_result.IsBlocked || _failed == 0 || _failed == Fall)
             (_result, _blocked) = (_result with { Outcome = outcome, Detail = "", BlockedAt = null }, 0);

@@ -1,7 +1,6 @@
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.DataPlane.Probes;
-using GaleLb.State.Health;
 using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Nodes;
@@ -118,7 +117,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public void Discard(CheckOutcome? agreed)
     {
         bool hasFailures = State == CheckOutcome.Failed || _lastCounted == CheckOutcome.Failed;
-        if (agreed is not null && hasFailures && Last?.Login != LoginOutcome.WrongRole)
+        if (agreed is not null && hasFailures && Logins is not { HasWrongRole: true })
             (State, _inRow, _lastCounted, IsInDoubt) = (agreed, 0, null, true);
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Checks;
+using GaleLb.State.Health;
 
 namespace GaleLb.LoadBalancer.Nodes;
 
@@ -12,9 +13,10 @@ internal sealed partial class NodeChecker
     /// <summary>Whether this replica reaches a quorum of the members. It does during an election.</summary>
     public Func<bool> ReachesQuorum { get; set; } = static () => true;
 
-    /// <summary>The services for which this replica has no vote.</summary>
+    /// <summary>The services for which this replica has no vote: it has discarded failures, or lacks the files of the check.</summary>
     private static IEnumerable<string> InDoubt(ImmutableArray<CheckedService> services) =>
-        services.Where(service => service.IsInDoubt).Select(service => service.Service);
+        services.Where(s => s.IsInDoubt || s.Last is { Outcome: CheckOutcome.Unreached, Login: LoginOutcome.Refused })
+            .Select(s => s.Service);
 
     private bool WasCutOffSince(TimeSpan begun) => !(_connectedAt <= begun);
 

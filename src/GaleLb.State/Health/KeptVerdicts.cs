@@ -9,8 +9,9 @@ namespace GaleLb.State.Health;
 /// Decides what counts for a database that is full or refuses the login of the check. It keeps the verdict that the cluster has, until
 /// another node is known to work better. docs/reference/checks.md has the rules.
 /// </summary>
+/// <param name="passing">By service: the node whose check was last heard to pass. It spares a search through all nodes.</param>
 /// <param name="lastOf">Returns the last heartbeat of a node as it counts; null if the node is silent.</param>
-internal sealed class KeptVerdicts(ClusterState state, Func<NodeRecord, Heartbeat?> lastOf)
+internal sealed class KeptVerdicts(ClusterState state, Dictionary<string, string> passing, Func<NodeRecord, Heartbeat?> lastOf)
 {
     /// <summary>
     /// A former primary can pass its check for a while after the promotion of its successor. A node that has passed beside the writer for
@@ -21,6 +22,8 @@ internal sealed class KeptVerdicts(ClusterState state, Func<NodeRecord, Heartbea
     /// <summary>Returns the heartbeat as it counts.</summary>
     public Heartbeat Apply(Heartbeat heartbeat, NodeRecord node)
     {
+        if (passing.Count > state.Services.Count)
+            passing.Clear();
         foreach (LoginResult login in heartbeat.Logins)
         {
             if (heartbeat.Status == ServingStatus.Leaving || state.FindService(login.Service) is not { } service || !service.Includes(node))
@@ -29,6 +32,8 @@ internal sealed class KeptVerdicts(ClusterState state, Func<NodeRecord, Heartbea
                 heartbeat = Keeps(service, node, login) ? Pass(heartbeat, node, service.Name) : Fail(heartbeat, service.Name, login.Detail);
             else if (FindWriterToProtect(service, node, login) is { } writer)
                 heartbeat = Fail(heartbeat, service.Name, $"it waits while {writer} is full, because it was not seen as a standby");
+            else if (login.Outcome == LoginOutcome.Passed && service.CanServe(node))
+                passing[service.Name] = node.Name;
         }
 
         return heartbeat;
@@ -43,11 +48,18 @@ internal sealed class KeptVerdicts(ClusterState state, Func<NodeRecord, Heartbea
             return false;
         bool hasWriter = service.Definition.Scheduler == Scheduler.First;
         if (hasWriter && service.Chosen != node.Name)
-            return !service.CanServe(node);
-        IEnumerable<NodeRecord> others = state.Nodes.Values.Where(other => other.Name != node.Name && service.CanServe(other));
+            return false;
         if (login.Outcome == LoginOutcome.Refused)
-            return !others.Any(other => LoginOf(other, service) is { Outcome: LoginOutcome.Passed } its && its.PassedAt > login.BlockedAt);
+            return !(PassOfAnother(service, node)?.PassedAt > login.BlockedAt);
+        IEnumerable<NodeRecord> others = state.Nodes.Values.Where(other => other.Name != node.Name && service.CanServe(other));
         return !hasWriter || NodeChoice.Of(service, others) is not { } next || !IsPromoted(LoginOf(next, service), login);
+    }
+
+    private LoginResult? PassOfAnother(ServiceRecord service, NodeRecord node)
+    {
+        if (!passing.TryGetValue(service.Name, out string? name) || name == node.Name || state.FindNode(name) is not { } other)
+            return null;
+        return service.CanServe(other) && LoginOf(other, service) is { Outcome: LoginOutcome.Passed } login ? login : null;
     }
 
     /// <summary>Returns the full writer that this node would replace by passing; null if there is none, or if the node may do so.</summary>
@@ -58,8 +70,8 @@ internal sealed class KeptVerdicts(ClusterState state, Func<NodeRecord, Heartbea
         NodeRecord writer = state.Nodes[chosen];
         if (LoginOf(writer, service) is not { Outcome: LoginOutcome.Full } full || IsPromoted(login, full))
             return null;
-        NodeRecord passing = node with { Phase = NodePhase.Routable, SuspectSince = null, NotServing = [] };
-        NodeRecord[] both = [.. new[] { writer, passing }.OrderBy(one => one.Name, StringComparer.Ordinal)];
+        NodeRecord serving = node with { Phase = NodePhase.Routable, SuspectSince = null, NotServing = [] };
+        NodeRecord[] both = [.. new[] { writer, serving }.OrderBy(one => one.Name, StringComparer.Ordinal)];
         return NodeChoice.Of(service, both)?.Name == chosen ? null : chosen;
     }
 

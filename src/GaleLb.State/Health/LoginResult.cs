@@ -32,7 +32,7 @@ public sealed record LoginResult(string Service, LoginOutcome Outcome)
     /// <summary>The last check that passed began no earlier than this; null if none has passed.</summary>
     public TimeSpan? PassedAt { get; init; }
 
-    /// <summary>When the server last had the wrong role; null if it never had, or if it has failed in another way since.</summary>
+    /// <summary>When the server last had the wrong role; null if it never had, or if it has failed in another way and passed since.</summary>
     public TimeSpan? WrongRoleAt { get; init; }
 
     /// <summary>Whether the last check that could log in found the wrong role.</summary>
@@ -54,13 +54,22 @@ public sealed record LoginResult(string Service, LoginOutcome Outcome)
         bool passes = Array.Exists(results, login => login.Outcome == LoginOutcome.Passed);
         // One replica that gets in and finds the wrong role knows more than those that do not.
         if (!passes && 2 * blocked.Length >= voters.Length)
-            return blocked.MaxBy(login => login.BlockedAt)! with { PassedAt = passedAt, WrongRoleAt = wrongRoleAt };
+        {
+            LoginResult latest = blocked.MaxBy(login => login.BlockedAt)! with { PassedAt = passedAt, WrongRoleAt = wrongRoleAt };
+            if (latest.HasWrongRole || Array.TrueForAll(voters, HasGivenUp))
+                return latest;
+        }
+
         // A single replica may have missed a restart between two checks.
-        bool wasStandby = 2 * results.Count(login => login.WrongRoleAt is not null) >= voters.Length;
+        bool wasStandby = 2 * results.Count(login => login is { Outcome: LoginOutcome.Passed, WrongRoleAt: not null }) >= voters.Length;
         return new LoginResult(service, passes ? LoginOutcome.Passed : LoginOutcome.Failed)
         {
             PassedAt = passedAt,
             WrongRoleAt = wasStandby ? wrongRoleAt : null,
         };
+
+        // A replica that usually gets in may have missed fewer checks than fall.
+        bool HasGivenUp(Heartbeat voter) =>
+            voter.NotServing.Contains(service) || voter.Logins.Any(login => login.Service == service && login.IsBlocked);
     }
 }

@@ -19,6 +19,9 @@ public sealed partial class NodeHealthEvaluator
     private List<AwaitedCheck> _awaited = [];
     private ulong _checksIndex;
 
+    /// <summary>For <see cref="KeptVerdicts"/>, which verifies each item before it uses it.</summary>
+    private readonly Dictionary<string, string> _passing = new(StringComparer.Ordinal);
+
     /// <summary>Follows the checks of the services. Returns true if other results count now.</summary>
     private bool NoteChecks(ClusterState state, TimeSpan now)
     {
@@ -74,7 +77,8 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>A result for a change that this leader does not know yet may be that of another check, and stays as it is.</summary>
     private Heartbeat WithKeptVerdicts(Heartbeat heartbeat, NodeRecord node, TimeSpan now)
     {
-        return heartbeat.ChecksIndex > _state.AppliedIndex.Value ? heartbeat : new KeptVerdicts(_state, LastOf).Apply(heartbeat, node);
+        bool isUnknown = heartbeat.ChecksIndex > _state.AppliedIndex.Value;
+        return isUnknown ? heartbeat : new KeptVerdicts(_state, _passing, LastOf).Apply(heartbeat, node);
 
         Heartbeat? LastOf(NodeRecord other) =>
             _trackers[other.Name].Find(other.Instance) is { } process && !IsSilent(process, now) ? process.Last : null;

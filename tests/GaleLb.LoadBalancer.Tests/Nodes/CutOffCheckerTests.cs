@@ -64,7 +64,7 @@ public sealed class CutOffCheckerTests
 
         await db.AnswerAsync(Standby, Primary, Standby);
 
-        db.Ring.Should().Be("b");
+        (await db.AnswerAsync(Silent, Primary, Standby)).Should().Be("b");
     }
 
     [Fact]
@@ -81,6 +81,17 @@ public sealed class CutOffCheckerTests
         db.Side.Checker.ReachesQuorum = () => true;
         await db.AnswerAsync(Primary, Primary, Stopped, seconds: 2);
         Reports(db).Should().Equal("a passes", "b passes", "c fails");
+    }
+
+    [Fact]
+    public async Task Report_FilesOfTheCheckAreMissing_HasNoVote()
+    {
+        await using Databases db = await StartAsync(Spread, Primary, Primary, Primary);
+        db.Side.Replica.Role = RaftRole.Follower;
+
+        await db.AnswerAsync(Silent with { Login = LoginOutcome.Refused }, Denied, Primary);
+
+        Reports(db).Should().Equal("a passes without a vote", "b passes", "c passes");
     }
 
     [Fact]

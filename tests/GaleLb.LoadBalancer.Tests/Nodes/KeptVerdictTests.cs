@@ -69,14 +69,16 @@ public sealed class KeptVerdictTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Writer_AnswersOnceAsAStandbyAndIsThenFull_Leaves(bool wasFull)
+    [InlineData(true, 0)]
+    [InlineData(false, 0)]
+    [InlineData(false, 1)]
+    public async Task Writer_AnswersOnceAsAStandbyAndIsThenFull_Leaves(bool wasFull, int missed)
     {
         await using Databases db = await StartAsync(First, Primary, Standby, Standby);
         await db.AnswerAsync(wasFull ? Full : Primary, Standby, Standby);
 
         await db.AnswerAsync(Standby, Standby, Standby, seconds: 1);
+        await db.AnswerAsync(Silent, Standby, Standby, seconds: missed);
         await db.AnswerAsync(Full, Standby, Standby);
 
         db.Ring.Should().BeEmpty();
@@ -134,14 +136,16 @@ public sealed class KeptVerdictTests
     }
 
     [Fact]
-    public async Task DrainedWriter_IsFull_KeepsItsConnections()
+    public async Task FormerWriter_IsUndrainedWhileFull_DoesNotBecomeTheWriter()
     {
         await using Databases db = await StartAsync(First, Primary, Primary, Primary);
         db.Side.Apply(new DrainNode("a", Force: false));
 
         (await db.AnswerAsync(Full, Primary, Primary)).Should().Be("b");
 
-        db.Side.Node("a").Passes("db").Should().BeTrue();
+        db.Side.Apply(new UndrainNode("a"));
+
+        (await db.AnswerAsync(Full, Primary, Primary)).Should().Be("b");
     }
 
     [Theory]

@@ -47,6 +47,9 @@ public sealed class KeptVerdictsTests
     [InlineData("full full failed", LoginOutcome.Full, false)]
     [InlineData("full failed", LoginOutcome.Full, false)]
     [InlineData("full failed failed", LoginOutcome.Failed, false)]
+    [InlineData("full missed", LoginOutcome.Failed, false)]
+    [InlineData("full full missed", LoginOutcome.Failed, false)]
+    [InlineData("full old", LoginOutcome.Failed, false)]
     [InlineData("full old old", LoginOutcome.Failed, false)]
     [InlineData("full full standby", LoginOutcome.Full, true)]
     [InlineData("full full once-standby", LoginOutcome.Full, false)]
@@ -61,6 +64,7 @@ public sealed class KeptVerdictsTests
     [InlineData("promoted promoted passed", true)]
     [InlineData("promoted passed", true)]
     [InlineData("promoted passed passed", false)]
+    [InlineData("standby passed", false)]
     public void Combine_Promotion_NeedsHalfOfTheReplicas(string votes, bool counts) =>
         Combine(votes).WrongRoleAt.HasValue.Should().Be(counts);
 
@@ -83,6 +87,7 @@ public sealed class KeptVerdictsTests
         [
             .. votes.Split(' ').Select(vote => new SimulatedNode("n1", 1, System.Net.IPAddress.Loopback)
             {
+                NotServing = vote == "failed" ? ["web"] : [],
                 Logins = Read(vote) is { } login ? [login] : [],
             }.Heartbeat()),
         ])!;
@@ -95,7 +100,7 @@ public sealed class KeptVerdictsTests
         "promoted" => new("web", LoginOutcome.Passed) { PassedAt = -Second, WrongRoleAt = -2 * Second },
         "standby" => new("web", LoginOutcome.WrongRole) { WrongRoleAt = -Second },
         "once-standby" => new("web", LoginOutcome.Refused) { BlockedAt = -50 * Second, WrongRoleAt = -51 * Second },
-        "failed" => new("web", LoginOutcome.Failed),
+        "failed" or "missed" => new("web", LoginOutcome.Failed),
         _ => null,
     };
 }
