@@ -108,8 +108,11 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, Func<ClusterS
         Task repetition = Task.Delay(Repetition, time, stop);
         if (await AcceptsAsync(target, timeout, stop))
             return true;
+        if (timeout.IsCompleted)
+            return false;
         await repetition;
-        return !timeout.IsCompleted && await AcceptsAsync(target, timeout, stop);
+        // The attempt has its own time, because this process may have been delayed.
+        return await AcceptsAsync(target, Task.Delay(Timeout - Repetition, time, stop), stop);
     }
 
     private static async Task<bool> AcceptsAsync(Target target, Task timeout, CancellationToken stop)
