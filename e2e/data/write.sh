@@ -11,6 +11,7 @@
 # bound group, a check with a fallback, a node with two addresses, a service with withdraw_after, and one that logs and has a long check
 # of PostgreSQL. A second source has a host name. With FAILOVER, GALE_FAILOVER_TIME=5s puts that time into the snapshot, and its change to
 # 1 s into the log.
+# IDS=1 removes a service before the snapshot, which version 9 stores as a released id.
 # ROLE=voter is needed unless the release has the built-in consensus engine and GALE_CONSENSUS=builtin selects it. Releases before state
 # version 5 have only that one, and do not know the variable's key. Needs root.
 set -euo pipefail
@@ -72,6 +73,10 @@ within 30 routable 2 || { tail "$work"/*log; exit 1; }
 api services --json '{"name":"dns","port":53,"protocol":"udp","addresses":["2001:db8::53"]}'
 api nodes/node-1/weight -X PUT --json '{"weight":50}'
 api 'blacklist?force=true' --json '{"node":"node-2","duration":"30d","reason":"a ban"}'
+if [[ -n ${IDS:-} ]]; then
+	api services --json '{"name":"removed","port":8447}'
+	api services/removed -X DELETE
+fi
 if [[ -n ${SOURCES:-} ]]; then
 	api services --json '{"name":"spare","port":8445}'
 	api services --json '{"name":"pg","port":8446,"log_connections":true,"nodes":["pg-*"],
