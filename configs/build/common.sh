@@ -1,0 +1,143 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # the parts of build.sh share their variables
+# A part of build.sh: errors, steps, stamps, and what is removed at the end.
+
+die() { # STATUS MESSAGE...
+	local status=$1
+	shift
+	printf 'build.sh: %s\n' "$*" >&2
+	exit "$status"
+}
+
+need_root() { ((EUID == 0)) || die 1 "$1 needs root: sudo ./build.sh $1"; }
+
+# What root makes in someone's clone belongs to whoever called sudo.
+hand_back() {
+	if ((EUID == 0)) && [[ -n ${SUDO_UID:-} && $SUDO_UID != 0 && $(stat -c %u "$root") == "$SUDO_UID" ]]; then
+		find "$root" -xdev -user 0 -exec chown -h "$SUDO_UID:${SUDO_GID:-$SUDO_UID}" {} + || true
+	fi
+}
+
+# File systems that tests stall and fill; a process waiting for a stalled one cannot be ended, so that this comes first.
+release_disks() {
+	local mounted
+	while read -r _ mounted _; do
+		[[ $mounted == "$root"/.build/e2e/* ]] || continue
+		fsfreeze --unfreeze "$mounted" 2>/dev/null || true
+		umount --lazy "$mounted"
+	done < <(tac /proc/mounts) # the innermost first: without its path, a frozen one would stay so
+}
+
+e2e_mark=$root/.build/e2e-runs # has the id of the process that runs end-to-end tests
+hosts_up=false # whether hosts of e2e --hosts are to be taken down at the end
+private=       # a directory of what only this run is to know
+leave() {
+	[[ -z $private ]] || rm -rf "$private"
+	# A test run that was killed could not remove its namespaces and file systems itself. Those of a run in another clone have the same names.
+	if [[ -e $e2e_mark && ($(<"$e2e_mark") == "$$" || ! -e /proc/$(<"$e2e_mark")) ]]; then
+		release_disks
+		e2e/topology.sh -p "$GALE_E2E_PREFIX" down
+		rm -f "$e2e_mark"
+	fi
+	if $hosts_up; then e2e/hosts/systemd.sh down; fi
+	hand_back
+}
+
+# ---- progress -------------------------------------------------------------------------------------------------------
+
+milliseconds() { echo $((${EPOCHREALTIME/./} / 1000)); }
+seconds_since() { # MILLISECONDS
+	local elapsed=$(($(milliseconds) - $1))
+	printf '%d.%d s' $((elapsed / 1000)) $((elapsed % 1000 / 100))
+}
+show() { printf '  %-44s %s\n' "$1" "$2"; } # LABEL RESULT
+
+# What runs has a process group of its own, so that an interrupt ends all of it, also what it started in turn.
+child=0
+spawn() { # COMMAND...
+	local status=0
+	set -m
+	"$@" &
+	child=$!
+	set +m
+	wait "$child" || status=$?
+	child=0
+	return "$status"
+}
+interrupted() { # STATUS
+	trap '' INT TERM
+	local status=$1
+	if ((child != 0)); then
+		kill -TERM -- "-$child" 2>/dev/null || true
+		wait "$child" && [[ $verb == demo ]] && status=0 # how a demo ends that was left running
+	fi
+	exit "$status"
+}
+
+# step LABEL LOG COMMAND... : one line a step; the command's output goes to the log, its end to the screen if it fails.
+step() {
+	local label=$1 log=$logs/$2.log start status=0
+	shift 2
+	mkdir -p "$logs"
+	start=$(milliseconds)
+	# The compilers of .NET run too briefly to gain from code that is optimized by its profile.
+	DOTNET_TieredPGO=0 spawn "$@" >"$log" 2>&1 </dev/null || status=$?
+	if ((status != 0)); then
+		show "$label" "FAILED after $(seconds_since "$start")"
+		tail -n 40 "$log" >&2
+		echo "build.sh: the whole output is in ${log#"$root"/}" >&2
+		return "$status"
+	fi
+	show "$label" "$(seconds_since "$start")"
+}
+
+# ---- up to date or not ------------------------------------------------------------------------------------------------
+
+# digest EXTRA PATH... : of the contents and names of all source files below the paths, and of EXTRA
+digest() {
+	local extra=$1
+	shift
+	{
+		echo "$extra"
+		find "$@" \( -name bin -o -name obj -o -name .build -o -name TestResults \) -prune -o -type f -print0 |
+			sort -z | xargs -0r sha256sum
+	} | sha256sum | cut -d' ' -f1
+}
+is_fresh() { [[ -f $stamps/$1 && $(<"$stamps/$1") == "$2" ]]; } # STAMP DIGEST
+mark_fresh() { mkdir -p "$stamps" && echo "$2" >"$stamps/$1"; }
+
+# closure PROJECT_DIRECTORY : it, every project it refers to, and sources it takes from others
+closure() {
+	local seen=" " linked="" queue=("$1") project reference
+	while ((${#queue[@]})); do
+		project=${queue[0]}
+		queue=("${queue[@]:1}")
+		[[ $seen == *" $project "* ]] && continue
+		seen+="$project "
+		while read -r reference; do
+			queue+=("$(realpath --relative-to="$root" "$project/$(dirname "$reference")")")
+		done < <(sed -n 's/.*<ProjectReference Include="\([^"]*\)".*/\1/p' "$project"/*.csproj)
+		# Sources of another project that this one is compiled with.
+		while read -r reference; do
+			linked+=" $(realpath --relative-to="$root" "$project/$reference")"
+		done < <(sed -n 's/.*<Compile Include="\(\.\.[^"]*\)".*/\1/p' "$project"/*.csproj)
+	done
+	tr ' ' '\n' <<<"$seen$linked" | sed '/^$/d'
+}
+
+verb_clean() {
+	if ((EUID == 0)); then
+		local prefix
+		release_disks
+		for prefix in "$GALE_DEMO_PREFIX" "$GALE_E2E_PREFIX" "${GALE_BENCH_PREFIX:-galebench-}" \
+			"${GALE_GUIDES_PREFIX:-galeguides-}" galedp-; do
+			e2e/topology.sh -p "$prefix" down
+		done
+		e2e/kubernetes/run.sh down
+		if [[ -d .build/hosts ]]; then e2e/hosts/systemd.sh down; fi
+	elif compgen -G '/run/netns/gale*' >/dev/null; then
+		echo "build.sh: namespaces of a killed run are still there; to remove them: sudo ./build.sh clean" >&2
+	fi
+	rm -rf .build bin
+	find src tests e2e -type d \( -name bin -o -name obj \) -prune -exec rm -rf {} +
+	show "clean" "done"
+}

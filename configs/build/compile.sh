@@ -1,0 +1,80 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # the parts of build.sh share their variables
+# A part of build.sh: builds the programs and the tests.
+
+readonly shared_inputs=(Directory.Build.props Directory.Packages.props .editorconfig)
+
+build_bpf() {
+	[[ -x bpf/build.sh ]] || return 0
+	local now source all=true
+	now=$(digest "bpf ${CLANG:-}" bpf)
+	for source in bpf/*.bpf.c; do [[ -f .build/bpf/$(basename "$source" .c).o ]] || all=false; done
+	"$all" && is_fresh bpf "$now" && return
+	step "BPF programs" bpf bpf/build.sh
+	mark_fresh bpf "$now"
+}
+
+# publish PROJECT BINARY KIND : KIND is release, unoptimized (native code that is compiled sooner, for tests), or quick (no native code,
+# for the demo: starts more slowly and is larger)
+publish() {
+	# Analyzers run when tests are built.
+	local project=$1 binary=$2 kind=$3 inputs now out=$root/.build/publish/$2 options=(-p:RunAnalyzers=false) linker
+	mapfile -t inputs < <(closure "$project")
+	inputs+=("${shared_inputs[@]}" src/Executable.props src/Executable proto)
+	if [[ -d bpf ]]; then inputs+=(bpf); fi
+	now=$(digest "$binary $kind${CLANG:-}" "${inputs[@]}")
+	[[ -x bin/$binary ]] && is_fresh "$binary" "$now" && return
+	if [[ $kind != release ]]; then
+		# A better kind will do.
+		[[ -x bin/$binary ]] && is_fresh "$binary" "$(digest "$binary release${CLANG:-}" "${inputs[@]}")" && return
+		[[ -x bin/$binary ]] && is_fresh "$binary" "$(digest "$binary unoptimized${CLANG:-}" "${inputs[@]}")" && return
+		out+=-$kind
+	fi
+	if [[ $kind == unoptimized ]]; then options+=(-p:OptimizeNative=false -p:NativeDebugSymbols=false); fi
+	linker=$(installed_clang)
+	if [[ $kind == quick ]]; then
+		# Restored as for a release, since lock files name what that needs.
+		step "packages of $binary" "restore-$binary" dotnet restore "$project" -r "$rid" -v quiet
+		options+=(--no-restore -p:PublishTrimmed=false)
+	fi
+	step "bin/$binary" "publish-$binary" \
+		dotnet publish "$project" -c Release -r "$rid" -o "$out" -v quiet "-p:CppCompilerAndLinker=$linker" "${options[@]}"
+	mkdir -p bin
+	# Renamed into place: a running gale-lb keeps the file it was started from.
+	cp "$out/$binary" "bin/.$binary.new"
+	mv "bin/.$binary.new" "bin/$binary"
+	mark_fresh "$binary" "$now"
+}
+
+verb_build() {
+	case $* in
+	"") build_all release ;;
+	--unoptimized) build_all unoptimized ;;
+	*) die 2 "build: unknown argument $*; --unoptimized is known" ;;
+	esac
+}
+
+build_all() { # KIND, as for publish
+	has_dotnet || die 1 "the .NET 10 SDK is missing; run: sudo ./build.sh deps"
+	build_bpf
+	publish src/GaleLb.LoadBalancer gale-lb "$1"
+	publish src/GaleLb.Node gale-node "$1"
+	publish src/GaleLb.Cli galectl "$1"
+	case $1 in
+	release) publish src/GaleLb.Kube gale-kube release ;;
+	unoptimized) publish src/GaleLb.Kube gale-kube quick ;; # only the tests of packages run it, and the plain demo does not
+	esac
+	show "build" "up to date"
+}
+
+build_tests() { # [PROJECT_DIRECTORY...] : those, or all
+	local project now inputs=(src proto tests e2e bench GaleLb.sln "${shared_inputs[@]}")
+	if [[ -d bpf ]]; then inputs+=(bpf); fi
+	now=$(digest tests "${inputs[@]}")
+	is_fresh tests "$now" && return
+	if (($#)); then
+		for project; do step "build $(basename "$project")" build dotnet build "$project" -c Release -v quiet; done
+		return
+	fi
+	step "all projects and tests" build dotnet build GaleLb.sln -c Release -v quiet
+	mark_fresh tests "$now"
+}

@@ -1,0 +1,237 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # the parts of build.sh share their variables
+# A part of build.sh: the demo, the long suites, fuzzers and benchmarks.
+
+verb_slips() {
+	need_root slips
+	[[ $# -le 1 && ${1:-} =~ ^[[:alnum:]_.-]*$ ]] || die 2 "slips: FILTER is a part of the name of a slip or test, such as ipv6"
+	build_all release
+	build_tests e2e/GaleLb.E2E.Tests
+	run_tests --partial --filter "FullyQualifiedName~.Slips.${1:+&DisplayName~$1}" e2e/GaleLb.E2E.Tests
+	totals
+}
+
+verb_soak() {
+	need_root soak
+	local minutes=${1:-60} seed=${2:-1}
+	[[ $minutes =~ ^[1-9][0-9]{0,4}$ && $seed =~ ^[0-9]{1,9}$ ]] || die 2 "soak: MINUTES and SEED are whole numbers"
+	build_all release
+	build_tests
+	echo "the steps are logged in .build/e2e/lanes/*/{SoakedClusterFixture,ChangeFixture}/soak.log"
+	GALE_SOAK_MINUTES=$minutes GALE_SOAK_SEED=$seed GALE_HANG_TIMEOUT=$((minutes + 10))m run_tests --partial --filter 'Category=Soak' e2e/GaleLb.E2E.Tests
+	totals
+}
+
+# build_with_release COMMIT : optimized builds of this tree and of that commit; sets the caller's commit and tree
+build_with_release() {
+	commit=$(git rev-parse --verify --quiet "$1^{commit}") || die 2 "$verb: there is no commit $1 in this clone"
+	tree=$root/.build/release/$commit
+	build_all release
+	if [[ ! -x $tree/bin/galectl ]]; then
+		rm -rf "$tree"
+		git clone --quiet --no-checkout "$root" "$tree" && git -C "$tree" checkout --quiet "$commit"
+		step "the release, ${commit:0:7}" release env -u CI "$tree/build.sh" build
+	fi
+}
+
+# Builds another commit beside this one and runs both in one cluster.
+verb_upgrade() {
+	need_root upgrade
+	local commit tree
+	build_with_release "${1:-$last_release}"
+	build_tests
+	export GALE_RELEASE_BIN=$tree/bin
+	if [[ $commit == "$last_release"* ]]; then
+		run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
+		# Several clusters of this size would lose their leases to each other's load.
+		GALE_E2E_LANES=1 GALE_E2E_REPLICAS=5 run_tests --partial --filter 'Category=Release' e2e/GaleLb.E2E.Tests
+	else
+		# Older releases lack the keys that the other cases set.
+		run_tests --partial --filter 'FullyQualifiedName~Tests.ReleaseTests' e2e/GaleLb.E2E.Tests
+	fi
+	totals
+}
+
+verb_e2e() {
+	if [[ ${1:-} == --hosts ]]; then
+		e2e_hosts "${@:2}"
+		return
+	fi
+	need_root e2e
+	build_all release
+	build_tests
+	if [[ ${1:-} =~ Search|Faults|DuringEachFault ]]; then
+		export GALE_E2E_FAULT_SEED=${GALE_E2E_FAULT_SEED:-$RANDOM}
+		echo "GALE_E2E_FAULT_SEED=$GALE_E2E_FAULT_SEED"
+	fi
+	if (($#)); then run_tests --partial --filter "$1" e2e/GaleLb.E2E.Tests; else run_tests --filter "$no_campaigns" e2e/GaleLb.E2E.Tests; fi
+	totals
+}
+
+# has_built lb|node : whether the last host of a kind runs the package of this commit, made there
+has_built() {
+	local version
+	version=$(e2e/hosts/systemd.sh in "$1-2" dpkg-query -W -f '${Version}' "gale-$1") || return
+	echo "$version"
+	[[ $version == *".$(git log -1 --format=%h).host" ]]
+}
+
+# e2e_hosts systemd|INVENTORY [--keep] [-K] [--source | FILTER]
+e2e_hosts() {
+	local where=${1:-} keep=false ask=false source=false options=() play=() inventory=() suite=e2e/hosts/GaleLb.Hosts.Tests prefix=${GALE_HOSTS_PREFIX:-galehosts-} playbook password
+	shift || true
+	while [[ ${1:-} == -* ]]; do
+		case $1 in
+		--keep) keep=true ;;
+		--source) source=true ;;
+		-K | --ask-become-pass) ask=true ;;
+		*) die 2 "e2e: unknown option $1; --keep, --source and -K are known" ;;
+		esac
+		shift
+	done
+	if (($#)); then options=(--partial --filter "$1"); fi
+	[[ $where == systemd || -e $where ]] || die 2 "e2e: --hosts needs systemd or the path of an inventory, and ${where:-nothing} is neither"
+	if $source; then
+		[[ $where == systemd ]] || die 2 "e2e: --source is for --hosts systemd; an inventory of yours says gale_install_from itself"
+		((!$#)) || die 2 "e2e: --source goes with no filter, it runs ServiceTests: upgrades are from packages to packages"
+		[[ -z $(git status --porcelain) ]] || die 1 "e2e: --source builds the last commit, and git status shows changes that are not in it"
+		options=(--partial --filter FullyQualifiedName~ServiceTests)
+	fi
+	private=$(mktemp -d) # for its owner alone
+	if [[ $where == systemd ]]; then
+		need_root "e2e --hosts systemd"
+		play=(e2e/hosts/systemd.sh play) inventory=(e2e/hosts/systemd.sh inventory)
+	else
+		command -v ansible-playbook >/dev/null || die 1 "e2e: --hosts needs ansible-playbook here: apt-get install ansible-core"
+		# Machines made for this have keys that nobody knows yet, and ssh's question would wait for a terminal that a step does not have.
+		export ANSIBLE_HOST_KEY_CHECKING=${ANSIBLE_HOST_KEY_CHECKING:-False}
+		play=(ansible-playbook -i "$where" -e @e2e/hosts/settings.yml) inventory=(ansible-inventory -i "$where" --playbook-dir ansible/playbooks --list)
+		if $ask; then
+			[[ -t 0 ]] || die 2 "e2e: -K asks at a terminal, and there is none"
+			read -rsp "Password of sudo on the hosts: " password && echo
+			printf '%s\n' "$password" >"$private/password"
+			play+=(--become-password-file "$private/password")
+			export GALE_E2E_BECOME_PASSWORD_FILE=$private/password
+		fi
+	fi
+	build_all release
+	rm -rf .build/packages .build/packages-next
+	step "packages" package configs/package/build.sh -z 0 bin .build/packages
+	step "packages of a next version" package-next configs/package/build.sh -z 0 -s next bin .build/packages-next
+	step "tests" build-hosts dotnet build "$suite" -c Release -v quiet
+	if [[ $where == systemd ]]; then
+		$keep || hosts_up=true
+		step "hosts" hosts-up e2e/hosts/systemd.sh up
+		export GALE_E2E_HOSTS=ansible/e2e-hosts.ini:.build/hosts/inventory.ini GALE_E2E_SSH_KEY=$root/.build/hosts/key \
+			GALE_E2E_CONTROL=$root/e2e/hosts/systemd.sh GALE_E2E_NEXT=/repository/.build/packages-next GALE_E2E_MDNS_ADDRESS=10.97.2.100
+		runner=(nsenter "--net=/run/netns/${prefix}control")
+	else
+		export GALE_E2E_HOSTS=$where GALE_E2E_NEXT=$root/.build/packages-next
+	fi
+	# What it says may have secrets of yours in it, decrypted.
+	export GALE_E2E_INVENTORY=$private/inventory.json
+	"${inventory[@]}" >"$GALE_E2E_INVENTORY" || die 1 "e2e: ansible-inventory cannot read $where"
+	for playbook in e2e lb node; do
+		step "playbook $playbook.yml" "hosts-$playbook" "${play[@]}" "ansible/playbooks/$playbook.yml"
+	done
+	if $source; then
+		step "lb-2 and node-2 reach what they build with" hosts-network e2e/hosts/systemd.sh network lb-2 node-2
+		for playbook in lb node; do
+			step "playbook $playbook.yml from source on $playbook-2" "hosts-source-$playbook" \
+				"${play[@]}" "ansible/playbooks/$playbook.yml" --limit "$playbook-2.local" -e @.build/hosts/source.yml
+			step "$playbook-2 has what it built" "hosts-built-$playbook" has_built "$playbook"
+		done
+	fi
+	run_tests "${options[@]}" "$suite"
+	totals
+}
+
+# kernels [--interfaces | --compilers] [VERSION...] : e2e/kernels/run.sh tells what it finds, with totals as here.
+verb_kernels() {
+	need_root kernels
+	if [[ ${1:-} == --compilers ]]; then build_bpf; else build_all release; fi
+	step "packet tests" build-kernels dotnet build tests/GaleLb.Bpf.Tests -c Release -v quiet
+	spawn e2e/kernels/run.sh "$@"
+}
+
+verb_demo() {
+	local once=() demo=(e2e/demo.sh)
+	while (($#)); do
+		case $1 in
+		--once) once=(--once) ;;
+		--kubernetes) demo=(e2e/kubernetes/run.sh demo) ;;
+		--consensus)
+			[[ ${2:-} == builtin || ${2:-} == dotnext ]] || die 2 "demo: --consensus ${2:-}: builtin or dotnext expected"
+			[[ $2 == dotnext ]] || echo "build.sh: demo: --consensus builtin has no effect: the only engine is dotnext" >&2
+			shift
+			;;
+		*) die 2 "demo: unknown argument $1; --once, --kubernetes and --consensus are known" ;;
+		esac
+		shift
+	done
+	need_root demo
+	install_deps demo
+	build_all quick
+	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then publish src/GaleLb.Kube gale-kube quick; fi
+	spawn "${demo[@]}" "${once[@]}"
+}
+
+verb_guides() {
+	need_root guides
+	install_deps demo
+	spawn e2e/guides/run.sh --unpack "$@" # rejects wrong arguments before the build
+	build_all release
+	spawn e2e/guides/run.sh "$@"
+}
+
+verb_kubernetes() {
+	if [[ " $* " != *" --list "* ]]; then
+		e2e/kubernetes/run.sh test --list "$@" >/dev/null # rejects wrong arguments before the build
+		need_root kubernetes
+		install_deps demo
+		build_all release
+	fi
+	spawn e2e/kubernetes/run.sh test "$@"
+}
+
+verb_sim() {
+	step "simulator" build-sim dotnet build tests/GaleLb.State.Tests -c Release -v quiet
+	# Whoever repeats a run needs the code it ran: a seed means nothing without it.
+	GALE_COMMIT=$(git describe --always --dirty 2>/dev/null || true) \
+		spawn dotnet tests/GaleLb.State.Tests/bin/Release/net10.0/GaleLb.State.Tests.dll "$@"
+}
+
+# A benchmark NAME is bench/NAME/run.sh, a fuzzer NAME is tests/fuzz/NAME.sh; each takes the rest of the arguments.
+run_named() { # VERB PATTERN NAME ARGUMENTS...
+	local verb=$1 pattern=$2 name=${3:-} names
+	local path=${pattern/\*/"$name"}
+	if [[ -z $name || $name == */* || ! -x $path ]]; then
+		names=$(compgen -G "$pattern" | sed -E 's#^(bench|tests/fuzz)/##; s#(/run)?\.sh$##' | paste -sd' ' || true)
+		die 2 "$verb: ${name:+there is no $verb $name; }names: ${names:-none yet}"
+	fi
+	shift 3
+	if [[ " $* " == *" --help "* || " $* " == *" -h "* ]]; then
+		sed -n '2,${/^#/!q;s/^# \{0,1\}//p}' "$path"
+		return
+	fi
+	if [[ $path == bench/release/* ]]; then
+		bench_release "$@"
+		return
+	fi
+	if [[ $verb == bench ]]; then build_all release; fi # fuzzers build what they run
+	spawn "$path" "$@"
+}
+bench_release() {
+	local commit tree=''
+	commit=$(bench/release/run.sh --print-commit "$last_release" "$@") # rejects wrong arguments before the build
+	need_root "bench release"
+	if [[ -z $commit ]]; then
+		build_all release
+	else
+		build_with_release "$commit"
+		# A cache may have kept only bin. The packet programs are measured from their sources.
+		[[ -d $tree/bpf ]] || git archive "$commit" bpf bench/packets | tar -x -C "$tree"
+	fi
+	spawn bench/release/run.sh ${tree:+--built "$tree"} "$@"
+}
+verb_bench() { run_named bench 'bench/*/run.sh' "$@"; }
+verb_fuzz() { run_named fuzz 'tests/fuzz/*.sh' "$@"; }

@@ -1,0 +1,139 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # the parts of build.sh share their variables
+# A part of build.sh: runs the test projects.
+
+# Tests that run for as long as one lets them have a verb of their own.
+no_campaigns='Category!=Soak&Category!=Faults&Category!=Routing&Category!=Release&Category!=Pictures&Category!=Search&Category!=Long'
+no_campaigns+='&Category!=Slips'
+
+passed=0 failed=0 skipped=0
+runner=() # what goes before the runner of tests
+
+# use_memory DIRECTORY : the replicas of tests sync all the time, and a disk that compilers write to may take seconds for that. leave() ends it.
+use_memory() {
+	mkdir -p "$1"
+	mountpoint -q "$1" || mount -t tmpfs -o size=8g,mode=755 galelb "$1" || echo "build.sh: $1 stays on disk; tests may be slower" >&2
+}
+
+# run_tests [OPTION...] PROJECT_DIRECTORY... : as tests/run.py, and adds to the totals
+run_tests() {
+	local counts=$root/.build/test-results/counts good bad ignored
+	mkdir -p "$(dirname "$counts")"
+	rm -f "$counts"
+	if ((EUID == 0)) && [[ " $* " == *" e2e/GaleLb.E2E.Tests "* ]]; then
+		echo $$ >"$e2e_mark"
+		# The log of a soak stays.
+		[[ " $* " == *Category=Soak* ]] || use_memory .build/e2e/lanes
+	fi
+	spawn "${runner[@]}" tests/run.py --counts "$counts" "$@" || die 1 "test: the run broke off"
+	read -r good bad ignored <"$counts"
+	passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + ignored))
+}
+
+totals() {
+	if ((passed + failed + skipped == 0)); then
+		echo "build.sh: no test matches" >&2
+		failed=1
+	fi
+	echo "$passed passed, $failed failed, $skipped skipped"
+	((failed == 0))
+}
+
+# named_projects NAMES PROJECT_DIRECTORY... : those whose name contains one of the words in NAMES; all if there is none
+named_projects() {
+	local project name wanted names
+	read -ra names <<<"${1,,}"
+	for project in "${@:2}"; do
+		name=${project##*/}
+		for wanted in "${names[@]:-}"; do
+			[[ ${name,,} == *"$wanted"* ]] && echo "$project" && break
+		done
+	done
+	return 0
+}
+
+verb_test() { # [NAME...] [--filter FILTER]
+	local names=() selected=() filter=$no_campaigns options=()
+	while (($#)); do
+		case $1 in
+		--filter)
+			[[ -n ${2:-} ]] || die 2 "test: --filter needs a part of a test's name, or an expression as for dotnet test --filter"
+			filter="($2)&$no_campaigns" options=(--partial)
+			[[ $2 != *Category=* ]] || filter=$2
+			shift
+			;;
+		-*) die 2 "test: unknown option $1; --filter is known" ;;
+		*) names+=("$1") ;;
+		esac
+		shift
+	done
+	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests e2e/*.Tests)
+	((${#selected[@]})) || die 2 "test: no test project's name contains: ${names[*]}"
+	if ((EUID == 0 && ${#names[@]} == 0)); then
+		(install_all) || echo "build.sh: not everything could be installed; tests that need it are skipped" >&2
+	fi
+	build_bpf
+	if ((${#names[@]} == 0)); then
+		build_tests
+		((${#options[@]})) || check_sources
+	elif [[ ${selected[*]} == *e2e/* ]]; then
+		build_tests "${selected[@]}" bench/{cluster,raft,tables} # those tests start them
+	else
+		build_tests "${selected[@]}"
+	fi
+	run_tests "${options[@]}" --filter "$filter" --first 'e2e/GaleLb.E2E.Tests=./build.sh build --unoptimized' "${selected[@]}"
+	totals
+}
+
+verb_check() {
+	(($# == 0)) || die 2 "check: takes no arguments; single tests: ./build.sh test NAME --filter F"
+	local project projects=()
+	build_bpf
+	build_tests
+	check_sources
+	for project in tests/*.Tests; do
+		# Packet programs need root.
+		[[ $project == *.Bpf.Tests ]] || projects+=("$project")
+	done
+	GALE_WITHOUT_ROOT=1 run_tests --filter "$no_campaigns" "${projects[@]}"
+	totals
+}
+
+verb_coverage() { # [NAME...] [COMMIT]
+	local word names=() options=() selected commit=""
+	for word; do
+		if [[ -n $word && -n $(named_projects "$word" tests/*.Tests) ]]; then
+			names+=("$word") options+=(--name "$word")
+		elif [[ -z $commit ]] && commit=$(git rev-parse --verify --quiet --end-of-options "$word^{commit}"); then
+			options+=(--since "$commit")
+		else
+			die 2 "coverage: $word: expected a part of a test project's name, such as State, or one commit"
+		fi
+	done
+	# The architecture tests run no code of src. They read it, and would refuse what coverlet adds.
+	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests | grep -v Architecture)
+	((${#selected[@]})) || die 2 "coverage: the architecture tests run no code of src"
+	build_bpf
+	if ((${#names[@]})); then build_tests "${selected[@]}"; else build_tests; fi
+	# An interrupted coverlet leaves changed assemblies behind. The next build replaces them.
+	rm -f "$stamps/tests"
+	spawn tests/conditions.py "${options[@]}" --filter "$no_campaigns" "${selected[@]}"
+}
+
+verb_mutants() {
+	build_bpf
+	step "what plants the mutants" build-mutants dotnet build tests/GaleLb.Mutants -c Release -v quiet
+	spawn tests/mutants.py --filter "$no_campaigns" "$@"
+}
+
+# A test that fails here depends on the real clock.
+verb_paused() { # [NAME...]
+	local selected
+	mapfile -t selected < <(named_projects "$*" tests/*.Tests)
+	((${#selected[@]})) || die 2 "paused: no test project's name contains: $*"
+	build_bpf
+	if (($#)); then build_tests "${selected[@]}"; else build_tests; fi
+	GALE_WITHOUT_ROOT=1 run_tests --pause 3 --filter "$no_campaigns" "${selected[@]}"
+	totals
+}
+
+verb_nightly() { spawn tests/nightly.py "$@"; }
