@@ -10,6 +10,9 @@ rid=linux-x64
 readonly last_release=b167706e
 # Another prefix lets a second clone run beside this one.
 export GALE_DEMO_PREFIX=${GALE_DEMO_PREFIX:-galedemo-} GALE_E2E_PREFIX=${GALE_E2E_PREFIX:-galee2e-}
+# The scripts read numbers and the messages of apt and dotnet. LANGUAGE would override LC_ALL.
+export LC_ALL=C.UTF-8 DOTNET_CLI_UI_LANGUAGE=en
+unset LANGUAGE
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true
 export DOTNET_GENERATE_ASPNET_CERTIFICATE=false
 

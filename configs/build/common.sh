@@ -21,7 +21,8 @@ hand_back() {
 release_disks() {
 	local mounted
 	while read -r _ mounted _; do
-		[[ $mounted == "$root"/.build/e2e/* ]] || continue
+		mounted=$(printf '%b' "${mounted//\\/\\0}") # a blank stands there as \040
+		[[ $mounted == "$(realpath "$root")"/.build/e2e/* ]] || continue
 		fsfreeze --unfreeze "$mounted" 2>/dev/null || true
 		umount --lazy "$mounted"
 	done < <(tac /proc/mounts) # the innermost first: without its path, a frozen one would stay so

@@ -56,10 +56,23 @@ public sealed class BadInputTests(TopologyFixture fixture) : IClassFixture<Topol
     [RootFact]
     public async Task Privilege_Missing_IsNamed()
     {
-        var config = await ConfigAsync(text => text);
+        // Without its capabilities, root cannot enter a closed home directory.
+        var directory = Directory.CreateTempSubdirectory("gale-privilege-");
+        try
+        {
+            var original = await ConfigAsync(text => text);
+            var (program, config) = (Path.Combine(directory.FullName, "gale-lb"), Path.Combine(directory.FullName, "lb.toml"));
+            File.Copy(Repository.Binary("gale-lb"), program);
+            await File.WriteAllTextAsync(
+                config,
+                (await File.ReadAllTextAsync(original)).Replace(Repository.Root, directory.FullName, StringComparison.Ordinal));
 
-        await ShouldFailAsync(
-            1, ["setpriv", "--bounding-set=-all", "--inh-caps=-all", Repository.Binary("gale-lb"), "--config", config], "CAP_");
+            await ShouldFailAsync(1, ["setpriv", "--bounding-set=-all", "--inh-caps=-all", program, "--config", config], "CAP_");
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
     }
 
     [RootFact]

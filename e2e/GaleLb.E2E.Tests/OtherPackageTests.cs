@@ -33,7 +33,7 @@ public sealed class OtherPackageTests(OtherPackageFixture packages) : IClassFixt
         // Stripping would remove the managed code.
         var root = Path.Combine(packages.Directory, "rpm-root");
         await Command.SucceedAsync(
-            "sh", "-c", $"mkdir {root} && cd {root} && rpm2cpio {packages.Directory}/galectl-0*.rpm | cpio -id --quiet");
+            "sh", "-c", "mkdir \"$0\" && cd \"$0\" && rpm2cpio ../galectl-0*.rpm | cpio -id --quiet", root);
         (await Command.SucceedAsync(Path.Combine(root, "usr/bin/galectl"), "--version")).Should().Contain(Repository.Version);
     }
 
@@ -46,21 +46,21 @@ public sealed class OtherPackageTests(OtherPackageFixture packages) : IClassFixt
         var image = (await Command.SucceedAsync(
             Path.Combine(Scripts, "image.sh"), Path.GetDirectoryName(Repository.Binary("gale-lb"))!, packages.Directory)).Trim();
         var root = Path.Combine(packages.Directory, "image");
-        await Command.SucceedAsync("sh", "-c", $"""
+        await Command.SucceedAsync("sh", "-c", """
             set -e
-            mkdir -p {root}/tree
-            cd {root}
-            tar -xf ../{image}
+            mkdir -p "$0/tree"
+            cd "$0"
+            tar -xf "../$1"
             cd blobs/sha256
             for blob in *; do echo "$blob  $blob"; done | sha256sum --quiet -c
-            for blob in *; do if gzip -t "$blob" 2>/dev/null; then tar -C {root}/tree -xzf "$blob"; fi; done
-            """);
+            for blob in *; do if gzip -t "$blob" 2>/dev/null; then tar -C "$0/tree" -xzf "$blob"; fi; done
+            """, root, image);
 
         foreach (var name in PackageTests.Names)
         {
             (await Command.SucceedAsync(
                 "unshare", "--mount", "sh", "-c",
-                $"mount -t proc proc {root}/tree/proc && exec chroot {root}/tree /usr/bin/{name} --version"))
+                "mount -t proc proc \"$0/proc\" && exec chroot \"$0\" \"$1\" --version", $"{root}/tree", $"/usr/bin/{name}"))
                 .Should().Contain(Repository.Version);
         }
     }

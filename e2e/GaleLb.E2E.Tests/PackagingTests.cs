@@ -19,17 +19,17 @@ public sealed class PackagingTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await Command.SucceedAsync(
-            "sh", "-c", $"""
+            "sh", "-c", """
             set -e
-            cd {Repository.Root}
-            cp -r --parents .gitignore Directory.Build.props LICENSE configs docs/man docs/configuration.md {_root}
-            cd {_root}
+            cd "$0"
+            cp -r --parents .gitignore Directory.Build.props LICENSE configs docs/man docs/configuration.md "$1"
+            cd "$1"
             mkdir bin
             for name in gale-lb gale-node gale-kube galectl; do echo '#!/bin/sh' >bin/$name; done
             chmod 755 bin/*
             git init -q
             git add .
-            """);
+            """, Repository.Root, _root);
         await CommitAsync("2026-01-02T03:04:05Z");
     }
 
@@ -102,8 +102,8 @@ public sealed class PackagingTests : IAsyncLifetime
         "env", $"GIT_COMMITTER_DATE={time}", "git", "-C", _root, "-c", "user.name=Somebody", "-c", "user.email=somebody@example.org",
         "commit", "-q", "--allow-empty", "-m", "A change", "-a");
 
-    private Task<string> BuildAsync(string umask) =>
-        Command.SucceedAsync("sh", "-c", $"umask {umask}; exec {_root}/configs/package/build.sh -z 1 {_root}/bin {_root}/.build");
+    private Task<string> BuildAsync(string umask) => Command.SucceedAsync(
+        "sh", "-c", "umask $0; exec \"$@\"", umask, $"{_root}/configs/package/build.sh", "-z", "1", $"{_root}/bin", $"{_root}/.build");
 
     private async Task<string> VersionAsync()
     {

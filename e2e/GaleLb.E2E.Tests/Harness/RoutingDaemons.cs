@@ -65,10 +65,10 @@ public sealed class RoutingDaemons : IDisposable
     {
         Directory.CreateDirectory(directory);
         await File.WriteAllTextAsync(Path.Combine(directory, "bird.conf"), $"log stderr all;\n{configuration}");
+        // The path of a socket can have only 107 bytes.
         _running.Add(Daemon.Start(
-            space, Path.Combine(directory, "log"), "/usr/bin/env",
-            $"LD_LIBRARY_PATH={Unpacked}", Executable!, "-f", "-c", Path.Combine(directory, "bird.conf"), "-s",
-            Path.Combine(directory, "control")));
+            space, Path.Combine(directory, "log"), "/usr/bin/env", "-C", directory,
+            $"LD_LIBRARY_PATH={Unpacked}", Executable!, "-f", "-c", "bird.conf", "-s", "control"));
     }
 
     /// <summary>The configuration in the manual, with the addresses of the test network.</summary>
