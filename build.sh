@@ -26,8 +26,10 @@ usage: ./build.sh VERB [arguments]
   package [--check] [--suffix S] [--rpm] [--image]
                                 Debian packages and a tarball in .build/packages; --check: as lintian and others see them;
                                 --rpm: RPM packages too; --image: an OCI image too, without a registry
-  check                         before a commit: build, formatting, linters, and the unit tests that need no root
-  test [NAME...] [--filter F]   every test and check, or the tests of the projects whose name contains a NAME; e2e needs root.
+  lint                          analyzers, formatting and linters
+  advisories                    fails if a NuGet package has a known vulnerability
+  check                         before a commit: lint, and the unit tests that need no root
+  test [NAME...] [--filter F]   every test, or the tests of the projects whose name contains a NAME; e2e needs root.
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
   coverage [NAME...] [COMMIT]   the conditions in src that no unit test takes both ways; with NAME, those of one project and its own
                                 tests; with COMMIT, only those changed since
@@ -84,8 +86,8 @@ trap leave EXIT
 trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
-deps | build | package | check | test | coverage | mutants | paused | nightly | demo | e2e | kernels | bench | guides | kubernetes | sim | \
-	slips | soak | upgrade | fuzz | fmt | clean)
+deps | build | package | lint | advisories | check | test | coverage | mutants | paused | nightly | demo | e2e | kernels | bench | guides | \
+	kubernetes | sim | slips | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
 help | -h | --help) usage ;;

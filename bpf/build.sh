@@ -16,11 +16,12 @@ stamp=$directory/compiler
 mkdir -p "$directory"
 if [ ! -f "$stamp" ] || [ "$(cat "$stamp")" != "$compiler" ]; then echo "$compiler" >"$stamp"; fi
 
-for source in "$here"/*.bpf.c; do
+compile() { # SOURCE
+	source=$1
 	name=$(basename "$source" .c).o
 	out=$directory/$name
 	if [ -f "$out" ] && [ -z "$(find "$here" "$stamp" \( -name '*.[ch]' -o -name '*.sh' -o -name '*.awk' -o -name compiler \) -newer "$out")" ]; then
-		continue
+		return
 	fi
 	# Through a temporary name: an object that is incomplete or refused must not look up to date.
 	"$clang" -O2 -g -Wall -Werror -target bpf -mcpu=v3 "-I/usr/include/$(uname -m)-linux-gnu" -idirafter /usr/include "-I$here" \
@@ -31,4 +32,13 @@ for source in "$here"/*.bpf.c; do
 		exit 1
 	fi
 	mv "$out.tmp" "$out"
+}
+
+jobs=
+for source in "$here"/*.bpf.c; do
+	compile "$source" &
+	jobs="$jobs $!"
 done
+status=0
+for job in $jobs; do wait "$job" || status=1; done
+exit "$status"

@@ -45,10 +45,16 @@ leave() {
 
 # ---- progress -------------------------------------------------------------------------------------------------------
 
-milliseconds() { echo $((${EPOCHREALTIME/./} / 1000)); }
-seconds_since() { # MILLISECONDS
-	local elapsed=$(($(milliseconds) - $1))
-	printf '%d.%d s' $((elapsed / 1000)) $((elapsed % 1000 / 100))
+# Prints the time and the processor time in hundredths of a second. The latter is that of the whole machine, because compilers and the
+# servers of tests outlive the commands that start them.
+clocks() {
+	local user nice system irq softirq
+	read -r _ user nice system _ _ irq softirq _ </proc/stat
+	echo "$((${EPOCHREALTIME/./} / 10000)) $((user + nice + system + irq + softirq))"
+}
+time_since() { # CLOCKS
+	awk -v from="$1" -v to="$(clocks)" \
+		'BEGIN { split(from, a); split(to, b); printf "%.1f s (processors: %.0f s)", (b[1] - a[1]) / 100, (b[2] - a[2]) / 100 }'
 }
 show() { printf '  %-44s %s\n' "$1" "$2"; } # LABEL RESULT
 
@@ -79,16 +85,16 @@ step() {
 	local label=$1 log=$logs/$2.log start status=0
 	shift 2
 	mkdir -p "$logs"
-	start=$(milliseconds)
+	start=$(clocks)
 	# The compilers of .NET run too briefly to gain from code that is optimized by its profile.
 	DOTNET_TieredPGO=0 spawn "$@" >"$log" 2>&1 </dev/null || status=$?
 	if ((status != 0)); then
-		show "$label" "FAILED after $(seconds_since "$start")"
+		show "$label" "FAILED after $(time_since "$start")"
 		tail -n 40 "$log" >&2
 		echo "build.sh: the whole output is in ${log#"$root"/}" >&2
 		return "$status"
 	fi
-	show "$label" "$(seconds_since "$start")"
+	show "$label" "$(time_since "$start")"
 }
 
 # ---- up to date or not ------------------------------------------------------------------------------------------------

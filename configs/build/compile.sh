@@ -16,7 +16,7 @@ build_bpf() {
 # publish PROJECT BINARY KIND : KIND is release, unoptimized (native code that is compiled sooner, for tests), or quick (no native code,
 # for the demo: starts more slowly and is larger)
 publish() {
-	# Analyzers run when tests are built.
+	# Only lint runs the analyzers.
 	local project=$1 binary=$2 kind=$3 inputs now out=$root/.build/publish/$2 options=(-p:RunAnalyzers=false) linker
 	mapfile -t inputs < <(closure "$project")
 	inputs+=("${shared_inputs[@]}" src/Executable.props src/Executable proto)
@@ -66,15 +66,16 @@ build_all() { # KIND, as for publish
 	show "build" "up to date"
 }
 
+solution_digest() { digest tests src proto tests e2e bench bpf GaleLb.sln "${shared_inputs[@]}"; }
+
 build_tests() { # [PROJECT_DIRECTORY...] : those, or all
-	local project now inputs=(src proto tests e2e bench GaleLb.sln "${shared_inputs[@]}")
-	if [[ -d bpf ]]; then inputs+=(bpf); fi
-	now=$(digest tests "${inputs[@]}")
+	local project now options=(-c Release -v quiet -p:RunAnalyzers=false)
+	now=$(solution_digest)
 	is_fresh tests "$now" && return
 	if (($#)); then
-		for project; do step "build $(basename "$project")" build dotnet build "$project" -c Release -v quiet; done
+		for project; do step "build $(basename "$project")" build dotnet build "$project" "${options[@]}"; done
 		return
 	fi
-	step "all projects and tests" build dotnet build GaleLb.sln -c Release -v quiet
+	step "all projects and tests" build dotnet build GaleLb.sln "${options[@]}"
 	mark_fresh tests "$now"
 }

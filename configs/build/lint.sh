@@ -1,8 +1,34 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the parts of build.sh share their variables
 # A part of build.sh: formatters and linters.
 
-# check_sources : formatting, linters and the tests in bench/tests, each counted as a test
+verb_lint() {
+	(($# == 0)) || die 2 "lint: takes no arguments"
+	check_sources
+	totals
+}
+
+verb_advisories() {
+	step "advisories for NuGet packages" advisories dotnet restore GaleLb.sln --force --no-http-cache -p:FailOnAdvisories=true -v quiet
+}
+
+# The build also serves the tests.
+check_analyzers() {
+	local now
+	build_bpf
+	now=$(solution_digest)
+	if (is_fresh analyzers "$now" && is_fresh tests "$now") ||
+		step "all projects, with analyzers" analyzers dotnet build GaleLb.sln -c Release -v quiet; then
+		mark_fresh analyzers "$now"
+		mark_fresh tests "$now"
+		passed=$((passed + 1))
+	else
+		failed=$((failed + 1))
+	fi
+}
+
+# check_sources : analyzers, formatting, linters and the tests in bench/tests, each counted as a test
 check_sources() {
+	check_analyzers
 	check_files "$clang_format" "formatting of C" .clang-format check_c source_files '*.c' '*.h'
 	check_files dotnet "formatting of C#" .editorconfig check_cs source_files '*.cs'
 	check_files shellcheck "shell scripts" .shellcheckrc shellcheck shell_scripts
@@ -19,7 +45,7 @@ check_files() {
 		return
 	fi
 	while read -r file; do
-		if [[ $file -nt $stamp || $rules -nt $stamp || $0 -nt $stamp ]]; then files+=("$file"); fi
+		if [[ $file -nt $stamp || $rules -nt $stamp || ${BASH_SOURCE[0]} -nt $stamp ]]; then files+=("$file"); fi
 	done < <("${@:5}")
 	mkdir -p "$stamps" && touch "$stamp.new"
 	if ((${#files[@]} == 0)) || step "$label" "check-$tool" "$4" "${files[@]}"; then

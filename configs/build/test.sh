@@ -16,7 +16,7 @@ use_memory() {
 
 # run_tests [OPTION...] PROJECT_DIRECTORY... : as tests/run.py, and adds to the totals
 run_tests() {
-	local counts=$root/.build/test-results/counts good bad ignored
+	local counts=$root/.build/test-results/counts good bad ignored start
 	mkdir -p "$(dirname "$counts")"
 	rm -f "$counts"
 	if ((EUID == 0)) && [[ " $* " == *" e2e/GaleLb.E2E.Tests "* ]]; then
@@ -24,7 +24,9 @@ run_tests() {
 		# The log of a soak stays.
 		[[ " $* " == *Category=Soak* ]] || use_memory .build/e2e/lanes
 	fi
+	start=$(clocks)
 	spawn "${runner[@]}" tests/run.py --counts "$counts" "$@" || die 1 "test: the run broke off"
+	show "these tests" "$(time_since "$start")"
 	read -r good bad ignored <"$counts"
 	passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + ignored))
 }
@@ -74,7 +76,6 @@ verb_test() { # [NAME...] [--filter FILTER]
 	build_bpf
 	if ((${#names[@]} == 0)); then
 		build_tests
-		((${#options[@]})) || check_sources
 	elif [[ ${selected[*]} == *e2e/* ]]; then
 		build_tests "${selected[@]}" bench/{cluster,raft,tables} # those tests start them
 	else
@@ -87,9 +88,8 @@ verb_test() { # [NAME...] [--filter FILTER]
 verb_check() {
 	(($# == 0)) || die 2 "check: takes no arguments; single tests: ./build.sh test NAME --filter F"
 	local project projects=()
-	build_bpf
-	build_tests
 	check_sources
+	build_tests
 	for project in tests/*.Tests; do
 		# Packet programs need root.
 		[[ $project == *.Bpf.Tests ]] || projects+=("$project")
