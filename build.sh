@@ -29,7 +29,8 @@ usage: ./build.sh VERB [arguments]
   lint                          analyzers, formatting and linters
   advisories                    fails if a NuGet package has a known vulnerability
   check                         before a commit: lint, and the unit tests that need no root
-  test [NAME...] [--filter F]   every test, or the tests of the projects whose name contains a NAME; e2e needs root.
+  test [NAME...] [--filter F]   every test, or the tests of the projects whose name contains a NAME; it skips those that this
+                                machine does not allow, unless GALE_FULL=1 is set.
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
   coverage [NAME...] [COMMIT]   the conditions in src that no unit test takes both ways; with NAME, those of one project and its own
                                 tests; with COMMIT, only those changed since
@@ -39,7 +40,7 @@ usage: ./build.sh VERB [arguments]
   paused [NAME...]              the tests that need no root, while their processes are stopped for 3 s at random moments
   nightly [--list] [--part K/N] [TEXT...]
                                 every command of CONTRIBUTING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
-  demo [--once]                 three replicas, three nodes and a client in network namespaces; needs root
+  demo [--once]                 three replicas, three nodes and a client in network namespaces; without root or BPF, on loopback
   demo --kubernetes [--once]    a Service of a real cluster, through a rolling update and a failover; needs root
   e2e [FILTER]                  the tests against real processes; needs root
   e2e --hosts systemd|INVENTORY [--keep] [-K] [--source | FILTER]

@@ -6,12 +6,14 @@ namespace GaleLb;
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class RootFactAttribute : FactAttribute
 {
-    public RootFactAttribute()
-    {
-        // `./build.sh check` also skips these tests if it runs as root.
-        if (!Environment.IsPrivilegedProcess || Environment.GetEnvironmentVariable("GALE_WITHOUT_ROOT") is not null)
-            Skip = "needs root, for network namespaces and BPF";
-    }
+    /// <summary>build.sh sets the variable if root lacks these privileges, as in a container, and for <c>check</c>.</summary>
+    private static readonly string? Obstacle =
+        Environment.GetEnvironmentVariable("GALE_WITHOUT_ROOT") ?? (Environment.IsPrivilegedProcess ? null : "this user is not root");
+
+    public RootFactAttribute() => Skip = CanRun ? null : $"they need network namespaces and BPF, but {Obstacle}";
+
+    /// <summary>Whether such tests run. Their fixtures are created in any case.</summary>
+    public static bool CanRun => Obstacle is null;
 }
 
 /// <summary>A <see cref="RootFactAttribute"/> for theories.</summary>

@@ -91,7 +91,8 @@ def passes(project: str, test_filter: str, variables: dict[str, str], seconds_ma
     """Runs tests until the first one fails. Those that need root are skipped."""
     command = ["dotnet", "test", f"tests/{project}/bin/Release/net10.0/{project}.dll", "--filter", test_filter,
                "--", "xUnit.StopOnFail=true"]
-    environment = os.environ | variables | {"GALE_WITHOUT_ROOT": "1", "DOTNET_TieredPGO": "0", "DOTNET_GCHeapHardLimit": hex(HEAP_BYTES)}
+    environment = os.environ | variables | {
+        "GALE_WITHOUT_ROOT": "mutants leaves them out", "DOTNET_TieredPGO": "0", "DOTNET_GCHeapHardLimit": hex(HEAP_BYTES)}
     deadline = time.monotonic() + seconds_max
     with open(RESULTS / f"{log}.log", "wb") as output:
         process = subprocess.Popen(

@@ -39,7 +39,9 @@ def listed_commands(text: str) -> list[str]:
 def start(command: str, log: pathlib.Path) -> subprocess.Popen[bytes]:
     """This process is root already. A command without sudo runs as the user who called sudo, if there is one."""
     environment, user = dict(os.environ), None
-    if not command.startswith("sudo ") and int(os.environ.get("SUDO_UID", "0")) != 0:
+    if command.startswith("sudo "):
+        environment["GALE_FULL"] = "1"  # no test is skipped for a lack of privileges, and the demo forwards packets
+    elif int(os.environ.get("SUDO_UID", "0")) != 0:
         user = pwd.getpwuid(int(os.environ["SUDO_UID"]))
         environment |= {"HOME": user.pw_dir, "USER": user.pw_name}
     with open(log, "wb") as output:

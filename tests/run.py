@@ -193,8 +193,10 @@ def show_skips() -> None:
     everything = [f"{name}: {reason}" for reason, names in skips.items() for name in sorted(names)]
     SKIPPED.write_text("".join(f"{line}\n" for line in everything))
     for reason, names in skips.items():
-        rest = [f"    and {len(names) - SKIPS_SHOWN} more; see {SKIPPED.relative_to(ROOT)}"] if len(names) > SKIPS_SHOWN else []
-        say("\n".join([f"Skipped: {reason}", *(f"    {name:.200}" for name in sorted(names)[:SKIPS_SHOWN]), *rest]))
+        if len(names) > SKIPS_SHOWN:
+            say(f"Skipped {len(names)} tests, which {SKIPPED.relative_to(ROOT)} lists: {reason}")
+        else:
+            say("\n".join([f"Skipped: {reason}", *(f"    {name:.200}" for name in sorted(names))]))
 
 
 def show_status(projects: list[Project], began: float) -> None:

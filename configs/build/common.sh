@@ -10,6 +10,30 @@ die() { # STATUS MESSAGE...
 
 need_root() { ((EUID == 0)) || die 1 "$1 needs root: sudo ./build.sh $1"; }
 
+# Prints why this machine cannot forward packets between network namespaces; nothing if it can. Root in a container often cannot.
+find_obstacle() {
+	local name=${GALE_DEMO_PREFIX}trial-$$ error
+	if ((EUID != 0)); then
+		echo "this user is not root"
+	elif ! error=$(configs/build/try_bpf.py 2>&1); then
+		echo "BPF programs cannot be loaded (${error##*$'\n'})"
+	elif ! error=$(unshare --mount mount -t bpf bpf /sys/fs/bpf 2>&1); then
+		echo "the BPF file system cannot be mounted (${error%%$'\n'*})"
+	elif ! error=$(ip netns add "$name" 2>&1); then
+		echo "network namespaces cannot be made (${error%%$'\n'*})"
+	else
+		error=$(ip -n "$name" link add one type veth peer name other 2>&1) || echo "veth devices cannot be made (${error%%$'\n'*})"
+		ip netns delete "$name"
+	fi
+}
+
+# may_forward : whether this machine can. If not, it sets obstacle, or ends here if GALE_FULL is set.
+may_forward() {
+	obstacle=$(find_obstacle)
+	[[ -z $obstacle || -z ${GALE_FULL:-} ]] || die 1 "$verb: GALE_FULL demands network namespaces and BPF, but $obstacle"
+	[[ -z $obstacle ]]
+}
+
 # What root makes in someone's clone belongs to whoever called sudo.
 hand_back() {
 	if ((EUID == 0)) && [[ -n ${SUDO_UID:-} && $SUDO_UID != 0 && $(stat -c %u "$root") == "$SUDO_UID" ]]; then

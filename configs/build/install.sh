@@ -40,9 +40,12 @@ readonly test_packages=(iproute2 ethtool iputils-ping nftables tcpdump procps ut
 # Another version may format otherwise. Debian 12 and 13 and Ubuntu 24.04 package this one.
 readonly clang_format=clang-format-19
 
-missing_packages() { # build|demo|test : each needs what the one before needs, and more
+missing_packages() { # build|loopback|demo|test : each needs what the one before needs, and more
 	local package clang version wanted=("${build_packages[@]}")
-	[[ $1 == build ]] || wanted+=("${test_packages[@]}")
+	case $1 in
+	loopback) wanted+=(jq python3) ;;
+	demo | test) wanted+=("${test_packages[@]}") ;;
+	esac
 	for package in "${wanted[@]}"; do is_installed "$package" || echo "$package"; done
 	if [[ $1 == test ]]; then
 		for package in shellcheck yamllint ansible-lint flake8 mypy; do is_installed "$package" || echo "$package"; done
@@ -52,7 +55,7 @@ missing_packages() { # build|demo|test : each needs what the one before needs, a
 		# The smallest browser for tests of the dashboard (100 MB). Without one they are skipped.
 		command -v chromium-headless-shell chromium google-chrome >/dev/null || ! has_candidate chromium-headless-shell || echo chromium-headless-shell
 	fi
-	[[ $1 == build ]] || command -v bpftool >/dev/null || PATH=$PATH:/usr/sbin:/sbin command -v bpftool >/dev/null ||
+	[[ $1 == @(build|loopback) ]] || command -v bpftool >/dev/null || PATH=$PATH:/usr/sbin:/sbin command -v bpftool >/dev/null ||
 		first_candidate bpftool linux-tools-generic
 	if ! clang=$(installed_clang 2>/dev/null); then
 		first_candidate clang-19 clang-18 clang
@@ -141,7 +144,7 @@ verb_deps() {
 	esac
 }
 
-install_deps() { # build|demo|test
+install_deps() { # build|loopback|demo|test
 	local os wanted missing purpose=$1 option=""
 	if [[ $purpose == build ]]; then option=" --build"; fi
 	os=$(distribution) || exit $?

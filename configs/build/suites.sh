@@ -168,8 +168,13 @@ verb_demo() {
 		esac
 		shift
 	done
-	need_root demo
-	install_deps demo
+	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then need_root "demo --kubernetes"; fi
+	if ((EUID == 0)); then install_deps demo; else install_deps loopback; fi
+	if ! may_forward; then
+		[[ ${demo[0]} == e2e/demo.sh ]] || die 1 "demo: --kubernetes needs network namespaces and BPF, but $obstacle"
+		echo "  The demo runs on loopback and forwards no packets, because $obstacle."
+		demo+=(--loopback)
+	fi
 	build_all quick
 	if [[ ${demo[0]} == e2e/kubernetes/* ]]; then publish src/GaleLb.Kube gale-kube quick; fi
 	spawn "${demo[@]}" "${once[@]}"

@@ -19,7 +19,7 @@ run_tests() {
 	local counts=$root/.build/test-results/counts good bad ignored start
 	mkdir -p "$(dirname "$counts")"
 	rm -f "$counts"
-	if ((EUID == 0)) && [[ " $* " == *" e2e/GaleLb.E2E.Tests "* ]]; then
+	if ((EUID == 0)) && [[ -z ${GALE_WITHOUT_ROOT:-} && " $* " == *" e2e/GaleLb.E2E.Tests "* ]]; then
 		echo $$ >"$e2e_mark"
 		# The log of a soak stays.
 		[[ " $* " == *Category=Soak* ]] || use_memory .build/e2e/lanes
@@ -73,6 +73,7 @@ verb_test() { # [NAME...] [--filter FILTER]
 	if ((EUID == 0 && ${#names[@]} == 0)); then
 		(install_all) || echo "build.sh: not everything could be installed; tests that need it are skipped" >&2
 	fi
+	may_forward || export GALE_WITHOUT_ROOT=$obstacle
 	build_bpf
 	if ((${#names[@]} == 0)); then
 		build_tests
@@ -94,7 +95,7 @@ verb_check() {
 		# Packet programs need root.
 		[[ $project == *.Bpf.Tests ]] || projects+=("$project")
 	done
-	GALE_WITHOUT_ROOT=1 run_tests --filter "$no_campaigns" "${projects[@]}"
+	GALE_WITHOUT_ROOT="$verb leaves them out" run_tests --filter "$no_campaigns" "${projects[@]}"
 	totals
 }
 
@@ -132,7 +133,7 @@ verb_paused() { # [NAME...]
 	((${#selected[@]})) || die 2 "paused: no test project's name contains: $*"
 	build_bpf
 	if (($#)); then build_tests "${selected[@]}"; else build_tests; fi
-	GALE_WITHOUT_ROOT=1 run_tests --pause 3 --filter "$no_campaigns" "${selected[@]}"
+	GALE_WITHOUT_ROOT="$verb leaves them out" run_tests --pause 3 --filter "$no_campaigns" "${selected[@]}"
 	totals
 }
 

@@ -10,7 +10,7 @@ public sealed class TopologyFixture : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (Environment.IsPrivilegedProcess)
+        if (RootFactAttribute.CanRun)
         {
             _topology = await Topology.UpAsync();
         }

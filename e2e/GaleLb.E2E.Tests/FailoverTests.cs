@@ -12,7 +12,7 @@ public class FailoverFixture : ClusterFixture
     public override async Task InitializeAsync()
     {
         await base.InitializeAsync();
-        foreach (var replica in Environment.IsPrivilegedProcess ? Cluster.AllReplicas : [])
+        foreach (var replica in RootFactAttribute.CanRun ? Cluster.AllReplicas : [])
         {
             await Topology.Replica(replica).SetAsync("net.ipv4.conf.all.arp_announce", "2");
         }

@@ -23,7 +23,7 @@ public sealed class ImportTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (Environment.IsPrivilegedProcess)
+        if (RootFactAttribute.CanRun)
         {
             _topology = await Topology.UpAsync();
             _directory = Repository.Scratch(Path.Combine(Lane.Directory, nameof(ImportTests)));

@@ -26,7 +26,7 @@ public class RoutedAddressFixture : ClusterFixture
         }
 
         await base.InitializeAsync();
-        if (Environment.IsPrivilegedProcess)
+        if (RootFactAttribute.CanRun)
         {
             _daemons = await RoutingDaemons.StartAsync(Cluster.Directory, Detection);
         }

@@ -20,7 +20,7 @@ public sealed class NodeLimitTests : IClassFixture<PacketRig>, IDisposable
     public NodeLimitTests(PacketRig rig)
     {
         _rig = rig;
-        if (!Environment.IsPrivilegedProcess)
+        if (!RootFactAttribute.CanRun)
             return;
         BpfMappedArray limits = rig.Map("node_limits").MapMemory(), givenUp = rig.Map("node_given_up").MapMemory();
         limits.Bytes.Clear();

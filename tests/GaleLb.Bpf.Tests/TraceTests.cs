@@ -101,7 +101,7 @@ public abstract class TraceTests(TraceTests.Rig traced)
         protected Rig(PublicHook hook)
         {
             Packets = PacketRig.LoadTraced(hook: hook);
-            if (Environment.IsPrivilegedProcess)
+            if (RootFactAttribute.CanRun)
                 _ring = new BpfRingBuffer(Packets.Map("traces"));
         }
 

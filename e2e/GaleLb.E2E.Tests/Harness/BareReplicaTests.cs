@@ -9,7 +9,7 @@ public abstract class BareReplicaTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (Environment.IsPrivilegedProcess)
+        if (RootFactAttribute.CanRun)
         {
             _replicas = await BareReplicas.UpAsync(GetType().Name);
         }

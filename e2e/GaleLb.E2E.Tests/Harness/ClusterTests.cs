@@ -17,7 +17,7 @@ public class ClusterFixture : IAsyncLifetime
 
     public virtual async Task InitializeAsync()
     {
-        if (Environment.IsPrivilegedProcess)
+        if (RootFactAttribute.CanRun)
         {
             _cluster = await Cluster.StartAsync(GetType().Name, Shape, Settings);
         }

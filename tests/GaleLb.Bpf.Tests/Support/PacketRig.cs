@@ -56,7 +56,7 @@ public partial class PacketRig : IDisposable
     private PacketRig(Func<BpfObject> open, GaleOptions options, uint flowSets, PublicHook hook)
     {
         _hook = hook;
-        if (!Environment.IsPrivilegedProcess)
+        if (!RootFactAttribute.CanRun)
             return;
         using BpfObject loading = open();
         FlowTable.SetSizes(loading, flowSets);

@@ -15,7 +15,7 @@ public sealed class UnwrapRig : IDisposable
     /// <summary>Creates the rig as a class fixture. Without root, it remains empty, because the tests are skipped.</summary>
     public UnwrapRig()
     {
-        if (!Environment.IsPrivilegedProcess)
+        if (!RootFactAttribute.CanRun)
             return;
         using BpfObject loading = GaleNodeObject.Open();
         loading.Load();
