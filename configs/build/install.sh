@@ -98,7 +98,7 @@ install_validator() {
 
 # unpack DIRECTORY PACKAGE PATTERN : files of a package that is not installed, because it would start a server
 unpack() {
-	cd "$1"
+	cd "$1" || return
 	apt-get download "$2"
 	dpkg-deb --fsys-tarfile "$2"_*.deb | tar -x --wildcards --transform 's,.*/,,' "$3"
 	rm "$2"_*.deb
@@ -128,12 +128,20 @@ install_redis() {
 	step "Redis" deps-redis e2e/guides/run.sh redis --unpack
 }
 
+# Real servers behind the PROXY protocol.
+install_servers() {
+	if [[ -d .build/bench/servers ]] || ((EUID != 0)); then return; fi
+	source bench/packages.sh
+	step "nginx, HAProxy and Postfix" deps-servers unpack_packages servers nginx haproxy postfix
+}
+
 install_all() {
 	install_deps test
 	install_validator
 	install_promtool
 	install_bird
 	install_redis
+	install_servers
 }
 
 verb_deps() {

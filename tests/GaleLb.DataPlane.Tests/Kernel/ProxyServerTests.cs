@@ -35,6 +35,8 @@ public sealed class ProxyServerTests : IDisposable
             http {
                 log_format client "$remote_addr $server_protocol $ssl_protocol $status"; access_log {{_directory}}/log client;
                 client_max_body_size 0; client_body_temp_path {{_directory}}/body;
+                proxy_temp_path {{_directory}}/body; fastcgi_temp_path {{_directory}}/body;
+                uwsgi_temp_path {{_directory}}/body; scgi_temp_path {{_directory}}/body;
                 server {
                     listen [::]:{{Lab.TargetPort}} ipv6only=off ssl http2 proxy_protocol;
                     ssl_certificate {{_directory}}/node.pem; ssl_certificate_key {{_directory}}/node.pem; ssl_protocols TLSv1.3;
@@ -44,7 +46,7 @@ public sealed class ProxyServerTests : IDisposable
             }
             """);
         using Lab lab = new();
-        using KernelDataPlane plane = Start(lab, mode, six, $"exec nginx -c {_directory}/nginx.conf");
+        using KernelDataPlane plane = Start(lab, mode, six, "sbin/nginx", "-e", "stderr", "-c", $"{_directory}/nginx.conf");
         string url = $"https://{new IPEndPoint(six ? Lab.VipSix : Lab.VipOne, Lab.ServicePort)}/file";
 
         lab.Client.Run("curl", "-fsSk", "--http2", "-T", $"{_directory}/sent", url);
@@ -76,7 +78,7 @@ public sealed class ProxyServerTests : IDisposable
 
             """);
         using Lab lab = new();
-        using KernelDataPlane plane = Start(lab, XdpMode.Native, six, $"exec haproxy -f {_directory}/haproxy.cfg > {_directory}/log");
+        using KernelDataPlane plane = Start(lab, XdpMode.Native, six, "sbin/haproxy", "-f", $"{_directory}/haproxy.cfg");
 
         lab.Client.Run("curl", "-fsS", $"http://{new IPEndPoint(six ? Lab.VipSix : Lab.VipOne, Lab.ServicePort)}/");
 
@@ -94,12 +96,17 @@ public sealed class ProxyServerTests : IDisposable
             import smtplib, sys
             with smtplib.SMTP(sys.argv[1], int(sys.argv[2]), timeout=60) as s: print(s.ehlo("client")[0])
             """;
-        Directory.CreateDirectory($"{_directory}/queue");
-        Directory.CreateDirectory($"{_directory}/data");
-        Directory.CreateDirectory($"{_directory}/etc");
-        Shell.Run("chown", "postfix", $"{_directory}/data");
+        foreach (string directory in (string[])["queue/pid", "queue/private", "queue/public", "data", "etc"])
+            Directory.CreateDirectory($"{_directory}/{directory}");
+        Shell.Run("chown", "-R", "daemon", $"{_directory}/data", $"{_directory}/queue");
         File.WriteAllText($"{_directory}/etc/main.cf", $"""
             compatibility_level = 3.6
+            mail_owner = daemon
+            setgid_group = mail
+            daemon_directory = {ServerTheoryAttribute.Unpacked}/usr/lib/postfix/sbin
+            meta_directory = {_directory}/etc
+            import_environment = MAIL_CONFIG LD_LIBRARY_PATH
+            alias_maps =
             queue_directory = {_directory}/queue
             data_directory = {_directory}/data
             maillog_file = {_directory}/log
@@ -119,29 +126,27 @@ public sealed class ProxyServerTests : IDisposable
 
             """);
         using Lab lab = new();
-        try
-        {
-            using KernelDataPlane plane = Start(lab, XdpMode.Native, six, $"exec postfix -c {_directory}/etc start-fg");
+        using KernelDataPlane plane = Start(lab, XdpMode.Native, six, "lib/postfix/sbin/master", "-c", $"{_directory}/etc");
 
-            lab.Client.Run("/usr/bin/python3", "-c", Greeted, $"{(six ? Lab.VipSix : Lab.VipOne)}", $"{Lab.ServicePort}").Trim()
-                .Should().Be("250");
+        lab.Client.Run("/usr/bin/python3", "-c", Greeted, $"{(six ? Lab.VipSix : Lab.VipOne)}", $"{Lab.ServicePort}").Trim()
+            .Should().Be("250");
 
-            Wait.Until(() => Log().Any(line => line.Contains("disconnect from")), "the connection logged");
-            Log().Should().Contain(line => line.EndsWith($"]: connect from unknown[{(six ? Lab.ClientOneSix : Lab.ClientOne)}]"));
-        }
-        finally
-        {
-            // Its processes have process groups of their own.
-            lab.Nodes[0].Run("postfix", "-c", $"{_directory}/etc", "stop");
-        }
+        Wait.Until(() => Log().Any(line => line.Contains("disconnect from")), "the connection logged");
+        Log().Should().Contain(line => line.EndsWith($"]: connect from unknown[{(six ? Lab.ClientOneSix : Lab.ClientOne)}]"));
     }
 
     private string[] Log() => File.Exists($"{_directory}/log") ? File.ReadAllLines($"{_directory}/log") : [];
 
     /// <summary>Starts a server on the first node, and the data plane with a service for it.</summary>
-    private static KernelDataPlane Start(Lab lab, XdpMode mode, bool six, string command)
+    /// <param name="program">Its path below /usr. Its output goes to the log.</param>
+    private KernelDataPlane Start(Lab lab, XdpMode mode, bool six, string program, params string[] arguments)
     {
-        lab.Nodes[0].Start("sh", "-c", $"echo; {command}");
+        lab.Nodes[0].Start(
+            "sh",
+            [
+                "-c", "echo; exec env \"$@\" >>\"$0\"", $"{_directory}/log", $"LD_LIBRARY_PATH={ServerTheoryAttribute.Libraries}",
+                $"{ServerTheoryAttribute.Unpacked}/usr/{program}", .. arguments,
+            ]);
         IPAddress node = six ? Lab.NodeOneSix : Lab.NodeOne;
         Wait.Until(() => lab.Nodes[0].Run("ss", "-Hltn", $"sport = :{Lab.TargetPort}").Length > 0, "the server listens");
         KernelDataPlane plane = lab.StartDataPlane(lab.Options(mode));

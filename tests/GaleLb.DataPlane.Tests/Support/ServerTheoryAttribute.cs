@@ -1,6 +1,6 @@
 namespace GaleLb.DataPlane.Tests.Support;
 
-/// <summary>A <see cref="RootTheoryAttribute"/> that runs a server of the distribution. It is skipped if that is not installed.</summary>
+/// <summary>A <see cref="RootTheoryAttribute"/> that runs a server of the distribution. It is skipped if that is not unpacked.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class ServerTheoryAttribute : TheoryAttribute
 {
@@ -9,7 +9,18 @@ public sealed class ServerTheoryAttribute : TheoryAttribute
     {
         if (new RootFactAttribute().Skip is { } reason)
             Skip = reason;
-        else if (!File.Exists($"/usr/sbin/{program}"))
-            Skip = $"{program} is missing: apt-get install {program}";
+        else if (!File.Exists($"{Unpacked}/usr/sbin/{program}"))
+            Skip = $"{program} is missing: sudo ./build.sh deps";
     }
+
+    /// <summary>The files of the packages. They are not installed, because that would start their services.</summary>
+    public static string Unpacked { get; } = Path.GetFullPath("../../../../../.build/bench/servers", AppContext.BaseDirectory);
+
+    /// <summary>The directories of their libraries, for LD_LIBRARY_PATH.</summary>
+    public static string Libraries => string.Join(
+        ':', Directory.EnumerateFiles(Unpacked, "lib*.so*", new EnumerationOptions
+        {
+            RecurseSubdirectories = true,
+            AttributesToSkip = FileAttributes.ReparsePoint,
+        }).Select(Path.GetDirectoryName).Distinct());
 }
