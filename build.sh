@@ -38,6 +38,7 @@ usage: ./build.sh VERB [arguments]
                                 plants a random sample of small faults, in the files whose path contains a NAME, and lists those that
                                 no unit test notices
   paused [NAME...]              the tests that need no root, while their processes are stopped for 3 s at random moments
+  elsewhere VERB [arguments]    that command in a copy without git, in a closed directory with blanks, and in German; needs root
   nightly [--list] [--part K/N] [TEXT...]
                                 every command of CONTRIBUTING.md, or those that contain a TEXT; logs stay in .build/nightly; needs root
   demo [--once]                 three replicas, three nodes and a client in network namespaces; without root or BPF, on loopback
@@ -88,7 +89,7 @@ trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
 deps | build | package | lint | advisories | check | test | coverage | mutants | paused | nightly | demo | e2e | kernels | bench | guides | \
-	kubernetes | sim | slips | soak | upgrade | fuzz | fmt | clean)
+	elsewhere | kubernetes | sim | slips | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
 help | -h | --help) usage ;;

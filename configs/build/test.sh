@@ -137,4 +137,10 @@ verb_paused() { # [NAME...]
 	totals
 }
 
+verb_elsewhere() {
+	need_root elsewhere
+	(($#)) || die 2 "elsewhere: needs a command of build.sh, such as demo --once"
+	spawn tests/elsewhere.sh "$@"
+}
+
 verb_nightly() { spawn tests/nightly.py "$@"; }
