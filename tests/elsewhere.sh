@@ -4,7 +4,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 top=$(mktemp -d)
-trap 'rm -rf --one-file-system "$top"' EXIT
+trap 'if (($?)); then echo "elsewhere: the copy stays in $top" >&2; else rm -rf --one-file-system "$top"; fi' EXIT
 copy="$top/home/src/my projects/with a name that makes the path of a socket too long/galelb"
 fail() { echo "elsewhere: $*" >&2 && exit 1; }
 
