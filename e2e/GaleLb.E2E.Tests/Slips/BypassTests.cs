@@ -72,7 +72,7 @@ public sealed class BypassTests(BypassFixture fixture, ITestOutputHelper output)
             await site.WaitForSuccessAsync();
             await site.RunAsync("rule router forward ip daddr 10.97.$number.128/25 counter drop");
             await using var clients = site.StartClients();
-            await Task.WhenAll(site.RunAsync("on client $e2e/slips/flood.py $number $vip $port"), site.ShouldStayAsync());
+            await Task.WhenAll(site.RunAsync("on client \"$e2e/slips/flood.py\" $number $vip $port"), site.ShouldStayAsync());
             await site.ShouldStayAsync();
 
             (await clients.StopAsync()).Select(answer => answer.Failure).Should().OnlyContain(failure => failure == null);

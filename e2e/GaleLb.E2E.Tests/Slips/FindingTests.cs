@@ -38,7 +38,7 @@ public sealed class FindingTests(SlipFixture fixture, ITestOutputHelper output) 
         foreach (var command in new[] { "status", "services show web" })
         {
             await WaitAsync($"galectl {command}", async () =>
-                HasLine(await site.RunAsync($"on lb-{replica} $e2e/../bin/galectl {command} || true"), Code, site.Node) == isShown);
+                HasLine(await site.RunAsync($"on lb-{replica} \"$e2e/../bin/galectl\" {command} || true"), Code, site.Node) == isShown);
         }
 
         await WaitAsync("the events", async () => (await api.EventsAsync()).Exists(e => HasLine($"{e}", kind, Code, site.Node)));
