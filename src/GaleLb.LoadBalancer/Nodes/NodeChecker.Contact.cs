@@ -51,6 +51,13 @@ internal sealed partial class NodeChecker
             service.Discard(StateOf(node.Record, service.Service));
     }
 
+    /// <summary>A guard has kept the node in all its services. A slower check must not take it out now that it answers again.</summary>
+    private void DiscardSilence(CheckedNode node)
+    {
+        foreach (CheckedService service in node.Services.Where(s => s.Last is { Outcome: CheckOutcome.Unreached or CheckOutcome.Passed }))
+            Discard(node, service);
+    }
+
     private static void DiscardAtSecond(CheckedNode node, CheckedService service) =>
         service.Discard(node.Record.SecondNotServing.Contains(service.Service) ? null : CheckOutcome.Passed);
 }

@@ -180,6 +180,8 @@ internal sealed partial class NodeChecker(
             CheckedService[] changed = Array.FindAll(services, Changes);
             foreach (IGrouping<CheckOutcome?, CheckedService> equal in changed.Where(s => !s.IsTrial).GroupBy(s => s.State))
                 LogChange(node.Record.Name, [.. equal], equal.First().Last!.Value);
+            if (node.Record.IsSuspect && Array.Exists(changed, service => service.State == CheckOutcome.Passed))
+                DiscardSilence(node);
             if (changed.Length > 0)
                 Report(node);
         }

@@ -3,6 +3,7 @@ using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Health;
 using GaleLb.State.Log;
+using GaleLb.State.Nodes;
 using static GaleLb.LoadBalancer.Tests.Support.Databases;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
@@ -81,6 +82,23 @@ public sealed class CutOffCheckerTests
         db.Side.Checker.ReachesQuorum = () => true;
         await db.AnswerAsync(Primary, Primary, Stopped, seconds: 2);
         Reports(db).Should().Equal("a passes", "b passes", "c fails");
+    }
+
+    [Fact]
+    public async Task OutageOfAllNodes_QuickCheckPassesFirst_SlowerServiceKeepsTheSuspects()
+    {
+        await using Databases db = await StartAsync(
+            Spread, Primary, Primary, Primary, Spread with { Name = "web", Port = 80, HealthCheck = new() { IntervalMs = 4000 } });
+        await db.AnswerAsync(Silent, Silent, Silent, seconds: 30);
+        Web().Should().NotBeEmpty("a guard keeps some nodes");
+
+        for (int round = 0; round < 120; round++)
+        {
+            await db.AnswerAsync(Primary, Primary, Primary, seconds: 0.1);
+            Web().Should().NotBeEmpty();
+        }
+
+        IEnumerable<NodeRecord> Web() => db.Side.State.Nodes.Values.Where(db.Side.State.Services["web"].HasInRing);
     }
 
     [Fact]

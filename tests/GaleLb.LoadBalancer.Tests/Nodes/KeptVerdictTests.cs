@@ -159,6 +159,15 @@ public sealed class KeptVerdictTests
         (await db.AnswerAsync(Standby, Full, Primary)).Should().Be("b c");
     }
 
+    [Fact]
+    public async Task FullWriter_NodeReturnsAsAStandbyAndIsPromoted_LosesToIt()
+    {
+        await using Databases db = await StartAsync(First, Primary, Stopped, Stopped);
+        await db.AnswerAsync(Full, Standby, Stopped);
+
+        (await db.AnswerAsync(Full, Primary, Stopped)).Should().Be("a b");
+    }
+
     [Theory]
     [InlineData(10, "a b")]
     [InlineData(90, "a")]

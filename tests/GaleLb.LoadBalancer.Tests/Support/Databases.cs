@@ -32,12 +32,16 @@ internal sealed class Databases : IAsyncDisposable
 
     private CheckResult?[] _answers = [];
 
-    private Databases(ServiceDefinition service)
+    private Databases(ServiceDefinition[] services)
     {
         Side.Apply(new RaiseStateVersion(ClusterState.StateVersionMax));
-        Side.Apply(new AddService(service));
+        Array.ForEach(services, service => Side.Apply(new AddService(service)));
         for (byte i = 0; i < 3; i++)
-            Side.Apply(new DefineNode(new NodeDefinition($"{(char)('a' + i)}", new IPAddress([10, 99, 0, (byte)(1 + i)]), 0, 100, ["db"])));
+        {
+            IPAddress address = new([10, 99, 0, (byte)(1 + i)]);
+            Side.Apply(new DefineNode(new($"{(char)('a' + i)}", address, 0, 100, [.. services.Select(service => service.Name)])));
+        }
+
         Side.Checker.Probe = (target, _) => _answers[target.EndPoint.Address.GetAddressBytes()[3] - 1] is { } answer
             ? Task.FromResult(answer)
             : Unanswered.Task;
@@ -53,9 +57,10 @@ internal sealed class Databases : IAsyncDisposable
 
     public int Failures => Side.State.Events.Count(one => one.Kind is EventKind.NodeDown or EventKind.NodeSuspect);
 
-    public static async Task<Databases> StartAsync(ServiceDefinition service, CheckResult a, CheckResult b, CheckResult c)
+    public static async Task<Databases> StartAsync(
+        ServiceDefinition service, CheckResult a, CheckResult b, CheckResult c, params ServiceDefinition[] others)
     {
-        Databases databases = new(service);
+        Databases databases = new([service, .. others]);
         await databases.AnswerAsync(a, b, c);
         return databases;
     }
