@@ -1,6 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
+using GaleLb.State.Commands;
 using GaleLb.State.Health;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
@@ -55,6 +56,20 @@ public sealed class CutOffCheckerTests
         await db.Side.Time.UntilAsync(() => db.Side.Checker.FindLastResult("a", "db") == Silent);
 
         (await db.AnswerAsync(Primary, Primary, Primary)).Should().Be("a");
+    }
+
+    [Fact]
+    public async Task Outage_DuringAChangeOfTheCheck_ItsFailuresRemoveNoNode()
+    {
+        await using Databases db = await StartAsync(Spread, Primary, Primary, Primary);
+        db.Side.Checker.ReachesQuorum = () => false;
+        db.Side.Apply(new ReplaceService(Spread with { HealthCheck = Spread.HealthCheck! with { User = "other" } }));
+
+        (await db.AnswerAsync(Silent, Primary, Primary, seconds: 3)).Should().Be("abc");
+        db.Side.Checker.ReachesQuorum = () => true;
+
+        (await db.AnswerAsync(Primary, Primary, Primary)).Should().Be("abc");
+        db.Side.State.Services["db"].Pending.Should().BeNull();
     }
 
     [Fact]

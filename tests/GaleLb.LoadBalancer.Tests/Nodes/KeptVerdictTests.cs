@@ -160,6 +160,15 @@ public sealed class KeptVerdictTests
     }
 
     [Fact]
+    public async Task FullWriter_EarlierStandbyIsPromoted_LosesToIt()
+    {
+        await using Databases db = await StartAsync(First, Standby, Primary, Standby);
+        await db.AnswerAsync(Standby, Full, Standby);
+
+        (await db.AnswerAsync(Primary, Full, Standby)).Should().Be("b a");
+    }
+
+    [Fact]
     public async Task FullWriter_NodeReturnsAsAStandbyAndIsPromoted_LosesToIt()
     {
         await using Databases db = await StartAsync(First, Primary, Stopped, Stopped);
