@@ -32,7 +32,7 @@ public sealed record LoginResult(string Service, LoginOutcome Outcome)
     /// <summary>The last check that passed began no earlier than this; null if none has passed.</summary>
     public TimeSpan? PassedAt { get; init; }
 
-    /// <summary>When the server last had the wrong role; null if it never had, or if it has failed in another way and passed since.</summary>
+    /// <summary>When the server last had the wrong role; null if it never had, or if it was down and has passed since.</summary>
     public TimeSpan? WrongRoleAt { get; init; }
 
     /// <summary>Whether the last check that could log in found the wrong role.</summary>
