@@ -74,6 +74,7 @@ USAGE
 }
 
 source configs/build/common.sh
+source configs/build/totals.sh
 source configs/build/install.sh
 source configs/build/compile.sh
 source configs/build/lint.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the playbooks and tests their templates. Skips tools that are not installed, and exits with 1 if a check fails.
+# Checks the playbooks and tests their templates. Exits with 1 if a check fails or its tool is missing.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 export ANSIBLE_NOCOLOR=1 ANSIBLE_LOCALHOST_WARNING=false ANSIBLE_INVENTORY_UNPARSED_WARNING=false
@@ -7,7 +7,8 @@ status=0
 
 check() { # TOOL ARGUMENTS...
 	if ! command -v "$1" >/dev/null; then
-		echo "skipped: $1 is not installed (apt-get install ${package[$1]})"
+		echo "failed: $1 is not installed (apt-get install ${package[$1]})"
+		status=1
 	elif output=$("$@" 2>&1); then
 		echo "passed: $*"
 	else

@@ -2,7 +2,8 @@
 """Runs every command that CONTRIBUTING.md lists, as it is written there. ./build.sh nightly calls it.
 
 A command passes if it ends with status 0 and changes no file of the repository. None is repeated. The output of each one, and the logs
-and captures of those that fail, stay in .build/nightly.
+and captures of those that fail, stay in .build/nightly. The last line counts commands that passed or failed, and skipped tests.
+GALE_NIGHTLY_MINUTES is the time after which a command has failed.
 """
 
 import argparse
@@ -19,8 +20,9 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 KEPT = ROOT / ".build/nightly"
 COMMAND = re.compile(r"(sudo )?([A-Z_0-9]+=\S+ )*(\./build\.sh \S|bpf/cases/generate\.py)")
-ENDLESS = {"sudo ./build.sh demo": 5, "sudo ./build.sh fuzz packets": 20}  # minutes after which they get Ctrl-C
-HUNG_MINUTES = 120
+DEMO_WAITS = "Left running"  # the demo has shown everything, and waits for Ctrl-C
+TOTALS = re.compile(r"^\d+ passed, \d+ failed, (\d+) skipped$", re.MULTILINE)
+HUNG_MINUTES = float(os.environ.get("GALE_NIGHTLY_MINUTES", "120"))
 
 
 def listed_commands(text: str) -> list[str]:
@@ -54,21 +56,29 @@ def changes() -> bytes:
     return subprocess.run(["git", "-c", f"safe.directory={ROOT}", "diff", "HEAD"], cwd=ROOT, check=True, capture_output=True).stdout
 
 
+def stop(process: subprocess.Popen[bytes]) -> None:
+    process.terminate()  # build.sh ends what it has started
+    try:
+        process.wait(120)
+    except subprocess.TimeoutExpired:
+        process.kill()
+        process.wait()
+
+
 def run(command: str, log: pathlib.Path) -> str | None:
     """Returns why the command has failed; None if it has passed."""
     before = changes()
     process = start(command, log)
+    deadline = time.monotonic() + 60 * HUNG_MINUTES
     try:
-        status = process.wait(60 * ENDLESS.get(command, HUNG_MINUTES))
-    except subprocess.TimeoutExpired:
-        if command not in ENDLESS:
-            return f"it still ran after {HUNG_MINUTES} minutes"
-        status = 0
+        while process.poll() is None and not (command.endswith(" demo") and DEMO_WAITS in log.read_text(errors="replace")):
+            if time.monotonic() > deadline:
+                return f"it still ran after {HUNG_MINUTES:g} minutes"
+            time.sleep(0.2)
     finally:
-        process.terminate()  # build.sh ends what it has started
-        process.wait()
-    if status:
-        return f"exit code {status}"
+        stop(process)
+    if process.returncode:
+        return f"exit code {process.returncode}"
     return None if changes() == before else "it changed files of the repository; see git diff"
 
 
@@ -110,17 +120,20 @@ def main() -> int:
     if KEPT.exists():
         shutil.rmtree(KEPT)
     KEPT.mkdir(parents=True)
-    failed = 0
+    failed = skipped = 0
     for number, command in enumerate(commands, 1):
         name = f"{number:02}-" + re.sub(r"\W+", "-", command.rpartition("build.sh ")[2]).strip("-")
         began = time.monotonic()
         problem = run(command, KEPT / f"{name}.log")
-        print(f"  {command:72} {'FAILED' if problem else 'passed'} ({time.monotonic() - began:.0f} s)", flush=True)
+        left_out = int([0, *TOTALS.findall((KEPT / f"{name}.log").read_text(errors="replace"))][-1])
+        skipped += left_out
+        note = f", {left_out} tests skipped" if left_out else ""
+        print(f"  {command:72} {'FAILED' if problem else 'passed'} ({time.monotonic() - began:.0f} s{note})", flush=True)
         if problem:
             failed += 1
             keep_evidence(KEPT / name)
             print(f"    {problem}; see .build/nightly/{name}.log", flush=True)
-    print(f"{len(commands) - failed} passed, {failed} failed, 0 skipped")
+    print(f"{len(commands) - failed} passed, {failed} failed, {skipped} skipped")
     return 1 if failed else 0
 
 

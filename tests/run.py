@@ -115,7 +115,7 @@ class Project:
             if self.options.pause and self.planned and clock() > pause_at:
                 self.pause(self.process.pid)
                 pause_at = clock() + random.uniform(1, 3)
-            if self.planned and clock() - self.changed > HANG:
+            if clock() - self.changed > HANG and not self.first:
                 for name, method in list(self.running.items()) or [(self.name, "")]:
                     self.fail(name, f"nothing has happened for {HANG / 60:.0f} minutes", method)
                 self.running.clear()
@@ -263,6 +263,9 @@ def main() -> None:
             shown = clock()
             show_status(projects, began)
 
+    for project in projects:
+        if not project.ended:
+            project.fail(project.name, "tests/run.py has failed before this project ended; see its error above")
     show_skips()
     if failures:
         say("\n".join(["Failed:", *(f"    {name}: {again}" for name, again in failures)]))

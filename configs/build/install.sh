@@ -50,7 +50,7 @@ missing_packages() { # build|loopback|demo|test : each needs what the one before
 	if [[ $1 == test ]]; then
 		for package in shellcheck yamllint ansible-lint flake8 mypy; do is_installed "$package" || echo "$package"; done
 		command -v npm >/dev/null || echo npm
-		# Where a distribution lacks this version, `test` skips the formatting of C.
+		# Where a distribution lacks this version, `lint` skips the formatting of C.
 		is_installed "$clang_format" || ! has_candidate "$clang_format" || echo "$clang_format"
 		# The smallest browser for tests of the dashboard (100 MB). Without one they are skipped.
 		command -v chromium-headless-shell chromium google-chrome >/dev/null || ! has_candidate chromium-headless-shell || echo chromium-headless-shell

@@ -40,8 +40,13 @@ check_sources() {
 check_files() {
 	local tool=$1 label=$2 rules=$3 stamp=$stamps/check-$1 file files=()
 	if ! command -v "$tool" >/dev/null; then
-		show "$label" "skipped: there is no $tool; sudo ./build.sh deps installs it where the distribution has it"
-		skipped=$((skipped + 1))
+		if [[ $tool == "$clang_format" && -z ${GALE_FULL:-} ]] && has_candidate clang-format && ! has_candidate "$tool"; then
+			show "$label" "skipped: this distribution has no $tool"
+			skipped=$((skipped + 1))
+		else
+			show "$label" "FAILED: there is no $tool; run: sudo ./build.sh deps"
+			failed=$((failed + 1))
+		fi
 		return
 	fi
 	while read -r file; do

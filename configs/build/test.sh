@@ -5,7 +5,6 @@
 no_campaigns='Category!=Soak&Category!=Faults&Category!=Routing&Category!=Release&Category!=Pictures&Category!=Search&Category!=Long'
 no_campaigns+='&Category!=Slips'
 
-passed=0 failed=0 skipped=0
 runner=() # what goes before the runner of tests
 
 # use_memory DIRECTORY : the replicas of tests sync all the time, and a disk that compilers write to may take seconds for that. leave() ends it.
@@ -29,15 +28,6 @@ run_tests() {
 	show "these tests" "$(time_since "$start")"
 	read -r good bad ignored <"$counts"
 	passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + ignored))
-}
-
-totals() {
-	if ((passed + failed + skipped == 0)); then
-		echo "build.sh: no test matches" >&2
-		failed=1
-	fi
-	echo "$passed passed, $failed failed, $skipped skipped"
-	((failed == 0))
 }
 
 # named_projects NAMES PROJECT_DIRECTORY... : those whose name contains one of the words in NAMES; all if there is none
@@ -71,7 +61,11 @@ verb_test() { # [NAME...] [--filter FILTER]
 	mapfile -t selected < <(named_projects "${names[*]}" tests/*.Tests e2e/*.Tests)
 	((${#selected[@]})) || die 2 "test: no test project's name contains: ${names[*]}"
 	if ((EUID == 0 && ${#names[@]} == 0)); then
-		(install_all) || echo "build.sh: not everything could be installed; tests that need it are skipped" >&2
+		# In a process of its own: the shell ignores errors in all functions below a condition.
+		if ! spawn ./build.sh deps; then
+			[[ -z ${GALE_FULL:-} ]] || die 1 "test: GALE_FULL demands all tests, but not everything could be installed"
+			echo "build.sh: not everything could be installed; tests that need it are skipped" >&2
+		fi
 	fi
 	may_forward || export GALE_WITHOUT_ROOT=$obstacle
 	build_bpf

@@ -17,6 +17,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/bench/packages.sh"
+source "$root/configs/build/totals.sh"
 
 readonly all=(postgresql pgbouncer redis galera nginx unbound mosquitto consul)
 readonly shared=(postgresql-shared redis-shared galera-shared)
@@ -98,7 +99,7 @@ find_consul() {
 	PATH+=:$directory/bin
 }
 
-prefix=${GALE_GUIDES_PREFIX:-galeguides-} passed=0 failed=0 skipped=0
+prefix=${GALE_GUIDES_PREFIX:-galeguides-}
 if ! $unpack; then trap 'e2e/topology.sh -p "$prefix" down' EXIT; fi
 trap 'exit 130' INT TERM
 for name in "${names[@]}"; do
@@ -116,5 +117,4 @@ for name in "${names[@]}"; do
 		failed=$((failed + 1))
 	fi
 done
-$unpack || echo "$passed passed, $failed failed, $skipped skipped"
-((failed == 0))
+$unpack || totals

@@ -10,3 +10,4 @@ for directory in "$root"/.build/kernels/objects/*/; do directories=("$directory"
 dotnet "$root/tests/GaleLb.Bpf.Tests/bin/Release/net10.0/GaleLb.Bpf.Tests.dll" load "${directories[@]}" >"$results" ||
 	say "0 1 0 loading the packet programs ended with status $?"
 check "the kernel has warned of nothing" is_unharmed
+finish

@@ -235,3 +235,4 @@ over_wireguard
 . "$root/e2e/kernels/tunnels.sh"
 over_tunnel_devices
 check "the kernel has warned of nothing" is_unharmed
+finish

@@ -34,12 +34,13 @@ through() {
 through_shared() { start_shared "$1" "${3:-}" && has_chosen "$2" && moves_shared_bulk client && moves_shared_bulk lb-1 && is_unharmed; }
 
 IFS=, read -ra pairs <<<"$(sed -nE 's/.* pairs=([^ ]+).*/\1/p' /proc/cmdline)"
+matched=,
 is_selected() { # PUBLIC:PRIVATE : whether run.sh was asked for it, or for no pair
-	local pair
+	local pair status=1
 	((${#pairs[@]})) || return 0
 	# shellcheck disable=SC2053 # a pattern
-	for pair in "${pairs[@]}"; do [[ $1 != $pair ]] || return 0; done
-	return 1
+	for pair in "${pairs[@]}"; do [[ $1 != $pair ]] || matched+="$pair," status=0; done
+	return "$status"
 }
 check_through() { # NAME PUBLIC:PRIVATE MODE [CARDS]
 	! is_selected "$2" || check "$1: $3" through "${@:2}"
@@ -98,3 +99,5 @@ by_another_way() {
 	start_replica && await_nodes && has_chosen tc && moves_bulk
 }
 ! is_selected plain:plain || check "cards, and a node behind a veth: tc after a restart" by_another_way
+for pair in "${pairs[@]}"; do [[ $matched == *",$pair,"* ]] || say "0 1 0 no check has the interfaces $pair"; done
+finish

@@ -12,7 +12,14 @@ export GALE_SERVICES=wide GALE_CHECKS_TIMEOUT=30s
 agents=()
 
 say() { echo "$*" >>"$results"; }
-trap 'say "done"; echo o >/proc/sysrq-trigger; sleep 60' EXIT
+# Each script calls this in its last line. Without it, run.sh reports that the script has died.
+finish() { say "done"; }
+# The shell continues after a file that it cannot read, without the checks of that file.
+command_not_found_handle() {
+	say "0 1 0 there is no command $1"
+	return 127
+}
+trap 'echo o >/proc/sysrq-trigger; sleep 60' EXIT
 
 check() { # NAME COMMAND... : all it says goes to the console
 	local name=$1

@@ -40,7 +40,8 @@ elif [[ ${1:-} == --interfaces || ${1:-} == --interfaces=?* ]]; then
 fi
 readonly seconds=${GALE_KERNELS_SECONDS:-$seconds}
 export PATH=$PATH:/usr/sbin:/sbin
-passed=0 failed=0 skipped=0 running=()
+source "$root/configs/build/totals.sh"
+running=()
 
 die() {
 	echo "kernels: $*" >&2
@@ -250,5 +251,4 @@ for version; do
 	boot "$release" "$directory"
 	judge "$directory" "$version"
 done
-echo "$passed passed, $failed failed, $skipped skipped"
-((failed == 0))
+totals
