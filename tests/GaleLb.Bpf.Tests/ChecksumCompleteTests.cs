@@ -1,4 +1,5 @@
 using GaleLb.Bpf.Tests.Support;
+using GaleLb.DataPlane.Layout;
 
 namespace GaleLb.Bpf.Tests;
 
@@ -9,11 +10,11 @@ namespace GaleLb.Bpf.Tests;
 /// </summary>
 public abstract class ChecksumCompleteTests(PacketRig rig)
 {
-    public static TheoryData<string> Names() => PacketCase.Names();
+    /// <summary>The cases with a step that can be compared, if these programs are in TC.</summary>
+    protected static TheoryData<string> NamesWith(Func<string, bool> isInTc) =>
+        [.. PacketCase.All.Where(c => c.Steps.Any(step => isInTc(step.Program) && CanCompare(step))).Select(c => c.Name)];
 
-    [ChecksumCompleteTheory]
-    [MemberData(nameof(Names))]
-    public void Case_PacketSummedByTheCard_KeepsThatSumRight(string name)
+    protected void Compare(string name)
     {
         PacketCase packetCase = PacketCase.Find(name);
         rig.Reset();
@@ -21,13 +22,13 @@ public abstract class ChecksumCompleteTests(PacketRig rig)
         foreach (PacketStep step in packetCase.Steps)
         {
             rig.Prepare(step);
-            uint flags = rig.IsInTc(step.Program) && !IsCut(step) && !HasOtherPayload(step) && !IsTagged(step)
-                ? ChecksumCompleteTheoryAttribute.Flag
-                : 0;
+            uint flags = rig.IsInTc(step.Program) && CanCompare(step) ? ChecksumCompleteTheoryAttribute.Flag : 0;
             (uint verdict, _) = rig.Run(step.Program, step.PacketBytes, flags);
             Verdict.Name(step.Program, verdict).Should().Be(step.Verdict);
         }
     }
+
+    private static bool CanCompare(PacketStep step) => !IsCut(step) && !HasOtherPayload(step) && !IsTagged(step);
 
     /// <summary>
     /// A reset or ICMP error that replaces the packet shortens it. The kernel then discards the checksum, but BPF_PROG_TEST_RUN still
@@ -52,6 +53,20 @@ public abstract class ChecksumCompleteTests(PacketRig rig)
     private static bool IsTag(string frame) => frame.AsSpan(24, 4) is "8100" or "88a8";
 }
 
-public sealed class ChecksumCompleteTestsInXdp(PacketRig rig) : ChecksumCompleteTests(rig), IClassFixture<PacketRig>;
+public sealed class ChecksumCompleteTestsInXdp(PacketRig rig) : ChecksumCompleteTests(rig), IClassFixture<PacketRig>
+{
+    public static TheoryData<string> Names() => NamesWith(program => program == GaleObject.TcPrivate);
 
-public sealed class ChecksumCompleteTestsInTc(TcPacketRig rig) : ChecksumCompleteTests(rig), IClassFixture<TcPacketRig>;
+    [ChecksumCompleteTheory]
+    [MemberData(nameof(Names))]
+    public void Case_PacketSummedByTheCard_KeepsThatSumRight(string name) => Compare(name);
+}
+
+public sealed class ChecksumCompleteTestsInTc(TcPacketRig rig) : ChecksumCompleteTests(rig), IClassFixture<TcPacketRig>
+{
+    public static TheoryData<string> Names() => NamesWith(_ => true);
+
+    [ChecksumCompleteTheory]
+    [MemberData(nameof(Names))]
+    public void Case_PacketSummedByTheCard_KeepsThatSumRight(string name) => Compare(name);
+}

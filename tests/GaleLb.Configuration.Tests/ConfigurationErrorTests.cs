@@ -245,17 +245,18 @@ public sealed class ConfigurationErrorTests
         error.Key.Should().StartWith($"{section}.{key}");
     }
 
-    /// <summary>Every key of both programs must have an invalid value in the tables above or a separate test for its errors.</summary>
-    [Theory]
-    [MemberData(nameof(ConfigurationReferenceTests.AllKeys), MemberType = typeof(ConfigurationReferenceTests))]
-    public void Tables_EveryKey_HasAWrongValue(string key)
+    /// <summary>The sections that are left out have their own tests of errors.</summary>
+    [Fact]
+    public void Tables_EveryKeyOfTheirSections_HasAWrongValue()
     {
-        string[] parts = key.Split(' ');
-        IEnumerable<object[]> table = parts[0] == "gale-lb" ? WrongLoadBalancerValues : WrongNodeValues;
-        bool hasOwnTests = parts[0] == "gale-lb"
-            && parts[1] is "local" or "services" or "services.check" or "services.client_limits" or "nodes" or "pools";
+        string[] leftOut = ["local", "services", "services.check", "services.client_limits", "nodes", "pools"];
 
-        (hasOwnTests || table.Any(row => (string)row[0] == parts[1] && (string)row[1] == parts[2])).Should().BeTrue();
+        Tested(WrongLoadBalancerValues).Should().Contain(Keys(LoadBalancerSchema.Sections.Where(s => !leftOut.Contains(s.Name))));
+        Tested(WrongNodeValues).Should().Contain(Keys(NodeSchema.Sections));
+
+        static IEnumerable<string> Tested(IEnumerable<object[]> table) => table.Select(row => $"{row[0]}.{row[1]}");
+        static IEnumerable<string> Keys(IEnumerable<ConfigurationSection> sections) =>
+            sections.SelectMany(s => s.Keys.Select(k => $"{s.Name}.{k.Name}"));
     }
 
     internal static ConfigurationResult<LoadBalancerOptions> ReadLoadBalancer(string document) =>

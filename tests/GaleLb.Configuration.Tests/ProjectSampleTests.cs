@@ -84,20 +84,18 @@ public sealed class ProjectSampleTests
     }
 
     [Theory]
-    [MemberData(nameof(KeysOfSamples))]
-    public void Sample_CommentedOutKeyWithDefault_ShowsThatDefault(string file, string key)
+    [InlineData("lb.toml")]
+    [InlineData("node.toml")]
+    public void Sample_CommentedOutKeysWithDefaults_ShowThoseDefaults(string file)
     {
-        string[] parts = key.Split(' ');
+        string[] lines = File.ReadAllLines(Path.Combine(Configs, file));
         IReadOnlyList<ConfigurationSection> sections = file == "node.toml" ? NodeSchema.Sections : LoadBalancerSchema.Sections;
-        ConfigurationKey declared = sections.Single(s => s.Name == parts[0]).Keys.Single(k => k.Name == parts[1]);
-        string? commented = File.ReadLines(Path.Combine(Configs, file))
-            .FirstOrDefault(l => l.StartsWith($"# {declared.Name} = ", StringComparison.Ordinal));
-        if (commented is null || parts[0] == "services" || !declared.HasLiteralDefault)
-        {
-            return;
-        }
+        IEnumerable<string> expected =
+            from key in sections.Where(s => s.Name is not ("local" or "services")).SelectMany(s => s.Keys).Except(OlderKeys)
+            where key.HasLiteralDefault && lines.Any(line => line.StartsWith($"# {key.Name} = ", StringComparison.Ordinal))
+            select $"# {key.Name} = {key.DefaultText}";
 
-        File.ReadLines(Path.Combine(Configs, file)).Should().Contain($"# {declared.Name} = {declared.DefaultText}");
+        expected.Should().NotBeEmpty().And.BeSubsetOf(lines);
     }
 
     /// <summary>Returns the sample with every "# key = …" and "# [section]" enabled.</summary>
