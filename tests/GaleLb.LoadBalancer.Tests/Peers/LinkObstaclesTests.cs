@@ -71,6 +71,21 @@ public sealed class LinkObstaclesTests : IDisposable
     }
 
     [Fact]
+    public async Task IsSilence_APingOfHttpIsNotAnswered_IsTrue()
+    {
+        using TcpListener silent = new(IPAddress.Loopback, 0);
+        silent.Start();
+        TimeSpan shortest = TimeSpan.FromSeconds(1);
+        using HttpClient client = new(
+            new SocketsHttpHandler { UseProxy = false, KeepAlivePingDelay = shortest, KeepAlivePingTimeout = shortest });
+        (client.DefaultRequestVersion, client.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
+
+        Exception error = await Assert.ThrowsAsync<HttpRequestException>(() => client.GetAsync(new Uri($"http://{silent.LocalEndpoint}/")));
+
+        LinkObstacles.IsSilence(new Status(StatusCode.Unavailable, "", error)).Should().BeTrue("{0}", error);
+    }
+
+    [Fact]
     public async Task Examine_AnObstacleLastsAndEnds_IsLoggedOnceAndForgotten()
     {
         await using PeerDouble peer = await PeerDouble.StartAsync(new MemberId(0x22));
