@@ -3,7 +3,10 @@
 #   NETWORK_CARD=eth0 SSH_KEY_PATH=~/.ssh/id_ed25519.pub vagrant up
 #
 # NETWORK_CARD is this machine's network card that the machines' second card, eth1, is bridged to; they take addresses by DHCP.
-# SSH_KEY_PATH is your SSH key, whose public half the user vagrant accepts. Then: ansible-playbook -i ansible/e2e-hosts.ini ansible/playbooks/lb.yml -K
+# SSH_KEY_PATH is your SSH key, whose public half the user vagrant accepts.
+# GALE_BOX and GALE_BOX_URL select another box than debian/bookworm64 from Vagrant's registry.
+#
+# The playbooks need ./build.sh package first, and this machine must resolve .local. docs/reference/packages.md has all steps.
 #
 # Made for VirtualBox. Under libvirt name a bridge, best virbr0, which is that of its network "default". On any other card the machines have macvtaps,
 # by which they reach each other and the network, but not this machine: run the playbooks, and ask for pages, on another one of that network.
@@ -26,7 +29,13 @@ if ssh_key_path
 end
 
 Vagrant.configure("2") do |config|
-  config.vm.box = "debian/bookworm64"
+  box, box_url = ENV.values_at("GALE_BOX", "GALE_BOX_URL").map { |value| value unless value.to_s.empty? }
+  # Vagrant ignores the address if it has a box of that name already.
+  abort("Vagrantfile: GALE_BOX_URL is set without GALE_BOX; that is the name for the box") if box_url && !box
+  config.vm.box = box || "debian/bookworm64"
+  config.vm.box_url = box_url if box_url
+  # A box that has been downloaded needs no registry.
+  config.vm.box_check_update = false
   config.vm.synced_folder ".", "/vagrant", disabled: true
   config.ssh.forward_agent = false
 
@@ -57,6 +66,7 @@ Vagrant.configure("2") do |config|
 
         machine.vm.provision "shell", name: "names", inline: <<~SHELL
           set -eu
+          [ -e /sys/class/net/eth1 ] || { echo "The box has no eth1. It must boot with net.ifnames=0." >&2; exit 1; }
           export DEBIAN_FRONTEND=noninteractive
           apt-get update -q
           apt-get install -qy --no-install-recommends avahi-daemon libnss-mdns python3

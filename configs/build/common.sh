@@ -34,10 +34,10 @@ may_forward() {
 	[[ -z $obstacle ]]
 }
 
-# What root makes in someone's clone belongs to whoever called sudo.
+# What root makes in someone's clone belongs to whoever called sudo. The test hosts keep their files: sudo and sshd check the owners.
 hand_back() {
 	if ((EUID == 0)) && [[ -n ${SUDO_UID:-} && $SUDO_UID != 0 && $(stat -c %u "$root") == "$SUDO_UID" ]]; then
-		find "$root" -xdev -user 0 -exec chown -h "$SUDO_UID:${SUDO_GID:-$SUDO_UID}" {} + || true
+		env -C "$root" find . -xdev -path ./.build/hosts -prune -o -user 0 -exec chown -h "$SUDO_UID:${SUDO_GID:-$SUDO_UID}" {} + || true
 	fi
 }
 
@@ -165,6 +165,8 @@ verb_clean() {
 		done
 		e2e/kubernetes/run.sh down
 		if [[ -d .build/hosts ]]; then e2e/hosts/systemd.sh down; fi
+	elif [[ -d .build/hosts && ! -O .build/hosts ]]; then
+		die 1 "clean: the files of the test hosts belong to root: sudo ./build.sh clean"
 	elif compgen -G '/run/netns/gale*' >/dev/null; then
 		echo "build.sh: namespaces of a killed run are still there; to remove them: sudo ./build.sh clean" >&2
 	fi

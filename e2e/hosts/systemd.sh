@@ -62,7 +62,7 @@ started() { awk '{ print $22 }' "/proc/$1/stat" 2>/dev/null; } # PID : tells it 
 # ---- the tree that all hosts start from -------------------------------------------------------------------------------
 
 make_tree() {
-	[[ -f $tree/.made && $(<"$tree/.made") == "$packages" ]] && return
+	[[ -O $tree/.made && $(<"$tree/.made") == "$packages" ]] && return
 	command -v debootstrap >/dev/null || die "debootstrap is missing: apt-get install debootstrap"
 	echo "  debian tree: debootstrap, once"
 	rm -rf "$tree" "$home/root.new"
@@ -85,7 +85,7 @@ prepare_tree() { # TREE
 	install -d -m 700 -o 1000 -g 1000 "$1/home/vagrant/.ssh"
 	install -m 600 -o 1000 -g 1000 "$home/key.pub" "$1/home/vagrant/.ssh/authorized_keys"
 	install -m 600 -o 1000 -g 1000 "$home/key" "$1/home/vagrant/.ssh/id_ed25519"
-	printf 'Host *.local 10.97.*\n\tStrictHostKeyChecking no\n\tUserKnownHostsFile /dev/null\n\tLogLevel ERROR\n' >"$1/etc/ssh/ssh_config.d/hosts.conf"
+	printf 'Host 10.97.*\n\tStrictHostKeyChecking no\n\tUserKnownHostsFile /dev/null\n\tLogLevel ERROR\n' >"$1/etc/ssh/ssh_config.d/hosts.conf"
 	# Names are of the private side; on both sides each name would have two addresses.
 	sed -i 's/^#\?use-ipv6=.*/use-ipv6=no/; s/^#\?allow-interfaces=.*/allow-interfaces=eth0/' "$1/etc/avahi/avahi-daemon.conf"
 	# What belongs to the machine and not to its hosts.

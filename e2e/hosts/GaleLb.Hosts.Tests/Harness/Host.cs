@@ -110,7 +110,10 @@ public sealed class Host(string name, HostAccess access)
     private IEnumerable<string> Options(string port) =>
     [
         "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR", "-o",
-        "ConnectTimeout=5", .. access.Key is { } key ? ["-i", key] : Array.Empty<string>(), port, $"{access.Port}",
+        "ConnectTimeout=5",
+        // A machine that crashes closes no connection.
+        "-o", "ServerAliveInterval=2", "-o", "ServerAliveCountMax=4",
+        .. access.Key is { } key ? ["-i", key] : Array.Empty<string>(), port, $"{access.Port}",
     ];
 
     private static string Quote(string text) => $"'{text.Replace("'", "'\\''", StringComparison.Ordinal)}'";

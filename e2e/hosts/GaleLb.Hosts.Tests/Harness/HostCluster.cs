@@ -126,8 +126,9 @@ public sealed partial class HostCluster : IAsyncLifetime
     {
         if (_control is null)
         {
-            // The connection ends with the host, so ignore the result.
-            await host.TryAsync("reboot -ff");
+            // The connection ends with the host. ssh has this exit code for its own errors.
+            var result = await host.TryAsync("reboot -ff");
+            result.ExitCode.Should().Be(255, $"{host.Name} should have crashed: {result}");
             return;
         }
 
