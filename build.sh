@@ -32,6 +32,7 @@ usage: ./build.sh VERB [arguments]
   test [NAME...] [--filter F]   every test, or the tests of the projects whose name contains a NAME; it skips those that this
                                 machine does not allow, unless GALE_FULL=1 is set.
                                 --filter: only tests whose full name contains F, or any expression of dotnet test --filter
+                                --shuffle: in a random order, which GALE_SHUFFLE_SEED repeats
   coverage [NAME...] [COMMIT]   the conditions in src that no unit test takes both ways; with NAME, those of one project and its own
                                 tests; with COMMIT, only those changed since
   mutants [NAME...] [--seed S] [--count N]

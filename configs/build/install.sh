@@ -32,7 +32,24 @@ first_candidate() { # PACKAGE... : the first that the distribution has; the firs
 # The distribution's compiler. CLANG applies only to the packet programs.
 installed_clang() { CLANG='' bpf/clang.sh; }
 
-has_dotnet() { [[ $'\n'$(dotnet --list-sdks 2>/dev/null) == *$'\n'[1-9][0-9].* ]]; }
+# A later SDK can build, but tools and tests need the runtime 10.
+has_dotnet() {
+	[[ $'\n'$(dotnet --list-sdks 2>/dev/null) == *$'\n'[1-9][0-9].* && $(dotnet --list-runtimes) == *'Microsoft.AspNetCore.App 10.'* ]]
+}
+
+# Ubuntu's bpftool is a script that fails without the tools of the running kernel. Those of any other kernel work too.
+find_bpftool() {
+	local tool
+	for tool in "$(command -v bpftool)" /usr/sbin/bpftool /usr/lib/linux-tools/*/bpftool; do
+		"$tool" version &>/dev/null && echo "$tool" && return
+	done
+	return 1
+}
+
+use_bpftool() {
+	local tool
+	if tool=$(find_bpftool) && [[ $tool != "$(command -v bpftool)" ]]; then PATH=${tool%/*}:$PATH; fi
+}
 
 readonly build_packages=(libbpf-dev libelf-dev zlib1g-dev curl ca-certificates)
 readonly test_packages=(iproute2 ethtool iputils-ping nftables tcpdump procps util-linux mount e2fsprogs python3 python3-grpcio python3-protobuf
@@ -55,8 +72,7 @@ missing_packages() { # build|loopback|demo|test : each needs what the one before
 		# The smallest browser for tests of the dashboard (100 MB). Without one they are skipped.
 		command -v chromium-headless-shell chromium google-chrome >/dev/null || ! has_candidate chromium-headless-shell || echo chromium-headless-shell
 	fi
-	[[ $1 == @(build|loopback) ]] || command -v bpftool >/dev/null || PATH=$PATH:/usr/sbin:/sbin command -v bpftool >/dev/null ||
-		first_candidate bpftool linux-tools-generic
+	[[ $1 == @(build|loopback) ]] || find_bpftool >/dev/null || first_candidate bpftool linux-tools-generic
 	if ! clang=$(installed_clang 2>/dev/null); then
 		first_candidate clang-19 clang-18 clang
 		first_candidate llvm-19 llvm-18 llvm

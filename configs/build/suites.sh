@@ -195,6 +195,7 @@ verb_kubernetes() {
 		install_deps demo
 		build_all release
 	fi
+	use_bpftool
 	spawn e2e/kubernetes/run.sh test "$@"
 }
 

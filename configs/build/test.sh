@@ -23,6 +23,7 @@ run_tests() {
 		# The log of a soak stays.
 		[[ " $* " == *Category=Soak* ]] || use_memory .build/e2e/lanes
 	fi
+	use_bpftool
 	start=$(clocks)
 	spawn "${runner[@]}" tests/run.py --counts "$counts" "$@" || die 1 "test: the run broke off"
 	show "these tests" "$(time_since "$start")"
@@ -43,7 +44,7 @@ named_projects() {
 	return 0
 }
 
-verb_test() { # [NAME...] [--filter FILTER]
+verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
 	local names=() selected=() filter=$no_campaigns options=()
 	while (($#)); do
 		case $1 in
@@ -53,7 +54,11 @@ verb_test() { # [NAME...] [--filter FILTER]
 			[[ $2 != *Category=* ]] || filter=$2
 			shift
 			;;
-		-*) die 2 "test: unknown option $1; --filter is known" ;;
+		--shuffle)
+			export GALE_SHUFFLE_SEED=${GALE_SHUFFLE_SEED:-$RANDOM}
+			echo "GALE_SHUFFLE_SEED=$GALE_SHUFFLE_SEED"
+			;;
+		-*) die 2 "test: unknown option $1; --filter and --shuffle are known" ;;
 		*) names+=("$1") ;;
 		esac
 		shift

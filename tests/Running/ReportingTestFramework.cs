@@ -16,7 +16,7 @@ public class ReportingTestFramework(IMessageSink diagnostics) : XunitTestFramewo
     protected virtual XunitTestAssemblyRunner CreateRunner(
         ITestAssembly assembly, IEnumerable<IXunitTestCase> cases, IMessageSink diagnostics, IMessageSink results,
         ITestFrameworkExecutionOptions options) =>
-        new(assembly, cases, diagnostics, results, options);
+        new ShufflingRunner(assembly, cases, diagnostics, results, options);
 
     private sealed class Executor(ReportingTestFramework framework, AssemblyName assembly)
         : XunitTestFrameworkExecutor(assembly, framework.SourceInformationProvider, framework.DiagnosticMessageSink)

@@ -26,7 +26,7 @@ public sealed class ParallelTestFramework(IMessageSink diagnostics) : ReportingT
     private sealed class Runner(
         ITestAssembly assembly, IEnumerable<IXunitTestCase> cases, IMessageSink diagnostics, IMessageSink results,
         ITestFrameworkExecutionOptions options)
-        : XunitTestAssemblyRunner(assembly, cases, diagnostics, results, options)
+        : ShufflingRunner(assembly, cases, diagnostics, results, options)
     {
         protected override async Task<RunSummary> RunTestCollectionsAsync(
             IMessageBus messageBus, CancellationTokenSource cancellationTokenSource)
