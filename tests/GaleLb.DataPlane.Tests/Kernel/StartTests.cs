@@ -15,8 +15,8 @@ public sealed class StartTests
     [RootFact]
     public void Start_OfTwoInstances_DoesNotCollide()
     {
-        using Lab one = new();
-        using Lab two = new();
+        using Lab one = new() { SharesPrograms = false };
+        using Lab two = new() { SharesPrograms = false };
         one.StartServers();
         using KernelDataPlane first = one.StartAndApply(one.Options());
         using KernelDataPlane second = two.StartAndApply(two.Options());
@@ -28,7 +28,7 @@ public sealed class StartTests
     [RootFact]
     public void Start_WithAMissingInterface_NamesThoseThatExist()
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         string before = Footprint.Of(lab);
         Action start = () => lab.StartDataPlane(lab.Options() with { PublicInterface = "eth7" });
         start.Should().Throw<DataPlaneException>()
@@ -39,7 +39,7 @@ public sealed class StartTests
     [RootFact]
     public void Start_WherePacketsAreMergedBeyondWhatAHeaderAllows_Warns()
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         lab.Balancer.Run("ip", "link", "set", "dev", "priv0", "gro_max_size", "131072");
         using KernelDataPlane plane = lab.StartDataPlane(lab.Options(XdpMode.Tc));
 
@@ -51,7 +51,7 @@ public sealed class StartTests
     [RootFact]
     public void Start_WithAPinnedMapOfAnotherLayout_NamesTheCommandThatHelps()
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         lab.StartAndApply(lab.Options()).Dispose();
         string pin = $"{lab.PinDirectory}/dead_man";
         File.Delete(pin);
@@ -69,7 +69,7 @@ public sealed class StartTests
     [RootFact]
     public void Start_AfterAnEarlierRelease_RemovesTheMapsThatItAloneHad()
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         lab.StartAndApply(lab.Options()).Dispose();
         string pin = $"{lab.PinDirectory}/recent";
         using (BpfMap recent = BpfMap.Create(BpfMapType.Array, "recent", sizeof(uint), sizeof(uint), 1, 0))
@@ -84,7 +84,7 @@ public sealed class StartTests
     [RootFact]
     public void Start_WhereAnotherXdpProgramIs_NamesItAndChangesNothing()
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         using BpfObject other = BpfObject.Open(Clang.Compile(Path.Combine(AppContext.BaseDirectory, "Native/binding.bpf.c")), "other");
         other.Load();
         using BpfProgram program = other.OpenProgram("xdp_answer");
@@ -107,7 +107,7 @@ public sealed class StartTests
     [RootFact]
     public void Start_WhereTheReplicaWasAnotherMember_NamesTheCommandThatHelps()
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         string pins = $"/sys/fs/bpf/galelb-member-{Environment.ProcessId}";
         DataPlaneOptions next = lab.Options(XdpMode.Native) with { PinDirectory = $"{pins}/00000000c0ffee02" };
         lab.StartDataPlane(lab.Options(XdpMode.Native) with { PinDirectory = $"{pins}/00000000c0ffee01" }).Dispose();
@@ -126,7 +126,7 @@ public sealed class StartTests
     [InlineData(XdpMode.Tc)]
     public void Start_WhereAnotherMemberWasStopped_TakesItsPlace(XdpMode mode)
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         string pins = $"/sys/fs/bpf/galelb-stopped-{Environment.ProcessId}";
         DataPlaneOptions options = lab.Options(mode) with
         {
@@ -148,7 +148,7 @@ public sealed class StartTests
     [InlineData(XdpMode.Tc)]
     public void Start_AfterOneThatWasKilledWhileAttaching_KnowsItsFiltersForItsOwn(XdpMode mode)
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         string before = Footprint.Of(lab);
         string pins = $"/sys/fs/bpf/galelb-killed-{Environment.ProcessId}", member = $"{pins}/00000000c0ffee01";
         DataPlaneOptions options = lab.Options(mode) with { PinDirectory = member };
@@ -171,7 +171,7 @@ public sealed class StartTests
     [RootFact]
     public void Start_WhereAnotherTcFilterHasOurPlace_NamesItAndChangesNothing()
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         using KernelDataPlane plane = lab.StartAndApply(lab.Options());
         string before = Footprint.Of(lab);
         Action start = () => lab.StartDataPlane(lab.Options() with { PinDirectory = lab.PinDirectory + "x", PublicInterface = "priv0" });
@@ -183,7 +183,7 @@ public sealed class StartTests
     [RootFact]
     public void Start_WithSourcePortsInUse_IsRefused()
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         Action start = () => lab.StartDataPlane(lab.Options() with { SourcePorts = new PortRange(30000, 40000) });
         start.Should().Throw<DataPlaneException>().WithMessage("source ports 30000-40000: the range overlaps *ip_local_port_range*");
     }
@@ -191,7 +191,7 @@ public sealed class StartTests
     [RootFact]
     public void Start_WithForeignSourceAddress_IsRefused()
     {
-        using Lab lab = new();
+        using Lab lab = new() { SharesPrograms = false };
         Action start = () => lab.StartDataPlane(lab.Options() with { SourceAddresses = [IPAddress.Parse("192.0.2.9")] });
         start.Should().Throw<DataPlaneException>().WithMessage("source_addresses: 192.0.2.9 is not an address of this machine*");
     }

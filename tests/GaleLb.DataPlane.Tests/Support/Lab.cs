@@ -33,7 +33,9 @@ internal sealed class Lab : IDisposable
     private static int _count;
     private readonly string _id = $"{Environment.ProcessId % 10000}{Interlocked.Increment(ref _count)}";
     private readonly List<NetworkNamespace> _namespaces = [];
+    private readonly List<KernelDataPlane> _planes = [];
     private TunNetwork? _tun;
+    private SparePrograms? _programs;
 
     public Lab()
     {
@@ -60,6 +62,9 @@ internal sealed class Lab : IDisposable
 
     public ImmutableArray<NetworkNamespace> Nodes { get; }
 
+    /// <summary>Whether the first data plane may get <see cref="SparePrograms"/>. Tests of what a first start creates need none.</summary>
+    public bool SharesPrograms { get; init; } = true;
+
     private string MemberId => $"galedp-{_id}";
 
     /// <summary>The pin directory of this test network only, because others run at the same time.</summary>
@@ -77,8 +82,21 @@ internal sealed class Lab : IDisposable
         HalfOpenFlows = 8192,
     };
 
-    public KernelDataPlane StartDataPlane(DataPlaneOptions? options = null) =>
-        Balancer.Do(() => KernelDataPlane.Start(options ?? Options(), TimeProvider.System));
+    public KernelDataPlane StartDataPlane(DataPlaneOptions? options = null)
+    {
+        options ??= Options();
+        bool shares = SharesPrograms && _planes.Count == 0 && options.PinDirectory == PinDirectory && !Directory.Exists(PinDirectory);
+        object kind = (
+            options.EstablishedFlows, options.HalfOpenFlows, options.CopyFlows, options.XdpMode, options.PublicInterfaces.Length,
+            options.PublicInterfaces.Contains(options.PrivateInterface), _tun is null);
+        if (shares)
+            SparePrograms.PinUnused(kind, PinDirectory);
+        KernelDataPlane plane = Balancer.Do(() => KernelDataPlane.Start(options, TimeProvider.System));
+        _planes.Add(plane);
+        if (shares)
+            _programs = new SparePrograms(kind, PinDirectory);
+        return plane;
+    }
 
     /// <summary>Starts a data plane that forwards to both nodes.</summary>
     public KernelDataPlane StartAndApply(DataPlaneOptions options)
@@ -328,7 +346,15 @@ internal sealed class Lab : IDisposable
 
     public void Dispose()
     {
+        _planes.ForEach(plane => plane.Dispose());
         _tun?.Dispose();
+        if (Interlocked.Exchange(ref _programs, null) is { } programs)
+        {
+            // The kernel removes a namespace some time later. Until then, its packets would change the maps of the next test.
+            Balancer.Ip("link set group default down");
+            programs.Release();
+        }
+
         foreach (NetworkNamespace space in Enumerable.Reverse(_namespaces))
             space.Dispose();
         if (!Directory.Exists(PinDirectory))
