@@ -95,7 +95,7 @@ public sealed class DecapsulatorTests
             program.Dispose();
         }
 
-        lab.Connect(vip, 1, timeoutSeconds: 2).Should().Equal("TimeoutError");
+        lab.Connect(vip, 1, timeoutSeconds: 2).Should().Equal("TimedOut");
     }
 
     [TcLinkFact]

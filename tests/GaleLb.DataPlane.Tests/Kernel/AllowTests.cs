@@ -25,7 +25,7 @@ public sealed class AllowTests
         lab.Connect(Lab.VipOne, 5).Should().OnlyContain(a => a.StartsWith("node"));
 
         lab.Balancer.Do(() => plane.Apply(Table(2, Others))).Operations.Should().Be(1);
-        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimeoutError");
+        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimedOut");
         plane.ReadCounters().Reasons.Single(r => r.Reason == "drop_not_allowed").Packets.Should().BePositive();
 
         lab.Balancer.Do(() => plane.Apply(Table(3)));
@@ -43,7 +43,7 @@ public sealed class AllowTests
 
         using KernelDataPlane plane = lab.StartDataPlane();
 
-        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimeoutError");
+        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimedOut");
         lab.Balancer.Do(() => plane.Apply(Table(1, Others))).Operations.Should().Be(0, "the maps hold the table already");
     }
 

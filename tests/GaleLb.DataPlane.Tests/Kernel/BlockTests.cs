@@ -27,7 +27,7 @@ public sealed class BlockTests
         lab.Connect(Lab.VipOne, 5).Should().OnlyContain(a => a.StartsWith("node"));
 
         lab.Balancer.Do(() => plane.Apply(Blocked)).Operations.Should().Be(2);
-        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimeoutError");
+        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimedOut");
         ulong dropped = plane.ReadCounters().Reasons.Single(r => r.Reason == "drop_blocked").Packets;
         dropped.Should().BeGreaterThan(0);
         plane.ReadBlock(Blocked.Blocks[0]).Packets.Should().BeGreaterThanOrEqualTo(dropped);
@@ -59,7 +59,7 @@ public sealed class BlockTests
 
         using KernelDataPlane plane = lab.StartDataPlane();
 
-        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimeoutError");
+        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimedOut");
         lab.Balancer.Do(() => plane.Apply(Blocked)).Operations.Should().Be(0, "the maps hold the table already");
     }
 
@@ -83,7 +83,7 @@ public sealed class BlockTests
 
         using KernelDataPlane plane = lab.StartDataPlane();
 
-        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimeoutError");
+        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 2).Should().Equal("TimedOut");
         plane.ReadBlock(two.Blocks[0]).Packets.Should().BeGreaterThan(0);
         plane.ReadBlock(two.Blocks[1]).Packets.Should().Be(0, "nobody there has asked");
         lab.Balancer.Do(() => plane.Apply(two)).Operations.Should().Be(0, "the maps hold the table already");

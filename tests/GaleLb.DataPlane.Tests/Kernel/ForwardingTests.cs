@@ -316,7 +316,7 @@ public sealed class ForwardingTests
         using KernelDataPlane plane = lab.StartDataPlane(lab.Options(XdpMode.Native));
         lab.Balancer.Do(() => plane.Apply(Tables.Of(
             1, [Tables.Service(0, null, Lab.ServicePort, 0)], [Tables.Ring(0, 0)], [Tables.Node(0, IPAddress.Parse("10.72.0.99"))])));
-        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 3).Should().Equal("TimeoutError");
+        lab.Connect(Lab.VipOne, 1, timeoutSeconds: 3).Should().Equal("TimedOut");
         lab.Balancer.Do(() => plane.Status).NextHops.Should().Equal(
             new NextHopStatus(new NodeIndex(0), "node-0", Resolved: false, "10.72.0.99 does not answer on priv0"));
         plane.ReadCounters().Reasons.Single(r => r.Reason == "drop_unresolved").Packets.Should().BePositive();
@@ -334,14 +334,14 @@ public sealed class ForwardingTests
         plane.Dispose();
         using KernelDataPlane next = Start(lab, lab.Options() with { DeadMan = TimeSpan.FromMilliseconds(1) }, Tables.TwoNodes());
         next.ConfirmControl();
-        lab.Connect(Lab.VipOne, 1).Should().OnlyContain(a => a == "ConnectionRefusedError");
+        lab.Connect(Lab.VipOne, 1).Should().OnlyContain(a => a == "ConnectionRefused");
         next.TakesNewFlows.Should().BeFalse();
         next.ReadCounters().Reasons.Single(r => r.Reason == "drop_dead_man").Packets.Should().BePositive();
         next.Dispose();
 
         using KernelDataPlane last = Start(lab, lab.Options() with { DeadMan = TimeSpan.FromMinutes(5) }, Tables.TwoNodes());
         lab.Connect(Lab.VipOne, 1).Should().OnlyContain(
-            a => a == "ConnectionRefusedError", "a start is no sign of life: there may be one after the other");
+            a => a == "ConnectionRefused", "a start is no sign of life: there may be one after the other");
         last.TakesNewFlows.Should().BeFalse();
         last.ConfirmControl();
         last.TakesNewFlows.Should().BeTrue();
@@ -358,7 +358,7 @@ public sealed class ForwardingTests
         Wait.Until(() => plane.ListFlows(FlowFilter.Everything, 10).Any(f => f.State == "established"), "a flow is established");
 
         plane.RefuseNewFlows(true);
-        lab.Connect(Lab.VipOne, 1).Should().OnlyContain(a => a == "ConnectionRefusedError");
+        lab.Connect(Lab.VipOne, 1).Should().OnlyContain(a => a == "ConnectionRefused");
         established.ShouldHaveLasted();
 
         plane.RefuseNewFlows(false);

@@ -174,7 +174,7 @@ public sealed class HeaderlessTests
         plane.L2Obstacle.Should().Match(Cause);
         lab.Balancer.Do(() => plane.Status).Warnings.Should().ContainSingle().Which
             .Should().Match($"service service-0 receives no packets on this replica: {Cause}");
-        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefusedError");
+        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefused");
         Packets(plane, "drop_no_nodes").Should().BePositive();
     }
 

@@ -62,7 +62,7 @@ public sealed class NodeLimitTests
         connections.AddRange(Enumerable.Range(0, 4).Select(_ => lab.Open()));
 
         next.ReadCounters().Nodes.Select(node => node.Traffic.Connections).Should().Equal(6, 3);
-        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefusedError");
+        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefused");
         lab.Balancer.Do(() => next.Apply(two));
         lab.Connect(Lab.VipOne, 1).Single().Should().StartWith("node");
         connections.ForEach(connection => connection.Dispose());

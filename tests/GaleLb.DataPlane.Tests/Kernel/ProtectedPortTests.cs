@@ -21,12 +21,12 @@ public sealed class ProtectedPortTests
             Tables.TwoNodes().Nodes)));
 
         using TcpClient connection = lab.Open(routed);
-        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefusedError");
+        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefused");
         lab.Balancer.Do(() => plane.Status).Warnings.Should().ContainSingle()
             .Which.Should().Contain($"gets nothing at {Lab.VipOne} port {Lab.ServicePort}");
 
         lab.Balancer.Ip($"addr add {routed}/32 dev lo");
         Wait.Until(() => plane.IsOwnAddress(routed), "the address is the host's own");
-        lab.Connect(routed, 1).Should().Equal("ConnectionRefusedError");
+        lab.Connect(routed, 1).Should().Equal("ConnectionRefused");
     }
 }

@@ -54,7 +54,7 @@ public sealed class ProxyProtocolTests
         lab.Echo(six ? Lab.VipSix : Lab.VipOne, Small).Should().Be($"same {Small}");
 
         lab.Connect(six ? Lab.VipSix : Lab.VipOne, 60, timeoutSeconds: 3)
-            .Should().OnlyContain(answer => answer.StartsWith("node") || answer == "TimeoutError")
+            .Should().OnlyContain(answer => answer.StartsWith("node") || answer == "TimedOut")
             .And.Contain(answer => answer.StartsWith("node"));
     }
 

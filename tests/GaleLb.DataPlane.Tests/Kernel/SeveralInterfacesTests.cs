@@ -58,7 +58,7 @@ public sealed class SeveralInterfacesTests : IDisposable
         Start(XdpMode.Native, "pub0", "pub1");
         SendByPub1();
         _lab.Client.Ip($"neigh replace 10.73.0.1 lladdr {Mac} dev eth1");
-        _lab.Connect(Lab.VipOne, 1, timeoutSeconds: 1).Should().Equal("TimeoutError");
+        _lab.Connect(Lab.VipOne, 1, timeoutSeconds: 1).Should().Equal("TimedOut");
 
         _lab.Balancer.Ip($"link set pub1 address {Mac} mtu 1400");
 

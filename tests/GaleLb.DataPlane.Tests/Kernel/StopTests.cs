@@ -52,7 +52,7 @@ public sealed class StopTests
 
         using (BpfMap until = BpfMap.OpenPinned(lab.PinDirectory + "/forward_until"))
             until.Update(0u, 1ul);
-        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefusedError");
+        lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefused");
 
         using KernelDataPlane next = lab.StartDataPlane(options);
         lab.Connect(Lab.VipOne, 10).Should().OnlyContain(a => a.StartsWith("node"));

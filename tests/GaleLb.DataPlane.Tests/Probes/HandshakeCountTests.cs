@@ -21,7 +21,7 @@ public sealed class HandshakeCountTests
         using Lab lab = new();
         using KernelDataPlane plane = Start(lab, mode, Web, Web with { Id = new ServiceId(8), Protocol = Protocol.Udp });
 
-        lab.Connect(Lab.VipOne, 2).Should().AllBe("ConnectionRefusedError");
+        lab.Connect(Lab.VipOne, 2).Should().AllBe("ConnectionRefused");
         Take(plane).Should().Be(new Handshakes(Begun: 2, Refused: 2));
         using (UdpClient asking = lab.Client.Do(() => new UdpClient($"{Lab.VipOne}", Lab.ServicePort)))
         {

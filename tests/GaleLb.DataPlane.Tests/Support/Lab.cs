@@ -34,6 +34,7 @@ internal sealed class Lab : IDisposable
     private readonly string _id = $"{Environment.ProcessId % 10000}{Interlocked.Increment(ref _count)}";
     private readonly List<NetworkNamespace> _namespaces = [];
     private readonly List<KernelDataPlane> _planes = [];
+    private readonly List<EchoServer> _servers = [];
     private TunNetwork? _tun;
     private SparePrograms? _programs;
 
@@ -113,39 +114,27 @@ internal sealed class Lab : IDisposable
     /// </param>
     public void StartServers(ushort port = TargetPort, bool proxyProtocol = false)
     {
-        const string Server = """
-            import socket, sys, threading
-            def addresses(c):
-                head = c.recv(16, socket.MSG_WAITALL)
-                family, length = {b"\x11": (socket.AF_INET, 4), b"\x21": (socket.AF_INET6, 16)}[head[13:14]]
-                if head[:13] != b"\r\n\r\n\0\r\nQUIT\n\x21" or head[14:] != bytes([0, 2 * length + 4]): raise ValueError(head)
-                body = c.recv(2 * length + 4, socket.MSG_WAITALL)
-                return f" {socket.inet_ntop(family, body[:length])} {socket.inet_ntop(family, body[length:2 * length])} {int.from_bytes(body[-2:])}"
-            def serve(c):
-                c.sendall((sys.argv[1] + (addresses(c) if sys.argv[3] == "True" else "") + "\n").encode())
-                while (data := c.recv(65536)): c.sendall(data)
-                c.close()
-            s = socket.create_server(("::", int(sys.argv[2])), family=socket.AF_INET6, backlog=512, dualstack_ipv6=True)
-            print("listening", flush=True)
-            while True: threading.Thread(target=serve, args=(s.accept()[0],), daemon=True).start()
-            """;
-        for (int i = 0; i < Nodes.Length; i++)
-            Nodes[i].Start("/usr/bin/python3", "-c", Server, $"node{i + 1}", $"{port}", $"{proxyProtocol}");
+        foreach ((NetworkNamespace node, string name) in Nodes.Zip(["node1", "node2"]))
+            _servers.Add(new(node, port, stream => proxyProtocol ? $"{name} {EchoServer.ReadProxyHeader(stream)}" : name));
     }
 
     /// <summary>Opens the given number of connections one after the other. Returns the name of each answering node, or the error.</summary>
-    public string[] Connect(IPAddress address, int times, int timeoutSeconds = 60)
+    public string[] Connect(IPAddress address, int times, int timeoutSeconds = 60) => Client.Do(() => Enumerable.Range(0, times).Select(_ =>
     {
-        const string Connector = """
-            import socket, sys
-            for _ in range(int(sys.argv[3])):
-                try:
-                    with socket.create_connection((sys.argv[1], int(sys.argv[2])), timeout=int(sys.argv[4])) as c: print(c.makefile().readline().strip())
-                except OSError as e: print(type(e).__name__)
-            """;
-        return Client.Run("/usr/bin/python3", "-c", Connector, address.ToString(), $"{ServicePort}", $"{times}", $"{timeoutSeconds}")
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
-    }
+        using Socket socket = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        socket.ReceiveTimeout = timeoutSeconds * 1000;
+        try
+        {
+            if (!socket.ConnectAsync(address, ServicePort).Wait(socket.ReceiveTimeout))
+                return $"{SocketError.TimedOut}";
+            using StreamReader answer = new(new NetworkStream(socket));
+            return answer.ReadLine() ?? "";
+        }
+        catch (Exception e) when (e.GetBaseException() is SocketException error)
+        {
+            return $"{error.SocketErrorCode}";
+        }
+    }).ToArray());
 
     /// <summary>Drops every n-th TCP segment that arrives at the client or at a node.</summary>
     public void Lose(int every)
@@ -212,7 +201,7 @@ internal sealed class Lab : IDisposable
             threading.Thread(target=c.sendall, args=(sent,), daemon=True).start()
             print("same" if r.read(size) == sent else "differs", size)
             """;
-        return Client.Run("/usr/bin/python3", "-c", Comparer, address.ToString(), $"{ServicePort}", $"{bytes}").Trim();
+        return Client.Run("/usr/bin/python3", "-Sc", Comparer, address.ToString(), $"{ServicePort}", $"{bytes}").Trim();
     }
 
     /// <summary>Works like <see cref="Echo"/>, but with datagrams. Requires <see cref="StartDatagramServers"/>.</summary>
@@ -230,7 +219,7 @@ internal sealed class Lab : IDisposable
                 left -= len(sent) * size
             print("same", sys.argv[3])
             """;
-        return Client.Run("/usr/bin/python3", "-c", Comparer, address.ToString(), $"{ServicePort}", $"{bytes}").Trim();
+        return Client.Run("/usr/bin/python3", "-Sc", Comparer, address.ToString(), $"{ServicePort}", $"{bytes}").Trim();
     }
 
     public void StartDatagramServers()
@@ -243,7 +232,7 @@ internal sealed class Lab : IDisposable
             while True: s.sendto(*s.recvfrom(65536))
             """;
         foreach (NetworkNamespace node in Nodes)
-            node.Start("/usr/bin/python3", "-c", Server, $"{TargetPort}");
+            node.Start("/usr/bin/python3", "-Sc", Server, $"{TargetPort}");
     }
 
     /// <summary>
@@ -264,7 +253,7 @@ internal sealed class Lab : IDisposable
                 print("done")
             except OSError as e: print(type(e).__name__)
             """;
-        return Client.Run("/usr/bin/python3", "-c", Sender, VipOne.ToString(), $"{ServicePort}", $"{seconds}");
+        return Client.Run("/usr/bin/python3", "-Sc", Sender, VipOne.ToString(), $"{ServicePort}", $"{seconds}");
     }
 
     /// <summary>
@@ -347,6 +336,7 @@ internal sealed class Lab : IDisposable
     public void Dispose()
     {
         _planes.ForEach(plane => plane.Dispose());
+        _servers.ForEach(server => server.Dispose());
         _tun?.Dispose();
         if (Interlocked.Exchange(ref _programs, null) is { } programs)
         {

@@ -7,6 +7,7 @@ namespace GaleLb.DataPlane.Tests.Support;
 /// <summary>A network namespace with the same lifetime as this object. Code and processes can run in it.</summary>
 internal sealed partial class NetworkNamespace : IDisposable
 {
+    private const int Detach = 2;
     private readonly List<Process> _processes = [];
 
     public NetworkNamespace(string name)
@@ -81,8 +82,13 @@ internal sealed partial class NetworkNamespace : IDisposable
             process.Dispose();
         }
 
-        Shell.TryRun("ip", "netns", "del", Name);
+        // This is what "ip netns delete" does. A namespace that is still mounted cannot be deleted.
+        _ = umount2(Path, Detach);
+        File.Delete(Path);
     }
+
+    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int umount2(string path, int flags);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int setns(int fd, int type);

@@ -71,7 +71,7 @@ internal sealed class SharedLab : IDisposable
             foreach ((NetworkNamespace space, ushort port) in
                 new[] { (Machine, Native), (Container, Published), (Lab.Nodes[0], Remote), (Machine, WithoutService) })
             {
-                space.Start("/usr/bin/python3", "-c", Server, $"server-{port}", $"{port}");
+                space.Start("/usr/bin/python3", "-Sc", Server, $"server-{port}", $"{port}");
             }
         }
         catch

@@ -25,7 +25,7 @@ public sealed class SpareProgramsTests
         ProgramsOf(next).Should().NotBeEmpty().And.BeEquivalentTo(programs);
         plane.ListFlows(FlowFilter.Everything, 10).Should().BeEmpty();
         plane.ReadCounters().Reasons.Single(r => r.Reason == "forwarded_l4").Packets.Should().Be(0);
-        next.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefusedError");
+        next.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefused");
     }
 
     /// <summary>No other test has this size.</summary>
