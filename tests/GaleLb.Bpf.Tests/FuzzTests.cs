@@ -168,7 +168,7 @@ public abstract class FuzzTests(PacketRig rig)
                     foreach ((string before, byte[] came, byte[] left) in steps[..(step + 1)])
                         checker.CheckFrame(before, RedirectBy(before), came, left, must: true);
                     Action act = () => checker.CheckFrame(program, RedirectBy(program), frame, spoiled, must: false);
-                    act.Should().Throw<InvariantException>($"byte {at} of {Convert.ToHexStringLower(after)}, step {step} of seed {seed}");
+                    ShouldBreakARule(act, $"byte {at} of {Convert.ToHexStringLower(after)}, step {step} of seed {seed}");
                 }
             }
 
@@ -199,6 +199,9 @@ public abstract class FuzzTests(PacketRig rig)
         parse.Should().Throw<FormatException>().WithMessage(message);
     }
 
+    /// <summary>Should().Throw is too slow for every byte of thousands of frames.</summary>
+    private static void ShouldBreakARule(Action check, string what) => Assert.True(Record.Exception(check) is InvariantException, what);
+
     private void SpoilEach(int seed, FiveTuple tuple, FrameFactory make, HashSet<FuzzOutcome> seen) =>
         SpoilEach(seed, make.Transport(tuple), seen);
 
@@ -220,7 +223,7 @@ public abstract class FuzzTests(PacketRig rig)
             PacketChecker checker = new(run.World);
             checker.CheckFrame(input.Program, verdict, frame, after, must: false);
             Action act = () => checker.CheckFrame(input.Program, verdict, frame, spoiled, must: false);
-            act.Should().Throw<InvariantException>($"byte {at} of {Convert.ToHexStringLower(after)} ({outcome}) changed, seed {seed}");
+            ShouldBreakARule(act, $"byte {at} of {Convert.ToHexStringLower(after)} ({outcome}) changed, seed {seed}");
         }
     }
 }
