@@ -1,0 +1,110 @@
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests;
+
+/// <summary>Tests that the runners fail when what they check is broken. A copy of the scripts gets stand-ins for what they call.</summary>
+public sealed class RunnerTests : IAsyncLifetime
+{
+    private readonly string _root = Repository.Scratch(nameof(RunnerTests));
+
+    public Task InitializeAsync() => Command.SucceedAsync(
+        "env", "-C", Repository.Root, "cp", "-r", "--parents", "build.sh", "configs/build", "tests/run.py", "tests/nightly.py",
+        "ansible/lint.sh", "Directory.Build.props", "Directory.Packages.props", ".editorconfig", "GaleLb.sln", _root);
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    [Theory]
+    [InlineData("report passed; report skipped", 0, "1 passed, 0 failed, 1 skipped")]
+    [InlineData("report passed; report failed", 1, "1 passed, 1 failed, 0 skipped")]
+    [InlineData("report skipped", 1, "all tests were skipped")]
+    [InlineData(":", 1, "no test matches")]
+    [InlineData("report passed; report started", 1, "before this test did")]
+    [InlineData("report passed; exit 134", 1, "the run ended with status 134")]
+    [InlineData("report passed; report nonsense", 1, "has failed before this project ended")]
+    [InlineData("sleep 600", 1, "nothing has happened", "0")]
+    public async Task Test_WithAFilter_PassesOnlyIfATestPassedAndAllEnded(string tests, int status, string says, string minutes = "10")
+    {
+        await WriteScriptAsync("tools/dotnet", $$"""
+            report() { printf '{"what":"%s","name":"T","method":"C.T","text":""}\n' "$1" >>"$GALE_TEST_REPORTS/GaleLb.X.Tests"; }
+            [ "$1" = test ] || exit 0
+            {{tests}}
+            """);
+
+        var result = await RunAsync(
+            $"mkdir -p src proto e2e bench bpf tests/GaleLb.X.Tests; GALE_HANG_TIMEOUT={minutes} ./build.sh test X --filter T");
+
+        result.ExitCode.Should().Be(status, "{0}", result);
+        result.ToString().Should().Contain(says);
+    }
+
+    [Theory]
+    [InlineData("true", 0, "2 passed, 0 failed")]
+    [InlineData("false", 1, "1 passed, 1 failed")]
+    [InlineData("no-such-linter", 1, "there is no no-such-linter")]
+    public async Task Lint_WithThisLinter_PassesOnlyIfItHasRunWithoutAFinding(string linter, int status, string says)
+    {
+        var result = await RunAsync($"""
+            root=$PWD logs=logs stamps=stamps
+            for part in common totals install lint; do source configs/build/$part.sh; done
+            passed=1
+            check_files {linter} label build.sh {linter} echo build.sh
+            totals
+            """);
+
+        result.ExitCode.Should().Be(status, "{0}", result);
+        result.Output.Should().Contain(says);
+    }
+
+    [Fact]
+    public async Task LintOfPlaybooks_WithoutItsTools_Fails()
+    {
+        var result = await RunAsync("mkdir tools; ln -s /usr/bin/dirname tools; PATH=$PWD/tools /bin/bash ansible/lint.sh");
+
+        result.ExitCode.Should().Be(1);
+        result.Output.Should().Contain("failed: ansible-lint is not installed");
+    }
+
+    [RootTheory]
+    [InlineData("trap 'exit 0' TERM; echo Left running; idle", 0, "1 passed, 0 failed, 0 skipped")]
+    [InlineData("trap 'exit 3' TERM; echo Left running; idle", 1, "exit code 3")]
+    [InlineData("trap 'exit 0' TERM; idle", 1, "it still ran", "0.005")]
+    [InlineData("echo 5 passed, 0 failed, 7 skipped", 0, "1 passed, 0 failed, 7 skipped")]
+    [InlineData("echo >>CONTRIBUTING.md", 1, "it changed files")]
+    public async Task Nightly_WithThisDemo_PassesOnlyIfItHasEndedWell(string demo, int status, string says, string minutes = "4")
+    {
+        await WriteScriptAsync("build.sh", $"idle() {{ for _ in $(seq 3000); do sleep 0.1; done; }}\n{demo}");
+        await WriteScriptAsync("tools/git", "cat CONTRIBUTING.md");
+
+        var result = await RunAsync($"echo '    sudo ./build.sh demo' >CONTRIBUTING.md; GALE_NIGHTLY_MINUTES={minutes} tests/nightly.py");
+
+        result.ExitCode.Should().Be(status, "{0}", result);
+        result.Output.Should().Contain(says);
+    }
+
+    [Theory]
+    [InlineData("10.0.100", "10.0.1", 0)]
+    [InlineData("11.0.100", "10.0.1", 0)]
+    [InlineData("11.0.100", "11.0.0", 1)]
+    [InlineData("9.0.100", "10.0.1", 1)]
+    public async Task Deps_WithThisSdk_NeedsTheRuntimeTen(string sdk, string runtime, int status)
+    {
+        await WriteScriptAsync("tools/dotnet", $"[ $1 = --list-sdks ] && echo {sdk} || echo Microsoft.AspNetCore.App {runtime}");
+
+        (await RunAsync("source configs/build/install.sh; has_dotnet")).Should().Be(new CommandResult(status, "", ""));
+    }
+
+    [RootFact]
+    public async Task HandBack_AfterSudo_LeavesOutTheFilesOfTestHosts()
+    {
+        var result = await RunAsync(
+            "mkdir -p .build/hosts/root; chown 4321 .; SUDO_UID=4321 ./build.sh help >help; stat -c %u help .build/hosts/root");
+
+        result.Output.Should().Be("4321\n0\n");
+    }
+
+    private async Task WriteScriptAsync(string name, string text) => (await Command.RunWithInputAsync(
+        Eventually.Patience, $"#!/bin/sh\n{text}\n", "install", "-D", "/dev/stdin", Path.Combine(_root, name))).ExitCode.Should().Be(0);
+
+    private Task<CommandResult> RunAsync(string script) => Command.RunAsync(
+        "env", "-i", "-C", _root, $"PATH={_root}/tools:/usr/bin:/usr/sbin", $"GALE_DEMO_PREFIX={Topology.Prefix}", "bash", "-c", script);
+}
