@@ -6,7 +6,8 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Which callers can use which ports, and the errors that unknown and broken callers get.</summary>
-public sealed class AccessTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
+[Collection(nameof(ChangingNodesFixture))]
+public sealed class AccessTests(ChangingNodesFixture fixture) : ClusterTests(fixture)
 {
     [RootFact]
     public Task ControlPorts_FromThePublicSide_AreClosed() => ObserveAsync(async () =>

@@ -3,7 +3,8 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Checks that requests through any replica are distributed among the nodes according to the ring's shares.</summary>
-public sealed class BalanceTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
+[Collection(nameof(ChangingNodesFixture))]
+public sealed class BalanceTests(ChangingNodesFixture fixture) : ClusterTests(fixture)
 {
     [RootFact]
     public Task Requests_ThroughEachReplica_AreSharedAsTheRingSays() => ObserveAsync(async () =>

@@ -221,8 +221,8 @@ public abstract class ConnectionFailoverTests(ConnectionFailoverFixture fixture)
     }
 }
 
-public sealed class ConnectionFailoverTestsApart(ConnectionFailoverFixture fixture)
-    : ConnectionFailoverTests(fixture), IClassFixture<ConnectionFailoverFixture>;
+[Collection(nameof(MovingAddressesFixture))]
+public sealed class ConnectionFailoverTestsApart(MovingAddressesFixture fixture) : ConnectionFailoverTests(fixture);
 
 public sealed class SharedConnectionFailoverFixture : ConnectionFailoverFixture
 {

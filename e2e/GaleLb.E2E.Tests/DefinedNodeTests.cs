@@ -4,7 +4,8 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Checks a node that runs only its web server, beside three with gale-node. The replicas check it.</summary>
-public sealed class DefinedNodeTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
+[Collection(nameof(ChangingDefinitionsFixture))]
+public sealed class DefinedNodeTests(ChangingDefinitionsFixture fixture) : ClusterTests(fixture)
 {
     private const int Defined = 4;
     private const string Path = "/api/v1/nodes/node-4";

@@ -3,6 +3,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Tests the demo for machines that allow neither BPF nor network namespaces.</summary>
+[Trait(ParallelTestFramework.First, "")]
 public sealed class DemoTests
 {
     [RootFact]

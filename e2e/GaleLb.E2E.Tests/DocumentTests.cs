@@ -4,6 +4,7 @@ namespace GaleLb.E2E.Tests;
 
 /// <summary>Tests the commands on the pages for new users.</summary>
 [Trait(ParallelTestFramework.First, "")]
+[Trait("Category", "Native")]
 public sealed class DocumentTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(9);

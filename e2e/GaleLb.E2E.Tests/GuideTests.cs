@@ -3,6 +3,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>The short case of <c>./build.sh guides</c>.</summary>
+[Trait(ParallelTestFramework.First, "")]
 public sealed class GuideTests
 {
     [RootFact]

@@ -3,7 +3,8 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Keeps thousands of connections open while nodes are added and removed.</summary>
-public sealed class HeldConnectionTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
+[Collection(nameof(ChangingNodesFixture))]
+public sealed class HeldConnectionTests(ChangingNodesFixture fixture) : ClusterTests(fixture)
 {
     private const int Before = 3000;
     private const int Later = 600;

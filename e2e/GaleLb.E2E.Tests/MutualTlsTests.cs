@@ -16,6 +16,7 @@ public sealed class SecuredClusterFixture : ClusterFixture
 /// Tests mutual TLS and tokens between real processes: the cluster works with them, unknown callers are rejected on every port, and the
 /// authority can be replaced while everything runs.
 /// </summary>
+[Trait("Category", "Native")]
 public sealed class MutualTlsTests(SecuredClusterFixture fixture) : ClusterTests(fixture), IClassFixture<SecuredClusterFixture>
 {
     private const string Strangers = "strangers";

@@ -3,7 +3,8 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Tests what happens to requests when a node dies, leaves, or stops serving.</summary>
-public sealed class NodeFailureTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
+[Collection(nameof(ChangingNodesFixture))]
+public sealed class NodeFailureTests(ChangingNodesFixture fixture) : ClusterTests(fixture)
 {
     [RootFact]
     public Task Node_Killed_IsOutOfAllTablesAndNoNewConnectionFailsAfterwards() => ObserveAsync(async () =>

@@ -4,7 +4,8 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>The short case of <see cref="LeastLoadTests"/>, with a fixed number of connections on each node.</summary>
-public sealed class NodeLoadTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
+[Collection(nameof(ChangingDefinitionsFixture))]
+public sealed class NodeLoadTests(ChangingDefinitionsFixture fixture) : ClusterTests(fixture)
 {
     [RootFact]
     public Task Node_WithMoreConnectionsThanTheOthers_GetsASmallerPartOfTheRing() => ObserveAsync(async () =>

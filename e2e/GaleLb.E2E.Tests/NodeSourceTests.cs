@@ -3,6 +3,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>The replicas find their nodes by a name server, which runs on the fourth machine.</summary>
+[Trait(ParallelTestFramework.First, "")]
 public sealed class NodeSourceTests : BareReplicaTests
 {
     private const int NameServer = 4;

@@ -6,6 +6,7 @@ namespace GaleLb.E2E.Tests;
 public sealed class OtherPackageFixture : PackageFixture;
 
 /// <summary>The RPM packages and the OCI image, which are made from the same executables as the Debian packages.</summary>
+[Trait("Category", "Packages")]
 public sealed class OtherPackageTests(OtherPackageFixture packages) : IClassFixture<OtherPackageFixture>
 {
     private static readonly string Scripts = Path.Combine(Repository.Root, "configs/package");

@@ -33,6 +33,7 @@ public class PackageFixture : IAsyncLifetime
 }
 
 /// <summary>Tests the content of the Debian packages and whether their parts fit together. Needs no root.</summary>
+[Trait("Category", "Packages")]
 public sealed partial class PackageTests(PackageFixture packages) : IClassFixture<PackageFixture>
 {
     public static readonly string[] Names = ["gale-lb", "gale-node", "gale-kube", "galectl"];

@@ -6,7 +6,8 @@ using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
 
-public sealed class RemovedNodeTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
+[Collection(nameof(ChangingDefinitionsFixture))]
+public sealed class RemovedNodeTests(ChangingDefinitionsFixture fixture) : ClusterTests(fixture)
 {
     [RootFact]
     public Task Apply_RenamesAndThenRemovesANode_KeepsItsConnectionsUntilTheyAreEnded() => ObserveAsync(async () =>

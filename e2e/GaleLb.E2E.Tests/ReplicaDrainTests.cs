@@ -44,8 +44,9 @@ public abstract class ReplicaDrainTests(ClusterFixture fixture) : ClusterTests(f
     }
 }
 
-public sealed class ReplicaDrainTestsByArp(ConnectionFailoverFixture fixture)
-    : ReplicaDrainTests(fixture), IClassFixture<ConnectionFailoverFixture>
+[Collection(nameof(MovingAddressesFixture))]
+[Trait("Category", "Native")]
+public sealed class ReplicaDrainTestsByArp(MovingAddressesFixture fixture) : ReplicaDrainTests(fixture)
 {
     [RootFact]
     public Task Replica_IsDrainedAndRestarted_HoldsNothingAndLosesNoConnection() => ObserveAsync(async () =>

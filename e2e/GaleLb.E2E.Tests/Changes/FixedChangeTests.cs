@@ -3,6 +3,7 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests.Changes;
 
 /// <summary>Makes each kind of change of <see cref="RandomChangeTests"/> once.</summary>
+[Trait(ParallelTestFramework.First, "")]
 public sealed class FixedChangeTests(ChangeFixture fixture) : ClusterTests(fixture), IClassFixture<ChangeFixture>
 {
     /// <summary>

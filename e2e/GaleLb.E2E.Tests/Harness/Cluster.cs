@@ -104,11 +104,7 @@ public sealed class Cluster : IAsyncDisposable
     /// <summary>Restarts replicas and nodes that a test has stopped, and waits until the cluster has recovered.</summary>
     public async Task MendAsync()
     {
-        foreach (var replica in AllReplicas)
-        {
-            StartReplica(replica);
-        }
-
+        StartReplicas();
         foreach (var node in Shape.Nodes)
         {
             StartServices(node);
@@ -119,14 +115,35 @@ public sealed class Cluster : IAsyncDisposable
             await StartNodeAsync(node);
         }
 
-        await Eventually.HoldsAsync("every replica is ready", async () =>
-        {
-            ThrowIfAnyEnded();
-            return (await Task.WhenAll(AllReplicas.Select(replica => Api(replica).IsReadyAsync()))).All(ready => ready);
-        });
+        await WaitForReadyAsync();
         await Task.WhenAll(AllReplicas.Select(replica => Api(replica).CatchUpAsync()));
         await WaitForRoutableAsync(Shape.Nodes.Length, AllReplicas);
     }
+
+    /// <summary>Stops the nodes that a test has started beside those of the shape, and waits until they have left.</summary>
+    public async Task StopFurtherNodesAsync()
+    {
+        foreach (var node in _nodes.Keys.Except(Shape.Nodes))
+        {
+            await _nodes[node].TerminateAsync();
+            KillNode(node);
+            await Eventually.HoldsAsync($"node-{node} has left", async () => (await Api(1).NodeAsync($"node-{node}"))?.State != "routable");
+        }
+    }
+
+    public void StartReplicas()
+    {
+        foreach (var replica in AllReplicas)
+        {
+            StartReplica(replica);
+        }
+    }
+
+    public Task WaitForReadyAsync() => Eventually.HoldsAsync("every replica is ready", async () =>
+    {
+        ThrowIfAnyEnded();
+        return (await Task.WhenAll(AllReplicas.Select(replica => Api(replica).IsReadyAsync()))).All(ready => ready);
+    });
 
     public void StartReplica(int replica)
     {

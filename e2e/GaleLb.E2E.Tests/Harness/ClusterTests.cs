@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace GaleLb.E2E.Tests.Harness;
 
-/// <summary>A cluster that the tests of one class share. It is always removed at the end, even after a failure.</summary>
+/// <summary>A cluster that the tests of one class or collection share. It is removed at the end, even after a failure.</summary>
 public class ClusterFixture : IAsyncLifetime
 {
     private Cluster? _cluster;
@@ -23,6 +23,9 @@ public class ClusterFixture : IAsyncLifetime
         }
     }
 
+    /// <summary>Undoes what the last test has done.</summary>
+    public virtual Task ResetAsync() => Cluster.MendAsync();
+
     public virtual async Task DisposeAsync()
     {
         if (_cluster is not null)
@@ -42,7 +45,7 @@ public abstract class ClusterTests(ClusterFixture fixture)
     {
         try
         {
-            await Cluster.MendAsync();
+            await fixture.ResetAsync();
             await test();
         }
         catch (Exception error)

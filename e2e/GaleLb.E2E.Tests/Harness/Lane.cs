@@ -8,7 +8,7 @@ public static class Lane
     private static readonly AsyncLocal<int> Entered = new();
 
     /// <summary>How many classes run at the same time. Most of their time they wait.</summary>
-    public static int Count { get; } = (int)Campaign.Setting("GALE_E2E_LANES", Environment.ProcessorCount + 1);
+    public static int Count { get; } = (int)Campaign.Setting("GALE_E2E_LANES", Environment.ProcessorCount + 3);
 
     /// <summary>The number of the lane, from 1 on.</summary>
     /// <exception cref="InvalidOperationException">The caller does not belong to a test.</exception>
