@@ -21,12 +21,14 @@ usage() {
 usage: ./build.sh VERB [arguments]
   deps [--build]                install what is missing (Debian 12 or newer, Ubuntu 24.04 or newer; needs root); --build: without what
                                 only tests and the demo need
-  build [--unoptimized]         the BPF programs, bin/gale-lb, bin/gale-node, bin/gale-kube, bin/galectl; --unoptimized: sooner, as
-                                test uses them
+  build [--unoptimized | --for-tests | --quick]
+                                the BPF programs, bin/gale-lb, bin/gale-node, bin/gale-kube, bin/galectl; --unoptimized: sooner;
+                                --for-tests: also without gale-kube; --quick: also without native code, as for the demo
   package [--check] [--suffix S] [--rpm] [--image]
                                 Debian packages and a tarball in .build/packages; --check: as lintian and others see them;
                                 --rpm: RPM packages too; --image: an OCI image too, without a registry
   lint                          analyzers, formatting and linters
+  native                        release builds of all programs, tests of their packages, and a short end-to-end run; needs root
   advisories                    fails if a NuGet package has a known vulnerability
   check                         before a commit: lint, and the unit tests that need no root
   test [NAME...] [--filter F]   every test, or the tests of the projects whose name contains a NAME; it skips those that this
@@ -91,7 +93,7 @@ trap 'interrupted 130' INT
 trap 'interrupted 143' TERM
 case $verb in
 deps | build | package | lint | advisories | check | test | coverage | mutants | paused | nightly | demo | e2e | kernels | bench | guides | \
-	elsewhere | kubernetes | sim | slips | soak | upgrade | fuzz | fmt | clean)
+	native | elsewhere | kubernetes | sim | slips | soak | upgrade | fuzz | fmt | clean)
 	"verb_$verb" "$@"
 	;;
 help | -h | --help) usage ;;

@@ -28,7 +28,8 @@ LOGS = ROOT / ".build/logs"
 SKIPPED = LOGS / "skipped.log"
 SKIPS_SHOWN = 10  # for each reason
 TIMES = ROOT / ".build/test-times.json"  # how many seconds each project and each class took in the last complete run
-USUAL: dict[str, float] = {"GaleLb.E2E.Tests": 400, "GaleLb.DataPlane.Tests": 250, "GaleLb.Bpf.Tests": 100}  # before the first one
+USUAL: dict[str, float] = {  # before the first one
+    "GaleLb.DataPlane.Tests": 250, "GaleLb.LoadBalancer.Tests": 120, "GaleLb.Bpf.Tests": 100, "GaleLb.State.Tests": 60}
 HANG = 60 * float(os.environ.get("GALE_HANG_TIMEOUT", "10").removesuffix("m"))
 INTERVAL = 0.2
 STATUS_INTERVAL = 0.5 if sys.stdout.isatty() else 30

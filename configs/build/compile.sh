@@ -14,7 +14,7 @@ build_bpf() {
 }
 
 # publish PROJECT BINARY KIND : KIND is release, unoptimized (native code that is compiled sooner, for tests), or quick (no native code,
-# for the demo: starts more slowly and is larger)
+# for the demo and single tests: starts more slowly and is larger)
 publish() {
 	# Only lint runs the analyzers.
 	local project=$1 binary=$2 kind=$3 inputs now out=$root/.build/publish/$2 options=(-p:RunAnalyzers=false) linker
@@ -48,8 +48,13 @@ publish() {
 verb_build() {
 	case $* in
 	"") build_all release ;;
-	--unoptimized) build_all unoptimized ;;
-	*) die 2 "build: unknown argument $*; --unoptimized is known" ;;
+	--for-tests) build_all unoptimized ;;
+	--unoptimized)
+		build_all unoptimized
+		publish src/GaleLb.Kube gale-kube quick
+		;;
+	--quick) build_all quick ;;
+	*) die 2 "build: unknown argument $*; --unoptimized, --for-tests and --quick are known" ;;
 	esac
 }
 
@@ -59,10 +64,7 @@ build_all() { # KIND, as for publish
 	publish src/GaleLb.LoadBalancer gale-lb "$1"
 	publish src/GaleLb.Node gale-node "$1"
 	publish src/GaleLb.Cli galectl "$1"
-	case $1 in
-	release) publish src/GaleLb.Kube gale-kube release ;;
-	unoptimized) publish src/GaleLb.Kube gale-kube quick ;; # only the tests of packages run it, and the plain demo does not
-	esac
+	if [[ $1 == release ]]; then publish src/GaleLb.Kube gale-kube release; fi
 	show "build" "up to date"
 }
 

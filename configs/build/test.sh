@@ -45,13 +45,13 @@ named_projects() {
 }
 
 verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
-	local names=() selected=() filter=$no_campaigns options=()
+	local names=() selected=() usual="$no_campaigns&Category!=Packages" filter="" programs=--for-tests options=()
 	while (($#)); do
 		case $1 in
 		--filter)
 			[[ -n ${2:-} ]] || die 2 "test: --filter needs a part of a test's name, or an expression as for dotnet test --filter"
-			filter="($2)&$no_campaigns" options=(--partial)
-			[[ $2 != *Category=* ]] || filter=$2
+			filter="($2)&$usual" options=(--partial) programs=--quick
+			[[ $2 != *Category=* ]] || filter=$2 programs=--unoptimized
 			shift
 			;;
 		--shuffle)
@@ -72,16 +72,30 @@ verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
 			echo "build.sh: not everything could be installed; tests that need it are skipped" >&2
 		fi
 	fi
-	may_forward || export GALE_WITHOUT_ROOT=$obstacle
+	if ! may_forward; then
+		export GALE_WITHOUT_ROOT=$obstacle
+		programs=${programs/for-tests/quick}
+	fi
 	build_bpf
 	if ((${#names[@]} == 0)); then
 		build_tests
-	elif [[ ${selected[*]} == *e2e/* ]]; then
-		build_tests "${selected[@]}" bench/{cluster,raft,tables} # those tests start them
+	elif [[ ${selected[*]} == *e2e/* && $filter == *Category=* ]]; then
+		build_tests "${selected[@]}" bench/{cluster,raft,tables} # long tests start them
 	else
 		build_tests "${selected[@]}"
 	fi
-	run_tests "${options[@]}" --filter "$filter" --first 'e2e/GaleLb.E2E.Tests=./build.sh build --unoptimized' "${selected[@]}"
+	run_tests "${options[@]}" --filter "${filter:-$usual}" --first "e2e/GaleLb.E2E.Tests=./build.sh build $programs" "${selected[@]}"
+	totals
+}
+
+verb_native() {
+	(($# == 0)) || die 2 "native: takes no arguments; single tests: sudo ./build.sh e2e FILTER"
+	need_root native
+	install_all
+	may_forward || export GALE_WITHOUT_ROOT=$obstacle
+	build_all release
+	build_tests e2e/GaleLb.E2E.Tests
+	run_tests --partial --filter 'Category=Packages|Category=Native' e2e/GaleLb.E2E.Tests
 	totals
 }
 
