@@ -11,6 +11,7 @@ import sys
 
 import rounds
 
+RATES = (", 1/s", ", k/s", ", Gbit/s")
 NO_RATIO = dict.fromkeys(["ratio", "ratio_low", "ratio_high", "verdict"])
 
 
@@ -58,6 +59,8 @@ def report(bench, results, first, path=None):
     records, ratios = {}, {}
     for metric, contender in [(metric, contender) for metric in metrics for contender in contenders if (metric, contender) in samples]:
         key = metric, contender
+        if metric.endswith(RATES) and not statistics.median(by_round[key].values()):
+            raise SystemExit(f"bench {bench}: {contender} did no work in most rounds of \"{metric}\", so there is no figure")
         ratio = rounds.compare(by_round[key], by_round.get((metric, first), {}))
         if contender != first:
             ratios[key] = ratio

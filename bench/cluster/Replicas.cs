@@ -104,12 +104,21 @@ internal sealed class Replicas : IDisposable
     }
 
     /// <summary>Returns the index and subject of the events of one kind after an index, as one replica has them.</summary>
+    /// <exception cref="TimeoutException">The replica does not answer.</exception>
     public async Task<List<(long Index, string Node)>> EventsAsync(int replica, long after, string kind)
     {
-        JsonElement? events = await GetAsync(replica, $"events?after={after}&consistency=local");
-        return events is not { } said ? [] :
+        const int Attempts = 30;
+        JsonElement? events;
+        for (int attempt = 1; (events = await GetAsync(replica, $"events?after={after}&consistency=local")) is null; attempt++)
+        {
+            if (attempt == Attempts)
+                throw new TimeoutException($"Replica {replica} gave no events in {Attempts} attempts, so {kind} cannot be counted.");
+            await Task.Delay(TimeSpan.FromSeconds(1));
+        }
+
+        return
         [
-            .. said.GetProperty("events").EnumerateArray().Where(e => e.GetProperty("kind").GetString() == kind)
+            .. events.Value.GetProperty("events").EnumerateArray().Where(e => e.GetProperty("kind").GetString() == kind)
                 .Select(e => (e.GetProperty("index").GetInt64(), e.GetProperty("subject").GetString()!)),
         ];
     }

@@ -210,7 +210,6 @@ internal sealed class Scenario(Replicas replicas, Fleet fleet, Report report, Ti
             gaps.Select(g => g.TotalMilliseconds));
         report.Add("the same: nodes that sent none for checks_timeout", "", gaps.Count(g => g.TotalMilliseconds >= ChecksTimeoutMs));
         await UntilAsync("after the elections, all are routable", AllRoutableAsync);
-        // A replica that does not answer returns no events. Wait until there is at least one election.
         await UntilAsync("the elections are told", async () => (await replicas.EventsAsync(1, index, "leader_elected")).Count > 0);
         foreach (string kind in new[] { "leader_elected", "node_down", "node_suspect", "node_blacklisted" })
             report.Add($"the same: {kind}", "", (await replicas.EventsAsync(1, index, kind)).Count);
