@@ -3,7 +3,7 @@
 # installed: where systemd runs, they would start their services on this machine.
 unpack_packages() {
 	local directory=$PWD/.build/bench/$1 package
-	if [[ ! -d $directory ]]; then
+	if [[ ! -f $directory/packages || $(<"$directory/packages") != "${*:2}" ]]; then
 		rm -rf "$directory.new"
 		mkdir -p "$directory.new/partial"
 		apt-get install --download-only --reinstall --yes --no-install-recommends -o "Dir::Cache::archives=$directory.new" "${@:2}" >"$directory.log" 2>&1 || {
@@ -12,6 +12,8 @@ unpack_packages() {
 			return 1
 		}
 		for package in "$directory.new"/*.deb; do dpkg-deb --extract "$package" "$directory.new"; done
+		echo "${*:2}" >"$directory.new/packages"
+		rm -rf "$directory"
 		mv "$directory.new" "$directory"
 	fi
 	echo "$directory"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 /*
- * Katran's program (balancer.bpf.o, built by its own makefile with MAX_CONN_RATE raised, so that it stores every new flow): one service
- * with three servers behind IPIP, and for each CPU a table of as many flows as Katran has by default in production.
+ * Katran's program (balancer.bpf.o): one service with three servers behind IPIP, and for each CPU a table of as many flows as Katran has
+ * by default in production.
  */
 #include <arpa/inet.h>
 #include <errno.h>

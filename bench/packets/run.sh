@@ -8,8 +8,8 @@
 #     --against OBJECT  another galelb.bpf.o with the same map layout in the same rounds, and the ratio to it
 #     --against CLONE   the same with the sources of another clone, whose map layout may differ
 #     --only TEXT       only cells whose name contains TEXT, such as "l4 tcp4"
-#     --katran OBJECT   Katran's balancer.bpf.o with the same packets in the same rounds, and the ratio to it. Build it with
-#                       -DMAX_CONN_RATE=4000000000U, so that it stores every new flow
+#     --katran OBJECT   Katran's balancer.bpf.o with the same packets in the same rounds, and the ratio to it.
+#                       Build it as it ships. With -DMAX_CONN_RATE=4000000000U, it stores every new flow, also in a flood.
 #                       The published figures are for its commit 19f08fec
 #
 # Every cell: the real object, maps of the default sizes, flows opened by first packets. A reset program restores the frame

@@ -41,6 +41,17 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
     /// <summary>Returns the HTTP request that sets a key, as bytes.</summary>
     public abstract byte[] Write(int key);
 
+    public virtual async Task<Writer> ConnectAsync(int replica, int key)
+    {
+        HttpConnection connection = new(Endpoint(replica));
+        byte[] request = Write(key);
+        await connection.ConnectAsync(CancellationToken.None);
+        return new(connection, async () => (await connection.CallAsync(request, CancellationToken.None)).Status == 200);
+    }
+
+    /// <summary>Drops overwritten values, if the system does not do that by itself.</summary>
+    public virtual Task CompactAsync(int leader) => Task.CompletedTask;
+
     /// <summary>
     /// Recreates the directories and starts all processes. Returns after one has become leader and a write was acknowledged.
     /// </summary>

@@ -3,13 +3,19 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
 
 namespace GaleLb.Bench.Raft;
 
-/// <summary>Debian's etcd, used through its JSON gateway.</summary>
+/// <summary>Debian's etcd, with the writes of the load by gRPC, and all other requests through its slower JSON gateway.</summary>
 internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, election)
 {
     private static readonly string Value = Convert.ToBase64String(Encoding.ASCII.GetBytes(new string('x', ValueBytes)));
+
+    private static readonly Marshaller<byte[]> Raw = new(bytes => bytes, bytes => bytes);
+    private static readonly Method<byte[], byte[]> PutMethod = new(MethodType.Unary, "etcdserverpb.KV", "Put", Raw, Raw);
 
     public override string Name => "etcd";
 
@@ -18,6 +24,43 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
     public override IPEndPoint Endpoint(int replica) => new(Site.Address(replica), 2379);
 
     public override byte[] Write(int key) => Put($"key-{key % Keys}");
+
+    public override Task<Writer> ConnectAsync(int replica, int key)
+    {
+        using MemoryStream message = new();
+        using (CodedOutputStream fields = new(message))
+        {
+            fields.WriteTag(1, WireFormat.WireType.LengthDelimited);
+            fields.WriteString($"key-{key % Keys}");
+            fields.WriteTag(2, WireFormat.WireType.LengthDelimited);
+            fields.WriteBytes(ByteString.FromBase64(Value));
+        }
+
+        byte[] request = message.ToArray();
+        GrpcChannel channel = GrpcChannel.ForAddress(
+            $"http://{Endpoint(replica)}", new() { HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true });
+        CallInvoker calls = channel.CreateCallInvoker();
+        return Task.FromResult(new Writer(channel, async () => (await calls.AsyncUnaryCall(PutMethod, null, default, request)).Length > 0));
+    }
+
+    public override async Task CompactAsync(int leader)
+    {
+        JsonElement status = await StatusAsync(leader) ?? throw new IOException($"{Name}: the leader does not answer.");
+        string? revision = status.GetProperty("header").GetProperty("revision").GetString();
+        await PostAsync(leader, "/v3/kv/compaction", $$"""{"revision":"{{revision}}","physical":true}""");
+        for (int replica = 1; replica <= Site.Replicas; replica++)
+            await PostAsync(replica, "/v3/maintenance/defragment", "{}");
+    }
+
+    private async Task PostAsync(int replica, string path, string body)
+    {
+        using HttpConnection connection = new(Endpoint(replica));
+        await connection.ConnectAsync(CancellationToken.None);
+        (int status, ReadOnlyMemory<byte> answer) =
+            await connection.CallAsync(HttpConnection.Request("POST", path, "", body), CancellationToken.None);
+        if (status != 200)
+            throw new InvalidOperationException($"{Name}: {path}: {status} {Encoding.UTF8.GetString(answer.Span)}");
+    }
 
     private static byte[] Put(string key) => HttpConnection.Request(
         "POST", "/v3/kv/put", "", $$"""{"key":"{{Convert.ToBase64String(Encoding.ASCII.GetBytes(key))}}","value":"{{Value}}"}""");
@@ -50,6 +93,7 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
                 "--initial-cluster",
                 string.Join(',', Enumerable.Range(1, Site.Replicas).Select(n => $"n{n}=http://{Site.Address(n)}:2380")),
                 "--election-timeout", Milliseconds(Election), "--heartbeat-interval", Milliseconds(Heartbeat),
+                "--snapshot-count", "10000", // as kubeadm sets it
                 "--quota-backend-bytes", $"{8L << 30}", "--logger", "zap", "--log-level", "error",
             ]);
     }

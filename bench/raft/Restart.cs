@@ -19,7 +19,10 @@ internal static class Restart
         {
             int leader = await contender.SettleAsync();
             while (await contender.AppliedAsync(leader) < entries)
+            {
                 await Load.RunAsync(contender, leader, Clients, Slice);
+                await contender.CompactAsync(leader);
+            }
         }
 
         for (int round = 1; round <= rounds; round++)

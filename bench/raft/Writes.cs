@@ -20,6 +20,8 @@ internal static class Writes
                     await RunAsync(contender, report, round, clients, duration);
             }
 
+            foreach (Contender contender in contenders.InTurn())
+                await contender.CompactAsync(await contender.SettleAsync());
             if (anchor is not null)
             {
                 (double p50, double p99) = anchor.Measure(duration / 2);

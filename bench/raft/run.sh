@@ -3,8 +3,8 @@
 #
 #   run.sh [--quick] [--json FILE] [--rounds N] [--seconds N] [--kills N] [--entries N] [--only PART,PART] [--against DIRECTORY]
 #
-# Three processes each on one disk, in the network namespaces of e2e/topology.sh, with the same writes by HTTP and JSON on
-# both sides, and fsync on both. Needs root. It unpacks the package etcd-server if etcd is not installed. The parts (all by default):
+# Three processes each on one disk, in the network namespaces of e2e/topology.sh, with fsync. gale-lb gets its writes by
+# REST, and etcd by gRPC. Needs root. It unpacks the package etcd-server if etcd is not installed. The parts (all by default):
 #   orders     writes of 1, 16 and 256 clients, for --seconds (0.5) in each of --rounds (31)
 #   failover   the leader is killed, --kills (20) times with each of two election timeouts
 #   memory     resident memory with 10,000 records, measured once

@@ -7,9 +7,9 @@
 # All run by default, and the ratios are to the first:
 #   kernel         no balancer: plain forwarding to one node, what the others are compared with
 #   ecmp           no balancer: the kernel's multipath route over three nodes, the ceiling for whoever touches three
-#   nftables       DNAT by a counter over the nodes, and masquerade
-#   haproxy        TCP mode, round robin
-#   nginx          stream, round robin
+#   nftables       DNAT by a counter over the nodes, and SNAT
+#   haproxy        TCP mode, round robin; it splices streams
+#   nginx          stream, round robin; streams have buffers of 256 KiB
 #   gale-l4        gale-lb: NAT with connection tracking. gale-node runs on the nodes
 #   gale-l3        gale-lb: encapsulated, unwrapped by gale-node in XDP, answers go straight to the client
 #   gale-l2        gale-lb: MAC rewriting, answers go straight to the client
@@ -134,7 +134,7 @@ up_nftables() {
 			}
 			chain after {
 				type nat hook postrouting priority srcnat
-				oifname "priv" masquerade
+				oifname "priv" snat to 10.98.2.1
 			}
 		}
 	NFT
@@ -144,10 +144,12 @@ up_haproxy() {
 	local port node
 	in_ns lb-1 ip addr add "$service/32" dev lo
 	{
-		printf 'global\n nbthread %d\n maxconn 8000\n' "$(nproc)"
+		printf 'global\n nbthread %d\n maxconn 2000\n maxpipes 500\n tune.pipesize 524288\n' "$(nproc)"
 		printf 'defaults\n mode tcp\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n balance roundrobin\n'
 		for port in "$http" "$sink"; do
 			printf 'listen p%d\n bind %s:%d\n' "$port" "$service" "$port"
+			# Splicing pays only for large amounts. The other options save two packets of each connection.
+			if ((port == sink)); then printf ' option splice-%s\n' request response; else printf ' option tcp-smart-%s\n' accept connect; fi
 			for node in "${nodes[@]}"; do printf ' server n%s %s:%d\n' "${node##*.}" "$node" "$port"; done
 		done
 	} >"$work/haproxy.cfg"
@@ -166,7 +168,7 @@ up_nginx() {
 			echo "upstream p$port {"
 			for node in "${nodes[@]}"; do echo "server $node:$port;"; done
 			echo "}"
-			echo "server { listen $service:$port reuseport backlog=4096; proxy_pass p$port; }"
+			echo "server { listen $service:$port reuseport backlog=4096; proxy_pass p$port; proxy_buffer_size $((port == sink ? 256 : 16))k; }"
 		done
 		echo "server { listen $service:$sink udp reuseport; proxy_pass p$sink; proxy_timeout 5s; }"
 		echo "}"
