@@ -155,10 +155,11 @@ class HAProxy(Balancer):
         self.config = OTHERS / f"{guide}.cfg"
 
     def start(self) -> None:
+        peers = "peers balancers\n" + "".join(f"    peer lb-{n} {self.address(n)}:10000\n" for n in self.machines)
         for n in self.machines:
             settings = f"global\n    stats socket {self.lab.data}/haproxy-{n}.sock level admin\n    maxconn 1000\n"
-            own = self.lab.install(f"haproxy-{n}.cfg", settings)
-            self.lab.start(self.machine(n), f"haproxy-{n}", "haproxy", "-db", "-f", own, "-f", self.config)
+            own = self.lab.install(f"haproxy-{n}.cfg", settings + peers)
+            self.lab.start(self.machine(n), f"haproxy-{n}", "haproxy", "-db", "-L", f"lb-{n}", "-f", own, "-f", self.config)
 
     def in_use(self, port: int, machine: int) -> set[Endpoint]:
         """Does not know of stick tables."""

@@ -1,10 +1,12 @@
-"""keepalived with its default times. The Kubernetes suite uses it too."""
+"""keepalived with advertisements every 0.1 s. The Kubernetes suite uses it too."""
 
 import pathlib
 
 INSTANCE = """
 vrrp_instance service {{
     interface {interface}
+    version 3
+    advert_int 0.1
     virtual_router_id 51
     priority {priority}
     virtual_ipaddress {{

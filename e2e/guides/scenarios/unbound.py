@@ -11,7 +11,7 @@ import dns.exception
 import dns.message
 import dns.query
 import dns.rcode
-from balancers import OTHERS, Gale, HAProxy
+from balancers import OTHERS, Balancer, Gale, HAProxy
 from clients import FAILED, Clients
 from lab import AUXILIARY, SERVERS, Lab, node, wait
 from report import Report
@@ -78,18 +78,17 @@ def start_servers(lab: Lab) -> dict[int, subprocess.Popen[bytes]]:
 def run(lab: Lab, gale: Gale, report: Report) -> None:
     servers = start_servers(lab)
     upstream = servers.pop(AUXILIARY)
-    other = HAProxy(lab, "unbound", name="HAProxy (TCP), nftables (UDP)")
-    other.start()
-    lab.on("lb-4", "sysctl", "-w", "net.ipv4.ip_forward=1")
-    lab.on("lb-4", "nft", "-f", OTHERS / "unbound.nft")
+    haproxy, dnsdist = HAProxy(lab, "unbound"), Balancer(lab, "dnsdist", (5,))
+    haproxy.start()
+    lab.start("lb-5", "dnsdist", "dnsdist", "--supervised", "--disable-syslog", "--config", OTHERS / "unbound.lua")
     gale.start()
-    for balancer in (gale, other):
+    for balancer in (gale, haproxy):
         balancer.wait_for(PORT, *map(node, SERVERS))
     wait("GaleLB uses all resolvers for UDP", lambda: all(len(gale.in_use(PORT, n, "udp")) == 3 for n in gale.machines))
     kinds = {
-        "TCP": [Clients(balancer, ask_by_tcp, 3, 0.2) for balancer in (gale, other)],
-        "UDP": [Clients(balancer, ask_by_udp, 3, 0.2) for balancer in (gale, other)],
-        "UDP from fixed ports": [Clients(balancer, ask_from_fixed_port, 30, 0.5) for balancer in (gale, other)]}
+        "TCP": [Clients(balancer, ask_by_tcp, 3, 0.2) for balancer in (gale, haproxy)],
+        "UDP": [Clients(balancer, ask_by_udp, 3, 0.2) for balancer in (gale, dnsdist)],
+        "UDP from fixed ports": [Clients(balancer, ask_from_fixed_port, 30, 0.5) for balancer in (gale, dnsdist)]}
     wait("each resolver has clients with a fixed port", lambda: all(each.answers() == set(NAMES) for each in kinds["UDP from fixed ports"]))
     time.sleep(5)  # the flows are established by then
 

@@ -1,0 +1,7 @@
+-- dnsdist for DNS by UDP, which HAProxy does not forward. The check is that of GaleLB's example.
+setSecurityPollSuffix("")
+setLocal("10.98.1.5:53")
+setServerPolicy(roundrobin)
+for n = 1, 3 do
+    newServer({address = "10.98.2.1" .. n, checkName = "example.com.", mustResolve = true, checkInterval = 1, maxCheckFailures = 3, rise = 2})
+end
