@@ -6,8 +6,8 @@ using GaleLb.E2E.Tests.Harness;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>Which callers can use which ports, and the errors that unknown and broken callers get.</summary>
-[Collection(nameof(ChangingNodesFixture))]
-public sealed class AccessTests(ChangingNodesFixture fixture) : ClusterTests(fixture)
+[Collection(nameof(QuietClusterFixture))]
+public sealed class AccessTests(QuietClusterFixture fixture) : ClusterTests(fixture)
 {
     [RootFact]
     public Task ControlPorts_FromThePublicSide_AreClosed() => ObserveAsync(async () =>

@@ -6,7 +6,8 @@ using static GaleLb.E2E.Tests.Harness.LoggedConnections;
 namespace GaleLb.E2E.Tests;
 
 /// <summary>The log of connections, from the packets to galectl and standard output.</summary>
-public sealed class ConnectionLogTests(ClusterFixture fixture) : ClusterTests(fixture), IClassFixture<ClusterFixture>
+[Collection(nameof(QuietClusterFixture))]
+public sealed class ConnectionLogTests(QuietClusterFixture fixture) : ClusterTests(fixture)
 {
     [RootFact]
     public Task Connections_ThroughAllReplicas_AreFoundFollowedAndWritten() => ObserveAsync(async () =>

@@ -293,6 +293,10 @@ public sealed class DefinedNodeTests(ChangingDefinitionsFixture fixture) : Clust
         await Cluster.Api(2).WriteAsync(HttpMethod.Put, Path, new { address = $"{Topology.NodeAddress(Defined)}" });
         try
         {
+            // A node can be routable while the new check is still pending, and does not serve until that has taken effect.
+            await Eventually.HoldsAsync("node-4 serves", async () =>
+                (await Task.WhenAll(Cluster.AllReplicas.Select(replica => Cluster.Api(replica).RingAsync(Cluster.Service))))
+                    .All(ring => ring.ContainsKey("node-4")));
             await Cluster.WaitForRoutableAsync(4, Cluster.AllReplicas);
             await test(server);
         }

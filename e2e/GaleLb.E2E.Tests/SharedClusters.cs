@@ -3,11 +3,15 @@ using GaleLb.E2E.Tests.Harness;
 
 namespace GaleLb.E2E.Tests;
 
+/// <summary>One cluster in which no process stops, and only the test of the connection log has clients.</summary>
+[CollectionDefinition(nameof(QuietClusterFixture))]
+public sealed class QuietClusterFixture : ClusterFixture, ICollectionFixture<QuietClusterFixture>;
+
 /// <summary>One cluster for the classes that only start and stop nodes, among them a fourth one.</summary>
 [CollectionDefinition(nameof(ChangingNodesFixture))]
 public sealed class ChangingNodesFixture : ClusterFixture, ICollectionFixture<ChangingNodesFixture>
 {
-    public override async Task ResetAsync()
+    protected override async Task ResetAsync()
     {
         await Cluster.StopFurtherNodesAsync();
         await base.ResetAsync();
@@ -20,7 +24,7 @@ public sealed class ChangingDefinitionsFixture : ClusterFixture, ICollectionFixt
 {
     private string? _first;
 
-    public override async Task ResetAsync()
+    protected override async Task ResetAsync()
     {
         Cluster.StartReplicas();
         await Cluster.WaitForReadyAsync();

@@ -7,7 +7,7 @@ namespace GaleLb;
 
 /// <summary>
 /// If GALE_SHUFFLE_SEED is set, it determines the order of collections, classes and tests. That finds tests which depend on what others
-/// have left in a shared fixture.
+/// have left in a shared fixture. Without it, the classes of a collection have one fixed order.
 /// </summary>
 public class ShufflingRunner(
     ITestAssembly assembly, IEnumerable<IXunitTestCase> cases, IMessageSink diagnostics, IMessageSink results,

@@ -6,8 +6,10 @@ namespace GaleLb.E2E.Tests.Harness;
 public class ClusterFixture : IAsyncLifetime
 {
     private Cluster? _cluster;
+    private bool _hasFailed;
 
-    public Cluster Cluster => _cluster ?? throw new InvalidOperationException("There is no cluster without root.");
+    public Cluster Cluster =>
+        _cluster ?? throw new InvalidOperationException("There is no cluster: it has not started, or root is missing.");
 
     /// <summary>Environment variables for topology.sh, for this cluster's configuration.</summary>
     protected virtual string[] Settings => [];
@@ -23,8 +25,24 @@ public class ClusterFixture : IAsyncLifetime
         }
     }
 
+    /// <summary>Runs a test on a healthy cluster. After a failed test, which may have left any state, that is a new cluster.</summary>
+    public async Task RunAsync(Func<Task> test)
+    {
+        if (_hasFailed)
+        {
+            await DisposeAsync();
+            _cluster = null;
+            await InitializeAsync();
+        }
+
+        _hasFailed = true;
+        await ResetAsync();
+        await test();
+        _hasFailed = false;
+    }
+
     /// <summary>Undoes what the last test has done.</summary>
-    public virtual Task ResetAsync() => Cluster.MendAsync();
+    protected virtual Task ResetAsync() => Cluster.MendAsync();
 
     public virtual async Task DisposeAsync()
     {
@@ -45,8 +63,7 @@ public abstract class ClusterTests(ClusterFixture fixture)
     {
         try
         {
-            await fixture.ResetAsync();
-            await test();
+            await fixture.RunAsync(test);
         }
         catch (Exception error)
         {
