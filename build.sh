@@ -23,7 +23,7 @@ usage: ./build.sh VERB [arguments]
                                 only tests and the demo need
   build [--unoptimized | --for-tests | --quick]
                                 the BPF programs, bin/gale-lb, bin/gale-node, bin/gale-kube, bin/galectl; --unoptimized: sooner;
-                                --for-tests: also without gale-kube; --quick: also without native code, as for the demo
+                                --for-tests: also without gale-kube; --quick: without native code, as for the demo
   package [--check] [--suffix S] [--rpm] [--image]
                                 Debian packages and a tarball in .build/packages; --check: as lintian and others see them;
                                 --rpm: RPM packages too; --image: an OCI image too, without a registry

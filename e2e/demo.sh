@@ -89,6 +89,7 @@ same_table() { # REPLICA... : equal digests at equal index
 	local n seen='' this
 	for n; do
 		this=$(status_of "$n" '"\(.data_plane.applied_index) \(.data_plane.table_digest)"') || return 1
+		[[ $this != *null* ]] || return 1
 		[[ -z $seen || $seen == "$this" ]] || return 1
 		seen=$this
 	done

@@ -169,6 +169,8 @@ class Project:
     def fail(self, name: str, text: str, method: str = "", again: str = "") -> None:
         self.counts["failed"] += 1
         root = "sudo " if os.geteuid() == 0 else ""
+        if self.short == "E2E" and method and self.options.verb in ("native", "e2e", "slips"):
+            again = f"{root}./build.sh e2e {method}"  # with release builds
         again = again or f"{root}./build.sh test {self.short}" + (f" --filter {method}" if method else "")
         failures.append((name, again))
         # A fixture that fails, fails all tests of its class by the same text.
@@ -217,6 +219,7 @@ def show_status(projects: list[Project], began: float) -> None:
 
 def read_options() -> argparse.Namespace:
     usage = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    usage.add_argument("--verb", default="test", help="the command of build.sh that runs")
     usage.add_argument("--filter", default="", help="an expression of dotnet test --filter")
     usage.add_argument("--partial", action="store_true", help="only some tests are wanted: a project may have none of them")
     usage.add_argument("--first", action="append", default=[], metavar="PROJECT=COMMAND",

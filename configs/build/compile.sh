@@ -49,11 +49,10 @@ verb_build() {
 	case $* in
 	"") build_all release ;;
 	--for-tests) build_all unoptimized ;;
-	--unoptimized)
-		build_all unoptimized
+	--unoptimized | --quick)
+		build_all "${1#--}"
 		publish src/GaleLb.Kube gale-kube quick
 		;;
-	--quick) build_all quick ;;
 	*) die 2 "build: unknown argument $*; --unoptimized, --for-tests and --quick are known" ;;
 	esac
 }

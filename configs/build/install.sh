@@ -115,8 +115,8 @@ install_validator() {
 # unpack DIRECTORY PACKAGE PATTERN : files of a package that is not installed, because it would start a server
 unpack() {
 	cd "$1" || return
-	apt-get download "$2"
-	dpkg-deb --fsys-tarfile "$2"_*.deb | tar -x --wildcards --transform 's,.*/,,' "$3"
+	apt-get download "$2" || return
+	dpkg-deb --fsys-tarfile "$2"_*.deb | tar -x --wildcards --transform 's,.*/,,' "$3" || return
 	rm "$2"_*.deb
 }
 
@@ -140,13 +140,13 @@ install_bird() {
 
 # The short case of the guides.
 install_redis() {
-	if [[ -d .build/bench/guide-redis ]] || ((EUID != 0)); then return; fi
+	if [[ -f .build/bench/guide-redis/packages ]] || ((EUID != 0)); then return; fi
 	step "Redis" deps-redis e2e/guides/run.sh redis --unpack
 }
 
 # Real servers behind the PROXY protocol.
 install_servers() {
-	if [[ -d .build/bench/servers ]] || ((EUID != 0)); then return; fi
+	if [[ -f .build/bench/servers/packages ]] || ((EUID != 0)); then return; fi
 	source bench/packages.sh
 	step "nginx, HAProxy and Postfix" deps-servers unpack_packages servers nginx haproxy postfix
 }

@@ -56,6 +56,7 @@ verb_e2e() {
 		e2e_hosts "${@:2}"
 		return
 	fi
+	(($# <= 1)) || die 2 "e2e: takes one FILTER; join several as '$1|$2'"
 	need_root e2e
 	build_all release
 	build_tests

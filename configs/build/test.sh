@@ -25,7 +25,7 @@ run_tests() {
 	fi
 	use_bpftool
 	start=$(clocks)
-	spawn "${runner[@]}" tests/run.py --counts "$counts" "$@" || die 1 "test: the run broke off"
+	spawn "${runner[@]}" tests/run.py --verb "$verb" --counts "$counts" "$@" || die 1 "test: the run broke off"
 	show "these tests" "$(time_since "$start")"
 	read -r good bad ignored <"$counts"
 	passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + ignored))
@@ -45,12 +45,12 @@ named_projects() {
 }
 
 verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
-	local names=() selected=() usual="$no_campaigns&Category!=Packages" filter="" programs=--for-tests options=()
+	local names=() selected=() filter="$no_campaigns&Category!=Packages" programs=--for-tests options=()
 	while (($#)); do
 		case $1 in
 		--filter)
 			[[ -n ${2:-} ]] || die 2 "test: --filter needs a part of a test's name, or an expression as for dotnet test --filter"
-			filter="($2)&$usual" options=(--partial) programs=--quick
+			filter="($2)&$no_campaigns" options=(--partial) programs=--quick
 			[[ $2 != *Category=* ]] || filter=$2 programs=--unoptimized
 			shift
 			;;
@@ -84,7 +84,7 @@ verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
 	else
 		build_tests "${selected[@]}"
 	fi
-	run_tests "${options[@]}" --filter "${filter:-$usual}" --first "e2e/GaleLb.E2E.Tests=./build.sh build $programs" "${selected[@]}"
+	run_tests "${options[@]}" --filter "$filter" --first "e2e/GaleLb.E2E.Tests=./build.sh build $programs" "${selected[@]}"
 	totals
 }
 

@@ -138,10 +138,10 @@ lose_node() { # NODE COMMAND WHAT : while requests go on; none that is begun aft
 	lost=$(now_ms)
 	within 10000 routable_is $((nodes - 1)) 1 2 3 || fail "$node is still in a ring 10 s after it was lost"
 	out=$(now_ms)
-	wait "$client"
+	wait "$client" || fail "the client has ended with status $?"
 	[[ $(count "$log" 0 $((lost - 500)) failed) == 0 ]] || fail "requests failed before anything was lost"
 	[[ $(count "$log" "$lost" 9e15 failed) == 0 && $(count "$log" "$lost" 9e15 ok) -gt 100 ]] ||
-		fail "$(count "$log" "$lost" 9e15 failed) new connections failed after $3"
+		fail "$(count "$log" "$lost" 9e15 failed) new connections failed after $3, and $(count "$log" "$lost" 9e15 ok) succeeded"
 	observed "$3: out of all rings after $((out - lost)) ms; $(count "$log" "$lost" 9e15 ok) new connections, 0 failed;" \
 		"$(count "$log" 0 "$lost" failed) open ones ended"
 }
@@ -166,7 +166,7 @@ kill_leader() {
 	client=$!
 	sleep 1
 	replace_leader 10000
-	wait "$client"
+	wait "$client" || fail "the client has ended with status $?"
 	awk -v killed="$killed" '$1 >= killed' "$log" >"$log.after"
 	table "$log.after"
 	for n in "${others[@]}"; do
@@ -200,7 +200,7 @@ begin_failover() {
 		start_replica "$n"
 	done
 	within 60000 all_held 1 && within 60000 routable_is $((nodes - 1)) 1 2 3 || fail "no replica holds $moving"
-	find_holder 1 2 3
+	within 20000 find_holder 1 2 3 || fail "no replica holds $moving"
 	observed "all replicas run with failover = \"arp\" and source_addresses; lb-$holder holds $moving"
 }
 
@@ -218,13 +218,13 @@ lose_machine() {
 	cut=$(now_ms)
 	within 20000 find_holder "${others[@]}" || fail "no other replica took $moving over"
 	observed "both cables of lb-$lost are unplugged: lb-$holder holds $moving after $(($(now_ms) - cut)) ms"
-	wait "${clients[@]}"
+	for n in "${clients[@]}"; do wait "$n" || fail "a client has ended with status $?"; done
 	set_machine "$lost" up
 	open=$(count "$log.open" 0 $((cut - 1000)) ok)
-	[[ $(count "$log.open" 0 9e15 failed) == 0 && $open -gt 50 ]] || fail "$(count "$log.open" 0 9e15 failed) of 100 open connections ended"
+	[[ $(count "$log.open" 0 9e15 failed) == 0 && $open -gt 50 ]] || fail "$(count "$log.open" 0 9e15 failed) of 100 open connections ended, and $open went on"
 	observed "all $open open connections went on"
 	[[ $(count "$log.new" "$cut" 9e15 failed) == 0 && $(count "$log.new" "$cut" 9e15 ok) -gt 100 ]] ||
-		fail "$(count "$log.new" "$cut" 9e15 failed) new connections failed"
+		fail "$(count "$log.new" "$cut" 9e15 failed) new connections failed, and $(count "$log.new" "$cut" 9e15 ok) succeeded"
 	observed "$(count "$log.new" "$cut" 9e15 ok) new connections since then, 0 failed"
 }
 

@@ -103,7 +103,7 @@ prefix=${GALE_GUIDES_PREFIX:-galeguides-}
 if ! $unpack; then trap 'e2e/topology.sh -p "$prefix" down' EXIT; fi
 trap 'exit 130' INT TERM
 for name in "${names[@]}"; do
-	usr=$(get "$name")
+	usr=$({ flock 9 && get "$name"; } 9<bench/packages.sh) # two tests can need the same packages at once
 	if $unpack; then continue; fi
 	if $import && [[ ! -f e2e/guides/others/$name.cfg ]]; then
 		echo "$name: skipped: it has no file of HAProxy"
