@@ -59,8 +59,10 @@ def report(bench, results, first, path=None):
     records, ratios = {}, {}
     for metric, contender in [(metric, contender) for metric in metrics for contender in contenders if (metric, contender) in samples]:
         key = metric, contender
-        if metric.endswith(RATES) and not statistics.median(by_round[key].values()):
-            raise SystemExit(f"bench {bench}: {contender} did no work in most rounds of \"{metric}\", so there is no figure")
+        # One short round can fall into a stall of the machine.
+        idle = list(by_round[key].values()).count(0)
+        if metric.endswith(RATES) and idle >= min(2, len(by_round[key])):
+            raise SystemExit(f"bench {bench}: {contender} did no work in {idle} rounds of \"{metric}\", so there is no figure")
         ratio = rounds.compare(by_round[key], by_round.get((metric, first), {}))
         if contender != first:
             ratios[key] = ratio

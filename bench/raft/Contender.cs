@@ -50,7 +50,8 @@ internal abstract class Contender(Site site, TimeSpan election) : IDisposable
     }
 
     /// <summary>Drops overwritten values, if the system does not do that by itself.</summary>
-    public virtual Task CompactAsync(int leader) => Task.CompletedTask;
+    /// <param name="shrinks">Whether to give the free space of the files back too.</param>
+    public virtual Task CompactAsync(int leader, bool shrinks) => Task.CompletedTask;
 
     /// <summary>
     /// Recreates the directories and starts all processes. Returns after one has become leader and a write was acknowledged.

@@ -17,6 +17,9 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
     private static readonly Marshaller<byte[]> Raw = new(bytes => bytes, bytes => bytes);
     private static readonly Method<byte[], byte[]> PutMethod = new(MethodType.Unary, "etcdserverpb.KV", "Put", Raw, Raw);
 
+    /// <summary>All writers share a connection, as those of one process do with etcd's own client.</summary>
+    private static readonly SocketsHttpHandler Connections = new() { UseProxy = false, EnableMultipleHttp2Connections = true };
+
     public override string Name => "etcd";
 
     protected override byte[] StatusRequest { get; } = HttpConnection.Request("POST", "/v3/maintenance/status", "", "{}");
@@ -37,18 +40,17 @@ internal sealed class Etcd(Site site, TimeSpan election) : Contender(site, elect
         }
 
         byte[] request = message.ToArray();
-        GrpcChannel channel = GrpcChannel.ForAddress(
-            $"http://{Endpoint(replica)}", new() { HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true });
+        GrpcChannel channel = GrpcChannel.ForAddress($"http://{Endpoint(replica)}", new() { HttpHandler = Connections });
         CallInvoker calls = channel.CreateCallInvoker();
         return Task.FromResult(new Writer(channel, async () => (await calls.AsyncUnaryCall(PutMethod, null, default, request)).Length > 0));
     }
 
-    public override async Task CompactAsync(int leader)
+    public override async Task CompactAsync(int leader, bool shrinks)
     {
         JsonElement status = await StatusAsync(leader) ?? throw new IOException($"{Name}: the leader does not answer.");
         string? revision = status.GetProperty("header").GetProperty("revision").GetString();
         await PostAsync(leader, "/v3/kv/compaction", $$"""{"revision":"{{revision}}","physical":true}""");
-        for (int replica = 1; replica <= Site.Replicas; replica++)
+        for (int replica = 1; shrinks && replica <= Site.Replicas; replica++)
             await PostAsync(replica, "/v3/maintenance/defragment", "{}");
     }
 

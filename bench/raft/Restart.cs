@@ -21,7 +21,7 @@ internal static class Restart
             while (await contender.AppliedAsync(leader) < entries)
             {
                 await Load.RunAsync(contender, leader, Clients, Slice);
-                await contender.CompactAsync(leader);
+                await contender.CompactAsync(leader, shrinks: true);
             }
         }
 

@@ -21,7 +21,7 @@ internal static class Writes
             }
 
             foreach (Contender contender in contenders.InTurn())
-                await contender.CompactAsync(await contender.SettleAsync());
+                await contender.CompactAsync(await contender.SettleAsync(), shrinks: round == rounds);
             if (anchor is not null)
             {
                 (double p50, double p99) = anchor.Measure(duration / 2);

@@ -16,7 +16,7 @@ def printed(metric, values):
 class ReportTests(unittest.TestCase):
     def test_a_contender_that_has_stopped_working_gets_no_figure(self):
         with self.assertRaisesRegex(SystemExit, "peer did no work"):
-            printed("1 stream, Gbit/s", [5, 0, 0])
+            printed("1 stream, Gbit/s", [5, 5, 5, 0, 0])
 
     def test_one_stalled_round_is_shown(self):
         self.assertIn("0 / 4 / 5", printed("1 stream, Gbit/s", [5, 0, 4]))
