@@ -1,3 +1,4 @@
+using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 
@@ -8,23 +9,22 @@ public sealed class LibraryLogTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("gale-");
 
-    /// <summary>A follower acknowledges an entry when it has appended it, and learns of the commit later.</summary>
+    /// <summary>Raft lets a follower remove entries only if they conflict with the leader's.</summary>
     [Fact]
-    public async Task Reopen_EntryWasAppendedButNotCommitted_HasLostIt()
+    public async Task Append_LateAndShorter_RemovesAnAcknowledgedEntry()
     {
-        await using (WriteAheadLog log = Open())
-        {
-            await log.CommitAsync(await log.AppendAsync(new EmptyLogEntry { Term = 1 }));
-            await log.FlushAsync();
-            (await log.AppendAsync(new EmptyLogEntry { Term = 1 })).Should().Be(2);
-        }
+        await using WriteAheadLog log = new(new WriteAheadLog.Options { Location = _directory.FullName }, IStateMachine.CreateNoOp());
+        EmptyLogEntry entry = new() { Term = 1 };
+        await ReceiveAsync(log, entry, entry);
+        log.LastEntryIndex.Should().Be(2);
 
-        await using WriteAheadLog reopened = Open();
+        await ReceiveAsync(log, entry);
 
-        reopened.LastEntryIndex.Should().Be(1);
+        log.LastEntryIndex.Should().Be(1);
     }
 
     public void Dispose() => _directory.Delete(recursive: true);
 
-    private WriteAheadLog Open() => new(new WriteAheadLog.Options { Location = _directory.FullName }, IStateMachine.CreateNoOp());
+    private static async Task ReceiveAsync(WriteAheadLog log, params EmptyLogEntry[] entries) =>
+        await log.AppendAsync(new LogEntryProducer<EmptyLogEntry>(entries), startIndex: 1, skipCommitted: true);
 }
