@@ -334,8 +334,8 @@ public sealed class ForwardingTests
         plane.Dispose();
         using KernelDataPlane next = Start(lab, lab.Options() with { DeadMan = TimeSpan.FromMilliseconds(1) }, Tables.TwoNodes());
         next.ConfirmControl();
+        Wait.Until(() => !next.TakesNewFlows, "the timeout has passed");
         lab.Connect(Lab.VipOne, 1).Should().OnlyContain(a => a == "ConnectionRefused");
-        next.TakesNewFlows.Should().BeFalse();
         next.ReadCounters().Reasons.Single(r => r.Reason == "drop_dead_man").Packets.Should().BePositive();
         next.Dispose();
 
