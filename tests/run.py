@@ -103,8 +103,9 @@ class Project:
 
     def execute(self, command: Sequence[str | pathlib.Path], log: pathlib.Path) -> int:
         with open(log, "wb") as output:
-            # Most tests run too briefly for code that is optimized by its profile.
-            environment = os.environ | {"GALE_TEST_REPORTS": str(REPORTS), "DOTNET_TieredPGO": "0"}
+            # Most tests run too briefly for code that is optimized by its profile. Threads that spin take time from other projects.
+            environment = os.environ | {
+                "GALE_TEST_REPORTS": str(REPORTS), "DOTNET_TieredPGO": "0", "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit": "0"}
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment, cwd=ROOT, start_new_session=True)
         pause_at = 0.0

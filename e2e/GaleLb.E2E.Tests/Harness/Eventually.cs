@@ -46,7 +46,7 @@ public static class Eventually
             }
 
             // The longer it takes, the more the tested processes need the processors.
-            await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(watch.Elapsed.TotalMilliseconds / 20, 20, 250)));
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(watch.Elapsed.TotalMilliseconds / 10, 50, 250)));
         }
     }
 }
