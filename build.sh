@@ -37,7 +37,7 @@ usage: ./build.sh VERB [arguments]
                                 --shuffle: in a random order, which GALE_SHUFFLE_SEED repeats
   coverage [NAME...] [COMMIT]   the conditions in src that no unit test takes both ways; with NAME, those of one project and its own
                                 tests; with COMMIT, only those changed since
-  mutants [NAME...] [--seed S] [--count N]
+  mutants [NAME...] [--since COMMIT] [--seed S] [--count N]
                                 plants a random sample of small faults, in the files whose path contains a NAME, and lists those that
                                 no unit test notices
   paused [NAME...]              the tests that need no root, while their processes are stopped for 3 s at random moments

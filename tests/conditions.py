@@ -15,9 +15,9 @@ import sys
 from collections.abc import Iterator
 from typing import NamedTuple
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+from changes import ROOT, Line, changed_lines, source_of
+
 RESULTS = ROOT / ".build/coverage"
-HUNK = re.compile(r"@@ -\S+ \+(\d+)(?:,(\d+))? @@")
 SETTINGS = """<RunSettings>
   <RunConfiguration><TestAdaptersPaths>{collector}</TestAdaptersPaths></RunConfiguration>
   <DataCollectionRunSettings><DataCollectors><DataCollector friendlyName="XPlat Code Coverage"><Configuration>
@@ -31,40 +31,12 @@ SETTINGS = """<RunSettings>
 """
 
 
-class Line(NamedTuple):
-    file: str
-    number: int
-
-
 class Condition(NamedTuple):
     """A jump in the compiled code. Each operand of && and || has its own."""
 
     line: Line
     method: str
     offset: int
-
-
-def git(*arguments: str) -> str:
-    return subprocess.run(["git", "-c", f"safe.directory={ROOT}", *arguments], cwd=ROOT, check=True, capture_output=True, text=True).stdout
-
-
-def changed_lines(commit: str) -> set[Line]:
-    """Returns the lines of src that are new or changed since a commit, also those that are not committed."""
-    lines: set[Line] = set()
-    file = ""
-    for text in git("diff", "--unified=0", "--no-prefix", "--no-color", "--no-ext-diff", commit, "--", "src/*.cs").splitlines():
-        if text.startswith("+++ "):
-            file = text.removeprefix("+++ ")
-        elif hunk := HUNK.match(text):
-            first, count = int(hunk[1]), int(hunk[2] or 1)
-            lines.update(Line(file, number) for number in range(first, first + count))
-    for file in git("ls-files", "--others", "--exclude-standard", "src/*.cs").splitlines():
-        lines.update(Line(file, number + 1) for number in range(len(source_of(file))))
-    return lines
-
-
-def source_of(file: str) -> list[str]:
-    return (ROOT / file).read_text().split("\n")
 
 
 def assembly_of(project: pathlib.Path) -> str:

@@ -20,7 +20,8 @@ import threading
 import time
 from typing import NamedTuple, NoReturn
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+from changes import ROOT, changed_lines, git
+
 TREE = ROOT / ".build/mutants/tree"
 RESULTS = ROOT / ".build/mutants/results"
 PLANTER = ROOT / "tests/GaleLb.Mutants/bin/Release/net10.0/GaleLb.Mutants.dll"
@@ -51,8 +52,7 @@ class Run(NamedTuple):
 
 def copy_sources() -> list[str]:
     """Returns the files of the repository. The copy keeps what it has built, so that the next build is shorter."""
-    command = ["git", "-c", f"safe.directory={ROOT}", "ls-files", "--cached", "--others", "--exclude-standard"]
-    files = sorted(file for file in subprocess.check_output(command, cwd=ROOT, text=True).splitlines() if (ROOT / file).is_file())
+    files = sorted(file for file in git("ls-files", "--cached", "--others", "--exclude-standard").splitlines() if (ROOT / file).is_file())
     for path in TREE.rglob("*.cs"):
         if "obj" not in path.relative_to(TREE).parts and not (ROOT / path.relative_to(TREE)).exists():
             path.unlink()
@@ -152,9 +152,21 @@ def judge(mutant: Mutant, runs: list[Run], test_filter: str) -> str:
     return "survived" if reaching else "never decides"
 
 
+def with_changed_lines(files: list[str], commit: str) -> list[str]:
+    """Returns the files that have changed, each as FILE:LINE:LINE..."""
+    suffixes: dict[str, str] = collections.defaultdict(str)
+    try:
+        for line in changed_lines(commit):
+            suffixes[line.file] += f":{line.number}"
+    except subprocess.CalledProcessError as error:
+        fail(f"--since {commit}: expected a commit; git says: {error.stderr.strip()}")
+    return [file + suffixes[file] for file in files if file in suffixes]
+
+
 def read_options() -> argparse.Namespace:
     usage = argparse.ArgumentParser(prog="./build.sh mutants", description=__doc__)
     usage.add_argument("names", nargs="*", metavar="NAME", help="only files whose path contains this, such as Kube or State/Rules")
+    usage.add_argument("--since", metavar="COMMIT", help="only lines that have changed since this commit")
     usage.add_argument("--seed", type=int, default=random.randrange(1_000_000), metavar="S", help="by default a random one")
     usage.add_argument("--count", type=int, default=30, metavar="N", help="the number of mutants; 30 by default")
     usage.add_argument("--filter", required=True, help=argparse.SUPPRESS)
@@ -173,13 +185,15 @@ def main() -> None:
     RESULTS.mkdir(parents=True)
     sources = [file for file in copy_sources() if file.startswith("src/") and file.endswith(".cs") and not file.startswith(WITHOUT_MUTANTS)]
     files = [file for file in sources if any(name.lower() in file.lower() for name in options.names or [""])]
+    if options.since:
+        files = with_changed_lines(files, options.since)
     try:
         planted = subprocess.check_output(["dotnet", PLANTER, str(options.seed), str(options.count), *files], cwd=TREE, text=True)
     except subprocess.CalledProcessError as error:
         fail(f"planting has ended with status {error.returncode}")
     mutants = [Mutant(**json.loads(line)) for line in planted.splitlines()]
     if not mutants:
-        sys.exit(f"mutants: no path of a file with conditions contains {' or '.join(options.names)}; {WITHOUT_MUTANTS[0]} is left out")
+        fail(f"the chosen files and lines have no condition; {WITHOUT_MUTANTS[0]} is left out")
 
     print(f"{len(mutants)} mutants of seed {options.seed}; building all tests that can notice them takes minutes", flush=True)
     projects = build(mutants)

@@ -1,5 +1,5 @@
 // Plants a random sample of mutants in files, and prints each as a line of JSON. tests/mutants.py calls it in a copy of the repository.
-// Arguments: SEED COUNT FILE...
+// Arguments: SEED COUNT FILE[:LINE...]...
 using System.Globalization;
 using System.Text.Json;
 using GaleLb.Mutants;
@@ -7,7 +7,7 @@ using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.Text;
 
 Random random = new(int.Parse(args[0], CultureInfo.InvariantCulture));
-Site[] sites = [.. args[2..].SelectMany(file => Site.Find(CSharpSyntaxTree.ParseText(File.ReadAllText(file), path: file)))];
+Site[] sites = [.. args[2..].Select(argument => argument.Split(':')).SelectMany(parts => Find(parts[0], parts[1..]))];
 random.Shuffle(sites);
 (Site Site, int Number)[] mutants = [.. sites.Take(int.Parse(args[1], CultureInfo.InvariantCulture)).Select((site, i) => (site, i + 1))];
 
@@ -26,3 +26,6 @@ foreach ((Site site, int number) in mutants)
     string condition = string.Join(' ', site.Condition.ToString().Split('\n', StringSplitOptions.TrimEntries));
     Console.WriteLine(JsonSerializer.Serialize(new { number, file = site.File, line = site.Line, condition, value = site.Value }));
 }
+
+static IEnumerable<Site> Find(string file, string[] lines) => Site.Find(CSharpSyntaxTree.ParseText(File.ReadAllText(file), path: file))
+    .Where(site => lines.Length == 0 || lines.Contains(site.Line.ToString(CultureInfo.InvariantCulture), StringComparer.Ordinal));

@@ -41,7 +41,7 @@ internal sealed record Site(ExpressionSyntax Condition, bool Value)
     private static bool AssignsSometimes(ExpressionSyntax condition)
     {
         SyntaxNode[] parts = [.. condition.DescendantNodesAndSelf(node => node is not LambdaExpressionSyntax)];
-        bool hasPatternVariable = parts.Any(part => part is SingleVariableDesignationSyntax { Parent: PatternSyntax });
+        bool hasPatternVariable = parts.Any(part => part is VariableDesignationSyntax { Parent: PatternSyntax });
         bool hasOutArgument = parts.OfType<ArgumentSyntax>().Any(argument => argument.RefKindKeyword.IsKind(SyntaxKind.OutKeyword));
         bool isCall = condition is InvocationExpressionSyntax or PrefixUnaryExpressionSyntax { Operand: InvocationExpressionSyntax };
         return hasPatternVariable || (hasOutArgument && !isCall);
