@@ -1,3 +1,4 @@
+using GaleLb.State.Commands;
 using GaleLb.State.Health;
 
 namespace GaleLb.State.Tests.Health;
@@ -67,6 +68,32 @@ public sealed class KeptVerdictsTests
     [InlineData("standby passed", false)]
     public void Combine_Promotion_NeedsHalfOfTheReplicas(string votes, bool counts) =>
         Combine(votes).WrongRoleAt.HasValue.Should().Be(counts);
+
+    [Fact]
+    public void Observe_AllNodesRefuseTheLoginFromTheStart_AllStay()
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+
+        simulation["n1"].Logins = simulation["n2"].Logins = [new("web", LoginOutcome.Refused) { BlockedAt = -60 * Second }];
+
+        simulation.Run(10).Ring("web").Should().Equal("n1", "n2");
+    }
+
+    [Theory]
+    [InlineData(false, "n2")]
+    [InlineData(true, "n1")]
+    public void Observe_AnotherNodePassesAfterARefusal_ReplacesItUnlessItIsDrained(bool isDrained, string ring)
+    {
+        HealthSimulation simulation = new HealthSimulation().AddRoutable(2);
+        simulation["n2"].Logins = [Read("passed")!];
+        simulation.Run(2);
+        if (isDrained)
+            simulation.Apply(new DrainNode("n2", Force: false));
+
+        simulation.Run(1)["n1"].Logins = [new("web", LoginOutcome.Refused) { BlockedAt = -60 * Second }];
+
+        simulation.Run(5).Ring("web").Should().Equal(ring);
+    }
 
     [Fact]
     public void Observe_AllReplicasWereRestartedBesideAFullServer_ItStays()

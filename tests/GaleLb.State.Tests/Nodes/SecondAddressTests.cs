@@ -224,6 +224,22 @@ public sealed class SecondAddressTests
     }
 
     [Fact]
+    public void Apply_OtherKeyOfTheNodeChanges_ItsSecondAddressStaysInUse()
+    {
+        ApplyFile(Dual with { Weight = 50 });
+
+        _cluster.State.Services["web"].UsesSecondOf(_cluster.Node("a")).Should().BeTrue();
+    }
+
+    [Fact]
+    public void Guard_ServiceGivesUpThatIpVersion_NeedsNoForce()
+    {
+        ClusterSettings file = _cluster.State.Baseline with { Services = [Cluster.Service("web", 8080, "192.0.2.50")] };
+
+        _cluster.Apply(new ApplySettings(file, [], Prune: false, Force: false)).IsOk.Should().BeTrue();
+    }
+
+    [Fact]
     public void Apply_RenamedServiceGetsTheNode_AwaitsItsCheckAtTheSecondAddress()
     {
         ClusterSettings file = _cluster.State.Baseline;

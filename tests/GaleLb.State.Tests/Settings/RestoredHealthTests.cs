@@ -1,5 +1,7 @@
 using GaleLb.State.Commands;
+using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 using static GaleLb.State.Tests.Settings.EditedCluster;
 
 namespace GaleLb.State.Tests.Settings;
@@ -57,6 +59,19 @@ public sealed class RestoredHealthTests
         edited.State.Services["db"].Chosen.Should().Be("b");
         edited.State.Lingering.Select(place => place.Name).Should().Equal("later");
         edited.Ending().Should().Equal(["db b"], "a takes over after its check");
+    }
+
+    [Fact]
+    public void Restore_ServiceWithoutACheck_WaitsForNone()
+    {
+        ServiceDefinition service = Db with { Protocol = Protocol.Udp, Failback = true, Nodes = List("a", "b") };
+        EditedCluster edited = new([service]);
+        RestoreState restore = RestoreState.Of(edited.State, force: true);
+        edited.Do(new ReplaceService(service with { Nodes = List("b") }));
+
+        edited.Do(restore);
+
+        edited.State.Services["db"].Chosen.Should().Be("a");
     }
 
     [Fact]
