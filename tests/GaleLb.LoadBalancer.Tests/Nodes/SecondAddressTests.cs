@@ -6,6 +6,7 @@ using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
+using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Tests.Nodes;
 
@@ -105,6 +106,62 @@ public sealed class SecondAddressTests : IAsyncDisposable
     }
 
     [Theory]
+    [InlineData("passes", "drains", true)]
+    [InlineData("passes", "full", true)]
+    [InlineData("passes", "refuses", false)]
+    [InlineData("refuses", "refuses", true)]
+    [InlineData("refuses", "silent", false)]
+    public async Task Checks_ResultAtTheSecondAddress_FailsItOnlyIfTheFirstIsBetter(string first, string second, bool serves)
+    {
+        await CheckAsync(new() { Type = CheckType.Http, Port = 81, DrainStatus = 503, RefusalGraceMs = 60_000 });
+
+        Side.Checker.Probe = (to, _) => Task.FromResult((to.EndPoint.Port, to.EndPoint.Address.Equals(Six) ? second : first) switch
+        {
+            (81, "drains") => ControlledGroup.NoPod,
+            (81, "full") => new CheckResult(CheckOutcome.Failed, "full") { Login = State.Health.LoginOutcome.Full },
+            (81, "refuses") or (8080, _) => ControlledGroup.Refused,
+            (81, "silent") => ControlledGroup.NoAnswer,
+            _ => CheckResult.Passed,
+        });
+        await _group.RunAsync(15);
+
+        Side.Node("a").SecondNotServing.Contains("web").Should().Be(!serves);
+    }
+
+    [Fact]
+    public async Task Checks_NewPortIsClosedAtTheSecondAddress_KeepsItsClientsAway()
+    {
+        await CheckAsync(new() { Port = 81 });
+        Side.Checker.Probe = (target, _) =>
+            Task.FromResult(target.EndPoint.Equals(new IPEndPoint(Six, 82)) ? ControlledGroup.Refused : CheckResult.Passed);
+
+        Side.Apply(new ReplaceService(Side.State.Services["web"].Definition with { HealthCheck = new() { Port = 82 } }));
+        await _group.RunAsync(15);
+
+        Side.Node("a").SecondNotServing.Should().Equal("web");
+    }
+
+    [Fact]
+    public async Task Checks_AtTheSecondAddress_NeitherPileUpNorRunForOtherServices()
+    {
+        Side.Apply(new AddService(new("udp", [OfService], 53, Protocol.Udp, ForwardingMode.L4, HashPolicy.FiveTuple, 53)));
+        Side.Apply(new AddService(new("four", [HolderSide.Vip], 54, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 54)));
+        await CheckAsync(new() { TimeoutMs = 60_000 });
+        List<IPEndPoint> targets = [];
+        Side.Checker.Probe = (target, _) =>
+        {
+            targets.Add(target.EndPoint);
+            return target.EndPoint.Equals(new IPEndPoint(Six, 80))
+                ? new TaskCompletionSource<CheckResult>().Task
+                : Task.FromResult(CheckResult.Passed);
+        };
+
+        await _group.RunAsync(10);
+
+        targets.Where(target => target.Address.Equals(Six) && target.Port != 8080).Should().Equal(new IPEndPoint(Six, 80));
+    }
+
+    [Theory]
     [InlineData(true, true, true)]
     [InlineData(true, false, false)]
     [InlineData(false, true, false)]
@@ -118,6 +175,15 @@ public sealed class SecondAddressTests : IAsyncDisposable
         await ClaimAsync(isAutomatic: true);
 
         (Side.Node("n").SecondPlace is not null).Should().Be(hasIt);
+    }
+
+    /// <summary>Gives web this check, and lets the node a pass it at both addresses.</summary>
+    private async Task CheckAsync(ServiceCheck check)
+    {
+        Side.Apply(new ReplaceService(Side.State.Services["web"].Definition with { HealthCheck = check }));
+        Side.Apply(new DefineNode(new NodeDefinition("a", IPAddress.Parse("10.98.2.11"), 0, 100, []) { SecondAddress = Six }));
+        await _group.RunAsync(10);
+        Side.Node("a").SecondNotServing.Should().BeEmpty();
     }
 
     /// <summary>Sends a heartbeat on a new stream, and returns the reason in the answer.</summary>

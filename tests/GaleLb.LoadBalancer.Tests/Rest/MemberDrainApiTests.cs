@@ -1,3 +1,5 @@
+using System.Net;
+using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Tests.Addresses;
 using GaleLb.LoadBalancer.Tests.Support;
@@ -19,13 +21,7 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
 
     private ApiHarness _api = null!;
 
-    public async Task InitializeAsync()
-    {
-        _api = await ApiHarness.StartAsync();
-        _api.Replica.Membership = _api.Replica.Membership.With(new Member(Two, "127.0.0.2:9090", MemberRole.Voter));
-        _api.Replica.Apply(new RaiseStateVersion(StateVersions.MemberDrains));
-        Report(Good);
-    }
+    public Task InitializeAsync() => StartAsync(AddressFailover.None);
 
     public Task DisposeAsync() => _api.DisposeAsync().AsTask();
 
@@ -90,12 +86,118 @@ public sealed class MemberDrainApiTests : IAsyncLifetime
         _api.State.DrainedMembers.Should().BeEmpty();
     }
 
+    [Theory]
+    [InlineData(AddressFailover.None, false, true, "")]
+    [InlineData(AddressFailover.Arp, true, true, ", and hand over 192.0.2.1")]
+    [InlineData(AddressFailover.Arp, false, true, ", and hand over 192.0.2.1; open L4 connections would end*")]
+    [InlineData(AddressFailover.Bgp, true, true, ", and withdraw its routes")]
+    [InlineData(AddressFailover.Bgp, true, false, ", and withdraw its routes once another replica is ready")]
+    public async Task DryRun_OfADrain_SaysWhatMovesAndWhatEnds(AddressFailover failover, bool hasSource, bool hasOther, string effect)
+    {
+        await HoldAsync(failover, hasSource ? SoleReplica.Id : null);
+        Report(hasOther ? Good : ReplicaFitness.Unknown);
+
+        (await _api.SendAsync("POST", $"{Own}/drain?dry_run=true&force=true")).Being(200)["detail"]
+            .Should().Match($"* would report that it is not ready{effect}");
+    }
+
+    [Fact]
+    public async Task DryRun_NoServiceAtTheReplicasOwnAddress_HandsOverTheSourceAddressToo()
+    {
+        await HoldAsync(AddressFailover.Arp, SoleReplica.Id);
+        (await _api.SendAsync("DELETE", "services/default")).Being(200);
+
+        (await _api.SendAsync("POST", $"{Own}/drain?dry_run=true"))["detail"].Should().EndWith("hand over 10.98.2.51, 192.0.2.1");
+    }
+
+    [Theory]
+    [InlineData(AddressFailover.None, null)]
+    [InlineData(AddressFailover.Arp, "still holds 192.0.2.1")]
+    [InlineData(AddressFailover.Bgp, "still announces its routes")]
+    public async Task Wait_ClientsStillArriveAfterADrain_NamesTheReplicaAsMissing(AddressFailover failover, string? rest)
+    {
+        await HoldAsync(failover, source: null);
+
+        ApiAnswer answer = await WaitAsync("drain");
+
+        answer["detail"].Should().Be(rest is null ? null : $"{SoleReplica.Address} {rest}");
+        answer["missing"]!.Contains(SoleReplica.Address, StringComparison.Ordinal).Should().Be(rest is not null);
+    }
+
+    [Theory]
+    [InlineData(true, true, false)]
+    [InlineData(false, true, true)]
+    [InlineData(true, false, true)]
+    public async Task Wait_AfterAnUndrain_NeedsReadinessAndTheSourceAddress(bool isReady, bool hasSource, bool isMissing)
+    {
+        await HoldAsync(AddressFailover.Bgp, hasSource ? SoleReplica.Id : Two);
+        (await _api.SendAsync("POST", $"{Own}/drain")).Being(200);
+        _api.Fitness = _api.Fitness with { Own = Good with { TakesAddresses = isReady } };
+
+        (await WaitAsync("undrain"))["detail"]
+            .Should().Be(isMissing ? $"{SoleReplica.Address} is not ready for clients yet" : null);
+    }
+
+    [Fact]
+    public async Task Ready_OfADrainedReplica_NamesTheDrain()
+    {
+        (await _api.SendAsync("POST", $"{Own}/drain")).Being(200);
+        _api.Readiness.CaughtUp(LogIndex.Zero);
+        _api.Tables.Release();
+        _api.Tables.Reconcile();
+
+        using HttpResponseMessage answer = await _api.SendRawAsync("GET", "/readyz");
+
+        answer.StatusCode.Should().Be(HttpStatusCode.ServiceUnavailable);
+        (await answer.Content.ReadAsStringAsync()).Should().Contain("drained");
+    }
+
     [Fact]
     public async Task Drain_EarlierStateVersion_IsRefused()
     {
         await using ApiHarness old = await ApiHarness.StartAsync();
 
         (await old.SendAsync("POST", $"{Own}/drain?force=true")).Being(409)["detail"].Should().Contain("later state version");
+    }
+
+    private async Task StartAsync(AddressFailover failover)
+    {
+        _api = await ApiHarness.StartAsync(new ReplicaSetup(Failover: failover));
+        _api.Replica.Membership = _api.Replica.Membership.With(new Member(Two, "127.0.0.2:9090", MemberRole.Voter));
+        _api.Replica.Apply(new RaiseStateVersion(StateVersions.MemberDrains));
+        Report(Good);
+    }
+
+    /// <summary>Starts again, as the holder of 192.0.2.1.</summary>
+    /// <param name="source">The holder of this replica's source address, 10.98.2.51; null if it has none.</param>
+    private async Task HoldAsync(AddressFailover failover, MemberId? source)
+    {
+        await DisposeAsync();
+        await StartAsync(failover);
+        IPAddress service = IPAddress.Parse("192.0.2.1"), own = IPAddress.Parse("10.98.2.51");
+        _api.Replica.Apply(new AddService(new("web", [service], 81, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 81)));
+        Assign(service, SoleReplica.Id);
+        if (source is { } holder)
+        {
+            _api.Replica.Apply(new SetSourceAddresses(SoleReplica.Id, [own]));
+            Assign(own, holder);
+        }
+
+        void Assign(IPAddress address, MemberId to)
+        {
+            LogIndex epoch = _api.State.Addresses.Values.FirstOrDefault(held => held.Address.Equals(address))?.Epoch ?? LogIndex.Zero;
+            _api.Replica.Apply(new AssignAddress(address, epoch, to, AssignmentReason.First, _api.Replica.Status.Term))
+                .IsOk.Should().BeTrue();
+        }
+    }
+
+    /// <summary>Sends a request that waits, and lets its time run out if it does.</summary>
+    private async Task<ApiAnswer> WaitAsync(string verb)
+    {
+        Task<ApiAnswer> answer = _api.SendAsync("POST", $"{Own}/{verb}?wait=applied&timeout=1s");
+        if (await Task.WhenAny(answer, _api.Time.UntilDueAsync(FailoverTime.Default.Interval)) != answer)
+            _api.Time.Advance(TimeSpan.FromSeconds(1));
+        return await answer;
     }
 
     private void Report(ReplicaFitness other) => _api.Fitness = new(SoleReplica.Id, Good, FitnessView.Empty.Others.Add(Two, other));

@@ -76,6 +76,20 @@ public sealed class PendingChangeApiTests : IAsyncLifetime
         (await old.SendAsync("PUT", "config?require_checks=true", FileWith(80))).Being(409)["title"].Should().Be("Not yet");
     }
 
+    [Theory]
+    [InlineData("config", "groups/team")]
+    [InlineData("groups/team", "config")]
+    public async Task Put_ForcedByAnotherOwner_LeavesTheChangePending(string path, string other)
+    {
+        await HoldAsync(path);
+        using StringContent file = new("[[services]]\nname = 'db'\nport = 90\n", new MediaTypeHeaderValue("application/toml"));
+
+        using HttpResponseMessage answer = await _api.SendRawAsync("PUT", $"/api/v1/{other}?force=true", file);
+
+        answer.IsSuccessStatusCode.Should().BeTrue();
+        Web.IsHeld.Should().BeTrue();
+    }
+
     [Fact]
     public async Task Put_OneServiceOrNode_NamesItsPendingChange()
     {

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using GaleLb.Checks;
+using GaleLb.Configuration.Options;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Flows;
 using GaleLb.LoadBalancer.Access;
@@ -70,8 +71,10 @@ internal sealed class ApiHarness : IAsyncDisposable
         };
         Recovery = setup.DataDirectory is { } directory ? new Recovery(directory, identity, Time) : null;
         PeerNetwork network = new(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
+        LoadBalancerOptions file = SampleOptions.Of();
+        file = file with { PublicInterface = file.PublicInterface with { Failover = setup.Failover } };
         _cluster = new ClusterModule(
-            identity, new FileSettings(SampleOptions.Of()), Machine, Replica, network, _plane, Time, NullLoggerFactory.Instance)
+            identity, new FileSettings(file), Machine, Replica, network, _plane, Time, NullLoggerFactory.Instance)
         {
             Applied = new AppliedWait(
                 () => Replica.Membership, member => member.Id == SoleReplica.Id ? Machine.AppliedIndex : network.KernelIndexOf(member.Id),
@@ -296,7 +299,8 @@ internal sealed class ApiHarness : IAsyncDisposable
 
 /// <summary>The kind of replica behind an <see cref="ApiHarness"/>.</summary>
 internal sealed record ReplicaSetup(
-    bool IsBootstrapped = true, bool IsWitness = false, bool RoutesAddresses = false, string? DataDirectory = null);
+    bool IsBootstrapped = true, bool IsWitness = false, bool RoutesAddresses = false, string? DataDirectory = null,
+    AddressFailover Failover = AddressFailover.None);
 
 /// <summary>An answer of the API. <paramref name="Json"/> is always an object.</summary>
 internal sealed record ApiAnswer(int Status, string? ETag, TimeSpan? RetryAfter, JsonElement Json)

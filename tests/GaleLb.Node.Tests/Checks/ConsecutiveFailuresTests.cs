@@ -84,6 +84,18 @@ public sealed class ConsecutiveFailuresTests
     }
 
     [Fact]
+    public void Count_CheckStillRuns_KeepsADrainOrAFailure()
+    {
+        ConsecutiveFailures failures = new(1, _log.Add);
+        ServiceReport running = ServiceReport.Serving with { Awaited = ["web"], Unfinished = ["web"] };
+
+        failures.Count(new(ServingStatus.Serving, ["web"], "503") { Draining = ["web"] }, ["web"]);
+        failures.Count(running, ["web"]).Draining.Should().Equal("web");
+        failures.Count(Failed, ["web"]);
+        failures.Count(running, ["web"]).Status.Should().Be(ServingStatus.NotServing);
+    }
+
+    [Fact]
     public void Count_FirstFailureAfterADrainHasEnded_IsNotReported()
     {
         ConsecutiveFailures failures = new(3, _log.Add);

@@ -42,6 +42,29 @@ public sealed class SecondAddressCheckTests
         (await Create($"{First} fd00::1", listeners).RunAsync(Config("udp", 53, "fd00::50"), First, default))!
             .NotServing.Should().HaveCount(failing);
 
+    [Theory]
+    [InlineData("fd00::2", true)]
+    [InlineData("fd00::3", false)]
+    public async Task RunAsync_NamedAddress_IsReportedOnlyIfTheHostHasIt(string address, bool isReported)
+    {
+        IPAddress named = IPAddress.Parse(address);
+        SecondAddressCheck check = Create($"{First} fd00::1 fd00::2", "[::]:53", named);
+
+        check.IsWanted(Config("udp", 53, ""), First).Should().BeTrue();
+        ((await check.RunAsync(Config("udp", 53, ""), First, default))?.Address).Should().Be(isReported ? named : null);
+    }
+
+    [Theory]
+    [InlineData("0.0.0.0:101 [::]:99", 1)]
+    [InlineData("[::]:101", 0)]
+    public async Task RunAsync_RangeOfTcpPorts_GoesByTheSocketsInIt(string listeners, int failing)
+    {
+        GetConfigResponse config = Config("tcp", 100, "fd00::50");
+        config.Services[0].LastPort = 82;
+
+        (await Create($"{First} ::1", listeners).RunAsync(config, First, default))!.NotServing.Should().HaveCount(failing);
+    }
+
     [Fact]
     public async Task RunAsync_TcpServerStartsAndStops_FailsAtOnceAndThenAfterFall()
     {
@@ -59,10 +82,10 @@ public sealed class SecondAddressCheckTests
         async Task<bool> FailsAsync() => !(await check.RunAsync(config, IPAddress.IPv6Loopback, default))!.NotServing.IsEmpty;
     }
 
-    private static SecondAddressCheck Create(string addresses, string listeners = "")
+    private static SecondAddressCheck Create(string addresses, string listeners = "", IPAddress? named = null)
     {
         NodeOptions options = TestOptions.Create(fall: 2);
-        return new(options with { Node = options.Node with { FindsSecondIp = true } }, new ManualTime(), _ => { })
+        return new(options with { Node = options.Node with { FindsSecondIp = true, SecondIp = named } }, new ManualTime(), _ => { })
         {
             ReadAddresses = () => Host(addresses),
             ReadListeners = _ => listeners.Split(' ').Select(text => IPEndPoint.Parse(text)),
