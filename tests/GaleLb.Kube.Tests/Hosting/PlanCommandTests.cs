@@ -125,6 +125,37 @@ public sealed class PlanCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task RunAsync_AddressOfAFormerBalancer_WouldBeTakenOver()
+    {
+        _cluster.Add("web").Status.LoadBalancer.Ingress = [new("203.0.113.77", "VIP")];
+
+        (await RunAsync()).Should().StartWith("default/web: would be taken over\n  gets 203.0.113.77 ");
+    }
+
+    [Fact]
+    public async Task RunAsync_ProxyProtocolIsAdded_NamesTheChange()
+    {
+        _cluster.Add("web");
+        _balancer.Replace(_cluster.Plan().Group);
+
+        _cluster.Annotate("web", "proxy-protocol=true");
+
+        (await RunAsync()).Should().Contain("PROXY protocol: off -> on");
+    }
+
+    [Fact]
+    public async Task RunAsync_ChangeToL2AwaitsTheStatus_AnnouncesNoLossOfNodes()
+    {
+        _cluster.Add("web");
+        _balancer.Replace(_cluster.Plan().Group);
+        _cluster.Publish("web", "203.0.113.1");
+
+        _cluster.Annotate("web", "forwarding=l2");
+
+        (await RunAsync()).Should().Contain("forwarding: L4 -> L2").And.NotContain("  nodes:");
+    }
+
+    [Fact]
     public async Task ReadClusterAsync_ListIsRefused_DoesNotWaitForTheOthers()
     {
         await using ScriptedApiServer server = await ScriptedApiServer.StartAsync();

@@ -120,6 +120,37 @@ public sealed class ForwardingChoiceTests : IDisposable
         (cluster.Plan("web").WantsVip, cluster.Plan("web").Verdict.Reason).Should().Be((isL2, Reason.Served));
     }
 
+    [Fact]
+    public async Task Round_ServiceThatKeepsL4LosesItsNodePorts_ReturnsToL2()
+    {
+        Cluster.Add("web", Local);
+        await WithPodsAsync("far");
+
+        Cluster.Put(Cluster["web"] with { Spec = Cluster["web"].Spec with { Ports = [TestCluster.Port(80) with { NodePort = 0 }] } });
+
+        (await WithPodsAsync("w1")).Should().Be("l2 Served");
+    }
+
+    [Fact]
+    public async Task Round_OwnerAsksForL2AfterAFallbackOfAnEarlierRelease_GetsIt()
+    {
+        Cluster.Add("web", Local);
+        await WithPodsAsync("far");
+        (Said.Reason, Said.Message) = ("NoNodes", "an earlier text");
+
+        (await AnnotateAsync("l2")).Should().Be("l2 Served");
+    }
+
+    [Fact]
+    public async Task Round_WrongAnnotationAndNoNodePorts_ServesWithL2()
+    {
+        Cluster.Add("web", Local, "forwarding=l4");
+        await WithPodsAsync("w1");
+        Cluster["web"].Spec.Ports[0].NodePort = 0;
+
+        (await AnnotateAsync("dsr")).Should().Be("l2 InvalidAnnotation");
+    }
+
     [Theory]
     [InlineData("l2")]
     [InlineData("l4")]

@@ -90,6 +90,44 @@ public sealed class AddressRecoveryTests : IDisposable
         _test.Writes.Should().NotContainMatch("status *");
     }
 
+    [Fact]
+    public async Task Write_FormerAddressIsWithAnotherBalancer_Stays()
+    {
+        _test.Add("a", 80);
+        await _test.SettleAsync();
+        await RenumberAsync(2, ("a", []));
+        Cluster.Add("foreign", spec => spec.LoadBalancerClass = "other");
+        _test.SetStatus("foreign", $"{Net}1");
+
+        (await _test.SettleAsync()).Should().Be("a 2 Served, foreign (1)");
+    }
+
+    [Fact]
+    public async Task Write_FormerPartnerHasTakenItsPort_Stays()
+    {
+        _test.Add("a", 80, Shared);
+        _test.Add("b", 81, Shared);
+        await _test.SettleAsync();
+        await RenumberAsync(2, ("b", [Shared]));
+        Cluster["a"].Spec.Ports = [TestCluster.Port(81)];
+        Cluster.SetPods("a", "w1");
+
+        (await _test.SettleAsync()).Should().Be("a 1 Served, b 2 Served");
+    }
+
+    [Fact]
+    public async Task Write_DisplacedServiceAsksForAnotherPool_GoesThereAtOnce()
+    {
+        _test.Add("a", 80);
+        await _test.SettleAsync();
+        await RenumberAsync(2, ("a", ["pool=other"]));
+        _test.Writes.Clear();
+
+        (await _test.SettleAsync()).Should().Be("a 21 Served");
+
+        _test.Writes.Should().NotContainMatch($"status a * {Net}1 *");
+    }
+
     [Theory]
     [InlineData("forwarding=dsr", "InvalidAnnotation")]
     [InlineData($"addresses={Net}99", "AddressUnavailable")]

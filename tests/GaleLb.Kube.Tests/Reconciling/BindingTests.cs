@@ -160,6 +160,52 @@ public sealed class BindingTests : IDisposable
     }
 
     [Theory]
+    [InlineData("0b1c2d3e-4f50-6172-8394-a5b6c7d8e9f0", true)]
+    [InlineData("a\r\nHeader: b", false)]
+    public async Task Round_UidOfTheCluster_IsItsIdentityUnlessItIsOdd(string uid, bool isUsed)
+    {
+        SetUid(uid);
+        _test.Balancer.Upgrade();
+
+        await _test.ServeAsync();
+
+        _test.Balancer.Controller.Should().Be($"{(isUsed ? uid : "unknown")}:galelb.io/lb");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Round_NamesakeOfAClaimHasAnotherAddress_TakesNothingOver(bool hasClass)
+    {
+        await ServeAsync();
+        _test.Balancer.Replace(new([], []));
+        SetUid("second");
+        Cluster.Publish("web", "203.0.113.99");
+        if (hasClass)
+            Cluster["web"].Status.Conditions = [];
+        else
+            Cluster["web"].Spec.LoadBalancerClass = "other";
+        _test.Restart();
+
+        await _test.RunAsync(60);
+
+        _test.Balancer.Controller.Should().Be(First);
+    }
+
+    [Fact]
+    public async Task Round_RefusalCannotBeWritten_IsLoggedOnceAndWrittenLater()
+    {
+        (_test.Balancer.KnowsToken, _test.Kubernetes.Fails) = (false, "patch");
+        Cluster.Add("new");
+        await _test.RunAsync(60);
+
+        _test.Kubernetes.Fails = null;
+
+        (await _test.RunAsync(20)).Should().Equal("status new Rejected", "warning new Rejected");
+        _test.Log.Should().ContainSingle(line => line.Contains("Service default/new: it is forbidden"));
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Round_WrongToken_TellsOnlyUnattendedServicesOnce(bool isFromTheStart)
