@@ -68,7 +68,7 @@ internal sealed class Gale(Site site, TimeSpan election, string name, string pro
                 $"[load_balancer_quorum]\nelection_timeout = \"{Election.TotalMilliseconds}ms\"\nheartbeat_interval = "
                 + $"\"{Heartbeat.TotalMilliseconds}ms\"\n",
                 StringComparison.Ordinal)
-            + $"\n[security]\napi_token_file = \"{token}\"\n");
+            + $"\n[security]\napi_token_file = \"{token}\"\nallowed_nodes = [\"10.0.0.0/8\"]\n");
     }
 
     protected override Process Launch(int replica) => Site.Start(

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pymysql
-from balancers import Gale, HAProxy
+from balancers import Balancer, Gale, HAProxy
 from clients import FAILED, Clients
 from lab import NOBODY, SERVERS, Lab, call, node, wait
 from report import Report
@@ -108,38 +108,44 @@ def run_shared(lab: Lab, gale: SharedGale, report: Report) -> None:
     compare(gale, report, PORT, start_servers, write)
 
 
+def start_clients(balancer: Balancer) -> list[Clients]:
+    """Each machine has a client that keeps its connection, and one that connects for each write."""
+    groups = [Clients(balancer, session, len(balancer.machines), pause) for session, pause in ((write, 0.05), (write_once, 0.3))]
+    for clients in groups:
+        clients.wait_for("db-1")
+    return groups
+
+
 def run(lab: Lab, gale: Gale, report: Report) -> None:
     start_servers(lab)
-    haproxy = HAProxy(lab, "galera", machines=(4, 5))
-    haproxy.start()
     gale.start()
     wait_until_routable(gale)
-    # Each machine has a client that keeps its connection, and one that connects for each write.
-    sides = {
-        balancer.name: [Clients(balancer, session, len(balancer.machines), pause) for session, pause in ((write, 0.05), (write_once, 0.3))]
-        for balancer in (gale, haproxy)}
-    held, renewed = sides[gale.name]
-    for clients in itertools.chain(*sides.values()):
-        clients.wait_for("db-1")
+    held, renewed = start_clients(gale)
+
+    held_since = lab.say("the writer is full")
+    with pymysql.connect(unix_socket=f"{lab.data}/db-1/socket", user="root") as operator, operator.cursor() as cursor:
+        cursor.execute("SET GLOBAL max_connections = 10")
+        with contextlib.ExitStack() as idle:
+            # For several seconds, because the clients that connect for each write occupy slots only for a moment.
+            for _ in range(50):
+                time.sleep(0.1)
+                with contextlib.suppress(pymysql.MySQLError):
+                    idle.enter_context(pymysql.connect(host=node(1), user="app", password="example-password"))
+            gale.wait_for_finding("server_full", "db-1")
+        cursor.execute("SET GLOBAL max_connections = 151")
+    report.require("the writer is full: its sessions go on", held.answers() == {"db-1"} and not held.times([FAILED], held_since))
+    renewed.wait_for("db-1")
+
+    # HAProxy starts only now: it leaves a full writer, and the next event must hit the writers of both.
+    haproxy = HAProxy(lab, "galera", machines=(4, 5))
+    haproxy.start()
+    sides = {gale.name: [held, renewed], haproxy.name: start_clients(haproxy)}
 
     def record(event: str, began: float, writer: str, names: tuple[str, ...] = (gale.name, haproxy.name)) -> None:
         used = {name: sorted(set().union(*(clients.answers() for clients in sides[name])) - {FAILED}) for name in names}
         report.figure(f"{event}: writers afterwards", {name: ", ".join(servers) for name, servers in used.items()})
         report.figure(f"{event}: two had connections for, s", {name: two_writers(sides[name], began) for name in names})
         report.require(f"{event}: all replicas use {writer}", used[gale.name] == [writer])
-
-    held_since = lab.say("the writer is full")
-    with pymysql.connect(unix_socket=f"{lab.data}/db-1/socket", user="root") as operator, operator.cursor() as cursor:
-        cursor.execute("SET GLOBAL max_connections = 10")
-        with contextlib.ExitStack() as idle:
-            for _ in range(20):
-                with contextlib.suppress(pymysql.MySQLError):
-                    idle.enter_context(pymysql.connect(host=node(1), user="app", password="example-password"))
-            gale.wait_for_finding("server_full", "db-1")
-        cursor.execute("SET GLOBAL max_connections = 151")
-    report.require("the writer is full: its sessions go on", held.answers() == {"db-1"} and not held.times([FAILED], held_since))
-    for clients in itertools.chain(*sides.values()):
-        clients.wait_for("db-1")
 
     began = lab.say("the writer's machine dies")
     lab.power_off(1)
