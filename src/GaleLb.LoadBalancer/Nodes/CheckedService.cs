@@ -13,6 +13,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     private int _inRow;
     private CheckOutcome? _lastCounted;
 
+    /// <summary>Whether results have decided <see cref="State"/>. Until then, it is that of the log.</summary>
+    private bool _isDecided;
+
     private readonly ServiceCheck _asked = check.WithoutFallback() with { IntervalMs = 0, Rise = 0, Fall = 0 };
 
     public string Service { get; } = service;
@@ -80,10 +83,21 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     /// <summary>Until when the server may still be starting, because the service has just given the node weight.</summary>
     public TimeSpan StartsUntil { get; set; }
 
+    /// <summary>Takes the verdict of the log while it has none of its own. It may have begun with a partly applied log.</summary>
+    /// <returns>Whether the state has changed.</returns>
+    public bool Follow(CheckOutcome? agreed)
+    {
+        if (_isDecided || IsAwaited || State == agreed)
+            return false;
+        State = agreed;
+        return true;
+    }
+
     /// <summary>Continues with the results of an equal check.</summary>
     public void Join(CheckedService equal)
     {
         (State, Last, NextAt, _inRow, _lastCounted) = (equal.State, equal.Last, equal.NextAt, equal._inRow, equal._lastCounted);
+        _isDecided = true;
         Logins = equal.Logins is { } logins ? logins with { } : null;
     }
 
@@ -107,7 +121,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
             _ => Check.Fall,
         };
         if (_inRow >= needed)
-            State = outcome;
+            (State, _isDecided) = (outcome, true);
         if (!result.IsRefusal)
             Fallback?.Note(result, State);
     }
@@ -132,5 +146,5 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
         result.Outcome == CheckOutcome.Unreached ? CheckOutcome.Failed : result.Outcome;
 
     /// <summary>Clients cannot connect: the checks have to pass from the start.</summary>
-    public void Fail() => (State, _inRow) = (CheckOutcome.Failed, 0);
+    public void Fail() => (State, _inRow, _isDecided) = (CheckOutcome.Failed, 0, true);
 }

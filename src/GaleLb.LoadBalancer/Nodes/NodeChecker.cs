@@ -387,6 +387,8 @@ internal sealed partial class NodeChecker(
             one.Weight = weight;
             one.IsTcp = defined.Protocol == Protocol.Tcp;
             one.IsTrial = planned.IsTrial;
+            if (known is not null && !IsPending(one) && one.Follow(StateOf(record, service.Name)))
+                known.ReportAt = TimeSpan.Zero;
             services.Add(one);
         }
 
