@@ -97,7 +97,7 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public void Join(CheckedService equal)
     {
         (State, Last, NextAt, _inRow, _lastCounted) = (equal.State, equal.Last, equal.NextAt, equal._inRow, equal._lastCounted);
-        _isDecided = true;
+        _isDecided = equal._isDecided;
         Logins = equal.Logins is { } logins ? logins with { } : null;
     }
 
@@ -132,14 +132,14 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     {
         bool hasFailures = State == CheckOutcome.Failed || _lastCounted == CheckOutcome.Failed;
         if (agreed is not null && hasFailures && Logins is not { HasWrongRole: true })
-            (State, _inRow, _lastCounted, IsInDoubt) = (agreed, 0, null, true);
+            (State, _inRow, _lastCounted, IsInDoubt, _isDecided) = (agreed, 0, null, true, false);
     }
 
     /// <summary>The same for a new or changed check, which then has no result.</summary>
     public void Restart()
     {
         if (State == CheckOutcome.Failed)
-            (State, _inRow, _lastCounted) = (null, 0, null);
+            (State, _inRow, _lastCounted, _isDecided) = (null, 0, null, false);
     }
 
     private static CheckOutcome Counted(CheckResult result) =>
