@@ -17,8 +17,9 @@ namespace GaleLb.DataPlane.Flows;
 internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
 {
     private readonly Dictionary<ushort, NodeRow> _nodes = table.Nodes.ToDictionary(node => node.Index.Value);
+    private readonly HashSet<GaleAddress> _ownSources = [.. binding.MovingSources.Select(GaleAddress.From)];
     private readonly Ranges _blocks = new(table.Blocks);
-    private readonly Dictionary<(GaleAddress Address, ushort Port, byte Protocol), ServiceRow?> _services = [];
+    private readonly Dictionary<(GaleAddress Address, ushort Port, byte Protocol, bool IsCopy), ServiceRow?> _services = [];
     private readonly Dictionary<ServiceId, Ranges> _allowed = [];
 
     /// <summary>Whether a plan may leave such flows. <paramref name="image"/> is the content of the maps before it.</summary>
@@ -33,7 +34,7 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
 
     public bool Contains(in GaleFlowKey key, in GaleFlow flow)
     {
-        if (ServiceOf(key) is not { } service || _blocks.Contains(key.Source) || !IsAllowed(service, key.Source))
+        if (ServiceOf(key, IsOfAnotherReplica(flow)) is not { } service || _blocks.Contains(key.Source) || !IsAllowed(service, key.Source))
             return true;
         return key.Protocol == (byte)Protocol.Tcp && HasLostNode(flow, service);
     }
@@ -77,17 +78,20 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
         || (CollectionsMarshal.GetValueRefOrAddDefault(_allowed, service.Id, out _) ??= new Ranges(service.Allow)).Contains(client);
 
     /// <summary>By address and port, as for packets: a service may have had another id when the flow began.</summary>
-    public ServiceRow? ServiceOf(in GaleFlowKey key)
+    /// <param name="isCopy">Whether another replica has opened the flow. Its destination can be that replica's own address.</param>
+    public ServiceRow? ServiceOf(in GaleFlowKey key, bool isCopy = false)
     {
-        (GaleAddress Address, ushort Port, byte Protocol) destination = (key.Destination, key.DestinationPort.Host, key.Protocol);
-        if (!_services.TryGetValue(destination, out ServiceRow? service))
-            _services[destination] = service = Find(destination.Address.ToIPAddress(), destination.Port, (Protocol)destination.Protocol);
+        (GaleAddress Address, ushort Port, byte Protocol, bool) to = (key.Destination, key.DestinationPort.Host, key.Protocol, isCopy);
+        if (!_services.TryGetValue(to, out ServiceRow? service))
+            _services[to] = service = Find(to.Address.ToIPAddress(), to.Port, (Protocol)to.Protocol, isCopy);
         return service;
     }
 
-    private ServiceRow? Find(IPAddress address, ushort port, Protocol protocol) => table.Services
-        .Where(row => row.Protocol == protocol && row.Has(port)
-            && (row.Address?.Equals(address) ?? binding.SelfAddresses.Contains(address)))
+    private bool IsOfAnotherReplica(in GaleFlow flow) => _ownSources.Count > 0 && !_ownSources.Contains(flow.Source);
+
+    private ServiceRow? Find(IPAddress address, ushort port, Protocol protocol, bool isCopy) => table.Services
+        .Where(row => row.Protocol == protocol && row.Has(port))
+        .Where(row => row.Address?.Equals(address) ?? (isCopy || binding.SelfAddresses.Contains(address)))
         .MinBy(row => row.Address is null);
 
     /// <summary>Ranges of clients, with one look-up for each length of a prefix.</summary>

@@ -66,7 +66,7 @@ public sealed partial class KernelDataPlane
             _records.Follow(next, bound);
             Execute(plan, next);
             if (_mayHaveUnserved)
-                _ender.Follow(next, bound);
+                _ender.Follow(next, bound with { MovingSources = _options.CopyFlows ? _options.SourceAddresses : [] });
             _mayHaveUnserved = false;
             _programs.Maps.Limits.NoteGivenUp(next.Nodes, MonotonicClock.Milliseconds(_time));
             _counterSlots.Settle(_table, next);

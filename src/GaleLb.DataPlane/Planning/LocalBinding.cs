@@ -14,6 +14,9 @@ public sealed record LocalBinding(ImmutableArray<IPAddress> SelfAddresses)
     /// <summary>The addresses of all interfaces, without those that move between replicas or that they announce.</summary>
     public ImmutableHashSet<IPAddress> HostAddresses { get; init; } = [];
 
+    /// <summary>Its own source addresses if replicas copy their flows; otherwise empty.</summary>
+    public ImmutableArray<IPAddress> MovingSources { get; init; } = [];
+
     /// <summary>The TCP ports of gale-lb.</summary>
     public ImmutableArray<ushort> ControlPorts { get; init; } = [];
 
