@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # build.sh - everything one does with this repository. `./build.sh help` lists the verbs; docs/HACKING.md explains them.
+[ -n "${BASH_VERSION:-}" ] || exec bash "$0" "$@"
 set -euo pipefail
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+unset CDPATH
+root=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 cd "$root"
 
 logs=$root/.build/logs

@@ -82,6 +82,13 @@ public sealed class RunnerTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("sh build.sh")]
+    [InlineData("mkdir other; ln -s ../build.sh other/link; other/link")]
+    [InlineData($"cd ..; CDPATH=. {nameof(RunnerTests)}/build.sh")]
+    public async Task Help_HoweverTheScriptIsCalled_IsPrinted(string call) =>
+        (await RunAsync($"{call} help")).Output.Should().StartWith("usage:");
+
+    [Theory]
     [InlineData("10.0.100", "10.0.1", 0)]
     [InlineData("11.0.100", "10.0.1", 0)]
     [InlineData("11.0.100", "11.0.0", 1)]
