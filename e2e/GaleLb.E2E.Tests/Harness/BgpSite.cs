@@ -31,8 +31,8 @@ public sealed class BgpSite(string name, int replicas, int nodeRack) : IAsyncDis
         Task.WhenAll(interfaces.Select(one => IpAsync(Router, $"link set lb-{replica}-{one} {(plugged ? "up" : "down")}")));
 
     /// <summary>Counts the router's next hops in all routes that contain an address.</summary>
-    public static async Task<int> PathsAsync(IPAddress to) =>
-        (await IpAsync(Router, $"{(to.AddressFamily == AddressFamily.InterNetwork ? "-4" : "-6")} route show match {to}"))
+    public static async Task<int> PathsAsync(IPAddress to, NetworkNamespace? router = null) =>
+        (await IpAsync(router ?? Router, $"{(to.AddressFamily == AddressFamily.InterNetwork ? "-4" : "-6")} route show match {to}"))
         .Split(' ').Count(word => word == "via");
 
     public static Task WaitForPathsAsync(int four, int six) => Eventually.HoldsAsync(

@@ -10,8 +10,6 @@ public sealed class Cluster : IAsyncDisposable
     /// <summary>The name of the only service in [public_interface].</summary>
     public const string Service = "default";
 
-    public static readonly ImmutableArray<int> AllReplicas = [.. Enumerable.Range(1, Topology.Replicas)];
-
     private readonly Topology _topology;
     private readonly Dictionary<int, Daemon> _replicas = [];
     private readonly Dictionary<int, Daemon> _nodes = [];
@@ -31,6 +29,8 @@ public sealed class Cluster : IAsyncDisposable
         Binary = shape.StartsReleased ? Repository.ReleasedBinary : Repository.Binary;
     }
 
+    public static ImmutableArray<int> AllReplicas => [.. Enumerable.Range(1, Topology.Replicas)];
+
     /// <summary>The directory with configurations, data directories and logs, with one subdirectory per process.</summary>
     public string Directory { get; }
 
@@ -42,7 +42,13 @@ public sealed class Cluster : IAsyncDisposable
     /// <summary>Creates the namespaces, three replicas and the nodes of the shape, and waits until all nodes are routable.</summary>
     /// <param name="name">The name of the directory.</param>
     /// <param name="settings">Environment variables for topology.sh, for example GALE_BLACK_LIST_AFTER_FAILS=2.</param>
-    public static async Task<Cluster> StartAsync(string name, ClusterShape shape, params string[] settings)
+    public static Task<Cluster> StartAsync(string name, ClusterShape shape, params string[] settings) =>
+        CreateAsync(name, shape, settings, cluster => cluster.MendAsync());
+
+    /// <summary>Creates the namespaces and files, and starts no replica or node.</summary>
+    public static Task<Cluster> CreateAsync(string name, ClusterShape shape) => CreateAsync(name, shape, [], _ => Task.CompletedTask);
+
+    private static async Task<Cluster> CreateAsync(string name, ClusterShape shape, string[] settings, Func<Cluster, Task> start)
     {
         var topology = await Topology.UpAsync(shape.IsWide, offloads: shape.XdpMode == "tc");
         await ReplicaDisk.ReleaseBelowAsync(Lane.Directory);
@@ -74,7 +80,7 @@ public sealed class Cluster : IAsyncDisposable
             }
 
             await shape.Prepare(cluster);
-            await cluster.MendAsync();
+            await start(cluster);
             return cluster;
         }
         catch (Exception error)

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 
@@ -69,6 +70,18 @@ public sealed class Credentials
 
     /// <summary>Returns the last part of a node's configuration.</summary>
     public string OfNode(int node) => Section($"node-{node}", "");
+
+    /// <summary>Gives a further node a certificate unless it has one, and returns the last part of its configuration.</summary>
+    public async Task<string> IssueForNodeAsync(string name, IPAddress address)
+    {
+        if (!File.Exists(InUse($"{name}.pem")))
+        {
+            await GalectlAsync("certs", "issue", Of(Authority), name, "--ip", $"{address}");
+            Array.ForEach([$"{name}.pem", $"{name}-key.pem"], file => File.Copy(Path.Combine(Of(Authority), file), InUse(file)));
+        }
+
+        return Section(name, "");
+    }
 
     /// <summary>A file with <see cref="WriteToken"/>, for galectl.</summary>
     public string WriteTokenFile => InUse("order-token");

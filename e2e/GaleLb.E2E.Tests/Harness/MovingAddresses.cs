@@ -30,8 +30,10 @@ public static class MovingAddresses
                 return true;
             }
 
+            string[] token = cluster.Shape.IsSecured ? ["--token-file", cluster.Credentials.WriteTokenFile] : [];
             await Command.InAsync(
-                Topology.Replica(to), Repository.Binary("galectl"), "addresses", "move", $"{address}", $"{Topology.PrivateAddress(to)}");
+                Topology.Replica(to), Repository.Binary("galectl"),
+                ["addresses", "move", $"{address}", $"{Topology.PrivateAddress(to)}", .. token]);
             return false;
         });
 

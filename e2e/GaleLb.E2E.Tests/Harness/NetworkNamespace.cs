@@ -80,11 +80,18 @@ public sealed partial record NetworkNamespace(string Name)
     };
 
     /// <summary>Listens on an address of the namespace, so that no other process can use it.</summary>
-    public Socket Listen(IPEndPoint at) => Within(() =>
+    public Socket Listen(IPEndPoint at)
     {
-        var socket = new Socket(at.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        socket.Bind(at);
+        var socket = Bind(at, ProtocolType.Tcp);
         socket.Listen();
+        return socket;
+    }
+
+    /// <summary>Opens a socket with an address and port of the namespace.</summary>
+    public Socket Bind(IPEndPoint at, ProtocolType protocol) => Within(() =>
+    {
+        var socket = new Socket(at.AddressFamily, protocol == ProtocolType.Udp ? SocketType.Dgram : SocketType.Stream, protocol);
+        socket.Bind(at);
         return socket;
     });
 

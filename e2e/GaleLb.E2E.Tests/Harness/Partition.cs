@@ -12,6 +12,13 @@ public static class Partition
     /// <summary>Drops all packets from one replica to another, but not in the other direction.</summary>
     public static Task CutAsync(int from, int to) => DropAsync(Topology.Replica(to), $"ip saddr {Topology.PrivateAddress(from)}");
 
+    /// <summary>Like <see cref="CutAsync"/>, but servers on the machines of replicas stay reachable.</summary>
+    public static async Task CutPeersAsync(int from, int to)
+    {
+        await DropAsync(Topology.Replica(to), $"ip saddr {Topology.PrivateAddress(from)} tcp dport {Topology.LoadBalancerPort}");
+        await DropAsync(Topology.Replica(to), $"ip saddr {Topology.PrivateAddress(from)} tcp sport {Topology.LoadBalancerPort}");
+    }
+
     /// <summary>Drops the connections of other replicas to this one, as a firewall does. Its own connections to them work.</summary>
     public static Task ClosePortAsync(int replica) => DropAsync(Topology.Replica(replica), $"tcp dport {Topology.LoadBalancerPort}");
 

@@ -3,6 +3,12 @@ using System.Net.Sockets;
 
 namespace GaleLb.E2E.Tests.Harness;
 
+/// <summary>A client that learns the routes to service addresses.</summary>
+public sealed record RoutingClient(NetworkNamespace Space, int Network, int Host, bool HasLastResort)
+{
+    public IPAddress Address(AddressFamily family) => Topology.Address(Network, Host, family);
+}
+
 /// <summary>
 /// Runs BIRD beside each replica, with the configuration in docs/operations/bgp.md, and on the client, which is the router.
 /// </summary>
@@ -16,21 +22,22 @@ public sealed class RoutingDaemons : IDisposable
 
     /// <param name="directory">For their configurations and logs.</param>
     /// <param name="detection">The intervals of BFD.</param>
-    public static async Task<RoutingDaemons> StartAsync(string directory, string detection)
+    public static async Task<RoutingDaemons> StartAsync(string directory, string detection, RoutingClient? router = null)
     {
+        router ??= new(Topology.Client, 1, 100, HasLastResort: true);
         var daemons = new RoutingDaemons();
         try
         {
-            var replicas = OfReplicas(detection);
+            var replicas = OfReplicas(router, detection);
             foreach (var replica in Cluster.AllReplicas)
             {
                 await daemons.StartAsync(Topology.Replica(replica), Path.Combine(directory, $"bird-{replica}"), replicas);
             }
 
             // Both the address and the port of a connection count, as on real routers.
-            await Topology.Client.SetAsync("net.ipv4.fib_multipath_hash_policy", "1");
-            await Topology.Client.SetAsync("net.ipv6.fib_multipath_hash_policy", "1");
-            await daemons.StartAsync(Topology.Client, Path.Combine(directory, "bird-router"), OfRouter(detection));
+            await router.Space.SetAsync("net.ipv4.fib_multipath_hash_policy", "1");
+            await router.Space.SetAsync("net.ipv6.fib_multipath_hash_policy", "1");
+            await daemons.StartAsync(router.Space, Path.Combine(directory, "bird-router"), OfRouter(router, detection));
             return daemons;
         }
         catch
@@ -72,13 +79,13 @@ public sealed class RoutingDaemons : IDisposable
     }
 
     /// <summary>The configuration in the manual, with the addresses of the test network.</summary>
-    private static string OfReplicas(string detection)
+    private static string OfReplicas(RoutingClient router, string detection)
     {
-        var manual = BgpPage.Bird("the last resort");
+        var manual = BgpPage.Bird(router.HasLastResort ? ["the last resort"] : []);
         (string Written, string Here)[] names =
         [
-            ("203.0.113.1", $"{Router(AddressFamily.InterNetwork)}"),
-            ("2001:db8::1", $"{Router(AddressFamily.InterNetworkV6)}"),
+            ("203.0.113.1", $"{router.Address(AddressFamily.InterNetwork)}"),
+            ("2001:db8::1", $"{router.Address(AddressFamily.InterNetworkV6)}"),
             ("198.51.100.0/24", $"{Topology.Address(9, 0, AddressFamily.InterNetwork)}/24"),
             ("2001:db8:100::/64", $"{Topology.Address(9, 0, AddressFamily.InterNetworkV6)}/64"),
             ("interval 100 ms; multiplier 3;", detection),
@@ -86,15 +93,15 @@ public sealed class RoutingDaemons : IDisposable
         return BgpPage.Edit(manual, names);
     }
 
-    private static string OfRouter(string detection)
+    private static string OfRouter(RoutingClient router, string detection)
     {
         var sessions =
             from replica in Cluster.AllReplicas
             from family in new[] { (Name: "ipv4", Kind: AddressFamily.InterNetwork), (Name: "ipv6", Kind: AddressFamily.InterNetworkV6) }
             select $$"""
                 protocol bgp {
-                    local {{Router(family.Kind)}} as 65000;
-                    neighbor {{Topology.Address(1, replica, family.Kind)}} as 65001;
+                    local {{router.Address(family.Kind)}} as 65000;
+                    neighbor {{Topology.Address(router.Network, replica, family.Kind)}} as 65001;
                     bfd on;
                     connect retry time 1;
                     error wait time 1, 1;
@@ -102,17 +109,15 @@ public sealed class RoutingDaemons : IDisposable
                 }
                 """;
         return $$"""
-            router id {{Router(AddressFamily.InterNetwork)}};
+            router id {{router.Address(AddressFamily.InterNetwork)}};
             protocol device { }
-            protocol bfd { interface "pub" { {{detection}} }; }
+            protocol bfd { interface "*" { {{detection}} }; }
             protocol kernel { merge paths on; ipv4 { import none; export all; }; }
             protocol kernel { merge paths on; ipv6 { import none; export all; }; }
             {{string.Join('\n', sessions)}}
 
             """;
     }
-
-    private static IPAddress Router(AddressFamily family) => Topology.Address(1, 100, family);
 }
 
 /// <summary>Marks a test that needs BIRD. It is skipped if BIRD is not installed.</summary>

@@ -14,14 +14,20 @@ public sealed class Topology : IAsyncDisposable
     public const int LoadBalancerPort = 9090;
     public const int RouterMtu = 1400;
 
-    /// <summary>Only the tests of upgrades are written for any number.</summary>
-    public static readonly int Replicas = (int)Campaign.Setting("GALE_E2E_REPLICAS", 3);
     private const int WideNodesInAll = 7;
     private const int ServiceNetwork = 9;
     private static readonly string CommonPrefix = Environment.GetEnvironmentVariable("GALE_E2E_PREFIX") ?? "galee2e-";
+    private static readonly AsyncLocal<int?> Chosen = new();
 
     private Topology()
     {
+    }
+
+    /// <summary>Only soaks and tests of upgrades are written for any number. A new value is for the caller and what it starts.</summary>
+    public static int Replicas
+    {
+        get => Chosen.Value ?? (int)Campaign.Setting("GALE_E2E_REPLICAS", 3);
+        set => Chosen.Value = value;
     }
 
     /// <summary>The beginning of the names of all namespaces of the test's <see cref="Lane"/>.</summary>
