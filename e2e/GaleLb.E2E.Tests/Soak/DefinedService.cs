@@ -1,0 +1,134 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests.Soak;
+
+/// <param name="Number">Identifies the service through all of its names.</param>
+/// <param name="Servers">In the order of its list.</param>
+/// <param name="Keys">Those that do not follow from the other properties.</param>
+internal sealed record DefinedService(int Number, IPAddress Address, ImmutableArray<int> Servers, Keys Keys)
+{
+    public const int Count = 12;
+    public const int FirstPort = 9000;
+
+    public int Version { get; init; }
+
+    public int ClientNetwork { get; init; } = SetUp.PublicNetwork;
+
+    /// <summary>The only replica through which its client calls; 0 if the address moves.</summary>
+    public int Entry { get; init; }
+
+    public bool IsOnOwnAddress { get; init; }
+
+    /// <summary>Whether its last server is a backup node.</summary>
+    public bool HasBackup { get; init; }
+
+    public string Name => $"s{Number}-v{Version}";
+
+    /// <summary>No server on a shared machine may have the port of a service at that machine's address.</summary>
+    public IPEndPoint Endpoint => new(Address, FirstPort + Number + (IsOnOwnAddress ? 100 : 0));
+
+    public bool IsDirect => Keys["forwarding"] is "l2" or "l3";
+
+    public bool IsUdp => Keys["protocol"] == "udp";
+
+    public bool HasWriter => Keys["scheduler"] == "first";
+
+    public bool FailsBack => HasWriter && Keys["failback"] is null;
+
+    /// <summary>Whether the connections of one client reach each server in use.</summary>
+    public bool Spreads => Keys["scheduler"] is null or "least_load" && Keys["hash"] is null;
+
+    public Keys AllKeys => Keys.With("name", $"'{Name}'").With("port", $"{Endpoint.Port}")
+        .With("addresses", IsOnOwnAddress ? null : Keys.List([Address]))
+        .With("nodes", Keys.List(Servers.Select(server => $"n{server}-*")))
+        .With("backup_nodes", HasBackup ? $"['n{Servers[^1]}-*']" : null);
+
+    public ImmutableArray<string> Values =>
+    [
+        $"family={Address.AddressFamily}", $"own_address={IsOnOwnAddress}", $"backup_nodes={HasBackup}",
+        .. Keys.Values.Select(pair => $"{pair.Key}={pair.Value}"),
+    ];
+
+    public static int NumberOf(string name) => int.Parse(name.Split('-')[0][1..], CultureInfo.InvariantCulture);
+
+    public static DefinedService Draw(Random random, SetUp setUp, int number)
+    {
+        var forwarding = random.Pick("l4", "l4", "l4", "l3", "l2");
+        var isDirect = forwarding != "l4";
+        var isOwn = !isDirect && random.OneIn(setUp.Failover == Failover.None ? 2 : 25);
+        var network = isDirect ? setUp.ClientNetworks[0] : random.Pick([.. setUp.ClientNetworks]);
+        var family = !isDirect && !isOwn && random.OneIn(4) ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
+        var host = forwarding switch { "l3" => 70, "l2" => 71, _ => 60 + random.Next(3) };
+        var entry = isOwn || setUp.Failover == Failover.None ? 1 + (host % (setUp.HasWitness ? 2 : setUp.Replicas)) : 0;
+        var address =
+            Topology.Address(isOwn || setUp.Failover == Failover.Arp ? network : SetUp.RoutedNetwork, isOwn ? entry : host, family);
+        int[] servers = [.. SetUp.Servers.Where(server => !isDirect || !setUp.IsOnReplica(server))];
+        random.Shuffle(servers);
+        var keys = Keys.Of($"forwarding = '{forwarding}'").Draw(random, "flow_grace", null, "'0s'", "'0s'", "'forever'");
+        if (!isDirect)
+        {
+            keys = random.OneIn(5) ? keys.With("protocol", "'udp'") : keys.Draw(random, "proxy_protocol", null, "true");
+            keys = keys.Draw(random, "target_port", $"{Topology.ClientsPort}");
+        }
+
+        var hasWriter = random.OneIn(3);
+        var hasBackup = !hasWriter && random.OneIn(3);
+        keys = hasWriter
+            ? keys.With("scheduler", "'first'").Draw(random, "failback", "false")
+            : keys.Draw(random, "hash", null, null, "'source'");
+        keys = hasBackup ? keys.Draw(random, "min_nodes", "2").Draw(random, "backup_use", "'first'") : keys;
+        return new DefinedService(number, address, [.. servers.Take(random.Next(2, 5))], keys)
+        {
+            ClientNetwork = network,
+            Entry = entry,
+            IsOnOwnAddress = isOwn,
+            HasBackup = hasBackup,
+        }.Tune(random);
+    }
+
+    public DefinedService With(string key, string value) => this with { Keys = Keys.With(key, value) };
+
+    /// <summary>Draws the keys whose change must cost no connection.</summary>
+    public DefinedService Tune(Random random)
+    {
+        var keys = new Keys(Keys.Values.RemoveRange(Keys.Values.Keys.Where(key => key.Contains('.')))).With(DrawCheck(random))
+            .Draw(random, "allow", "['10.98.0.0/16', 'fd98::/16']")
+            .Draw(random, "idle_timeout", [IsDirect ? null : "'1h'"])
+            .Draw(random, "log_connections", null, "true");
+        if (!HasWriter)
+        {
+            keys = keys.Draw(random, "scheduler", null, "'least_load'", IsDirect || Keys["hash"] is not null ? null : "'least_connections'")
+                .Draw(random, "slow_start", null, "'5s'");
+        }
+
+        if (!IsDirect && !IsUdp && random.OneIn(3))
+        {
+            keys = keys.With("client_limits.connections", "500").Draw(random, "client_limits.per_second", "2000")
+                .Draw(random, "client_limits.except", null, "['10.98.1.0/24']");
+        }
+
+        return this with { Keys = keys };
+    }
+
+    private Keys DrawCheck(Random random)
+    {
+        var dialogue = random.Pick(
+            Keys.Of("check.send = \"PING\\n\"", "check.expect = 'PONG'"),
+            Keys.Of("check.steps = [{ send = \"PING\\n\" }, { expect = 'PONG' }]"));
+        var http = Keys.Of("check.type = 'http'", "check.path = '/health'")
+            .Draw(random, "check.host", "'example.com'")
+            .Draw(random, "check.method", "'HEAD'")
+            .Draw(random, "check.status", "'200-299'")
+            .Draw(random, "check.headers", "{ X-Check = 'deep' }");
+        return !IsUdp && random.OneIn(3) ? Keys.None : (IsUdp ? dialogue.With("check.type", "'udp'") : random.Pick(dialogue, http))
+            .Draw(random, "check.port", null, $"{Definitions.SecondPort}")
+            .Draw(random, "check.interval", "'1s'")
+            .Draw(random, "check.timeout", "'2s'")
+            .Draw(random, "check.rise", "1", "3")
+            .Draw(random, "check.fall", "2");
+    }
+}

@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests.Soak;
+
+internal enum ChangeKind
+{
+    AddNode,
+    RemoveNode,
+    RenameNode,
+    RenameService,
+    TuneService,
+    WeightInFile,
+    WeightByCommand,
+    DrainNode,
+    UndrainNode,
+    Backup,
+    Restore,
+    MoveAddresses,
+    DrainReplica,
+    UndrainReplica,
+    NewServicePort,
+    NewNodePort,
+    WrongPort,
+    WrongPath,
+    Grow,
+    Shrink,
+}
+
+internal enum ClusterFault
+{
+    Restart,
+    Crash,
+    Pause,
+    StalledDisk,
+    PowerCut,
+    Blackout,
+    Unplug,
+    UnplugMajority,
+    SwitchOff,
+    CutOff,
+    CutInbound,
+    CutOutbound,
+    CutLink,
+    CutAll,
+}
+
+internal enum ServerFault
+{
+    ServerStops,
+    ServerUnplugged,
+    ServerBanned,
+    AgentStops,
+    AgentCrashes,
+}
+
+/// <summary>A change, or a fault with its healing. Each kind uses only the values that concern it.</summary>
+/// <param name="Kind">A <see cref="ChangeKind"/>, <see cref="ClusterFault"/> or <see cref="ServerFault"/>.</param>
+/// <param name="Replica">Gets the requests or the fault; 0 for the leader. The count wraps around at the last member.</param>
+/// <param name="Value">A weight, or the seed of new keys.</param>
+/// <param name="Variant">An edited file is reloaded instead of applied, and new replicas have join_only.</param>
+/// <param name="Also">Hits the server during a fault of the cluster.</param>
+internal sealed record Step(
+    Enum Kind, int Server = 1, int Service = 0, int Replica = 1, int Value = 100, bool Variant = false, int Seconds = 0,
+    ServerFault? Also = null)
+{
+    public static ImmutableArray<Enum> Kinds { get; } =
+        [.. Enum.GetValues<ChangeKind>(), .. Enum.GetValues<ClusterFault>(), .. Enum.GetValues<ServerFault>()];
+
+    public static Step Draw(Random random)
+    {
+        // Growth is seldom valid, and restarts are the most common event of a real cluster.
+        var kind = random.Pick([.. Kinds, ChangeKind.Grow, ChangeKind.Grow, ClusterFault.Restart]);
+        // The longest time outlasts flow_grace, and the lifetimes of routes and of the flows of a lost address.
+        var seconds = kind is ClusterFault.SwitchOff or ChangeKind.Grow ? 10 : random.Pick(1, 1, 4, 4, 4, 10, 10, 10, 10, 15, 15, 50);
+        return new(
+            kind, random.Pick([.. SetUp.Servers]), random.Next(DefinedService.Count), random.OneIn(3) ? 0 : random.Next(1, 16),
+            random.Next(40, 200), random.OneIn(2), seconds,
+            kind is ClusterFault && random.OneIn(5) ? random.Pick(ServerFault.ServerStops, ServerFault.ServerUnplugged) : null);
+    }
+}
+
+/// <summary>A cluster and its events. A step that is not valid in its turn is passed over, so any selection of steps can run.</summary>
+internal sealed record Plan(string Title, Definitions Definitions, ImmutableArray<Step> Steps)
+{
+    /// <summary>Whether only order and outcome count, and no time.</summary>
+    public bool IsPatient { get; init; }
+
+    /// <summary>Whether the binaries are those of <see cref="Repository.ReleasedBinary"/>.</summary>
+    public bool IsReleased { get; init; }
+
+    /// <summary>Chooses the steps that run, by their numbers from 1 on.</summary>
+    public Func<int, Step, bool> Includes { get; init; } = (_, _) => true;
+
+    public SetUp SetUp => Definitions.SetUp;
+
+    public static Plan Draw(int seed, int steps = 20)
+    {
+        // The first numbers of neighbouring seeds follow a pattern.
+        var random = new Random(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed))));
+        return new(
+            $"seed-{seed}", Definitions.Draw(random, SetUp.Draw(random)), [.. Enumerable.Range(0, steps).Select(_ => Step.Draw(random))]);
+    }
+}
