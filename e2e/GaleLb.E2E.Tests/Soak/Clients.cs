@@ -1,0 +1,138 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests.Soak;
+
+/// <summary>Keeps connections to all servers in use, and opens new ones all the time.</summary>
+internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDisposable
+{
+    /// <summary>The kernels of the clients choose only ports from here on.</summary>
+    public const int PortsEnd = 61_000;
+    private const int FirstPort = 5_000;
+    private const int HeldMax = 150;
+    private const int RunningMax = 200;
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
+
+    private readonly List<WatchedConnection> _held = [];
+    private readonly ConcurrentQueue<WatchedConnection> _ended = [];
+    private int _opened;
+
+    /// <summary>Enough for one lost packet.</summary>
+    private TimeSpan Patience => isPatient ? Eventually.Patience : TimeSpan.FromSeconds(1.8);
+
+    /// <summary>Uses the services during an event. Every second open connection is idle until its end.</summary>
+    public async Task UseDuringAsync(Task step)
+    {
+        var talking = _held.Select((connection, n) => TalkAsync(connection, n % 2 == 0)).ToList();
+        List<Task> running = [];
+        for (var n = 0; !step.IsCompleted; n++)
+        {
+            running.RemoveAll(task => task.IsCompletedSuccessfully);
+            if (running.Count < RunningMax)
+            {
+                running.Add(AskOnceAsync(site.Present.Services[n % site.Present.Services.Length]));
+            }
+
+            await Task.Delay(Interval);
+        }
+
+        // Nobody waits for a connection that may have been dropped.
+        Close(_held.Where(oracle.MayEnd));
+        await Task.WhenAll([.. running, .. talking, step]);
+
+        async Task TalkAsync(WatchedConnection connection, bool isBusy)
+        {
+            while (!step.IsCompleted)
+            {
+                await (isBusy ? Task.WhenAny(step, Task.Delay(Random.Shared.Next(100, 1000))) : Task.WhenAny(step));
+                var asking = connection.AskAsync(Timeout.InfiniteTimeSpan);
+                await Task.WhenAny(asking, step);
+                await asking.WaitAsync(Eventually.Patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!asking.IsCompleted)
+                {
+                    connection.Dispose();
+                }
+
+                await asking;
+            }
+        }
+    }
+
+    public Task AskEachAsync() => Task.WhenAll(site.Present.Services.Select(AskOnceAsync));
+
+    /// <summary>Waits until each service answers several times in a row, and by each server that it must use.</summary>
+    public Task WaitForServicesAsync() => Task.WhenAll(site.Present.Services.Select(service =>
+    {
+        var inUse = site.Present.InUse(service);
+        var missing = inUse.Where(_ => service.Spreads).ToHashSet();
+        return Eventually.HoldsAsync($"{service.Name} answers by the servers {string.Join(", ", inUse)}", async () =>
+        {
+            var batch = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => AskOnceAsync(service)));
+            missing.ExceptWith(batch.Select(connection => connection.Server));
+            return missing.Count == 0 && batch.All(c => inUse.Contains(c.Server) && c.ServerPort == site.Present.PortOf(service, c.Server));
+        });
+    }));
+
+    /// <summary>Opens connections to all servers in use. Random others make room, so that some outlive many events.</summary>
+    /// <returns>The servers that each service uses now.</returns>
+    public async Task<Dictionary<DefinedService, ImmutableArray<int>>> OpenAsync()
+    {
+        Close(_held.Shuffle().Skip(HeldMax));
+        Dictionary<DefinedService, ImmutableArray<int>> servers = [];
+        foreach (var service in site.Present.Services)
+        {
+            List<WatchedConnection> opened = [];
+            var inUse = site.Present.InUse(service);
+            await Eventually.HoldsAsync($"{service.Name} has connections to its servers", async () =>
+            {
+                var batch = Enumerable.Range(0, 2 * inUse.Length).Select(_ => Create(service)).ToList();
+                _held.AddRange(batch);
+                await Task.WhenAll(batch.Select(connection => connection.AskAsync(Patience)));
+                opened.AddRange(batch.Where(connection => connection.Failure is null));
+                return service.Spreads ? !inUse.Except(opened.Select(connection => connection.Server)).Any() : opened.Count > 0;
+            });
+            servers[service] = service.HasWriter ? [opened[^1].Server] : inUse;
+            Close(opened.GroupBy(connection => connection.Server).SelectMany(same => same.Skip(service.IsUdp ? 0 : 2)));
+        }
+
+        // The manual promises copies after 200 ms.
+        await (isPatient ? site.Cluster.WaitForCopiesAsync(Translated, site.Balancers) : Task.Delay(TimeSpan.FromSeconds(0.3)));
+        return servers;
+
+        List<string> Translated() => [.. _held.Where(c => c is { Failure: null, Service.IsDirect: false }).Select(c => c.Name)];
+    }
+
+    /// <summary>Returns the open connections, and those that have ended since the last call.</summary>
+    public List<WatchedConnection> Collect()
+    {
+        Close(_held.Where(connection => connection.Failure is not null));
+        List<WatchedConnection> all = [.. _held, .. _ended];
+        _ended.Clear();
+        return all;
+    }
+
+    public void Dispose() => Close(_held);
+
+    /// <summary>A port that is used again soon would continue a UDP flow, or meet what a server has left of an ended connection.</summary>
+    private WatchedConnection Create(DefinedService service) =>
+        new(service, FirstPort + (Interlocked.Increment(ref _opened) % (PortsEnd - FirstPort)));
+
+    private async Task<WatchedConnection> AskOnceAsync(DefinedService service)
+    {
+        using var connection = Create(service);
+        await connection.AskAsync(Patience);
+        _ended.Enqueue(connection);
+        return connection;
+    }
+
+    private void Close(IEnumerable<WatchedConnection> connections)
+    {
+        foreach (var connection in connections.ToList())
+        {
+            connection.Dispose();
+            _held.Remove(connection);
+            _ended.Enqueue(connection);
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests.Soak;
+
+/// <summary>Tests what seeds choose, without a cluster.</summary>
+public sealed class PlanTests
+{
+    /// <summary>The keys of lb.toml that no seed sets, by reason. A name that ends with a dot stands for its section.</summary>
+    private static readonly Dictionary<string, string> LeftOut = new(StringComparer.Ordinal)
+    {
+        ["they are other spellings of drawn keys, or have no effect"] = "local. public_interface.clients_port public_interface.addresses "
+            + "public_interface.forwarding public_interface.protocols load_balancer_quorum.consensus services.target_port_set "
+            + "nodes.services nodes.other_services",
+        ["they are drawn in the list of replicas, or follow from failover_time"] = "load_balancer_quorum.role data_plane.source_addresses "
+            + "load_balancer_quorum.election_timeout load_balancer_quorum.heartbeat_interval",
+        ["they are added at run time, for TLS and for growth"] =
+            "security.ca security.certificate security.key security.api_token_file security.node_token_file load_balancer_quorum.join_only",
+        ["clients cannot notice them"] = "private_interface.node_port private_interface.api_port private_interface.load_balancer_port "
+            + "data_plane.protected_ports connection_log.format connection_log.recent_records node_health.forget_after",
+        ["they ask for outages that the oracle has no rule for"] =
+            "node_health.min_routable data_plane.dead_man data_plane.timeouts. services.withdraw_after services.announce_after",
+        ["they need routers between replicas and nodes"] =
+            "data_plane.source_nat data_plane.announce_source_addresses security.allowed_nodes",
+        ["the servers speak neither TLS, DNS nor SQL; the guides have real ones"] = "security.secrets_directory services.check.verify "
+            + "services.check.query services.check.query_type services.check.user services.check.database services.check.tls "
+            + "services.check.login services.check.password_file services.check.ca_file services.check.cert_file services.check.key_file",
+        ["no event changes only the answer to a check"] =
+            "services.check.drain_status services.check.fallback_port services.check.refusal_grace services.check.port_optional",
+        ["no event changes a source of nodes or a group"] =
+            "nodes.host nodes.dns nodes.name_servers nodes.family nodes.hold nodes.file pools.",
+    };
+
+    private static readonly ImmutableArray<Plan> Plans = [.. Enumerable.Range(1, 30).Select(seed => Plan.Draw(seed))];
+
+    [Fact]
+    public void Keys_OfTheReference_AreDrawnOrLeftOutForAReason()
+    {
+        var drawn = Plans.SelectMany(plan => plan.SetUp.ReplicaKeys(1, 1, "/data").Values.Keys
+            .Concat(plan.Definitions.Services.SelectMany(service => service.AllKeys.Values.Keys, (_, key) => $"services.{key}"))
+            .Concat(plan.Definitions.Nodes.Values.SelectMany(node => node.KeysIn(plan.SetUp).Values.Keys, (_, key) => $"nodes.{key}")));
+        var leftOut = LeftOut.Values.SelectMany(keys => keys.Split(' ')).ToList();
+
+        var undrawn = ReferenceKeys().Except(drawn).Select(key => leftOut.Find(name => name == key[..(key.LastIndexOf('.') + 1)]) ?? key);
+
+        undrawn.Distinct().Should().BeEquivalentTo(leftOut);
+    }
+
+    [Fact]
+    public async Task Files_OfSeeds_AreValid()
+    {
+        var directory = Repository.Scratch(Path.Combine(Lane.Directory, "plans"));
+        foreach (var plan in Plans)
+        {
+            var path = Path.Combine(directory, $"{plan.Title}.toml");
+            await File.WriteAllTextAsync(path, plan.SetUp.ReplicaKeys(1, plan.SetUp.Replicas, "/data").Toml + plan.Definitions.Toml);
+            var result = await Command.RunAsync(Repository.Binary("gale-lb"), "--config", path, "--check-config");
+            result.ExitCode.Should().Be(0, "{0}", result);
+        }
+    }
+
+    [Fact]
+    public void Draw_TheSameSeed_GivesTheSamePlan()
+    {
+        Plan.Draw(1).Steps.Should().Equal(Plans[0].Steps).And.NotEqual(Plans[1].Steps);
+        Plan.Draw(1).Definitions.Toml.Should().Be(Plans[0].Definitions.Toml);
+    }
+
+    [Theory]
+    [InlineData("ip a\n\nip a\nip b\n\nip b\nip b\n\nip b\n", 0)]
+    [InlineData("ip a\nip b\n\nip b\nip a\n\nip a\nip b\n", 1)]
+    public void HeldTwice_AnswersOfTwoMachines_CountUnlessTheAddressMoves(string probe, int count) =>
+        Oracle.HeldTwice(probe).Should().HaveCount(count);
+
+    /// <summary>The reference is generated from the tables of keys.</summary>
+    private static IEnumerable<string> ReferenceKeys() =>
+        from section in File.ReadAllText(Path.Combine(Repository.Root, "docs", "configuration.md")).Split("\n## ")[1].Split("\n### ")[1..]
+        from line in section.Split('\n')
+        where line.StartsWith("| `", StringComparison.Ordinal)
+        select $"{section.Split('`')[1].Trim('[', ']')}.{line.Split('`')[1]}";
+}

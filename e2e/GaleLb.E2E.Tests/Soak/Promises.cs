@@ -1,0 +1,134 @@
+using System.Collections.Immutable;
+
+namespace GaleLb.E2E.Tests.Soak;
+
+/// <summary>What a fault takes away.</summary>
+/// <param name="Replicas">The members that do not take full part in the cluster.</param>
+internal sealed record Damage(ImmutableArray<int> Replicas, bool HasQuorum)
+{
+    public static readonly Damage None = new([], HasQuorum: true);
+
+    /// <summary>Whether the kernels of these replicas cannot forward either.</summary>
+    public bool IsOffline { get; init; }
+
+    public bool LosesFlows { get; init; }
+
+    /// <summary>Whether the replica hands its work over.</summary>
+    public bool IsPlanned { get; init; }
+
+    /// <summary>The seconds until the replica counts as failed.</summary>
+    public double Delay { get; init; }
+
+    public ImmutableDictionary<int, ServerFault> Servers { get; init; } = ImmutableDictionary<int, ServerFault>.Empty;
+}
+
+/// <summary>Tells the oracle what the manual lets an event cost. docs/internals/soak.md has these rules as a table.</summary>
+internal sealed class Promises(Site site, Oracle oracle)
+{
+    /// <summary>The seconds for starts, BGP sessions, checks and blacklists after an outage. The manual states no sum of these.</summary>
+    public const double Recovery = 25;
+
+    private SetUp SetUp => site.SetUp;
+
+    private ImmutableArray<DefinedService> Services => site.Present.Services;
+
+    /// <summary>Clients may reach another replica from now on.</summary>
+    public void AddressesMove()
+    {
+        foreach (var service in Services.Where(service => service.Entry == 0 && !oracle.IsCopied(service)))
+        {
+            oracle.AllowEnd(service, service.Servers);
+        }
+    }
+
+    /// <summary>A server comes into use or leaves it.</summary>
+    public void ServerChanges(int server)
+    {
+        foreach (var service in Services.Where(service => service.Servers.Contains(server)))
+        {
+            var (place, ofWriter) = (service.Servers.IndexOf(server), service.Servers.IndexOf(oracle.WriterOf(service)));
+            if (!service.HasWriter || place == ofWriter || (service.FailsBack && place < ofWriter))
+            {
+                oracle.AllowOtherServers(service);
+                oracle.AllowEnd(service, service.HasWriter ? service.Servers : []);
+            }
+        }
+    }
+
+    /// <summary>A fault that began at this moment is in full effect now.</summary>
+    public void Suffer(Damage damage, DateTime began, double seconds)
+    {
+        foreach (var service in Services.Where(_ => !damage.Replicas.IsEmpty))
+        {
+            if (SetUp.Failover == Failover.Bgp || (SetUp.Failover == Failover.Arp && !damage.IsPlanned))
+            {
+                oracle.AllowOutage(service, began, damage.Delay + oracle.Takeover);
+            }
+
+            if (damage.LosesFlows && (!damage.HasQuorum || damage.Replicas.Contains(service.Entry)))
+            {
+                oracle.AllowEnd(service, service.Servers);
+            }
+
+            AddressesMove();
+        }
+
+        foreach (var (server, fault) in damage.Servers)
+        {
+            ServerChanges(server);
+            foreach (var service in Services.Where(service => site.Present.Nodes.ContainsKey(server) && service.Servers.Contains(server)))
+            {
+                // A new leader begins to count anew.
+                var detection = Detection(service, server);
+                var noticed = damage.Replicas.IsEmpty ? detection : damage.Delay + oracle.Takeover + (2 * detection);
+                if (service.IsDirect || fault is ServerFault.ServerStops or ServerFault.ServerUnplugged)
+                {
+                    oracle.AllowOutage(service, began, noticed);
+                }
+            }
+
+            foreach (var service in Services.Where(service => !Outlasts(service, server, fault, seconds)))
+            {
+                oracle.AllowEnd(service, server);
+            }
+        }
+    }
+
+    /// <summary>The fault has ended now.</summary>
+    public void Heal(Damage damage, DateTime began)
+    {
+        foreach (var service in Services.Where(service => !HasBalancer(service, damage) || !HasServer(service, damage)))
+        {
+            oracle.AllowOutage(service, began, Recovery + oracle.Takeover);
+        }
+    }
+
+    private bool HasBalancer(DefinedService service, Damage damage) => SetUp.Failover == Failover.None
+        ? !(damage.IsOffline && damage.Replicas.Contains(service.Entry))
+        : damage.HasQuorum && !damage.Replicas.Contains(service.Entry);
+
+    private bool HasServer(DefinedService service, Damage damage)
+    {
+        var serving = site.Present.Serving(service);
+        // A replica that is out of touch keeps its last table, and the guards keep some of several silent nodes.
+        var isFenced = SetUp.Failover == Failover.Arp ? !SetUp.KeepsAddresses : SetUp.HasSourceAddresses;
+        var hasOldTable = !damage.HasQuorum || (!damage.Replicas.IsEmpty && !damage.IsOffline && !isFenced);
+        return !serving.Any(damage.Servers.ContainsKey) || (serving.Length > 1 && damage.Servers.Count == 1 && !hasOldTable);
+    }
+
+    /// <summary>Whether the server is back before flow_grace ends its connections. Nobody waits for a drained or removed one.</summary>
+    private bool Outlasts(DefinedService service, int server, ServerFault fault, double seconds) =>
+        fault is not (ServerFault.ServerStops or ServerFault.ServerBanned) && !service.IsUdp
+        && (fault == ServerFault.ServerUnplugged || !service.IsDirect) && site.Present.Serving(service).Contains(server)
+        && SetUp.Keys["node_health.black_list_after_fails"] == "-1"
+        && seconds + Recovery < service.Keys.Number("flow_grace", SetUp.Keys.Number("node_health.flow_grace", 30));
+
+    /// <summary>Returns the seconds after which a failed server gets no new connections. One is for the log and the maps.</summary>
+    private double Detection(DefinedService service, int server)
+    {
+        var (keys, section, fall) = SetUp.IsRegistered(server) ? (SetUp.AgentKeys, "health_check", 1) : (service.Keys, "check", 3);
+        var timeout = keys.Number($"{section}.timeout", 1);
+        var byChecks = (keys.Number($"{section}.fall", fall) * Math.Max(keys.Number($"{section}.interval", 2), timeout)) + timeout;
+        return 1 + Math.Max(byChecks, SetUp.IsRegistered(server) ? SetUp.Keys.Number("node_health.checks_timeout", 5) : 0);
+    }
+}
