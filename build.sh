@@ -67,7 +67,9 @@ usage: ./build.sh VERB [arguments]
                                 Services of type LoadBalancer on real clusters; gets its programs itself; needs root
   sim [--seeds N] [--seed S]    the deterministic simulator of address leases; sim --help lists all options
   slips [FILTER]                mistakes in networks, firewalls, servers and files, each of which must be named or harmless; needs root
-  soak [MINUTES] [SEED]         random failures in one cluster and random valid changes in another, under open connections; needs root
+  soak [MINUTES] [SEED] [--events all|N,...] [--release COMMIT]
+                                random set-ups under random events, as clients see them; --events: only these of one seed;
+                                --release: with the programs of that commit; needs root
   upgrade [COMMIT]              rolling upgrades under load from the last release, or from COMMIT, which it builds; needs root
   fuzz packets [--packets N] [--seed S] [--hook xdp|tc]
                                 damaged packets through the packet programs; needs root

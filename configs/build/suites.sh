@@ -10,14 +10,36 @@ verb_slips() {
 	totals
 }
 
-verb_soak() {
+verb_soak() { # [MINUTES [SEED]] [--events all|N,...] [--release COMMIT]
+	local numbers=() events="" release="" commit tree
+	while (($#)); do
+		case $1 in
+		--events)
+			[[ ${2:-} =~ ^(all|[1-9][0-9]*(,[1-9][0-9]*)*)$ ]] || die 2 "soak: --events needs all, or numbers of events such as 2,7"
+			events=$2
+			shift
+			;;
+		--release)
+			[[ -n ${2:-} ]] || die 2 "soak: --release needs a commit"
+			release=$2
+			shift
+			;;
+		-*) die 2 "soak: unknown option $1; --events and --release are known" ;;
+		*) numbers+=("$1") ;;
+		esac
+		shift
+	done
+	local minutes=${numbers[0]:-60} seed=${numbers[1]:-$((RANDOM * 1000))}
+	[[ $minutes =~ ^[1-9][0-9]{0,4}$ && $seed =~ ^[0-9]{1,9}$ && -z ${numbers[2]:-} ]] || die 2 "soak: MINUTES and SEED are whole numbers"
+	[[ -z $events || -n ${numbers[1]:-} ]] || die 2 "soak: --events needs MINUTES and the SEED of these events"
 	need_root soak
-	local minutes=${1:-60} seed=${2:-1}
-	[[ $minutes =~ ^[1-9][0-9]{0,4}$ && $seed =~ ^[0-9]{1,9}$ ]] || die 2 "soak: MINUTES and SEED are whole numbers"
-	build_all release
-	build_tests
-	echo "the steps are logged in .build/e2e/lanes/*/{SoakedClusterFixture,ChangeFixture}/soak.log"
-	GALE_SOAK_MINUTES=$minutes GALE_SOAK_SEED=$seed GALE_HANG_TIMEOUT=$((minutes + 10))m run_tests --partial --filter 'Category=Soak' e2e/GaleLb.E2E.Tests
+	if [[ -n $release ]]; then build_with_release "$release"; else build_all release; fi
+	build_tests e2e/GaleLb.E2E.Tests
+	echo "the first seed is $seed; the timelines of finished seeds are in .build/e2e/soak"
+	rm -rf .build/e2e/soak
+	GALE_SOAK_MINUTES=$minutes GALE_SOAK_SEED=$seed GALE_SOAK_EVENTS=$events GALE_RELEASE_BIN=${release:+$tree/bin} \
+		GALE_HANG_TIMEOUT=$((minutes + 10))m run_tests --partial --filter 'Category=Soak' e2e/GaleLb.E2E.Tests
+	[[ ! -f .build/e2e/soak/summary.txt ]] || cat .build/e2e/soak/summary.txt
 	totals
 }
 

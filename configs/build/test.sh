@@ -20,8 +20,7 @@ run_tests() {
 	rm -f "$counts"
 	if ((EUID == 0)) && [[ -z ${GALE_WITHOUT_ROOT:-} && " $* " == *" e2e/GaleLb.E2E.Tests "* ]]; then
 		echo $$ >"$e2e_mark"
-		# The log of a soak stays.
-		[[ " $* " == *Category=Soak* ]] || use_memory .build/e2e/lanes
+		use_memory .build/e2e/lanes
 	fi
 	use_bpftool
 	start=$(clocks)

@@ -1,0 +1,177 @@
+using System.Collections.Concurrent;
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests.Soak;
+
+/// <summary>Runs one plan, and stops at the first event that costs clients more than the manual allows.</summary>
+internal sealed class SoakRun : IDisposable
+{
+    /// <summary>A short fault can be noticed after its end, and old results of checks can arrive.</summary>
+    private static readonly TimeSpan AfterFault = TimeSpan.FromSeconds(4);
+
+    private readonly Plan _plan;
+    private readonly Site _site;
+    private readonly Oracle _oracle;
+    private readonly Clients _clients;
+    private readonly ChangeOperator _operator;
+    private readonly Faults _faults;
+    private readonly Stalls _stalls;
+    private readonly ConcurrentQueue<string> _broken = [];
+    private readonly Lock _writing = new();
+
+    private SoakRun(Plan plan, Site site)
+    {
+        (_plan, _site, _oracle) = (plan, site, new(plan.SetUp, plan.IsPatient));
+        var promises = new Promises(site, _oracle);
+        _clients = new(site, _oracle, plan.IsPatient);
+        _operator = new(site, _oracle, promises, _broken.Enqueue);
+        _faults = new(site, promises, line => Tell($"    {line}"));
+        _stalls = new(TimeSpan.FromSeconds(Math.Min(plan.SetUp.FailoverTime / 3, 0.5)), (from, to) =>
+        {
+            _oracle.Stalled(from, to);
+            Tell($"    the machine stalled for {(to - from).TotalMilliseconds:0} ms");
+        });
+    }
+
+    private string Timeline => Path.Combine(_site.Cluster.Directory, "soak.log");
+
+    /// <exception cref="InvalidOperationException">A step failed. The message has the timeline, and the place of the files.</exception>
+    public static async Task RunAsync(Plan plan, Coverage coverage)
+    {
+        Topology.Replicas = plan.SetUp.Machines;
+        await using var cluster = await Cluster.CreateAsync("soak", new ClusterShape(IsWide: true, [])
+        {
+            XdpMode = plan.SetUp.Keys["data_plane.xdp_mode"] ?? "auto",
+            DiskMegabytes = plan.Steps.Any(step => step.Kind is ClusterFault.StalledDisk or ChangeKind.Shrink) ? 96 : 0,
+            IsSecured = plan.SetUp.IsSecured,
+            StartsReleased = plan.IsReleased,
+            HasPriority = true,
+        });
+        await using var site = new Site(plan, cluster);
+        using var run = new SoakRun(plan, site);
+        try
+        {
+            await run.RunAsync(coverage);
+        }
+        catch (Exception error)
+        {
+            run.Tell($"{plan.Title} FAILED: {error.Message}");
+            var bundle = await FailureBundle.WriteAsync(cluster, $"soak-{plan.Title}", error);
+            throw new InvalidOperationException($"{await File.ReadAllTextAsync(run.Timeline)}Its files are in {bundle}", error);
+        }
+    }
+
+    public void Dispose()
+    {
+        _stalls.Dispose();
+        _clients.Dispose();
+    }
+
+    private async Task RunAsync(Coverage coverage)
+    {
+        Tell($"{_plan.Title}: {string.Join(", ", _plan.SetUp.Values)}");
+        await _site.StartAsync();
+        await _site.SettleAsync();
+        await _clients.WaitForServicesAsync();
+        _clients.Collect();
+        _site.Present.Services.ToList().ForEach(_oracle.AllowOtherServers);
+        await OpenAsync();
+        foreach (var (step, number) in _plan.Steps.Select((step, index) => (step, index + 1)))
+        {
+            if (_plan.Includes(number, step) && (step.Kind is ChangeKind ? _operator.Allows(step) : _faults.Allows(step)))
+            {
+                Tell($"event {number}: {step}");
+                coverage.Add(_site.Present, [step]);
+                await StepAsync(step);
+            }
+        }
+
+        await CheckLeftoversAsync();
+        Tell($"{_plan.Title} passed");
+    }
+
+    private async Task StepAsync(Step step)
+    {
+        _oracle.BeginStep();
+        try
+        {
+            await _clients.UseDuringAsync(CarryOutAsync(step));
+        }
+        catch (Exception error) when (error is TimeoutException or InvalidOperationException or HttpRequestException)
+        {
+            _broken.Enqueue(error.Message);
+        }
+
+        var seen = _clients.Collect();
+        foreach (var address in _site.Probes.SelectMany(Oracle.HeldTwice))
+        {
+            _broken.Enqueue($"two machines answered for {address}");
+        }
+
+        Judge(seen);
+        Tell($"    {seen.Count(c => c.Failure is not null)} of {seen.Count} connections failed or were given up; "
+            + $"stalls have excused {_oracle.ExcusedByStalls} so far");
+        _oracle.EndOutages();
+        await OpenAsync();
+    }
+
+    private async Task CarryOutAsync(Step step)
+    {
+        await (step.Kind is ChangeKind ? _operator.CarryOutAsync(step, _clients.AskEachAsync) : _faults.SufferAsync(step));
+        await _site.SettleAsync();
+        if (step.Kind is not ChangeKind && !_plan.IsPatient)
+        {
+            await Task.Delay(AfterFault);
+            await _site.SettleAsync();
+        }
+
+        await _clients.WaitForServicesAsync();
+    }
+
+    private async Task OpenAsync()
+    {
+        var inUse = await _clients.OpenAsync();
+        Judge(_clients.Collect());
+        foreach (var (service, servers) in inUse)
+        {
+            _oracle.Expect(service, servers);
+        }
+    }
+
+    private void Judge(List<WatchedConnection> connections)
+    {
+        foreach (var same in connections.OrderBy(c => c.OpenedAt).GroupBy(c => (Rule: _oracle.Judge(c), c.Service.Number))
+            .Where(same => same.Key.Rule is not null))
+        {
+            _broken.Enqueue($"{same.Key.Rule}: {same.First()}; {same.Count()} in all, the last of {same.Last().OpenedAt:HH:mm:ss.fff}");
+        }
+
+        if (!_broken.IsEmpty)
+        {
+            throw new InvalidOperationException(string.Concat(_broken.Select(line => $"\n    {line}")));
+        }
+    }
+
+    private async Task CheckLeftoversAsync()
+    {
+        _site.Processes.Should().OnlyContain(process => process.IsWithinLimits);
+        await _site.Cluster.WaitForSameTableAsync(_site.Balancers);
+        await Eventually.HoldsAsync("the healthy cluster has no finding", async () => await _site.Cluster.Api(1).FindingsAsync() is []);
+        _clients.Dispose();
+        // Where addresses move, a former holder need not see the end of a connection.
+        foreach (var replica in _site.Balancers.Where(_ => _plan.SetUp.Failover == Failover.None))
+        {
+            await Eventually.HoldsAsync($"lb-{replica} holds no connection for open that its client has closed", async () =>
+                (await _site.Cluster.Api(replica).GetAsync("/api/v1/connections?state=established&protocol=tcp"))
+                    .GetProperty("connections").GetArrayLength() == 0);
+        }
+    }
+
+    private void Tell(string line)
+    {
+        lock (_writing)
+        {
+            File.AppendAllText(Timeline, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}\n");
+        }
+    }
+}

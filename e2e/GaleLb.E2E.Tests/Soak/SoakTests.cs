@@ -1,0 +1,64 @@
+using System.Collections.Concurrent;
+using GaleLb.E2E.Tests.Harness;
+
+namespace GaleLb.E2E.Tests.Soak;
+
+/// <summary>Runs one cluster for each seed, until the time is over. docs/internals/soak.md describes the search.</summary>
+/// <remarks>Run only by <c>./build.sh soak</c>, because it uses all lanes.</remarks>
+[Trait("Category", "Soak")]
+public sealed class SoakTests
+{
+    private readonly Coverage _coverage = new();
+    private readonly ConcurrentQueue<string> _failures = [];
+    private int _setUps;
+
+    [RoutingFact]
+    public async Task Clients_OfRandomSetUpsUnderRandomEvents_GetWhatTheManualPromises()
+    {
+        var (without, events) = (Words("GALE_SOAK_WITHOUT"), Words("GALE_SOAK_EVENTS"));
+        without.Should().BeSubsetOf(Step.Kinds.Select(kind => $"{kind}"), "GALE_SOAK_WITHOUT lists kinds of events");
+        var first = (int)Campaign.Setting("GALE_SOAK_SEED", 1);
+        var end = DateTime.UtcNow.AddMinutes(Campaign.Setting("GALE_SOAK_MINUTES", 10));
+        var directory = Repository.Scratch("soak");
+        var lanes = events is [] ? (int)Campaign.Setting("GALE_E2E_LANES", Environment.ProcessorCount) : 1;
+        await Task.WhenAll(Enumerable.Range(1, lanes).Select(lane => Task.Run(async () =>
+        {
+            Lane.Enter(lane);
+            do
+            {
+                var seed = first + Interlocked.Increment(ref _setUps) - 1;
+                await RunAsync(directory, seed, Plan.Draw(seed) with
+                {
+                    IsReleased = Words("GALE_RELEASE_BIN") is not [],
+                    Includes = (number, step) =>
+                        DateTime.UtcNow < end && !without.Contains($"{step.Kind}")
+                        && (events is [] or ["all"] || events.Contains($"{number}")),
+                });
+            }
+            while (events is [] && DateTime.UtcNow < end);
+        })));
+
+        await File.WriteAllTextAsync(
+            Path.Combine(directory, "summary.txt"),
+            $"{_setUps} set-ups from seed {first} on; {_failures.Count} failed\n{_coverage.Report(Path.Combine(directory, "pairs.tsv"))}");
+        Assert.True(_failures.IsEmpty, string.Join("\n\n", _failures));
+        _coverage.Events.Should().BePositive("a run without a valid event has checked nothing");
+    }
+
+    private static string[] Words(string variable) =>
+        (Environment.GetEnvironmentVariable(variable) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries);
+
+    private async Task RunAsync(string directory, int seed, Plan plan)
+    {
+        try
+        {
+            await SoakRun.RunAsync(plan, _coverage);
+        }
+        catch (InvalidOperationException error) when (error.InnerException is not null)
+        {
+            _failures.Enqueue($"{error.Message}\nAgain, or with a list of events: sudo ./build.sh soak 20 {seed} --events all");
+        }
+
+        File.Copy(Path.Combine(Lane.Directory, "soak", "soak.log"), Path.Combine(directory, $"{plan.Title}.log"));
+    }
+}
