@@ -54,7 +54,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
         var service = Present.Services[step.Service];
         if (step.Kind is ChangeKind.AddNode or ChangeKind.RemoveNode or ChangeKind.DrainNode or ChangeKind.UndrainNode)
         {
-            promises.ServerChanges(step.Server);
+            promises.ServersChange(step.Server);
         }
         else if (step.Kind is ChangeKind.MoveAddresses or ChangeKind.DrainReplica or ChangeKind.UndrainReplica
             or ChangeKind.Grow or ChangeKind.Shrink)
@@ -173,9 +173,9 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
     {
         var (file, saved) = _backup!.Value;
         var changed = SetUp.Servers.Where(server => StateIn(saved, server) != StateIn(Present, server)).ToList();
-        changed.ForEach(promises.ServerChanges);
+        promises.ServersChange(changed);
         var renamed = Present.Services.Where(service => saved.Services[service.Number].Name != service.Name).ToList();
-        renamed.ForEach(oracle.AllowOtherServers);
+        renamed.ForEach(service => oracle.AllowServers(service, service.Servers));
         await DryRunAsync(HttpMethod.Post, "/api/v1/restore?force=true&dry_run=true", file, (service, name) =>
             renamed.Contains(service) || (service.HasWriter && changed.Count > 0) || saved.Nodes.Values.All(node => node.Name != name));
         await Cluster.Api(replica).WriteAsync(HttpMethod.Post, $"/api/v1/restore?force=true&{Wait}", file);

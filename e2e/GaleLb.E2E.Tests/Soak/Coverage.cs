@@ -6,8 +6,14 @@ internal sealed class Coverage
     private const int SeedsForAllPairs = 500;
     private readonly HashSet<(string, string)> _pairs = [];
     private readonly List<Step> _steps = [];
+    private int _stalled;
 
     public int Events => _steps.Count;
+
+    /// <summary>The events that prove little, because the machine stood still for long.</summary>
+    public int Stalled => _stalled;
+
+    public void AddStalled(int events) => Interlocked.Add(ref _stalled, events);
 
     public void Add(Definitions definitions, IReadOnlyList<Step> steps)
     {
@@ -35,6 +41,7 @@ internal sealed class Coverage
         File.WriteAllLines(path, all._pairs.Select(pair => $"{(_pairs.Contains(pair) ? "covered" : "missing")}\t{pair.Item1}\t{pair.Item2}")
             .Order(StringComparer.Ordinal));
         return $"{Events} events: {string.Join(", ", Step.Kinds.Select(kind => $"{kind} {_steps.Count(s => s.Kind.Equals(kind))}"))}\n"
+            + $"{Stalled} of them had a long stall of the machine\n"
             + $"{_pairs.Count} of {all._pairs.Count} pairs of values are covered; {path} lists them\n";
     }
 }

@@ -6,12 +6,13 @@ namespace GaleLb.E2E.Tests.Soak;
 /// <summary>Judges what clients saw by what the test did. It has no access to GaleLB. <see cref="Promises"/> has the exceptions.</summary>
 internal sealed class Oracle(SetUp setUp, bool isPatient)
 {
-    /// <summary>Servers that stand still for so long fail a check.</summary>
-    private static readonly TimeSpan LongStall = TimeSpan.FromSeconds(0.8);
+    /// <summary>Servers that stand still for so long fail a check. Those of the fixed case must fail four.</summary>
+    private readonly TimeSpan _longStall = TimeSpan.FromSeconds(isPatient ? 2.5 : 0.8);
 
     private readonly List<(int Service, DateTime From, DateTime To)> _outages = [];
     private readonly HashSet<(int Service, int Server)> _ending = [];
-    private readonly HashSet<int> _rescheduled = [];
+    private readonly HashSet<(int Service, int Server)> _alsoInUse = [];
+    private readonly List<(int Service, DateTime From, DateTime To)> _steady = [];
     private readonly Dictionary<int, ImmutableArray<int>> _inUse = [];
     private readonly ConcurrentQueue<(DateTime From, DateTime To)> _stalls = [];
     private DateTime _stepBegan = DateTime.UtcNow;
@@ -21,6 +22,10 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
 
     /// <summary>The number of failures that only a stall explains.</summary>
     public int ExcusedByStalls { get; private set; }
+
+    /// <summary>Whether a stall has excused nearly everything in a part of this step.</summary>
+    public bool HadLongStall =>
+        _stalls.Any(stall => stall.To - stall.From >= _longStall && stall.To.AddSeconds(Promises.Recovery) > _stepBegan);
 
     /// <summary>Returns the addresses for which the output of address_probe.py has two machines in three rounds in a row.</summary>
     public static IEnumerable<string> HeldTwice(string probe)
@@ -45,7 +50,11 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
     public void AllowEnd(DefinedService service, params IEnumerable<int> servers) =>
         _ending.UnionWith(servers.Select(server => (service.Number, server)));
 
-    public void AllowOtherServers(DefinedService service) => _rescheduled.Add(service.Number);
+    public void AllowServers(DefinedService service, IEnumerable<int> servers) =>
+        _alsoInUse.UnionWith(servers.Select(server => (service.Number, server)));
+
+    /// <summary>Nothing changes in this time, so a connection that begins in it cannot be one that the event ends.</summary>
+    public void DemandSteady(DefinedService service, DateTime from, DateTime to) => _steady.Add((service.Number, from, to));
 
     /// <summary>The server of a connection is unknown between its handshake and its first answer.</summary>
     public bool MayEnd(WatchedConnection connection) => _ending.Any(
@@ -60,7 +69,8 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
 
     public void BeginStep()
     {
-        _rescheduled.Clear();
+        _alsoInUse.Clear();
+        _steady.Clear();
         _stepBegan = DateTime.UtcNow;
     }
 
@@ -68,13 +78,14 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
     public string? Judge(WatchedConnection connection)
     {
         var service = connection.Service;
+        var isSteady = _steady.Exists(s => s.Service == service.Number && s.From < connection.OpenedAt && connection.FailedAt < s.To);
         var broken = connection switch
         {
             { IsCorrupt: true } => "wrong bytes",
-            { Failure: null } when connection.OpenedAt < _stepBegan || _rescheduled.Contains(service.Number) => null,
+            { Failure: null } when connection.OpenedAt < _stepBegan || _alsoInUse.Contains((service.Number, connection.Server)) => null,
             { Failure: null } when _inUse[service.Number].Contains(connection.Server) => null,
             { Failure: null } => service.HasWriter ? "the writer changed without a cause" : "a server out of use got a connection",
-            _ when (connection.HadHandshake || service.IsUdp) && MayEnd(connection) => null,
+            _ when (connection.HadHandshake || service.IsUdp) && MayEnd(connection) && !isSteady => null,
             { Server: > 0 } => "an open connection ended",
             _ when _outages.Exists(o => o.Service == service.Number && o.From <= connection.FailedAt && connection.OpenedAt <= o.To)
                 => null,
@@ -98,7 +109,7 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
         }
 
         var isUncopied = connection.Server == 0 || !IsCopied(connection.Service) || connection.OpenedAt > stall.From.AddSeconds(-0.2);
-        return stall.To - stall.From >= LongStall
+        return stall.To - stall.From >= _longStall
             ? (connection.Failure is null ? _stepBegan : connection.AliveAt) <= stall.To.AddSeconds(Promises.Recovery)
             : connection.Failure is not null && isUncopied && connection.AliveAt <= stall.To.AddSeconds(Takeover);
     }

@@ -41,16 +41,22 @@ internal sealed class Promises(Site site, Oracle oracle)
         }
     }
 
-    /// <summary>A server comes into use or leaves it.</summary>
-    public void ServerChanges(int server)
+    /// <summary>Servers come into use or leave it.</summary>
+    public void ServersChange(params IReadOnlyList<int> servers)
     {
-        foreach (var service in Services.Where(service => service.Servers.Contains(server)))
+        var rest = site.Present with { Nodes = site.Present.Nodes.RemoveRange(servers) };
+        foreach (var service in Services)
         {
-            var (place, ofWriter) = (service.Servers.IndexOf(server), service.Servers.IndexOf(oracle.WriterOf(service)));
-            if (!service.HasWriter || place == ofWriter || (service.FailsBack && place < ofWriter))
+            var writer = oracle.WriterOf(service);
+            var preferred = service.Servers.TakeWhile(server => service.FailsBack && server != writer);
+            if (!service.HasWriter)
             {
-                oracle.AllowOtherServers(service);
-                oracle.AllowEnd(service, service.HasWriter ? service.Servers : []);
+                oracle.AllowServers(service, [.. servers, .. rest.InUse(service)]);
+            }
+            else if (preferred.Append(writer).Any(servers.Contains))
+            {
+                oracle.AllowServers(service, [.. servers, .. rest.Serving(service)]);
+                oracle.AllowEnd(service, service.Servers);
             }
         }
     }
@@ -73,24 +79,24 @@ internal sealed class Promises(Site site, Oracle oracle)
             AddressesMove();
         }
 
-        foreach (var (server, fault) in damage.Servers)
+        ServersChange([.. damage.Servers.Keys]);
+        foreach (var service in Services)
         {
-            ServerChanges(server);
-            foreach (var service in Services.Where(service => site.Present.Nodes.ContainsKey(server) && service.Servers.Contains(server)))
+            var failover = damage.Replicas.IsEmpty ? 0 : damage.Delay + oracle.Takeover;
+            var noticed = failover;
+            foreach (var (server, fault) in damage.Servers.Where(failed => service.Servers.Contains(failed.Key)))
             {
                 // A new leader begins to count anew.
-                var detection = Detection(service, server);
-                var noticed = damage.Replicas.IsEmpty ? detection : damage.Delay + oracle.Takeover + (2 * detection);
+                noticed = Math.Max(noticed, failover + ((failover > 0 ? 2 : 1) * Detection(service, server)));
                 if (service.IsDirect || fault is ServerFault.ServerStops or ServerFault.ServerUnplugged)
                 {
                     oracle.AllowOutage(service, began, noticed);
                 }
+
+                oracle.AllowEnd(service, Outlasts(service, server, fault, seconds) ? [] : [server]);
             }
 
-            foreach (var service in Services.Where(service => !Outlasts(service, server, fault, seconds)))
-            {
-                oracle.AllowEnd(service, server);
-            }
+            oracle.DemandSteady(service, DateTime.UtcNow.AddSeconds(noticed), DateTime.UtcNow.AddSeconds(seconds));
         }
     }
 

@@ -74,7 +74,7 @@ internal sealed class SoakRun : IDisposable
         await _site.SettleAsync();
         await _clients.WaitForServicesAsync();
         _clients.Collect();
-        _site.Present.Services.ToList().ForEach(_oracle.AllowOtherServers);
+        _site.Present.Services.ToList().ForEach(service => _oracle.AllowServers(service, _site.Present.InUse(service)));
         await OpenAsync();
         foreach (var (step, number) in _plan.Steps.Select((step, index) => (step, index + 1)))
         {
@@ -83,6 +83,7 @@ internal sealed class SoakRun : IDisposable
                 Tell($"event {number}: {step}");
                 coverage.Add(_site.Present, [step]);
                 await StepAsync(step);
+                coverage.AddStalled(_oracle.HadLongStall ? 1 : 0);
             }
         }
 
@@ -154,6 +155,11 @@ internal sealed class SoakRun : IDisposable
 
     private async Task CheckLeftoversAsync()
     {
+        if (_site.Probes.Any())
+        {
+            string.Concat(_site.Probes).Should().ContainAll(_site.Present.Services.Where(s => s.Entry == 0).Select(s => $"{s.Address} "));
+        }
+
         _site.Processes.Should().OnlyContain(process => process.IsWithinLimits);
         await _site.Cluster.WaitForSameTableAsync(_site.Balancers);
         await Eventually.HoldsAsync("the healthy cluster has no finding", async () => await _site.Cluster.Api(1).FindingsAsync() is []);

@@ -30,9 +30,8 @@ public sealed class SoakTests
                 await RunAsync(directory, seed, Plan.Draw(seed) with
                 {
                     IsReleased = Words("GALE_RELEASE_BIN") is not [],
-                    Includes = (number, step) =>
-                        DateTime.UtcNow < end && !without.Contains($"{step.Kind}")
-                        && (events is [] or ["all"] || events.Contains($"{number}")),
+                    Includes = (number, step) => !without.Contains($"{step.Kind}")
+                        && (events is [] ? DateTime.UtcNow < end : events is ["all"] || events.Contains($"{number}")),
                 });
             }
             while (events is [] && DateTime.UtcNow < end);
@@ -43,6 +42,7 @@ public sealed class SoakTests
             $"{_setUps} set-ups from seed {first} on; {_failures.Count} failed\n{_coverage.Report(Path.Combine(directory, "pairs.tsv"))}");
         Assert.True(_failures.IsEmpty, string.Join("\n\n", _failures));
         _coverage.Events.Should().BePositive("a run without a valid event has checked nothing");
+        _coverage.Stalled.Should().BeLessThanOrEqualTo(_coverage.Events / 4, "a run on a busy machine has checked little");
     }
 
     private static string[] Words(string variable) =>
@@ -54,11 +54,14 @@ public sealed class SoakTests
         {
             await SoakRun.RunAsync(plan, _coverage);
         }
-        catch (InvalidOperationException error) when (error.InnerException is not null)
+        catch (Exception error)
         {
             _failures.Enqueue($"{error.Message}\nAgain, or with a list of events: sudo ./build.sh soak 20 {seed} --events all");
         }
 
-        File.Copy(Path.Combine(Lane.Directory, "soak", "soak.log"), Path.Combine(directory, $"{plan.Title}.log"));
+        if (new FileInfo(Path.Combine(Lane.Directory, "soak", "soak.log")) is { Exists: true } timeline)
+        {
+            timeline.MoveTo(Path.Combine(directory, $"{plan.Title}.log"));
+        }
     }
 }

@@ -15,6 +15,8 @@ internal sealed class Stalls : IDisposable
             var before = DateTime.UtcNow;
             while (!_stop.Wait(Tick))
             {
+                // Clients and servers need the thread pool too.
+                Task.Delay(1).Wait();
                 var now = DateTime.UtcNow;
                 if (now - before >= Tick + shortest)
                 {
