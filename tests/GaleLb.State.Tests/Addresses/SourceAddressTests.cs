@@ -129,6 +129,17 @@ public sealed class SourceAddressTests
     }
 
     [Fact]
+    public void Set_FurtherAddressOfAReplica_KeepsTheHolderOfItsFirst()
+    {
+        Set(One, Source);
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+
+        Set(One, Source, Other).IsOk.Should().BeTrue();
+
+        HolderOf(Source).Should().Be(One);
+    }
+
+    [Fact]
     public void Snapshot_WithSourceAddresses_HasThemAgain()
     {
         Set(One, Source, IPAddress.Parse("fd00::51"));
