@@ -79,6 +79,16 @@ internal sealed record Step(
             random.Next(40, 200), random.OneIn(2), seconds,
             kind is ClusterFault && random.OneIn(5) ? random.Pick(ServerFault.ServerStops, ServerFault.ServerUnplugged) : null);
     }
+
+    /// <summary>Returns the change that only this one makes valid, and that chance would seldom give; null if there is none.</summary>
+    public Step? Reverse() => Kind switch
+    {
+        ChangeKind.RemoveNode => this with { Kind = ChangeKind.AddNode },
+        ChangeKind.DrainNode => this with { Kind = ChangeKind.UndrainNode },
+        ChangeKind.DrainReplica => this with { Kind = ChangeKind.UndrainReplica },
+        ChangeKind.Backup => this with { Kind = ChangeKind.Restore },
+        _ => null,
+    };
 }
 
 /// <summary>A cluster and its events. A step that is not valid in its turn is passed over, so any selection of steps can run.</summary>
@@ -99,7 +109,8 @@ internal sealed record Plan(string Title, Definitions Definitions, ImmutableArra
     {
         // The first numbers of neighbouring seeds follow a pattern.
         var random = new Random(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed))));
-        return new(
-            $"seed-{seed}", Definitions.Draw(random, SetUp.Draw(random)), [.. Enumerable.Range(0, steps).Select(_ => Step.Draw(random))]);
+        var definitions = Definitions.Draw(random, SetUp.Draw(random));
+        var drawn = Enumerable.Range(0, steps).Select(_ => Step.Draw(random)).ToList();
+        return new($"seed-{seed}", definitions, [.. drawn, .. drawn.Select(step => step.Reverse()).OfType<Step>()]);
     }
 }
