@@ -140,7 +140,6 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
         async Task OnAsync()
         {
             await Task.WhenAll(replicas.Where(site.SetUp.IsBalancer).Select(replica => site.GaleLbAsync(replica, "--detach")));
-            await Task.WhenAll(replicas.Select(n => BgpSite.IpAsync(Topology.Replica(n), "address flush scope global dynamic")));
             await cables.End();
             foreach (var replica in replicas)
             {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
@@ -119,6 +120,16 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         using BpfMap pinned = BpfMap.OpenPinned(path);
         return [.. ReadAll<uint, GaleNextHop>(pinned).Where(hop => hop.Value is { State: GaleNextHopState.Resolved, IsLocal: 0 })
             .Select(hop => (int)hop.Value.Ifindex)];
+    }
+
+    /// <summary>Returns the moving addresses that an earlier process knew. Empty if its map is missing or has other keys.</summary>
+    public static ImmutableHashSet<IPAddress> ReadLeasedAddresses(PinDirectory pins)
+    {
+        string path = pins.Path("address_leases");
+        if (!PinDirectory.Has(path))
+            return [];
+        using BpfMap pinned = BpfMap.OpenPinned(path);
+        return pinned.Info.KeySize == Unsafe.SizeOf<GaleAddress>() ? [.. pinned.Keys<GaleAddress>().Select(key => key.ToIPAddress())] : [];
     }
 
     /// <summary>Executes the steps in order, with consecutive steps of the same kind in one call, and records them in the image.</summary>

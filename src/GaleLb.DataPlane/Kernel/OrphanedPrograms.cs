@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Net;
+using GaleLb.DataPlane.Addresses;
 using GaleLb.DataPlane.Machine;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
@@ -67,6 +69,7 @@ public static class OrphanedPrograms
     /// <summary>Detaches the programs, beginning with the public interface, and removes all pins.</summary>
     private static void Detach(PinDirectory pins, NetworkSnapshot network, NetlinkSocket netlink)
     {
+        RemoveMovingAddresses(pins, network);
         MachineFilters.DetachAll(pins);
         FixedSources.RemoveRoutes(pins, netlink);
         foreach (string pin in pins.FindXdpPublicLinks())
@@ -76,6 +79,21 @@ public static class OrphanedPrograms
         TcFilter.FindLeft(pins, pins.TcPrivateProgram, network).Detach();
         ClsactQdisc.Remove(pins, network, netlink);
         pins.RemoveAll();
+    }
+
+    /// <summary>
+    /// A crashed process leaves them for some seconds, and only the programs keep the kernel from answering for them. Those on the
+    /// loopback interface may belong to a gale-node.
+    /// </summary>
+    private static void RemoveMovingAddresses(PinDirectory pins, NetworkSnapshot network)
+    {
+        ImmutableHashSet<IPAddress> leased = KernelMaps.ReadLeasedAddresses(pins);
+        using TemporaryAddresses addresses = new(MovingAddresses.Lifetime);
+        foreach (InterfaceAddress left in network.Addresses.Where(found => found.IsMoving && leased.Contains(found.Address)))
+        {
+            if (left.Ifindex != MachineValue.LoopbackIfindex)
+                addresses.Remove(left.Ifindex, left.Address);
+        }
     }
 
     private static bool IsOn(string[] interfaces, PinDirectory pins, NetworkSnapshot network)

@@ -5,6 +5,7 @@ using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.DataPlane.Netlink;
 using GaleLb.DataPlane.Tests.Support;
+using GaleLb.State.Addresses;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Tests.Machine;
@@ -86,6 +87,28 @@ public sealed class ReleasedAddressTests
         (LeaseOf(lab, address), HasReleased()).Should().Be((new GaleLease { Flags = GaleLeaseFlag.Keep }, false));
 
         bool HasReleased() => KernelMaps.ReadConfig(new PinDirectory(lab.PinDirectory))!.Value.Flags.HasFlag(GaleConfigFlag.Released);
+    }
+
+    [RootFact]
+    public void Detach_AfterACrash_RemovesOnlyTheAddressesThatTheProcessHasLeft()
+    {
+        using Lab lab = new();
+        string pins = $"{lab.PinDirectory}/00000000c0ffee01";
+        DataPlaneOptions options = lab.Options() with { MovesAddresses = true, FailoverTime = FailoverTime.Longest, PinDirectory = pins };
+        using (KernelDataPlane crashing = lab.StartDataPlane(options))
+        {
+            TimeSpan until = crashing.LeaseClock + OnExit;
+            lab.Balancer.Do(() => crashing.HoldAddresses([.. Enumerable.Range(80, 3).Select(
+                host => new ServiceAddressLease(IPAddress.Parse($"10.71.0.{host}"), host == 80 ? until : TimeSpan.Zero))]));
+        }
+
+        int seconds = (MovingAddresses.Lifetime + FailoverTime.Longest.Extension).Seconds;
+        string brief = $"valid_lft {seconds} preferred_lft {seconds}";
+        lab.Balancer.Ip("addr add 10.71.0.81 dev pub0", $"addr add 10.71.0.82 dev lo {brief}", $"addr add 10.71.0.83 dev pub0 {brief}");
+
+        lab.Balancer.Do(() => OrphanedPrograms.Detach(lab.PinDirectory, "pub0")).Should().Equal(pins);
+
+        lab.Balancer.Run("ip", "address").Should().NotContain("10.71.0.80/").And.ContainAll("10.71.0.81/", "10.71.0.82/", "10.71.0.83/");
     }
 
     private static void AddToPublicInterface(SharedLab lab, string name = "pub0") =>
