@@ -44,19 +44,14 @@ internal sealed class RecentTables
     }
 
     /// <summary>The service of a flow at a moment; null if there was none.</summary>
-    public ServiceRow? ServiceAt(in GaleFlowKey key, uint atMs) => _tables[IndexAt(atMs + TickMs)].Flows.ServiceOf(key);
+    public ServiceRow? ServiceAt(in GaleFlowKey key, uint atMs) => _tables[IndexAt(atMs + TickMs)].Flows.ServiceOf(key, isCopy: false);
+
+    /// <summary>The same for a flow that may be a copy.</summary>
+    public ServiceRow? ServiceAt(in GaleLogRecord record, uint atMs) =>
+        _tables[IndexAt(atMs + TickMs)].Flows.ServiceOf(record.Key, IsToAnotherReplica(record));
 
     /// <summary>The service of a flow at its end, or else the last one before.</summary>
-    public ServiceRow? ServiceOf(in GaleLogRecord record)
-    {
-        for (int i = IndexAt(record.EndedMs + TickMs); i >= 0; i--)
-        {
-            if (_tables[i].Flows.ServiceOf(record.Key) is { } service)
-                return service;
-        }
-
-        return null;
-    }
+    public ServiceRow? ServiceOf(in GaleLogRecord record) => FindService(record, IsToAnotherReplica(record));
 
     /// <summary>An ended flow has lost its generation, so its node is the first one with its index and address.</summary>
     public NodeRow? NodeOf(in GaleFlow flow)
@@ -87,11 +82,27 @@ internal sealed class RecentTables
         return FindReason(record, last + 1, _tables.Count - 1);
     }
 
+    /// <summary>A service with the flow's address goes first, also a removed one.</summary>
+    private bool IsToAnotherReplica(in GaleLogRecord record) =>
+        _tables[^1].Flows.IsOfAnotherReplica(record.Flow) && FindService(record, isCopy: false) is null;
+
+    private ServiceRow? FindService(in GaleLogRecord record, bool isCopy)
+    {
+        for (int i = IndexAt(record.EndedMs + TickMs); i >= 0; i--)
+        {
+            if (_tables[i].Flows.ServiceOf(record.Key, isCopy) is { } service)
+                return service;
+        }
+
+        return null;
+    }
+
     private ConnectionReason FindReason(in GaleLogRecord record, int first, int last)
     {
+        bool isCopy = IsToAnotherReplica(record);
         ConnectionReason reason = ConnectionReason.None;
         for (int i = last; i >= first && reason == ConnectionReason.None; i--)
-            reason = _tables[i].Flows.ReasonOf(record.Key, _tables[i].NodeOf(record.Flow));
+            reason = _tables[i].Flows.ReasonOf(record.Key, _tables[i].NodeOf(record.Flow), isCopy);
         return reason;
     }
 

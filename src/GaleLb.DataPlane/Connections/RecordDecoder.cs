@@ -52,7 +52,7 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
     {
         if (service?.LogGroup is not { } group || node is null)
             return null;
-        ServiceRow first = tables.ServiceAt(raw.Key, raw.Flow.CreatedMs) ?? service;
+        ServiceRow first = tables.ServiceAt(raw, raw.Flow.CreatedMs) ?? service;
         bool isSameOwner = first.LogConnections ? first.LogGroup == group : first.Name == service.Name;
         return isSameOwner ? group : null;
     }
@@ -62,7 +62,7 @@ internal readonly struct RecordDecoder(RecentTables tables, DateTimeOffset now, 
         (GaleLogCause.Refused, _) => ConnectionEnd.Refused,
         (GaleLogCause.Ended or GaleLogCause.Moved, _) => ConnectionEnd.Ended,
         // The programs turn a node's data into a reset if its service was removed.
-        (GaleLogCause.NodeReset or GaleLogCause.Expired, _) when tables.ServiceAt(raw.Key, raw.EndedMs) is null => ConnectionEnd.Ended,
+        (GaleLogCause.NodeReset or GaleLogCause.Expired, _) when tables.ServiceAt(raw, raw.EndedMs) is null => ConnectionEnd.Ended,
         (GaleLogCause.ClientClosed, _) => ConnectionEnd.ClientClosed,
         (GaleLogCause.NodeClosed, _) => ConnectionEnd.NodeClosed,
         (GaleLogCause.ClientReset, _) => ConnectionEnd.ClientReset,

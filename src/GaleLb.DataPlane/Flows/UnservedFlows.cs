@@ -41,9 +41,10 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
 
     /// <summary>Why the table does not let a flow continue at its node, also for UDP.</summary>
     /// <param name="node">Null if the table does not have it.</param>
-    public ConnectionReason ReasonOf(in GaleFlowKey key, NodeRow? node)
+    /// <param name="isCopy">See <see cref="ServiceOf"/>.</param>
+    public ConnectionReason ReasonOf(in GaleFlowKey key, NodeRow? node, bool isCopy)
     {
-        if (ServiceOf(key) is not { } service)
+        if (ServiceOf(key, isCopy) is not { } service)
             return ConnectionReason.ServiceRemoved;
         if (_blocks.Contains(key.Source))
             return ConnectionReason.ClientBlocked;
@@ -79,7 +80,7 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
 
     /// <summary>By address and port, as for packets: a service may have had another id when the flow began.</summary>
     /// <param name="isCopy">Whether another replica has opened the flow. Its destination can be that replica's own address.</param>
-    public ServiceRow? ServiceOf(in GaleFlowKey key, bool isCopy = false)
+    public ServiceRow? ServiceOf(in GaleFlowKey key, bool isCopy)
     {
         (GaleAddress Address, ushort Port, byte Protocol, bool) to = (key.Destination, key.DestinationPort.Host, key.Protocol, isCopy);
         if (!_services.TryGetValue(to, out ServiceRow? service))
@@ -87,7 +88,7 @@ internal sealed class UnservedFlows(ForwardingTable table, LocalBinding binding)
         return service;
     }
 
-    private bool IsOfAnotherReplica(in GaleFlow flow) => _ownSources.Count > 0 && !_ownSources.Contains(flow.Source);
+    public bool IsOfAnotherReplica(in GaleFlow flow) => _ownSources.Count > 0 && !_ownSources.Contains(flow.Source);
 
     private ServiceRow? Find(IPAddress address, ushort port, Protocol protocol, bool isCopy) => table.Services
         .Where(row => row.Protocol == protocol && row.Has(port))

@@ -63,10 +63,11 @@ public sealed partial class KernelDataPlane
             int timeouts = _programs.Maps.ServiceArrays.Write(next.Services);
             UpdateReplicas(next);
             _directCopier.Use(next.Services.Any(row => row.Forwarding != ForwardingMode.L4));
+            bound = bound with { MovingSources = _options.CopyFlows ? _options.SourceAddresses : [] };
             _records.Follow(next, bound);
             Execute(plan, next);
             if (_mayHaveUnserved)
-                _ender.Follow(next, bound with { MovingSources = _options.CopyFlows ? _options.SourceAddresses : [] });
+                _ender.Follow(next, bound);
             _mayHaveUnserved = false;
             _programs.Maps.Limits.NoteGivenUp(next.Nodes, MonotonicClock.Milliseconds(_time));
             _counterSlots.Settle(_table, next);

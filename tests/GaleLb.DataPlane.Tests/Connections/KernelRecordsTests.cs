@@ -54,6 +54,22 @@ public sealed class KernelRecordsTests : IDisposable
         }
     }
 
+    [RootFact]
+    public void Copy_ToTheOwnAddressOfAnotherReplica_HasItsServiceAndReason()
+    {
+        using KernelDataPlane plane = _lab.StartDataPlane(
+            _lab.Options() with { MovesAddresses = true, CopyFlows = true, SourceAddresses = [IPAddress.Parse("10.72.0.51")] });
+        using BpfMap leases = BpfMap.OpenPinned($"{_lab.PinDirectory}/address_leases");
+        Apply(plane, Open);
+        (GaleFlowKey key, GaleFlow flow) = Flow(10_000, plane.Copier!.NowMs);
+        leases.Update(flow.Source, new GaleLease { Flags = GaleLeaseFlag.Source, UntilNs = ulong.MaxValue });
+        plane.Copier.Insert([new FlowRecord(key with { Destination = GaleAddress.From(IPAddress.Parse("192.0.2.2")) }, flow)], copied: 3);
+
+        plane.EndFlows(FlowFilter.Everything);
+
+        Take(plane).Select(record => (record.Service, record.Reason)).Should().Equal((Service.Name, ConnectionReason.Disconnect));
+    }
+
     [RootTheory]
     [InlineData("shop", false, "shop")]
     [InlineData(null, false, "shop")]
