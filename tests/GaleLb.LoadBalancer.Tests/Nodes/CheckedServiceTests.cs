@@ -37,6 +37,27 @@ public sealed class CheckedServiceTests
     }
 
     [Theory]
+    [InlineData("nothing", CheckOutcome.Failed)]
+    [InlineData("discard", CheckOutcome.Draining)]
+    [InlineData("restart", CheckOutcome.Draining)]
+    public void Follow_AfterAFailure_TakesTheLogOnlyIfThatWasForgotten(string then, CheckOutcome expected)
+    {
+        CheckedService first = new("web", new ServiceCheck(), new IPEndPoint(IPAddress.Loopback, 1), null);
+        CheckedService equal = new("api", first.Check, first.Target, null);
+        first.Take(Failed);
+        if (then == "discard")
+            first.Discard(CheckOutcome.Passed);
+        if (then == "restart")
+            first.Restart();
+        equal.Join(first);
+
+        first.Follow(CheckOutcome.Draining);
+        equal.Follow(CheckOutcome.Draining);
+
+        (first.State, equal.State).Should().Be((expected, expected));
+    }
+
+    [Theory]
     [InlineData(true, true, CheckOutcome.Failed, null)]
     [InlineData(false, true, CheckOutcome.Failed, CheckOutcome.Failed)]
     [InlineData(true, false, CheckOutcome.Failed, CheckOutcome.Failed)]
