@@ -28,7 +28,7 @@ internal sealed class ObservationForwarder(
     /// <summary>Larger messages would be rejected by the leader, again and again.</summary>
     private const int BatchBytesMax = 1 << 20;
 
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(1);
 
     private AsyncDuplexStreamingCall<ObservationBatch, ObservationAnswers>? _call;
     private MemberId _leader, _asked;

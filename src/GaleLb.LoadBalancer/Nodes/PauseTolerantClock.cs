@@ -54,7 +54,7 @@ internal sealed class PauseTolerantClock(TimeProvider time, Func<TimeSpan> lag)
     /// <summary>Expects a follower's next batch.</summary>
     /// <param name="next">The time within which it arrives, even if it is empty.</param>
     /// <param name="isBehind">Whether the follower has heartbeats that it has not handled yet.</param>
-    /// <param name="patience">A follower that is late by more than this counts as lost. Its nodes have moved by then.</param>
+    /// <param name="patience">A follower that is late by more than this counts as lost.</param>
     public void Expect(MemberId follower, TimeSpan next, bool isBehind, TimeSpan patience)
     {
         TimeSpan now = _turns + SinceRound;

@@ -12,8 +12,10 @@ namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>Gives <see cref="NodeHealthEvaluator"/>, which knows neither threads nor clocks, a lock and the time.</summary>
 /// <param name="lag">How far this process is behind with received data.</param>
+/// <param name="electionTimeout">The time after which a replica notices that it is cut off.</param>
 internal sealed class SynchronizedHealthEvaluator(
-    ClusterMachine machine, LogClock clock, DisagreementWarnings disagreements, Func<TimeSpan> lag, TimeProvider time)
+    ClusterMachine machine, LogClock clock, DisagreementWarnings disagreements, Func<TimeSpan> lag, Func<TimeSpan> electionTimeout,
+    TimeProvider time)
 {
     private static readonly TimeSpan DisagreementInterval = TimeSpan.FromMilliseconds(500);
 
@@ -22,6 +24,9 @@ internal sealed class SynchronizedHealthEvaluator(
     private readonly PauseTolerantClock _now = new(time, lag);
     private readonly long _startedAt = time.GetTimestamp();
     private bool _leads;
+
+    /// <summary>Whether any node has had gale-node in this term.</summary>
+    private bool _hasRegisteredNodes;
     private TimeSpan _disagreementsAt;
 
     public DisagreementWarnings Disagreements => disagreements;
@@ -35,10 +40,15 @@ internal sealed class SynchronizedHealthEvaluator(
     private LogTime LogNow => new(clock.NowMs);
 
     /// <summary>
-    /// After this time without a batch, a follower counts as lost. Its nodes have moved by then: gale-node waits two intervals for an
-    /// answer.
+    /// After this time without a batch, a follower counts as lost. Its nodes then move in time: gale-node waits two intervals for an
+    /// answer, and a follower that is cut off sends its nodes away once it has noticed that.
     /// </summary>
-    private TimeSpan Patience => TimeSpan.FromMilliseconds(3.0 * machine.State.NodeHealth.HeartbeatIntervalMs);
+    private TimeSpan Patience => Longer(
+        TimeSpan.FromMilliseconds(3.0 * machine.State.NodeHealth.HeartbeatIntervalMs), _hasRegisteredNodes ? CutOffTime : TimeSpan.Zero);
+
+    /// <summary>How long a follower may take to notice that it is cut off. Its file can have a longer failover_time.</summary>
+    private TimeSpan CutOffTime =>
+        Longer(electionTimeout(), 2 * machine.State.FailoverTimes.InForce.ElectionTimeout) + ObservationForwarder.AnswerTimeout;
 
     /// <summary>
     /// Records a heartbeat that the replica at <paramref name="via"/> received <paramref name="age"/> ago, and returns the answer to it.
@@ -47,6 +57,7 @@ internal sealed class SynchronizedHealthEvaluator(
     {
         lock (_gate)
         {
+            _hasRegisteredNodes |= !heartbeat.IsCheck;
             // A check can be quicker than the next round. Its result would not count, and the next report takes a whole interval.
             if (_leads && heartbeat.IsCheck)
                 _evaluator.NoteChanges(machine.State, _now.Time);
@@ -106,6 +117,7 @@ internal sealed class SynchronizedHealthEvaluator(
         {
             _evaluator.BecomeLeader(machine.State, _now.Time);
             _evaluator.ConsiderAges(ages, complete, _now.Time);
+            _hasRegisteredNodes = machine.State.Nodes.Values.Any(node => !node.IsDefined);
             foreach (MemberId follower in followers)
                 _now.Expect(follower, DeliveryInterval, isBehind: false, Patience);
             _leads = true;
@@ -163,4 +175,6 @@ internal sealed class SynchronizedHealthEvaluator(
                 _evaluator.CheckFailure(node));
         }
     }
+
+    private static TimeSpan Longer(TimeSpan one, TimeSpan other) => one > other ? one : other;
 }

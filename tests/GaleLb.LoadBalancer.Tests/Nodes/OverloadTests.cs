@@ -1,6 +1,9 @@
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
+using GaleLb.State;
+using GaleLb.State.Addresses;
+using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 
@@ -68,6 +71,26 @@ public sealed class OverloadTests : IAsyncLifetime
         }
 
         Ejected().Should().Be(0);
+    }
+
+    /// <summary>It sends its nodes away after a failed delivery of 1 s, its election timeout, and a quarter of checks_timeout.</summary>
+    [Theory]
+    [InlineData(true, 12, false)]
+    [InlineData(false, 12, false)]
+    [InlineData(true, 16, true)]
+    public async Task Round_FollowerIsCutOffWithALongElectionTimeout_WaitsUntilItsNodesCouldMove(bool leaderHasIt, int seconds, bool ejects)
+    {
+        _leader.Apply(new RaiseStateVersion(StateVersions.FailoverTimes));
+        if (leaderHasIt)
+            _leader.Replica.ElectionTimeoutMax = TimeSpan.FromSeconds(9);
+        else
+            _leader.Apply(new SetFailoverTime(FailoverTime.Longest));
+        await RunAsync(1);
+
+        _followerHands = false;
+        await RunAsync(seconds);
+
+        Ejected().Should().Be(ejects ? Nodes / 2 : 0);
     }
 
     [Fact]

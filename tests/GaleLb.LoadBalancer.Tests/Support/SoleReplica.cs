@@ -81,7 +81,7 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
 
     public bool IsLeading => Role == RaftRole.Leader;
 
-    public TimeSpan ElectionTimeoutMax => TimeSpan.FromMilliseconds(300);
+    public TimeSpan ElectionTimeoutMax { get; set; } = TimeSpan.FromMilliseconds(300);
 
     public long Turns => 0;
 
