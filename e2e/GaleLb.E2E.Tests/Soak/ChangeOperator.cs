@@ -25,7 +25,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
         return step.Kind switch
         {
             ChangeKind.AddNode => node is null,
-            ChangeKind.RemoveNode => isInFile && othersServe,
+            ChangeKind.RemoveNode => isInFile && othersServe && !NeedsForce(step.Server),
             ChangeKind.RenameNode or ChangeKind.NewNodePort => isInFile,
             ChangeKind.WeightInFile => isInFile && node!.Weight != step.Value,
             ChangeKind.WeightByCommand => node is not null,
@@ -92,6 +92,10 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
 
     private static string Text(JsonElement element, string name) => element.GetProperty(name).GetString()!;
 
+    /// <summary>Whether a service would have only its backup node without this server.</summary>
+    private bool NeedsForce(int server) =>
+        Present.Services.Any(each => each.HasBackup && Present.Serving(each).Remove(each.Servers[^1]).SequenceEqual([server]));
+
     private byte[] FileOf(Definitions definitions) => Encoding.UTF8.GetBytes(site.FileOf(1, definitions));
 
     private async Task EditAsync(Step step, Definitions next, Func<DefinedService, string, bool>? mayEnd = null)
@@ -150,8 +154,8 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
     /// <summary>The dry run of a drain has no report. It announces a new writer as a change of that service's ring.</summary>
     private async Task DrainAsync(int replica, DefinedNode node)
     {
-        var path = $"/api/v1/nodes/{node.Name}/{(node.IsDrained ? "drain" : "undrain")}";
-        var rings = (await Cluster.Api(replica).WriteAsync(HttpMethod.Post, $"{path}?dry_run=true")).GetProperty("services");
+        var path = $"/api/v1/nodes/{node.Name}/{(node.IsDrained ? "drain" : "undrain")}?{(NeedsForce(node.Server) ? "force=true&" : "")}";
+        var rings = (await Cluster.Api(replica).WriteAsync(HttpMethod.Post, $"{path}dry_run=true")).GetProperty("services");
         var losingWriter = Present.Services.Where(service => service.HasWriter && oracle.WriterOf(service) == node.Server);
         foreach (var name in losingWriter.Select(service => service.Name)
             .Except(rings.EnumerateArray().Select(ring => Text(ring, "service"))))
@@ -159,7 +163,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
             complain($"the dry run does not announce that {name} gets a new writer");
         }
 
-        await Cluster.Api(replica).WriteAsync(HttpMethod.Post, $"{path}?{Wait}");
+        await Cluster.Api(replica).WriteAsync(HttpMethod.Post, $"{path}{Wait}");
         site.Present = Present.With(node);
     }
 
