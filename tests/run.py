@@ -106,6 +106,8 @@ class Project:
             # Most tests run too briefly for code that is optimized by its profile. Threads that spin take time from other projects.
             environment = os.environ | {
                 "GALE_TEST_REPORTS": str(REPORTS), "DOTNET_TieredPGO": "0", "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit": "0"}
+            if not self.is_last:  # the programs of end-to-end tests would inherit these
+                environment |= {"DOTNET_gcConcurrent": "0", "DOTNET_EnableWriteXorExecute": "0"}
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment, cwd=ROOT, start_new_session=True)
         pause_at = 0.0

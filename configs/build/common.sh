@@ -110,8 +110,8 @@ step() {
 	shift 2
 	mkdir -p "$logs"
 	start=$(clocks)
-	# The compilers of .NET run too briefly to gain from code that is optimized by its profile.
-	DOTNET_TieredPGO=0 spawn "$@" >"$log" 2>&1 </dev/null || status=$?
+	# The compilers of .NET run too briefly to gain from code that is optimized by its profile. W^X slows their start.
+	DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 spawn "$@" >"$log" 2>&1 </dev/null || status=$?
 	if ((status != 0)); then
 		show "$label" "FAILED after $(time_since "$start")"
 		tail -n 40 "$log" >&2

@@ -83,6 +83,8 @@ verb_test() { # [NAME...] [--filter FILTER] [--shuffle]
 	else
 		build_tests "${selected[@]}"
 	fi
+	# A replica with a small flow table starts sooner. Long tests, native and e2e keep the default size.
+	[[ $filter == *Category=* ]] || export GALE_FLOWS=16384
 	run_tests "${options[@]}" --filter "$filter" --first "e2e/GaleLb.E2E.Tests=./build.sh build $programs" "${selected[@]}"
 	totals
 }

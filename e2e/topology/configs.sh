@@ -44,6 +44,8 @@ $(printf '%s\n' "${peers[@]}")
 [data_plane]
 xdp_mode = "${GALE_XDP_MODE:-auto}"
 pin_path = "$pins"
+${GALE_FLOWS:+established_flows = $GALE_FLOWS
+half_open_flows = $GALE_FLOWS}
 ${GALE_SHARED_MACHINES:+shared_machines = $GALE_SHARED_MACHINES}
 ${GALE_ON_EXIT:+on_exit = \"$GALE_ON_EXIT\"}
 ${GALE_MOVING_SOURCES:+source_addresses = [\"10.98.2.5$1\", \"fd98:2::5$1\"]}
