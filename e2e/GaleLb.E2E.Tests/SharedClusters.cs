@@ -36,6 +36,9 @@ public sealed class ChangingDefinitionsFixture : ClusterFixture, ICollectionFixt
         }
 
         await base.ResetAsync();
+        // A node that is added before then becomes routable without getting connections.
+        await Eventually.HoldsAsync("the service has the results of its first check again", async () =>
+            !(await Cluster.Api(1).GetAsync($"/api/v1/services/{Cluster.Service}")).GetProperty("checking").GetBoolean());
     }
 }
 
