@@ -100,7 +100,8 @@ public sealed class BadInputTests(TopologyFixture fixture) : IClassFixture<Topol
     [RootFact]
     public async Task DataDirectory_Damaged_IsRefusedByFileAndLeftAsItIs()
     {
-        var config = await ConfigAsync(SingleReplica);
+        // Other tests of this class expect a machine without programs.
+        var config = await ConfigAsync(text => SingleReplica(text).Replace("[data_plane]", "[data_plane]\non_exit = 'detach'"));
         var data = Path.Combine(_directory, "lb-1", "data");
         using (var replica = Daemon.Start(Machine, Path.Combine(_directory, "log"), Repository.Binary("gale-lb"), "--config", config))
         {

@@ -180,6 +180,8 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
 
         node.Kill();
         await Cluster.Api(1).WriteAsync(HttpMethod.Delete, $"/api/v1/blacklist/{HostileName}");
+        // Until then, its last heartbeat would register it again.
+        await Eventually.HoldsAsync("the node is down", async () => (await Cluster.Api(1).NodeAsync(HostileName))?.State == "down");
         await Cluster.Api(1).WriteAsync(HttpMethod.Delete, $"/api/v1/nodes/{HostileName}");
     });
 
