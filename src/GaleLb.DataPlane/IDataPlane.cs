@@ -161,6 +161,9 @@ public interface IDataPlane : IDisposable
     /// </summary>
     void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases);
 
+    /// <summary>Drops segments without a flow for some seconds, instead of refusing them. Their copies may be on their way.</summary>
+    void ExpectCopies();
+
     /// <summary>The addresses of either kind that this replica uses now.</summary>
     ImmutableArray<System.Net.IPAddress> HeldAddresses { get; }
 

@@ -140,6 +140,11 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
 
     public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases) => Routed = leases;
 
+    /// <summary>Whether <see cref="ExpectCopies"/> was called.</summary>
+    public bool ExpectsCopies { get; private set; }
+
+    public void ExpectCopies() => ExpectsCopies = true;
+
     public void Stop() => Dispose();
 
     public void Dispose()

@@ -206,6 +206,13 @@ internal sealed partial class MovingAddresses : IDisposable
             && _private.Own.Any(own => own.HasInSubnet(address));
     }
 
+    /// <inheritdoc cref="IDataPlane.ExpectCopies"/>
+    public void ExpectCopies()
+    {
+        lock (_gate)
+            ExpectCopies(BootClock.Now);
+    }
+
     /// <summary>Applies the leases of all service addresses that move. Called often, also if nothing has changed.</summary>
     public void Apply(IReadOnlyList<ServiceAddressLease> leases)
     {

@@ -34,6 +34,8 @@ public sealed partial class KernelDataPlane
 
     public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases) => _routed?.Apply(leases);
 
+    public void ExpectCopies() => _moving?.ExpectCopies();
+
     public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases)
     {
         if (_moving is null)

@@ -23,6 +23,9 @@ internal sealed class AddressAnnouncer(
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>A replica that does not answer delays a planned change of routes by this time.</summary>
+    private static readonly TimeSpan TellingTimeout = TimeSpan.FromMilliseconds(100);
+
     private readonly Lock _gate = new();
     private ImmutableSortedDictionary<string, ServiceRecord>? _services;
     private ImmutableArray<(IPAddress Address, IEnumerable<string> Services)> _addresses = [];
@@ -31,7 +34,7 @@ internal sealed class AddressAnnouncer(
     private HashSet<IPAddress> _yielded = [];
     private bool _hasBeenReady;
     private volatile bool _isOffered;
-    private bool _isStopping;
+    private volatile bool _isStopping;
 
     public Func<FitnessView> Fitness { get; init; } = static () => FitnessView.Empty;
 
@@ -40,6 +43,9 @@ internal sealed class AddressAnnouncer(
     /// <summary>Copies new connections to the other replicas without delay until a task ends. Null if that is not needed.</summary>
     public Func<Task, Task>? FlushUntil { get; init; }
 
+    /// <summary>Tells the other replicas that the routes of this one are about to change.</summary>
+    public Func<Task> TellOthers { get; init; } = static () => Task.CompletedTask;
+
     /// <summary>Whether this replica offers addresses.</summary>
     public bool IsOffering => _isOffered;
 
@@ -47,36 +53,40 @@ internal sealed class AddressAnnouncer(
     /// Called before this replica stops. If the kernel forwards long enough, the addresses stay: connections end when routers send them
     /// elsewhere, and the process may only be restarting. Otherwise they are withdrawn, and the task completes when routers know.
     /// </summary>
-    public Task StopAsync()
+    public async Task StopAsync()
     {
         bool staysReachable = forwardAfterStop == Timeout.InfiniteTimeSpan || forwardAfterStop >= RoutedAddresses.Lifetime;
+        if (_isOffered && !staysReachable)
+            await PrepareChangeAsync();
         lock (_gate)
         {
             _isStopping = true;
             if (!_isOffered)
-                return Task.CompletedTask;
+                return;
             if (staysReachable)
             {
                 Log.LogInformation(
                     "Service addresses leave lo in {Seconds} s, unless gale-lb is back by then", RoutedAddresses.Lifetime.TotalSeconds);
-                return Task.CompletedTask;
+                return;
             }
 
             Offer(isOffered: false);
         }
 
-        return Task.Delay(RoutedAddresses.Withdrawal, Time);
+        await Task.Delay(RoutedAddresses.Withdrawal, Time);
     }
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
-        bool isLeaving;
+        if (_isStopping)
+            return;
+        bool ready = isReady(), isRelieved = IsRelieved(), isLeaving = _isOffered && isRelieved;
+        if (ready && _isOffered == isRelieved)
+            await PrepareChangeAsync();
         lock (_gate)
         {
             if (_isStopping)
                 return;
-            bool ready = isReady(), isRelieved = IsRelieved();
-            isLeaving = _isOffered && isRelieved;
             _hasBeenReady |= ready;
             // During the start, the kernel still forwards for an earlier process, whose addresses may be there.
             if (_hasBeenReady || !dataPlane.TakesNewFlows)
@@ -85,6 +95,13 @@ internal sealed class AddressAnnouncer(
 
         if (isLeaving && FlushUntil is not null)
             await FlushUntil(Task.Delay(RoutedAddresses.Withdrawal, Time, stop));
+    }
+
+    /// <summary>Routers spread all connections anew, so each replica can get some that are too young to have been copied.</summary>
+    private async Task PrepareChangeAsync()
+    {
+        dataPlane.ExpectCopies();
+        await TellOthers().WaitAsync(TellingTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Whether this replica leaves all clients to others. A drained one serves only while no other does.</summary>

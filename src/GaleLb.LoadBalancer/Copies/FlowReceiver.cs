@@ -61,6 +61,9 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
     /// <summary>Takes the flows of L2 and L3.</summary>
     public IDirectCopier? Direct { get; init; }
 
+    /// <summary>Called before another replica announces or withdraws its routes.</summary>
+    public Action RoutesChange { get; init; } = static () => { };
+
     /// <summary>Returns whether this replica hears a leader, or leads a quorum.</summary>
     public Func<bool> HasLeader { get; init; } = static () => false;
 
@@ -256,6 +259,8 @@ internal sealed class FlowReceiver(IFlowCopier copier, PeerNetwork network, Time
         public FlowsCopied Take(FlowBatch batch)
         {
             receiver.Admit(peer, stream, _answered?.At);
+            if (batch.RoutesChange)
+                receiver.RoutesChange();
             if (batch.Begins is { } pass)
             {
                 _sources = [.. pass.SourceAddresses.Select(SourceCodec.Read)];

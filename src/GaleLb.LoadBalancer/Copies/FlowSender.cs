@@ -62,6 +62,13 @@ internal sealed class FlowSender(
         }
     }
 
+    /// <summary>Completes when all others know that this replica's routes are about to change, or cannot be reached.</summary>
+    public Task AnnounceRouteChangeAsync()
+    {
+        lock (_gate)
+            return Task.WhenAll(_streams.Values.Select(open => open.Stream.DrainedAsync(routesChange: true)));
+    }
+
     public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();

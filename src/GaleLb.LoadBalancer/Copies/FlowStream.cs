@@ -39,7 +39,7 @@ internal sealed class FlowStream(IFlowCopier copier, IDirectCopier? direct, Func
     private List<FlowRecord> _changed = [];
     private List<DirectFlow> _changedDirect = [];
     private List<TaskCompletionSource> _waiting = [];
-    private bool _hasEnded;
+    private bool _hasEnded, _routesChange;
 
     /// <summary>The position in the table, and where the present step of a pass ends.</summary>
     private int _next, _end = PassLength(copier, direct);
@@ -81,7 +81,8 @@ internal sealed class FlowStream(IFlowCopier copier, IDirectCopier? direct, Func
     }
 
     /// <summary>Completes when the other replica has all flows that were added, or the stream has ended.</summary>
-    public Task DrainedAsync()
+    /// <param name="routesChange">See <see cref="FlowBatch.RoutesChange"/>.</param>
+    public Task DrainedAsync(bool routesChange = false)
     {
         TaskCompletionSource drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
@@ -89,6 +90,7 @@ internal sealed class FlowStream(IFlowCopier copier, IDirectCopier? direct, Func
             if (_hasEnded)
                 return Task.CompletedTask;
             _waiting.Add(drained);
+            _routesChange |= routesChange;
             Wake();
         }
         return drained.Task;
@@ -145,8 +147,10 @@ internal sealed class FlowStream(IFlowCopier copier, IDirectCopier? direct, Func
             if (flows.Capacity > 2 * BatchMax)
                 flows.Capacity = 0;
             List<TaskCompletionSource> waiting;
+            FlowBatch batch = new();
             lock (_gate)
             {
+                (batch.RoutesChange, _routesChange) = (_routesChange, false);
                 (flows, _changed, waiting, _waiting) = (_changed, flows, _waiting, []);
                 (directFlows, _changedDirect) = (_changedDirect, directFlows);
             }
@@ -154,10 +158,9 @@ internal sealed class FlowStream(IFlowCopier copier, IDirectCopier? direct, Func
             {
                 if (flows.Count > BacklogMax)
                     return;
-                FlowBatch batch = new();
                 ContinuePass(batch, flows, directFlows);
                 bool hasContent = flows.Count + directFlows.Count > 0 || batch.Begins is not null || batch.Ends;
-                if (hasContent || time.GetElapsedTime(sent) >= StepInterval)
+                if (hasContent || batch.RoutesChange || time.GetElapsedTime(sent) >= StepInterval)
                 {
                     (ReadOnlyMemory<byte> routes, ReadOnlyMemory<byte> bytes) = encoder.Encode(
                         CollectionsMarshal.AsSpan(flows), copier.NowMs);

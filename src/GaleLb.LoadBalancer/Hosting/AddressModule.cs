@@ -79,6 +79,7 @@ internal sealed class AddressModule : IAsyncDisposable
                 Fitness = () => Fitness,
                 Self = cluster.Replica.Self,
                 FlushUntil = WithdrawAsync,
+                TellOthers = () => _sender?.AnnounceRouteChangeAsync() ?? Task.CompletedTask,
             };
         }
         IDirectCopier? direct = plane.DataPlane.DirectCopier;
@@ -89,6 +90,7 @@ internal sealed class AddressModule : IAsyncDisposable
             Copies = new FlowReceiver(nat, cluster.Network, time, logging.CreateLogger<FlowReceiver>())
             {
                 Direct = direct,
+                RoutesChange = plane.DataPlane.ExpectCopies,
                 HasLeader = () => cluster.Replica.Status.LeaderContact,
                 SilenceExtension = plane.Options.FailoverTime.Extension,
             };

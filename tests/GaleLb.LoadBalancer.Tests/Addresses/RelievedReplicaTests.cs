@@ -23,6 +23,8 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
     private readonly NodeSide _peers = new();
     private readonly FitnessMonitor _monitor;
     private readonly AddressAnnouncer _announcer;
+    private readonly List<bool> _offeredWhenTold = [];
+    private Task _told = Task.CompletedTask;
     private ServiceReach _database = Reached;
     private ReplicaFitness _other = new(true, true, false, Services(Reached), LogIndex.Zero);
 
@@ -42,6 +44,11 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
         {
             Fitness = () => _monitor.View,
             Self = SoleReplica.Id,
+            TellOthers = () =>
+            {
+                _offeredWhenTold.Add(_announcer!.IsOffering);
+                return _told;
+            },
         };
     }
 
@@ -67,6 +74,36 @@ public sealed class RelievedReplicaTests : IAsyncDisposable
 
         _side.Replica.Apply(new SetMemberDrain(SoleReplica.Id, IsDrained: false));
         (await CountRoutesAsync()).Should().Be(2);
+    }
+
+    [Fact]
+    public async Task Routes_ChangeForADrainOrAStop_AllReplicasExpectCopiesBefore()
+    {
+        foreach (bool isDrained in (bool[])[false, true, true, false, false])
+        {
+            _side.Replica.Apply(new SetMemberDrain(SoleReplica.Id, isDrained));
+            await CountRoutesAsync();
+        }
+
+        _ = _announcer.StopAsync();
+
+        _offeredWhenTold.Should().Equal(false, true, false, true);
+        _side.DataPlane.ExpectsCopies.Should().BeTrue();
+    }
+
+    [Fact]
+    public async Task Drain_AnotherReplicaDoesNotAnswer_WithdrawsAfterAShortWait()
+    {
+        await CountRoutesAsync();
+        _told = new TaskCompletionSource().Task;
+        _side.Replica.Apply(new SetMemberDrain(SoleReplica.Id, IsDrained: true));
+
+        ValueTask round = _announcer.RunOnceAsync(CancellationToken.None);
+        _announcer.IsOffering.Should().BeTrue();
+        _side.Time.Advance(TimeSpan.FromMilliseconds(100));
+        await round;
+
+        _announcer.IsOffering.Should().BeFalse();
     }
 
     [Fact]

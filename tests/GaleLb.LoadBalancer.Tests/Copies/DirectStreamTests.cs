@@ -18,7 +18,7 @@ public sealed class DirectStreamTests : IAsyncLifetime
     private NodeSide _side = null!;
     private FlowReceiver _receiver = null!;
     private FlowSender _sender = null!;
-    private int _streams;
+    private int _streams, _routeChanges;
 
     public async Task InitializeAsync() => _peer = await PeerDouble.StartAsync(Other);
 
@@ -45,6 +45,21 @@ public sealed class DirectStreamTests : IAsyncLifetime
         _here.Changed.Enqueue(changed);
         await _sender.FlushAsync();
         _there.Inserted.Last().Should().Be(changed);
+    }
+
+    [Fact]
+    public async Task AnnounceRouteChangeAsync_NoFlowHasChanged_ReachesTheOtherReplicaOnce()
+    {
+        await LinkAsync();
+        await _sender.RunOnceAsync(CancellationToken.None);
+        await _complete.Task.WaitAsync(TimeSpan.FromMinutes(2));
+
+        await _sender.AnnounceRouteChangeAsync();
+        _routeChanges.Should().Be(1);
+
+        _here.Changed.Enqueue(new DirectFlow(7, 2, 3));
+        await _sender.FlushAsync();
+        _routeChanges.Should().Be(1);
     }
 
     [Theory]
@@ -91,7 +106,11 @@ public sealed class DirectStreamTests : IAsyncLifetime
             }
         };
         _side = await NodeSide.LinkedToAsync(_peer);
-        _receiver = new FlowReceiver(NoNatFlows.Instance, _side.Network, _time, new ToldLogger<FlowReceiver>()) { Direct = _there };
+        _receiver = new FlowReceiver(NoNatFlows.Instance, _side.Network, _time, new ToldLogger<FlowReceiver>())
+        {
+            Direct = _there,
+            RoutesChange = () => _routeChanges++,
+        };
         _sender = new FlowSender(NoNatFlows.Instance, [], _side.Network, _time, new ToldLogger<FlowSender>()) { Direct = _here };
     }
 

@@ -61,6 +61,8 @@ internal sealed class ScriptedDataPlane(IDataPlane inner) : IDataPlane
 
     public void HoldAddresses(IReadOnlyList<ServiceAddressLease> leases) => inner.HoldAddresses(leases);
 
+    public void ExpectCopies() => inner.ExpectCopies();
+
     public void RouteAddresses(IReadOnlyCollection<ServiceAddressLease> leases) => inner.RouteAddresses(leases);
 
     /// <summary>Whether the machine was shared when the last table came.</summary>
