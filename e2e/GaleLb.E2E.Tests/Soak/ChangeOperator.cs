@@ -90,6 +90,10 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
         };
     }
 
+    /// <summary>Replicas do not know the clients of L2 and L3, so a dry run warns. The list admits all clients of the test.</summary>
+    private static bool GainsAllowList(DefinedService before, DefinedService after) =>
+        before.IsDirect && before.Keys["allow"] is null && after.Keys["allow"] is not null;
+
     private static string Text(JsonElement element, string name) => element.GetProperty(name).GetString()!;
 
     /// <summary>Whether a service would have only its backup node without this server.</summary>
@@ -100,7 +104,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
 
     private async Task EditAsync(Step step, Definitions next, Func<DefinedService, string, bool>? mayEnd = null)
     {
-        await DryRunAsync(HttpMethod.Put, "/api/v1/config?dry_run=true", FileOf(next), mayEnd);
+        await DryRunAsync(HttpMethod.Put, "/api/v1/config?dry_run=true", FileOf(next), next, mayEnd);
         if (step.Variant)
         {
             // A reload takes only the keys that differ from the replica's last file, so it must first read the present one.
@@ -119,7 +123,8 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
 
     /// <summary>Asks all replicas, because each counts only its own L4 connections.</summary>
     /// <param name="mayEnd">Whether the manual lets this change end the connections of a service to a node; null if it ends none.</param>
-    private async Task DryRunAsync(HttpMethod method, string path, byte[] body, Func<DefinedService, string, bool>? mayEnd)
+    private async Task DryRunAsync(
+        HttpMethod method, string path, byte[] body, Definitions next, Func<DefinedService, string, bool>? mayEnd)
     {
         var answers = await Task.WhenAll(site.Balancers.Select(replica => Cluster.Api(replica).WriteAsync(method, path, body)));
         var ending = answers.Where(answer => answer.TryGetProperty("report", out _))
@@ -131,7 +136,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
             {
                 oracle.AllowEnd(service, DefinedNode.ServerOf(node));
             }
-            else
+            else if (!GainsAllowList(service, next.Services[service.Number]))
             {
                 complain($"the dry run would end the connections of {name} to {node}, which this change must keep");
             }
@@ -180,7 +185,7 @@ internal sealed class ChangeOperator(Site site, Oracle oracle, Promises promises
         promises.ServersChange(changed);
         var renamed = Present.Services.Where(service => saved.Services[service.Number].Name != service.Name).ToList();
         renamed.ForEach(service => oracle.AllowServers(service, service.Servers));
-        await DryRunAsync(HttpMethod.Post, "/api/v1/restore?force=true&dry_run=true", file, (service, name) =>
+        await DryRunAsync(HttpMethod.Post, "/api/v1/restore?force=true&dry_run=true", file, saved, (service, name) =>
             renamed.Contains(service) || (service.HasWriter && changed.Count > 0) || saved.Nodes.Values.All(node => node.Name != name));
         await Cluster.Api(replica).WriteAsync(HttpMethod.Post, $"/api/v1/restore?force=true&{Wait}", file);
         site.Present = saved;
