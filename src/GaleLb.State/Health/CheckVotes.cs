@@ -13,8 +13,11 @@ internal sealed class CheckVotes
     /// <summary>Results that differ for a shorter time are never a disagreement.</summary>
     private const long DisagreementMsMin = 2_000;
 
-    private readonly SortedDictionary<string, (Heartbeat Result, TimeSpan At)> _latest = new(StringComparer.Ordinal);
+    private readonly SortedList<string, (Heartbeat Result, TimeSpan At)> _latest = new(StringComparer.Ordinal);
     private TimeSpan _order;
+
+    /// <summary>The last combined result, if the node is healthy for all and no result has changed since, and what it depends on.</summary>
+    private (Heartbeat Combined, (ulong ChecksIndex, int Quorum, NodePlace? Second, ulong Voters) Basis)? _healthy;
 
     /// <summary>The results that differ from the combined one, each with the time from which on that is a disagreement.</summary>
     private List<(CheckDisagreement Difference, TimeSpan LastingAt)> _differences = [];
@@ -29,8 +32,10 @@ internal sealed class CheckVotes
     /// <returns>The time to use for the combined heartbeat, which never goes back.</returns>
     public TimeSpan Take(string via, Heartbeat result, TimeSpan at, TimeSpan order)
     {
-        if (!_latest.TryGetValue(via, out (Heartbeat, TimeSpan At) known) || known.At <= at)
+        if (!_latest.TryGetValue(via, out (Heartbeat Result, TimeSpan At) known) || known.At <= at)
             _latest[via] = (result, at);
+        if (!ReferenceEquals(known.Result, result))
+            _healthy = null;
         return _order = order > _order ? order : _order;
     }
 
@@ -41,6 +46,10 @@ internal sealed class CheckVotes
     /// <param name="checksIndex">The result of <see cref="ClusterState.FindChecksIndex"/>.</param>
     public Heartbeat? Combine(ClusterState state, ulong checksIndex, NodeRecord node, int quorum, TimeSpan since, TimeSpan now)
     {
+        (ulong, int, NodePlace?, ulong) basis = (checksIndex, quorum, node.SecondPlace, VotersSince(since));
+        if (_healthy is { } healthy && healthy.Basis == basis)
+            return healthy.Combined;
+        _healthy = null;
         Vote[] votes = [.. _latest.Where(vote => vote.Value.At >= since).Select(vote => new Vote(vote.Key, vote.Value.Result))];
         List<(CheckDisagreement Difference, TimeSpan LastingAt)> before = _differences;
         if (HasDifferences)
@@ -56,7 +65,12 @@ internal sealed class CheckVotes
             ChecksIndex = Math.Min(checksIndex, votes.Select(v => v.ChecksIndex).OrderDescending().ElementAt(Math.Max(1, quorum) - 1)),
         };
         if (combined.ChecksIndex == checksIndex && votes.All(vote => vote.Result.NotServing.IsEmpty))
+        {
+            if (votes.All(vote => vote.Result is { Logins.IsEmpty: true, Second: null or { NotServing.IsEmpty: true } }))
+                _healthy = (combined, basis);
             return combined;
+        }
+
         ServiceRecord[] services = [.. state.ServicesOf(node).Where(service => service.Checked.EffectiveCheck is not null)];
         List<string> notServing = [], draining = [];
         bool hasAnswered = false, isAwaited = false;
@@ -100,6 +114,15 @@ internal sealed class CheckVotes
         if (failsAll && !StaysRoutable(node, services, isAwaited, hasAnswered))
             return combined with { Status = ServingStatus.NotServing, Silent = hasAnswered ? [] : [.. notServing], Detail = detail };
         return combined with { NotServing = [.. notServing], Draining = [.. draining], Detail = detail };
+    }
+
+    /// <summary>Returns a bit for each replica whose result counts.</summary>
+    private ulong VotersSince(TimeSpan since)
+    {
+        ulong voters = 0;
+        for (int i = 0; i < _latest.Count; i++)
+            voters |= _latest.GetValueAtIndex(i).At >= since ? 1UL << i : 0;
+        return voters;
     }
 
     private static ImmutableArray<LoginResult> CombineLogins(Vote[] votes, ClusterState state)

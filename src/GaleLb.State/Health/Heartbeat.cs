@@ -56,6 +56,9 @@ public sealed record Heartbeat(
     /// <summary>Null if the node has no second address.</summary>
     public SecondReport? Second { get; init; }
 
+    /// <summary>A random number for a result of checks that its replica sends only when it changes; otherwise 0.</summary>
+    public ulong Serial { get; init; }
+
     /// <summary>Whether it is the combined result of all replicas. They have counted passed checks in a row already.</summary>
     internal bool IsCombined { get; init; }
 }

@@ -47,6 +47,7 @@ public sealed partial class NodeHealthEvaluator
     {
         _trackers.Clear();
         _disputed.Clear();
+        _standing.Clear();
         _awaited = [];
         _queue = [];
         _wheel = new DeadlineWheel(now);
@@ -93,10 +94,18 @@ public sealed partial class NodeHealthEvaluator
     {
         if (NameRules.CheckNode(heartbeat.Node) is not null)
             return;
-        NodeRecord? defined = heartbeat.IsCheck ? _state.FindNode(heartbeat.Node) : null;
+        if (heartbeat.IsCheck)
+            KeepStanding(heartbeat, via ?? "");
+        Evaluate(heartbeat, at, order, via);
+    }
+
+    private void Evaluate(Heartbeat heartbeat, TimeSpan at, TimeSpan? order, string? via)
+    {
+        NodeHealthTracker? tracker = _trackers.GetValueOrDefault(heartbeat.Node);
+        NodeRecord? defined = heartbeat.IsCheck ? tracker?.Record : null;
         if (heartbeat.IsCheck && (defined is not { IsDefined: true } || defined.Instance != heartbeat.Description.Instance))
             return; // The node was removed or changed after the check.
-        if (!_trackers.TryGetValue(heartbeat.Node, out NodeHealthTracker? tracker))
+        if (tracker is null)
         {
             if (_trackers.Count >= TrackersMax)
                 return;
@@ -294,6 +303,9 @@ public sealed partial class NodeHealthEvaluator
     /// <summary>Its record is gone (removed, forgotten): who still speaks is a newcomer.</summary>
     private void StartOver(NodeHealthTracker tracker)
     {
+        tracker.Record = null;
+        foreach (SortedDictionary<string, Heartbeat> results in _standing.Values)
+            results.Remove(tracker.Name);
         _loadShares.Forget(tracker.Name);
         foreach (NodeInstance process in tracker.Processes)
             process.RestartPasses();
