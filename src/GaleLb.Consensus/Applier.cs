@@ -332,7 +332,9 @@ internal sealed class Applier : IDisposable
         (_entriesSinceSnapshot, _bytesSinceSnapshot) = (0, 0);
         SnapshotMetadata metadata = new(Applied, _log.TermOf(Applied)!.Value, _vacantMembers.Applied);
         IStateCapture capture = _machine.Capture();
-        _saving = Task.Run(() => SaveAsync(metadata, capture));
+        // A large state and a slow disk would occupy a thread of the pool, which heartbeats need.
+        _saving = Task.Factory.StartNew(
+            () => SaveAsync(metadata, capture), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
     }
 
     private async Task SaveAsync(SnapshotMetadata metadata, IStateCapture capture)

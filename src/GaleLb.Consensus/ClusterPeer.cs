@@ -11,6 +11,9 @@ namespace GaleLb.Consensus;
 /// <summary>A member as DotNext's cluster sees it. Converts the calls to messages between replicas.</summary>
 internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
 {
+    /// <summary>Heartbeats may wait behind entries of this size.</summary>
+    private const int SmallBytesMax = 32 << 10;
+
     private readonly DotNextReplica _replica;
     private readonly ClusterMemberId _id;
     private readonly CancellationTokenSource _removed = new();
@@ -162,6 +165,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
         LogIndex known = Match > LogIndex.Zero ? Match : assumed;
         // DotNext queues the rounds for a slow member. The first one takes the entries of all, so that the others need no sync.
         LogIndex end = Match < last ? _replica.Log.LastIndex : last;
+        bool isBulk = false;
         // Nothing follows the end of the log, so an absent member costs neither entries nor a snapshot.
         for (LogIndex previous = _silent ? _replica.Log.LastIndex : known; ;)
         {
@@ -184,13 +188,14 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
             }
 
             AppendRequest request = new(_replica.Self, Member.Id, leading, previous, portion.PreviousTerm, portion.Entries, commit);
+            isBulk |= portion.Entries.Sum(entry => entry.Payload.Length) > SmallBytesMax;
             Confirmation sent = Leaving(leading);
             if (!portion.Entries.IsEmpty && _storingSince < 0)
                 Volatile.Write(ref _storingSince, sent.At);
             AppendResponse answer;
             try
             {
-                answer = await CallAsync<AppendResponse>(request, _replica.RequestTimeout, token).ConfigureAwait(false);
+                answer = await CallAsync<AppendResponse>(request, _replica.RequestTimeout, token, isBulk).ConfigureAwait(false);
             }
             catch (MemberUnavailableException e) when (e.InnerException is TimeoutException && AnsweredAt > sent.At)
             {
@@ -269,7 +274,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
                 ReadOnlyMemory<byte> bytes = snapshot.State.Slice(
                     (int)offset, (int)Math.Min(_replica.Limits.SnapshotChunkBytes, total - offset));
                 SnapshotChunk chunk = new(_replica.Self, Member.Id, leading, snapshot.Metadata, offset, total, bytes);
-                SnapshotChunkResponse answer = await CallAsync<SnapshotChunkResponse>(chunk, _replica.RequestTimeout, token)
+                SnapshotChunkResponse answer = await CallAsync<SnapshotChunkResponse>(chunk, _replica.RequestTimeout, token, isBulk: true)
                     .ConfigureAwait(false);
                 if (answer.Term > leading)
                     return answer.Term;
@@ -349,7 +354,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
         return newest;
     }
 
-    private async Task<T> CallAsync<T>(Message request, TimeSpan timeout, CancellationToken token)
+    private async Task<T> CallAsync<T>(Message request, TimeSpan timeout, CancellationToken token, bool isBulk = false)
         where T : Message
     {
         if (Member.Vacant)
@@ -359,7 +364,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
             using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(token, _removed.Token);
             // DotNext empties its queue of requests after a leadership has ended.
             ended.Token.ThrowIfCancellationRequested();
-            T answer = await _replica.Calls.CallAsync<T>(request, timeout, ended.Token).ConfigureAwait(false);
+            T answer = await _replica.Calls.CallAsync<T>(request, timeout, ended.Token, isBulk).ConfigureAwait(false);
             _silent = false;
             AnsweredAt = _replica.Now;
             return answer;

@@ -36,6 +36,8 @@ public sealed partial class DotNextReplica
 
     public async Task<bool> TransferLeadershipAsync(MemberId to, CancellationToken cancellation)
     {
+        // Proposals wait for the transfer, so it must not wait for the thread of the caller.
+        SynchronizationContext.SetSynchronizationContext(null);
         Term term = Term;
         if (!_cluster.IsLeading)
             return false;

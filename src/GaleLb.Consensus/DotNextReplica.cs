@@ -193,6 +193,8 @@ public sealed partial class DotNextReplica : IReplica
     {
         if (!_cluster.IsLeading)
             return Unsuccessful(ProposalOutcome.NotLeader);
+        // The engine waits for this change, so it must not wait for the thread of the caller.
+        SynchronizationContext.SetSynchronizationContext(null);
         // Wait for the turn first, so that the interrupted change cannot start again before this one.
         Task turn = _changing.WaitAsync(cancellation);
         await Interlocked.Exchange(ref _interruption, new CancellationTokenSource()).CancelAsync();
@@ -326,7 +328,7 @@ public sealed partial class DotNextReplica : IReplica
         Interlocked.Add(ref _proposedBytes, bytes);
         try
         {
-            await _cluster.ReplicateAsync(entry, _stop.Token);
+            await _cluster.ReplicateAsync(entry, _stop.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (IsTransient(e))
         {

@@ -12,11 +12,11 @@ internal sealed class PeerCalls(IPeerTransport transport, TimeProvider time)
     private ulong _last = (ulong)Random.Shared.NextInt64();
 
     /// <exception cref="TimeoutException">No answer came in time.</exception>
-    public async Task<T> CallAsync<T>(Message request, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<T> CallAsync<T>(Message request, TimeSpan timeout, CancellationToken cancellation, bool isBulk = false)
         where T : Message
     {
         TaskCompletionSource<Message> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        ulong call = Ask(request, answer.SetResult);
+        ulong call = Ask(request, answer.SetResult, isBulk);
         try
         {
             Message message = await answer.Task.WaitAsync(timeout, time, cancellation).ConfigureAwait(false);
@@ -31,11 +31,11 @@ internal sealed class PeerCalls(IPeerTransport transport, TimeProvider time)
 
     /// <summary>Sends a request without waiting for its answer. Returns its number for <see cref="Forget"/>.</summary>
     /// <param name="take">Called with the answer, on the thread that receives it.</param>
-    public ulong Ask(Message request, Action<Message> take)
+    public ulong Ask(Message request, Action<Message> take, bool isBulk = false)
     {
         ulong call = Interlocked.Increment(ref _last);
         _pending[call] = (request.To, take);
-        transport.Send(new CalledMessage(request.From, request.To, request.Term, call, IsAnswer: false, request));
+        transport.Send(new CalledMessage(request.From, request.To, request.Term, call, IsAnswer: false, request) { IsBulk = isBulk });
         return call;
     }
 

@@ -86,4 +86,8 @@ public sealed record TimeoutNow(MemberId From, MemberId To, Term Term) : Message
 /// assigned to another request. Messages without this wrapper come from the built-in engine of a release, and are dropped.
 /// </summary>
 public sealed record CalledMessage(MemberId From, MemberId To, Term Term, ulong Call, bool IsAnswer, Message Body)
-    : Message(From, To, Term);
+    : Message(From, To, Term)
+{
+    /// <summary>Whether it is large, or must stay behind a large message. Other messages may overtake it. This is not sent.</summary>
+    public bool IsBulk { get; init; }
+}
