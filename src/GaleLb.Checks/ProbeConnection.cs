@@ -46,7 +46,7 @@ internal sealed class ProbeConnection(Socket socket, CancellationToken timeout) 
 
     public async Task EncryptAsync(SslClientAuthenticationOptions options)
     {
-        SslStream secure = new(_stream!);
+        SslStream secure = new(new CallerThreadStream(socket));
         _stream = secure;
         await secure.AuthenticateAsClientAsync(options, timeout);
     }

@@ -30,7 +30,7 @@ public static class LifeSignListener
         byte[] request = NewEchoRequest(address.AddressFamily);
         using Socket? echo = Send(request, address);
 
-        await check.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await check.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
         Neighbour? entry = ReadEntry();
         bool isResolved = confirms ? entry?.State == NeighbourState.Reachable : entry?.IsUsable == true;

@@ -37,9 +37,7 @@ internal sealed class ProbeSender(FrameSocket socket, BpfMappedArray answers, us
             if (_disposed || _freeSlots.Count < 2)
                 return Task.FromResult(new ProbeResult(ProbeAnswer.Unknown));
             Syn[] syns = [NewSyn(controlPort), NewSyn((ushort)(LowPortFirst + RandomNumberGenerator.GetInt32(LowPorts)))];
-            // The caller's scheduler limits the share of the thread pool that probes take.
-            return _running[route] = Task.Factory
-                .StartNew(() => RunAsync(route, syns), CancellationToken.None, TaskCreationOptions.None, TaskScheduler.Current).Unwrap();
+            return _running[route] = RunAsync(route, syns);
         }
     }
 
@@ -58,6 +56,8 @@ internal sealed class ProbeSender(FrameSocket socket, BpfMappedArray answers, us
 
     private async Task<ProbeResult> RunAsync(ProbeRoute route, Syn[] syns)
     {
+        // The caller holds the lock, and has yet to store this task.
+        await Task.Yield();
         try
         {
             for (int sent = 1; sent <= syns.Length; sent++)

@@ -14,13 +14,13 @@ internal sealed class CallGate(RpcServerOptions options, CancellationToken stopp
     public async Task PassAsync(HttpContext http, RequestDelegate next)
     {
         // gRPC itself answers calls of unknown services. A node that calls the wrong port gets that answer instead of an access error.
-        if (http.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>() is not { Method.Type: var type })
+        if (http.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>() is not { Method: var method })
         {
             await next(http);
             return;
         }
         int calls = Interlocked.Increment(ref _calls);
-        using CancellationTokenSource? ended = type == MethodType.Unary
+        using CancellationTokenSource? ended = method.Type == MethodType.Unary
             ? null
             : CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, stopping);
         try
@@ -35,7 +35,7 @@ internal sealed class CallGate(RpcServerOptions options, CancellationToken stopp
             }
             if (ended is not null)
                 http.RequestAborted = ended.Token;
-            await next(http);
+            await options.Dispatch(method.Name, () => next(http));
             // A call that its client cancelled can end with any exception. It can end with these two before the token is cancelled.
             if (http.Features.Get<IServerCallContextFeature>()?.ServerCallContext.Status
                 is { StatusCode: StatusCode.Unknown, DebugException: { } error }

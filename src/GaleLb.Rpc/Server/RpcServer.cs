@@ -120,6 +120,7 @@ public sealed class RpcServer : IAsyncDisposable
     {
         listen.Protocols = HttpProtocols.Http2;
         listen.Use(shares.Guard);
+        listen.Use(_options.Admit);
         if (_options.Tls is { } tls)
             listen.UseTls(tls, SslApplicationProtocol.Http2, required: true, _options.Time, _options.TlsRefused);
     }

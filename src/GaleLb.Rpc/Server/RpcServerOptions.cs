@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.Rpc.Security;
 using Grpc.Core;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 
 namespace GaleLb.Rpc.Server;
@@ -29,6 +30,12 @@ public sealed class RpcServerOptions
     /// The maximum number of connections. Others are closed at once. A single address can have at most an eighth of them.
     /// </summary>
     public long ConnectionsMax { get; init; } = 20_000;
+
+    /// <summary>Lets a new connection wait before its handshake.</summary>
+    public Func<ConnectionDelegate, ConnectionDelegate> Admit { get; init; } = static next => next;
+
+    /// <summary>Runs an allowed call of the method with this name, for instance on another thread.</summary>
+    public Func<string, Func<Task>, Task> Dispatch { get; init; } = static (_, call) => call();
 
     public int StreamsPerConnectionMax { get; init; } = 100;
 
