@@ -45,6 +45,7 @@ tests:
       - { series: 'galelb_service_on_backup{instance="a",service="web"}', values: 0x40 }
       - { series: 'galelb_refused_callers_total{instance="a",port="api",reason="token"}', values: 2x40 }
       - { series: 'galelb_api_watchers_dropped_total{instance="a"}', values: 0x40 }
+      - { series: 'galelb_work_delay_seconds{instance="a",work="checks"}', values: 0.1x40 }
       - { series: 'galelb_certificate_expiration_timestamp_seconds{instance="a"}', values: 9000000x40 }
       - { series: 'galelb_certificate_accepted{instance="a"}', values: 1x40 }
       - { series: 'galelb_service_address_held{instance="a",address="203.0.113.10"}', values: 1x40 }
@@ -121,6 +122,7 @@ tests:
       - { series: 'galelb_service_on_backup{instance="a",service="web"}', values: 1x40 }
       - { series: 'galelb_refused_callers_total{instance="a",port="api",reason="token"}', values: 0+1x40 }
       - { series: 'galelb_api_watchers_dropped_total{instance="a"}', values: 0+1x40 }
+      - { series: 'galelb_work_delay_seconds{instance="a",work="checks"}', values: 3x40 }
       - { series: 'galelb_certificate_expiration_timestamp_seconds{instance="a"}', values: 100000x40 }
       - { series: 'galelb_certificate_accepted{instance="a"}', values: 0x40 }
       - { series: 'galelb_service_address_held{instance="a",address="203.0.113.10"}', values: 0x40 }
@@ -157,6 +159,7 @@ tests:
           - { labels: '{alertname="GaleLbServiceOnBackup"}', value: 1 }
           - { labels: '{alertname="GaleLbServicesUnreached"}', value: 1 }
           - { labels: '{alertname="GaleLbSlowWatchers"}', value: 1 }
+          - { labels: '{alertname="GaleLbOverloaded"}', value: 1 }
           - { labels: '{alertname="GaleLbSuspectNodes"}', value: 1 }
           - { labels: '{alertname="GaleLbSynFlood"}', value: 1 }
           - { labels: '{alertname="GaleLbTableNotInKernel"}', value: 1 }

@@ -116,12 +116,19 @@ groups:
           summary: "{{ $labels.instance }} reaches no node of {{ $value }} services"
           description: "galectl status names them. Check routes and firewalls between this replica and the nodes."
       - alert: GaleLbFinding
-        expr: max by (code, service) (galelb_findings) > 0
+        expr: max by (code, service) (galelb_findings{code!="overloaded"}) > 0
         for: 90s
         labels: { severity: critical }
         annotations:
           summary: "Clients{{ with $labels.service }} of {{ . }}{{ end }} fail, or would fail: {{ $labels.code }}"
           description: "galectl status names the node, the replica, the likely cause and the remedy."
+      - alert: GaleLbOverloaded
+        expr: galelb_work_delay_seconds > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is behind with its work: {{ $labels.work }}"
+          description: "galectl status names the remedy."
       - alert: GaleLbNotAttached
         expr: galelb_data_plane_attached == 0
         for: 90s

@@ -27,7 +27,7 @@ internal static class Problems
             "UnsupportedMediaType",
             "The body is neither JSON nor a form, or it is compressed; Accept or Accept-Encoding names the expected format.", null),
         [422] = ("Invalid", "A value has the wrong type or is out of range; `field` names it.", null),
-        [429] = ("TooManyStreams", "The replica serves no more streams.", RetryAfter),
+        [429] = ("TooManyStreams", "The replica serves no more streams, or too many requests are waiting.", RetryAfter),
         [503] = ("Unavailable", "There is no leader, its response was lost, or this replica cannot do it now.", RetryAfter),
     };
 

@@ -19,7 +19,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 internal sealed class AddressAnnouncer(
     ClusterMachine machine, IDataPlane dataPlane, Func<bool> isReady, TimeSpan forwardAfterStop, TimeProvider time,
     ILogger<AddressAnnouncer> log)
-    : PeriodicWork(Interval, time, log)
+    : PeriodicWork(Interval, time, log, Work.Leases)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 

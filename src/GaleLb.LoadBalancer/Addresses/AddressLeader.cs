@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
@@ -55,7 +56,14 @@ internal sealed class AddressLeader(
                 _leases.BecomeLeader(term, Now);
         }
 
-        if ((await replica.ReadBarrierAsync(cancellation)).Index is null || LeadingTerm() != term)
+        TimeSpan receivedAt = Now;
+        Task<ReadResult> barrier = replica.ReadBarrierAsync(cancellation);
+        // The barrier also waits until a large entry is applied. Releases without failover_time may ignore that a lease is shorter.
+        await ((Task)barrier.WaitAsync(machine.State.FailoverTimes.Granted.AnswerTimeout / 4, time, cancellation))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!barrier.IsCompleted && request.FailoverTime is not null && AnswerAtOnce(request, receivedAt) is { } early)
+            return early;
+        if ((await barrier).Index is null || LeadingTerm() != term)
             return null;
         Volatile.Write(ref _confirmedTerm, term.Value);
         return Answer(term, request, receivedAt: null);
@@ -120,14 +128,14 @@ internal sealed class AddressLeader(
         {
             if (change.Completes == LogIndex.Zero)
                 log.LogInformation("The failover time changes from {Former} to {Time}", state.FailoverTimes.Granted, change.Time);
-            _moving = Task.Run(() => ProposeAsync([change]));
+            _moving = Work.Leases.RunAsync(() => ProposeAsync([change]));
             return;
         }
 
         ImmutableArray<MoveAddress> moves = _leases.FindBetterHolders(state, () => replica.Status.Membership, Now);
         if (moves.IsEmpty)
             return;
-        _moving = Task.Run(() =>
+        _moving = Work.Leases.RunAsync(() =>
         {
             foreach (MoveAddress move in moves)
                 log.LogWarning("Service address {Address} moves to replica {To}, which serves it better", move.Address, move.To);

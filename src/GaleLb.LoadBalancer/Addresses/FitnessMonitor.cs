@@ -18,7 +18,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 internal sealed class FitnessMonitor(
     Func<ReplicaStatus> status, Func<TableView> table, PeerNetwork network, Func<ImmutableSortedDictionary<string, ServiceReach>?> reach,
     Func<bool> takesAddresses, TimeProvider time, ILogger<FitnessMonitor> log)
-    : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
+    : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log, Work.Nodes)
 {
     /// <summary>Long enough for the introductions of replicas whose disks have failed at the same moment.</summary>
     private static readonly TimeSpan DiskFailureTime = TimeSpan.FromSeconds(3);

@@ -18,7 +18,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 /// <param name="connect">Tries one connection, until the token ends.</param>
 internal sealed class ReachProbe(
     Func<TableView> table, Func<NodeProbe, CancellationToken, Task<CheckOutcome>> connect, TimeProvider time, ILogger<ReachProbe> log)
-    : PeriodicWork(Interval, time, log)
+    : PeriodicWork(Interval, time, log, Work.Probes)
 {
     /// <summary>The number of equal results in a row after which a service is unreached, or a node answers again.</summary>
     private const int Rounds = 3;
@@ -62,8 +62,6 @@ internal sealed class ReachProbe(
         TableView view = table();
         if (!view.InKernel || (_last.Pause > Interval && Time.GetElapsedTime(_last.At) < _last.Pause))
             return;
-        // The thread of the rounds has other work to do.
-        await Task.Yield();
         if (view.Digest != _plan.Digest)
             _plan = (view.Digest, Plan(view.Table));
         Target[] targets = [.. _plan.Targets.Values.SelectMany(t => t).Distinct()];

@@ -32,7 +32,7 @@ internal sealed class WithdrawalLeader(
         if (term is null)
             return;
         if (machine.State is var state && !ReferenceEquals(state, _seen))
-            await FollowAsync(state);
+            Follow(state);
         IEnumerable<SetWithdrawal> due = _waiting.Where(w => Time.GetElapsedTime(w.Value.Since) >= w.Value.Hold).Select(w => w.Key);
         foreach (Command entry in Batch.Pack([.. due]))
         {
@@ -43,14 +43,10 @@ internal sealed class WithdrawalLeader(
         }
     }
 
-    private async ValueTask FollowAsync(ClusterState state)
+    private void Follow(ClusterState state)
     {
-        AnycastAddress[] addresses = [.. AnycastAddress.All(state)];
-        // A search of many nodes would delay the leases, which the thread of the rounds renews.
-        if (addresses.Length > 0)
-            await Task.Yield();
         Dictionary<SetWithdrawal, (long Since, TimeSpan Hold)> waiting = [];
-        foreach (AnycastAddress address in addresses)
+        foreach (AnycastAddress address in AnycastAddress.All(state))
         {
             SetWithdrawal change = new(address.Address, IsWithdrawn: !address.HasNode(state));
             if (change.IsWithdrawn == state.WithdrawnAddresses.Contains(address.Address))

@@ -69,7 +69,8 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Clu
                     failure = "the replica that was the leader is no longer the leader";
                     break;
             }
-            await Task.Delay(NoLeaderRetry, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(NoLeaderRetry, time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
         return new CommandResult(null, failure, Unknown: false);
     }

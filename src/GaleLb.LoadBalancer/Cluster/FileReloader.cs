@@ -28,7 +28,7 @@ internal sealed class FileReloader(
     string path, FileSettings running, ClusterMachine machine, IReplica replica, CommandProposer proposer, MemberDigests members,
     PendingChanges pending, Func<ClusterSettings, string?> findObstacle, Func<IEnumerable<IPAddress>> ownAddresses, TimeProvider time,
     ILogger<FileReloader> log)
-    : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
+    : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log, Work.Files)
 {
     /// <summary>The other replicas often reload at the same time, and one change wins in each attempt.</summary>
     private const int AttemptsMax = 10;
@@ -60,6 +60,7 @@ internal sealed class FileReloader(
 
     private async Task<ReloadResult> ReloadAsync(bool requiresChecks, CancellationToken stop)
     {
+        await Work.Files.Enter();
         await _turn.WaitAsync(stop);
         try
         {
@@ -95,19 +96,13 @@ internal sealed class FileReloader(
             bool hasChanged = _file.HasChanged;
             if (!hasChanged && HasSameDefinitions(_compared, machine.State))
                 return;
-            // A large file takes longer than the thread of the rounds may wait.
-            await Task.Run(
-                () =>
-                {
-                    if (hasChanged)
-                    {
-                        _file.Read();
-                        _failure = null;
-                    }
+            if (hasChanged)
+            {
+                _file.Read();
+                _failure = null;
+            }
 
-                    return CompareAsync(stop);
-                },
-                stop);
+            await CompareAsync(stop);
         }
         finally
         {

@@ -15,7 +15,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// </summary>
 internal sealed class MajorityFileRecorder(
     IReplica replica, ClusterMachine machine, MemberDigests files, CommandProposer proposer, TimeProvider time,
-    ILogger<MajorityFileRecorder> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log)
+    ILogger<MajorityFileRecorder> log) : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log, Work.Files)
 {
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(4);
 
@@ -29,9 +29,9 @@ internal sealed class MajorityFileRecorder(
     {
         if (!IsDue || !replica.Status.LeaderContact)
             return;
-        // Another replica may have done it. Large settings take longer than the thread of the rounds may wait.
+        // Another replica may have done it.
         if (await ReadBarrier.PassAsync(replica, Time, stop) && IsDue)
-            await Task.Run(() => RecordAsync(machine.State, stop), stop);
+            await RecordAsync(machine.State, stop);
     }
 
     private async Task RecordAsync(ClusterState state, CancellationToken stop)

@@ -12,7 +12,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// </summary>
 internal sealed class WitnessLeadership(
     IReplica replica, PeerDirectory directory, ClusterMachine machine, TimeProvider time, ILogger<WitnessLeadership> log)
-    : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log)
+    : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log, Work.Nodes)
 {
     /// <summary>Until then, the service addresses of a failed replica have moved. A transfer in between would delay that.</summary>
     private static readonly TimeSpan DelayMin = TimeSpan.FromSeconds(5);

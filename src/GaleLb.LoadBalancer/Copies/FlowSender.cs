@@ -11,7 +11,7 @@ namespace GaleLb.LoadBalancer.Copies;
 /// <param name="sources">The NAT source addresses from which only this replica opens connections.</param>
 internal sealed class FlowSender(
     IFlowCopier copier, ImmutableHashSet<GaleAddress> sources, PeerNetwork network, TimeProvider time, ILogger<FlowSender> log)
-    : PeriodicWork(RoundThread.Interval, time, log)
+    : PeriodicWork(WorkThread.Interval, time, log, Work.Copies)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Layout;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using Google.Protobuf;
@@ -62,7 +63,7 @@ internal sealed class FlowStream(IFlowCopier copier, IDirectCopier? direct, Func
         CancellationToken stop)
     {
         FlowStream stream = new(copier, direct, hasHeardAll, time);
-        stream.Running = Task.Run(() => stream.RunAsync(link, caller, stop), CancellationToken.None);
+        stream.Running = Work.Copies.RunAsync(() => stream.RunAsync(link, caller, stop));
         return stream;
     }
 

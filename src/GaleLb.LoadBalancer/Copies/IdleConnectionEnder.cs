@@ -67,7 +67,7 @@ internal sealed class IdleConnectionEnder(
     {
         List<MemberId> others = FollowMembers();
         if (flows.HasCandidates)
-            await Task.Run(() => EndAsync(others, stop), stop);
+            await EndAsync(others, stop);
     }
 
     /// <summary>Returns the other members that may have copies.</summary>

@@ -11,7 +11,7 @@ internal sealed record Finding(string Code, string Message)
     /// <summary>Empty if the finding is not about one node.</summary>
     public string Node { get; init; } = "";
 
-    /// <summary>The address or group that the finding is about; empty for none.</summary>
+    /// <summary>The address, group or kind of work that the finding is about; empty for none.</summary>
     public string Subject { get; init; } = "";
 
     /// <summary>Whether it holds for the whole cluster, whichever replicas report it.</summary>

@@ -20,6 +20,9 @@ internal static class FindingCode
     public const string ServerFull = "server_full";
     public const string LoginRefused = "login_refused";
 
+    // From this process.
+    public const string Overloaded = "overloaded";
+
     // From gale-node.
     public const string NodeUnprepared = "node_unprepared";
     public const string WrongAnswerAddress = "wrong_answer_address";

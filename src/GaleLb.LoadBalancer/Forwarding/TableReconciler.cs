@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
@@ -47,7 +48,7 @@ internal sealed class TableReconciler : IAsyncDisposable
     /// <summary>Writes the table again, although the state has not changed.</summary>
     public void Wake() => _signal.Writer.TryWrite(true);
 
-    public void Start() => _running = Task.Run(() => RunAsync(_stop.Token));
+    public void Start() => _running = Work.Tables.RunAsync(() => RunAsync(_stop.Token));
 
     /// <summary>Allows writing to the kernel. Called when the state has caught up with the cluster.</summary>
     public void Release()

@@ -79,7 +79,7 @@ internal sealed class AddressModule : IAsyncDisposable
                 Fitness = () => Fitness,
                 Self = cluster.Replica.Self,
                 FlushUntil = WithdrawAsync,
-                TellOthers = () => _sender?.AnnounceRouteChangeAsync() ?? Task.CompletedTask,
+                TellOthers = () => SendAsync(sender => sender.AnnounceRouteChangeAsync()),
             };
         }
         IDirectCopier? direct = plane.DataPlane.DirectCopier;
@@ -122,7 +122,7 @@ internal sealed class AddressModule : IAsyncDisposable
                 cluster.Replica.Self, copier is null ? [] : plane.Options.SourceAddresses,
                 member => cluster.Replica.Status.Membership.Find(member) is not null, cluster.Proposer, time,
                 logging.CreateLogger<SourceAddresses>()),
-            Flush = _sender is null ? null : _sender.FlushAsync,
+            Flush = _sender is null ? null : () => SendAsync(sender => sender.FlushAsync()),
             OnlySources = options.Failover == AddressFailover.Bgp,
             IsWitness = plane.Options.IsWitness,
             Heartbeats = Heartbeats,
@@ -188,13 +188,18 @@ internal sealed class AddressModule : IAsyncDisposable
     /// <summary>Until routers send all clients elsewhere, new connections come here. The other replicas need them at once.</summary>
     private async Task WithdrawAsync(Task withdrawn)
     {
-        while (!withdrawn.IsCompleted && _sender is { } sender)
+        while (!withdrawn.IsCompleted && _sender is not null)
         {
-            await Task.WhenAny(withdrawn, sender.FlushAsync());
+            await Task.WhenAny(withdrawn, SendAsync(sender => sender.FlushAsync()));
             await Task.WhenAny(withdrawn, Task.Delay(FlushInterval, _time));
         }
         await withdrawn;
     }
+
+    /// <summary>The thread of the leases neither reads flows nor waits for their lock.</summary>
+    private Task SendAsync(Func<FlowSender, Task> send) => _sender is null
+        ? Task.CompletedTask
+        : Work.Copies.RunAsync(() => _sender is { } sender ? send(sender) : Task.CompletedTask);
 
     private bool AwaitsStandIn() => Fitness.AwaitsStandIn(isRouted: _announcer is not null);
 

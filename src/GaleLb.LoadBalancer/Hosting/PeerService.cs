@@ -8,6 +8,7 @@ using GaleLb.LoadBalancer.Nodes;
 using GaleLb.LoadBalancer.Nodes.Discovery;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Records;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
@@ -41,6 +42,15 @@ internal sealed class PeerService(
     public required RecordSearch Records { get; init; }
 
     public required ClusterChecks Checks { get; init; }
+
+    /// <summary>Returns the thread for the calls of a method; null for those of Raft and leases, which stay in the thread pool.</summary>
+    public static WorkThread? ThreadOf(string method) => method switch
+    {
+        nameof(Introduce) or nameof(Exchange) or nameof(Propose) or nameof(LeaseAddresses) => null,
+        nameof(Observe) or nameof(LastHeard) or nameof(ReportUnanswered) or nameof(Connect) => Work.Nodes,
+        nameof(CopyFlows) => Work.Copies,
+        _ => Work.Peers,
+    };
 
     public override Task<Introduction> Introduce(Introduction request, ServerCallContext context)
     {

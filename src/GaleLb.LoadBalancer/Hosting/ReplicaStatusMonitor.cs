@@ -10,7 +10,7 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// </summary>
 internal sealed class ReplicaStatusMonitor(
     ClusterModule cluster, NodesModule nodes, DataPlaneModule plane, TimeProvider time, ILogger<ReplicaStatusMonitor> log)
-    : PeriodicWork(RoundThread.Interval, time, log)
+    : PeriodicWork(WorkThread.Interval, time, log)
 {
     /// <summary>The advice may change often on a network that loses packets.</summary>
     private static readonly TimeSpan AdviceInterval = TimeSpan.FromSeconds(5);

@@ -12,7 +12,7 @@ namespace GaleLb.LoadBalancer.Hosting;
 internal sealed class SystemdStatusReporter(
     SystemdNotifier systemd, Func<long> turns, Func<ReplicaStatus> status, Func<NodeTally> nodes, TimeProvider time,
     ILogger<SystemdStatusReporter> log)
-    : PeriodicWork(systemd.WatchInterval, time, log)
+    : PeriodicWork(systemd.WatchInterval, time, log, Work.Peers)
 {
     private long _turns = -1;
     private string? _lastSent;

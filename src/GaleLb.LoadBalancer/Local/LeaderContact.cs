@@ -33,7 +33,8 @@ internal sealed class LeaderContact(TimeProvider time) : IDisposable
         if (Age < patience)
             return;
         // Not disposed: a stream may be linking to its token just now, and without a timer it holds nothing.
-        Interlocked.Exchange(ref _present, null)?.Cancel();
+        // Thousands of streams take too long for the thread of the leases.
+        _ = Interlocked.Exchange(ref _present, null)?.CancelAsync();
     }
 
     public void Dispose() => Set(false, TimeSpan.Zero);

@@ -31,7 +31,11 @@ internal sealed class LocalMachine(DataPlaneOptions options, IDataPlane dataPlan
     public MachineView View => _view;
 
     // The kernel can take longer than the thread of the rounds may wait.
-    protected override async ValueTask RoundAsync(CancellationToken stop) => _view = await Task.Run(Read, stop);
+    protected override ValueTask RoundAsync(CancellationToken stop)
+    {
+        _view = Read();
+        return ValueTask.CompletedTask;
+    }
 
     private MachineView Read()
     {

@@ -5,8 +5,8 @@ namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>
 /// Sends a byte through a local socket to measure the delay with which this process handles its input. The byte takes the same path as a
-/// heartbeat: the kernel, the event loop of the runtime and the queue of the thread pool. Everything that arrived before it was sent has
-/// been handled as well.
+/// heartbeat: the kernel, the event loop of the runtime, the thread pool and the thread of nodes. Everything that arrived before it was
+/// sent has been handled as well.
 /// </summary>
 internal sealed class InputProbe : PeriodicWork
 {
@@ -24,7 +24,7 @@ internal sealed class InputProbe : PeriodicWork
 
     /// <param name="interval">The time between two bytes while the input is handled promptly.</param>
     public InputProbe(Func<TimeSpan> interval, TimeProvider time, ILogger<InputProbe> log)
-        : base(RoundThread.Interval, time, log)
+        : base(WorkThread.Interval, time, log, Work.Nodes)
     {
         _interval = interval;
         // An abstract address: no file, and gone with the socket.
@@ -64,10 +64,12 @@ internal sealed class InputProbe : PeriodicWork
             return;
         ValueTask<int> receiving = _far.ReceiveAsync(_byte.AsMemory(), stop);
         await _near.SendAsync(new byte[1], stop);
-        await receiving;
+        await receiving.ConfigureAwait(false);
         // In an empty queue, nothing waits.
         for (int hop = 0; hop < Hops && ThreadPool.PendingWorkItemCount > 0; hop++)
-            await Task.Yield();
+            await Work.EnterPool();
+        await Work.Nodes.Enter();
+        Work.Nodes.Delay.Note(Time.GetElapsedTime(sentAt));
         Volatile.Write(ref _last, new Measurement(sentAt, Time.GetElapsedTime(sentAt) <= PromptMax ? _interval() : TimeSpan.Zero));
     }
 

@@ -23,7 +23,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 internal sealed partial class NodeChecker(
     ClusterMachine machine, HeartbeatRegistry heartbeats, ServiceProbe probe, Func<IPAddress, bool> isAllowed, Func<double> turn,
     Func<TimeSpan> lag, TimeProvider time, ILogger<NodeChecker> log)
-    : PeriodicWork(RoundThread.Interval, time, log)
+    : PeriodicWork(WorkThread.Interval, time, log)
 {
     /// <summary>The time between checks whose success somebody waits for.</summary>
     private static readonly TimeSpan AwaitedInterval = TimeSpan.FromMilliseconds(100);

@@ -21,7 +21,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 internal sealed class ObservationForwarder(
     IReplica replica, PeerNetwork network, HeartbeatRegistry desk, SynchronizedHealthEvaluator health, TimeSpan patience, TimeProvider time,
     ILogger<ObservationForwarder> log)
-    : PeriodicWork(RoundThread.Interval, time, log)
+    : PeriodicWork(WorkThread.Interval, time, log)
 {
     private const int BatchMax = 4096;
 

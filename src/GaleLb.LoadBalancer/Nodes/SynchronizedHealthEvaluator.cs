@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using GaleLb.Consensus.Wire;
 using GaleLb.LoadBalancer.Local;
@@ -23,6 +24,9 @@ internal sealed class SynchronizedHealthEvaluator(
     private readonly NodeHealthEvaluator _evaluator = new();
     private readonly PauseTolerantClock _now = new(time, lag);
     private readonly long _startedAt = time.GetTimestamp();
+
+    /// <summary>Raft's messages carry empty batches, and must not wait for the lock. The next round takes them from here.</summary>
+    private readonly ConcurrentDictionary<MemberId, (TimeSpan? Next, bool IsBehind)> _delivered = [];
     private bool _leads;
 
     /// <summary>Whether any node has had gale-node in this term.</summary>
@@ -66,6 +70,17 @@ internal sealed class SynchronizedHealthEvaluator(
         }
     }
 
+    /// <inheritdoc cref="NodeHealthEvaluator.ObserveUnchanged"/>
+    public bool ObserveUnchanged(string via, ulong digest)
+    {
+        lock (_gate)
+        {
+            if (_leads)
+                _evaluator.NoteChanges(machine.State, _now.Time);
+            return _evaluator.ObserveUnchanged(via, digest, _now.Time, time.GetElapsedTime(_startedAt));
+        }
+    }
+
     /// <summary>
     /// Records that no replica can connect to these nodes. Returns those that leave the rings; none while this replica does not lead.
     /// </summary>
@@ -80,12 +95,16 @@ internal sealed class SynchronizedHealthEvaluator(
     /// <param name="isBehind">Whether it has received heartbeats that it has not handled yet.</param>
     public void Delivered(MemberId follower, TimeSpan? next, bool isBehind)
     {
-        lock (_gate)
+        _delivered[follower] = (next, isBehind);
+        if (!_gate.TryEnter())
+            return;
+        try
         {
-            if (next is { } within)
-                _now.Expect(follower, within, isBehind, Patience);
-            else
-                _now.ExpectNothing(follower);
+            TakeDelivered();
+        }
+        finally
+        {
+            _gate.Exit();
         }
     }
 
@@ -142,6 +161,7 @@ internal sealed class SynchronizedHealthEvaluator(
     {
         lock (_gate)
         {
+            TakeDelivered();
             _now.Round();
             _evaluator.Quorum = quorum;
             if (!_leads)
@@ -173,6 +193,18 @@ internal sealed class SynchronizedHealthEvaluator(
             return new NodeLiveness(
                 (uint)_evaluator.Passes(node), (long?)_evaluator.SinceHeard(node, _now.Time)?.TotalMilliseconds, _evaluator.HeardVia(node),
                 _evaluator.CheckFailure(node));
+        }
+    }
+
+    private void TakeDelivered()
+    {
+        foreach (KeyValuePair<MemberId, (TimeSpan? Next, bool IsBehind)> batch in _delivered)
+        {
+            _delivered.TryRemove(batch);
+            if (batch.Value.Next is { } within)
+                _now.Expect(batch.Key, within, batch.Value.IsBehind, Patience);
+            else
+                _now.ExpectNothing(batch.Key);
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class UnansweredNodeMonitor(
     IReplica replica, PeerNetwork network, SynchronizedHealthEvaluator health, Func<TimeSpan, ImmutableArray<string>> readUnanswered,
     ConnectionProbe probe,
     TimeProvider time, ILogger<UnansweredNodeMonitor> log)
-    : PeriodicWork(RoundThread.Interval, time, log)
+    : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
     /// <summary>Nodes in one message.</summary>
     private const int NodesMax = 64;
@@ -63,8 +63,6 @@ internal sealed class UnansweredNodeMonitor(
         string[] due = [.. silent.Where(IsDue).Take(NodesMax)];
         if (due.Length == 0)
             return;
-        // The thread of the rounds has other work to do.
-        await Task.Yield();
         ReplicaStatus status = replica.Status;
         try
         {

@@ -2,8 +2,10 @@ using GaleLb.Api;
 
 namespace GaleLb.LoadBalancer.Rest;
 
-/// <summary>Maps handlers to endpoints. Handlers can be added only here, so every endpoint is in the OpenAPI document.</summary>
-internal sealed class ApiRoutes(IEndpointRouteBuilder routes)
+/// <summary>
+/// Maps handlers to endpoints. Handlers can be added only here, so every endpoint is in the OpenAPI document, and waits for its turn.
+/// </summary>
+internal sealed class ApiRoutes(IEndpointRouteBuilder routes, RequestThreads threads)
 {
     // HEAD is handled like GET, and the server omits the body (RFC 9110, section 9.3.2).
     private static readonly string[] Reading = [HttpMethods.Get, HttpMethods.Head];
@@ -17,7 +19,10 @@ internal sealed class ApiRoutes(IEndpointRouteBuilder routes)
         {
             try
             {
-                await (await handler(context.Request)).ExecuteAsync(context);
+                if (threads.Of(endpoint) is { } queue)
+                    await queue.AnswerAsync(context, handler);
+                else
+                    await (await handler(context.Request)).ExecuteAsync(context);
             }
             catch (Problem problem) when (!context.Response.HasStarted)
             {

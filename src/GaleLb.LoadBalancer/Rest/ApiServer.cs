@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Rest.Dashboard;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Security;
 using GaleLb.Rpc.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -23,6 +24,7 @@ internal static class ApiServer
             options.Listeners.Select(l => l.EndPoint),
             outside is null ? null : () => present().Select(a => new IPEndPoint(a, outside.EndPoint.Port)));
         whenChanged(addresses.Refresh);
+        ConnectionAdmission handshakes = new(options.Threads.Handshakes, time);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(logging);
         builder.Services.AddSingleton<IHostLifetime, OwnerLifetime>();
@@ -31,13 +33,15 @@ internal static class ApiServer
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
-            kestrel.Limits.MaxConcurrentConnections = 1024;
+            // Three full queues leave room for /healthz.
+            kestrel.Limits.MaxConcurrentConnections = 4 * RequestQueue.WaitingMax;
             kestrel.Limits.MaxRequestBodySize = RequestBody.BytesMax;
             kestrel.Listen(addresses, listen =>
             {
                 listen.Protocols = HttpProtocols.Http1;
                 if ((options.Listeners.FirstOrDefault(l => l.EndPoint.Equals(listen.IPEndPoint)) ?? outside)?.Tls is { } tls)
                 {
+                    listen.Use(handshakes.Guard);
                     listen.UseTls(
                         tls, SslApplicationProtocol.Http11, required: false, time, options.Refusals.OfHandshakes(ListenerKind.Api));
                 }
@@ -57,7 +61,7 @@ internal static class ApiServer
             await AnswerAsync(context, request => buffers.RunAsync(request, next), options.IsStopping, log);
         });
         application.UseRouting();
-        ApiRoutes routes = new(application);
+        ApiRoutes routes = new(application, options.Threads);
         foreach (Action<ApiRoutes> map in resources)
             map(routes);
         application.UseEndpoints(_ => { });

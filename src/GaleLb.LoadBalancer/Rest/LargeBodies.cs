@@ -13,7 +13,7 @@ internal sealed class LargeBodies
     /// <summary>By the group of the caller's token; the empty name stands for the operator.</summary>
     private readonly ConcurrentDictionary<string, SlowReads> _turns = new(StringComparer.Ordinal);
 
-    /// <param name="convert">Runs outside of the thread pool if the body is large.</param>
+    /// <param name="convert">Runs on a thread of its own if the body is large.</param>
     public async Task<T> ReadAsync<T>(HttpRequest request, int bytesMax, Func<byte[], T> convert)
     {
         if (request.ContentLength <= SmallBytesMax)

@@ -10,6 +10,7 @@ using GaleLb.LoadBalancer.Findings.Paths;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Rest.Watching;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.LoadBalancer.Traffic;
 using GaleLb.Rpc.Security;
 using GaleLb.State;
@@ -93,8 +94,20 @@ internal static class Metrics
         Blocks(text, state, parts.DataPlane);
         if (parts.Options.MovesAddresses)
             Addresses(text, state.Addresses.Values.Where(a => a.IsSource || !parts.Options.RoutesAddresses), parts.DataPlane);
+        Delays(text, [.. Work.All, .. options.Threads.All]);
         ProcessMetrics.Write(text);
         return text.ToString();
+    }
+
+    private static void Delays(StringBuilder text, WorkThread[] threads)
+    {
+        const string Delay = "galelb_work_delay_seconds", Late = "galelb_work_late_seconds_total";
+        Header(text, Delay, "gauge", "The longest delay of a kind of work within the last two seconds.");
+        foreach (WorkThread thread in threads)
+            Sample(text, Delay, $"work=\"{thread.Name}\"", thread.Delay.Longest.TotalSeconds);
+        Header(text, Late, "counter", "Time during which the thread of a kind of work was more than 20 ms behind.");
+        foreach (WorkThread thread in threads)
+            Sample(text, Late, $"work=\"{thread.Name}\"", thread.Delay.Late.TotalSeconds);
     }
 
     private static void Records(StringBuilder text, ConnectionLog log)

@@ -71,6 +71,11 @@ internal sealed class Problem(
         $"This replica serves at most {most} streams at the same time; try another replica.",
         retryAfter: TimeSpan.FromSeconds(5));
 
+    public static Problem Busy(int most) => new(
+        StatusCodes.Status429TooManyRequests, "Too many requests",
+        $"{most} requests are waiting at this replica, and this one had no effect; repeat it later, or ask another replica.",
+        retryAfter: TimeSpan.FromSeconds(1));
+
     /// <summary>The log index does not exist yet.</summary>
     public static Problem NotYet(LogIndex index, LogIndex newest, string field) =>
         new(

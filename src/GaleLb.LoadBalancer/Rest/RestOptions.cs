@@ -51,5 +51,7 @@ internal sealed record RestOptions
     /// <inheritdoc cref="PendingChanges.UsualTimeout"/>
     public TimeSpan ChecksTimeout { get; init; }
 
+    public RequestThreads Threads { get; init; } = new();
+
     public WatchOptions Watching { get; init; } = new();
 }

@@ -1,9 +1,8 @@
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>
-/// Runs expensive reads one at a time, each on its own thread. The thread pool stays free for consensus and heartbeats; without
-/// them this replica would lose leadership. A read is over when its response is in the <see cref="ResponseBuffer"/>, however
-/// slow the client is.
+/// Runs expensive reads one at a time, each on its own thread. Other requests need not wait for them.
+/// A read is over when its response is in the <see cref="ResponseBuffer"/>, however slow the client is.
 /// </summary>
 #pragma warning disable CA1001 // Of a semaphore only the wait handle needs disposal, and nobody asks for it.
 internal sealed class SlowReads

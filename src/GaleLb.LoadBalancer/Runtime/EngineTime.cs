@@ -31,9 +31,9 @@ internal sealed class EngineTime : BootTime
 
             void Run()
             {
-                for (long due = RoundThread.Now + _interval; !_isOver;)
+                for (long due = WorkThread.Now + _interval; !_isOver;)
                 {
-                    long now = RoundThread.Now;
+                    long now = WorkThread.Now;
                     if (now < due)
                     {
                         pause.Wait(due - now);

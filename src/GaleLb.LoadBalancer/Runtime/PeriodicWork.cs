@@ -5,7 +5,8 @@ namespace GaleLb.LoadBalancer.Runtime;
 /// longer than the interval delays the next one.
 /// </summary>
 /// <param name="interval">At least <see cref="IntervalMsMin"/> is used.</param>
-internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogger log) : IAsyncDisposable
+/// <param name="thread">Runs the rounds; by default <see cref="Work.Background"/>.</param>
+internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogger log, WorkThread? thread = null) : IAsyncDisposable
 {
     private const long IntervalMsMin = 20;
 
@@ -13,12 +14,12 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
 
     /// <summary>Held while a round begins.</summary>
     private readonly Lock _beginning = new();
-    private readonly RoundThread? _thread = RoundThread.For(interval, time);
+    private readonly WorkThread? _thread = WorkThread.Follows(time) ? thread ?? Work.Background : null;
     private ITimer? _timer;
     private volatile Task _round = Task.CompletedTask;
     private volatile bool _isWoken;
 
-    /// <summary>When <see cref="RoundThread"/> begins the next round, in milliseconds.</summary>
+    /// <summary>When <see cref="WorkThread"/> begins the next round, in milliseconds.</summary>
     internal long Due { get; set; }
 
     internal long IntervalMs { get; } = (long)Math.Max(interval.TotalMilliseconds, IntervalMsMin);
@@ -62,12 +63,15 @@ internal abstract class PeriodicWork(TimeSpan interval, TimeProvider time, ILogg
     public void Wake()
     {
         _isWoken = true;
-        ThreadPool.UnsafeQueueUserWorkItem(static work => work.Begin(), this, preferLocal: false);
+        if (_thread is not null)
+            _thread.Post(static work => ((PeriodicWork)work!).Begin(), this);
+        else
+            ThreadPool.UnsafeQueueUserWorkItem(static work => work.Begin(), this, preferLocal: false);
     }
 
     /// <summary>
-    /// Like <see cref="Wake"/>, but on the thread of the rounds, whose other rounds move along. For events that recur with
-    /// <see cref="RoundThread.Interval"/>.
+    /// Like <see cref="Wake"/>, but the other frequent rounds of its thread move along. For events that recur with
+    /// <see cref="WorkThread.Interval"/>.
     /// </summary>
     public void RunNow()
     {

@@ -6,7 +6,7 @@ namespace GaleLb.LoadBalancer.Runtime;
 
 /// <summary>
 /// Raises the priority of a process, so that it renews its leases in time on a busy machine. All threads need it: a renewal passes the
-/// engine's timer, the socket threads, the thread pool and <see cref="RoundThread"/>, and a garbage collection waits for any thread.
+/// engine's timer, the socket threads, the thread pool and <see cref="WorkThread"/>, and a garbage collection waits for any thread.
 /// </summary>
 internal static partial class ProcessPriority
 {

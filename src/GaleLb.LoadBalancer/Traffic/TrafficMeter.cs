@@ -7,7 +7,7 @@ namespace GaleLb.LoadBalancer.Traffic;
 
 /// <summary>Measures the traffic through this replica every 5 s, and keeps the last hour.</summary>
 internal sealed class TrafficMeter(IDataPlane dataPlane, TimeProvider time, ILogger<TrafficMeter> log)
-    : PeriodicWork(RoundThread.Interval, time, log)
+    : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
     public const int StepsPerMinute = 12;
 
@@ -43,14 +43,15 @@ internal sealed class TrafficMeter(IDataPlane dataPlane, TimeProvider time, ILog
     }
 
     /// <summary>All replicas measure at the same times of day, so that their rates can be added.</summary>
-    protected override ValueTask RoundAsync(CancellationToken stop)
+    protected override async ValueTask RoundAsync(CancellationToken stop)
     {
         long step = Time.GetUtcNow().Ticks / Step.Ticks;
         if (step == _step)
-            return ValueTask.CompletedTask;
+            return;
         _step = step;
         // Not on this thread: reading the counters of many nodes would delay heartbeats.
-        return new ValueTask(Task.Run(() => Measure(step), stop));
+        await Work.Background.Enter();
+        Measure(step);
     }
 
     private void Measure(long step)

@@ -34,6 +34,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_interface_up gauge interface,side", "galelb_connection_records_total counter", "galelb_connection_records_waiting gauge",
         "galelb_connection_records_lost_total counter reason",
         "galelb_data_plane_unresolved_nodes gauge", "galelb_api_watchers gauge", "galelb_api_watchers_dropped_total counter",
+        "galelb_work_delay_seconds gauge work", "galelb_work_late_seconds_total counter work",
         "galelb_refused_callers_total counter port,reason", "galelb_packets_total counter reason",
         "galelb_packet_bytes_total counter reason", "galelb_redirect_errors_total counter", "galelb_node_connections_total counter node",
         "galelb_node_open_connections gauge node", "galelb_node_received_bytes_total counter node",

@@ -49,7 +49,7 @@ public sealed class PeriodicWorkTests
     public async Task Start_BesideWorkWithALongInterval_RoundsRun()
     {
         await using Rounds rare = new(TimeSpan.FromHours(1), new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
-        await using Rounds work = new(2 * RoundThread.Interval, new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
+        await using Rounds work = new(2 * WorkThread.Interval, new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
         rare.Start();
         await rare.ReachedAsync(1).WaitAsync(Patience);
 
@@ -61,14 +61,15 @@ public sealed class PeriodicWorkTests
     [Fact]
     public async Task RunNow_RoundIsNotDue_RunsNow()
     {
-        await using Rounds work = new(TimeSpan.FromHours(1), new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
-        RoundThread rounds = new("hastened");
+        await using Rounds work = new(WorkThread.Interval, new ToldLogger<PeriodicWork>(), _ => ValueTask.CompletedTask);
+        WorkThread rounds = new("hastened");
         rounds.Add(work);
-        await work.ReachedAsync(1).WaitAsync(Patience);
+        int before = 0;
+        await rounds.RunAsync(() => Task.FromResult((work.Due, before) = (long.MaxValue, work.Count)));
 
         rounds.RunNow();
 
-        await work.ReachedAsync(1).WaitAsync(Patience);
+        await work.ReachedAsync(before + 1).WaitAsync(Patience);
         rounds.Remove(work);
     }
 
@@ -97,6 +98,8 @@ public sealed class PeriodicWorkTests
     {
         private readonly SemaphoreSlim _rounds = new(0);
         private int _count;
+
+        public int Count => _count;
 
         public async Task ReachedAsync(int count)
         {

@@ -99,6 +99,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             Handshakes = () => [(new("default", null, "node-1"), new(Begun: 3, Answered: 2, Completed: 1))],
             IsStopping = () => IsStopping,
             Watching = watching,
+            Threads = Threads,
             Recovery = Recovery,
         };
         _rest = new RestModule(rest, _cluster, _plane, _nodes, Time, NullLoggerFactory.Instance);
@@ -119,6 +120,8 @@ internal sealed class ApiHarness : IAsyncDisposable
 
     /// <summary>Null if the replica has no data directory.</summary>
     public Recovery? Recovery { get; }
+
+    public RequestThreads Threads { get; } = new();
 
     public bool IsStopping { get; set; }
 

@@ -16,7 +16,7 @@ namespace GaleLb.LoadBalancer.Findings.Paths;
 internal sealed class PathMonitor(
     Func<ClusterState> readState, Func<TableView> readTable, IPathObserver observer, bool hasSourceNat,
     Func<IEnumerable<NodeFault>> readFaults, TimeProvider time, ILogger<PathMonitor> log)
-    : PeriodicWork(Interval, time, log)
+    : PeriodicWork(Interval, time, log, Work.Probes)
 {
     public const int SuspectsMax = 512, DoubtedMax = 128, RefutedMax = 16_384;
 
@@ -31,10 +31,6 @@ internal sealed class PathMonitor(
     private readonly ProbeDiagnosis _probes = new(observer, hasSourceNat);
     private Dictionary<ClientPath, SuspectPath> _suspects = [];
 
-    /// <summary>Hundreds of probes in the queue of the thread pool would delay each message of the replicas, and so end leases.</summary>
-    private readonly TaskScheduler _inTurn =
-        new ConcurrentExclusiveSchedulerPair(TaskScheduler.Default, maxConcurrencyLevel: 1, maxItemsPerTask: 8).ExclusiveScheduler;
-
     /// <summary>For the addresses that have suspects: another node that has passed its probes in the last round.</summary>
     private Dictionary<ClientPath, ClientPath> _working = [];
 
@@ -47,8 +43,6 @@ internal sealed class PathMonitor(
 
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
-        // The thread of the rounds has other work to do.
-        await Task.Yield();
         (ClusterState state, TableView view) = (readState(), readTable());
         if (!view.InKernel)
             return;
@@ -110,8 +104,11 @@ internal sealed class PathMonitor(
         if (outcomes.Length == 0)
             return outcomes;
         ILookup<string, ServiceRow> rows = table.Services.ToLookup(row => row.Name, StringComparer.Ordinal);
-        ParallelOptions limits = new() { MaxDegreeOfParallelism = SuspectsMax, CancellationToken = stop };
-        await Parallel.ForAsync(0, outcomes.Length, limits, async (index, stopped) =>
+        foreach (int[] some in Enumerable.Range(0, outcomes.Length).Chunk(SuspectsMax))
+            await Task.WhenAll(some.Select(RunAsync)).WaitAsync(stop);
+        return outcomes;
+
+        async Task RunAsync(int index)
         {
             ClientPath path = outcomes[index].Path;
             if (rows[path.Service].FirstOrDefault(row => path.Address?.Equals(row.Address) != false) is not { } service)
@@ -120,11 +117,8 @@ internal sealed class PathMonitor(
             NodeRecord node = state.Nodes[path.Node];
             if (path.IsToSecond(state))
                 node = node with { Place = node.SecondPlace };
-            outcomes[index].Outcome = await Task.Factory.StartNew(
-                () => _probes.RunAsync(service, node, isOfGroup, _suspects.ContainsKey(path)), stopped, TaskCreationOptions.None, _inTurn)
-                .Unwrap().WaitAsync(stopped);
-        });
-        return outcomes;
+            outcomes[index].Outcome = await _probes.RunAsync(service, node, isOfGroup, _suspects.ContainsKey(path));
+        }
     }
 
     private void Follow((ClientPath Path, ProbeOutcome Outcome)[] outcomes, ClusterState state, NodeFault[] faults, TimeSpan now)

@@ -5,10 +5,10 @@ namespace GaleLb.LoadBalancer.Findings.Paths;
 /// <summary>Goes through all paths in turn, with bounded work in each round. Not thread-safe.</summary>
 internal sealed class ProbeSchedule
 {
-    public const int PathsMax = 1024;
+    public const int PathsMax = 64;
 
     /// <summary>Of services and nodes, most of which may not belong together.</summary>
-    private const int PairsMax = 100_000;
+    private const int PairsMax = 20_000;
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(9);
 

@@ -3,6 +3,7 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Forwarding;
@@ -66,13 +67,14 @@ internal sealed class NodeUseSurveyor(
         lock (_gate)
         {
             if (_last is not { } last || time.GetElapsedTime(last.At) >= SharedFor)
-                _last = last = (Task.Run(() => AskAllAsync(stop), stop), time.GetTimestamp());
+                _last = last = (AskAllAsync(stop), time.GetTimestamp());
             return last.Survey;
         }
     }
 
     private async Task<UseSurvey> AskAllAsync(CancellationToken stop)
     {
+        await Work.Background.Enter();
         (NodeUseList? List, bool IsEarlier)[] others = await Task.WhenAll(replica.Status.Membership.Members
             .Where(member => !member.Vacant && member.Id != replica.Self && !network.Directory.IsWitness(member.Id))
             .Select(member => AskAsync(member.Id, stop)));

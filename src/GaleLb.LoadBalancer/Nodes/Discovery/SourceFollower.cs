@@ -70,11 +70,11 @@ internal sealed class SourceFollower(
             owned => before.FirstOrDefault(f => (f.Group, f.Source) == owned)
                 ?? new FollowedSource(owned.Group, owned.Source, ReaderOf(owned.Group, owned.Source)))];
         foreach (FollowedSource followed in _followed.Where(f => f.Work.IsCompleted))
-            followed.Work = Task.Run(() => FollowAsync(followed, stop), stop);
+            followed.Work = Work.Background.RunAsync(() => FollowAsync(followed, stop));
         _running = [.. _running.Where(work => !work.IsCompleted).Union(_followed.Select(followed => followed.Work))];
         _lingering = replica.IsLeading && !machine.State.Lingering.IsEmpty ? _lingering ?? new(machine, proposer, surveyor, Time) : null;
         if (_lingering is { } places && Releasing.IsCompleted)
-            Releasing = Task.Run(() => ReleaseAsync(places, stop), stop);
+            Releasing = Work.Background.RunAsync(() => ReleaseAsync(places, stop));
         return ValueTask.CompletedTask;
     }
 

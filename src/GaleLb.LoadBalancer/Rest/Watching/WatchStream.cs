@@ -76,7 +76,10 @@ internal sealed class WatchStream(WatchHub hub, IWatchFeed feed, Func<Problem?> 
                 await SendAsync(response, Comment(), left);
             await Task.Delay(feed.Pace ?? hub.Options.Gap, time, left);
             if (feed.Pace is null)
-                await changed.WaitAsync(hub.Options.PollInterval, time, left).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            {
+                await changed.WaitAsync(hub.Options.PollInterval, time, left)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            }
             left.ThrowIfCancellationRequested();
         }
     }

@@ -2,6 +2,7 @@ using System.Net;
 using GaleLb.DataPlane.Probes;
 using GaleLb.LoadBalancer.Findings.Paths;
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
@@ -79,18 +80,18 @@ public sealed class ProbeFindingTests
     {
         await using WatchedPaths paths = new(nodes: 20);
         TaskCompletionSource allSent = new();
-        int threads = 0;
+        HashSet<string?> threads = [];
         paths.BeforeAnswer = () =>
         {
-            threads = Math.Max(threads, TaskScheduler.Current.MaximumConcurrencyLevel);
+            threads.Add(Thread.CurrentThread.Name);
             if (paths.Sent.Count == 20)
                 allSent.SetResult();
             return allSent.Task;
         };
 
-        (await paths.RunAsync(2).WaitAsync(TimeSpan.FromMinutes(1))).Should().BeEmpty();
+        await Work.Probes.RunAsync(async () => (await paths.RunAsync(2)).Should().BeEmpty()).WaitAsync(TimeSpan.FromMinutes(1));
 
-        threads.Should().Be(1);
+        threads.Should().Equal("probes");
     }
 
     [Fact]
@@ -251,6 +252,7 @@ public sealed class ProbeFindingTests
     {
         const int Last = PathMonitor.SuspectsMax + 10;
         await using WatchedPaths paths = new(nodes: Last) { Clients = n => n == Last ? default : Succeeding, Answers = _ => Silent };
+        await paths.RunAsync(2 * Last / ProbeSchedule.PathsMax);
 
         (await paths.RunAsync()).Should().Equal($"node_unreached n{Last}");
     }
@@ -276,7 +278,7 @@ public sealed class ProbeFindingTests
         await using WatchedPaths paths = new(nodes: 10_000) { Answers = _ => Silent };
         HashSet<NodeIndex> probed = [];
 
-        for (int round = 0; round < 10; round++)
+        for (int round = 0; round * ProbeSchedule.PathsMax < 10_000; round++)
         {
             paths.Sent.Clear();
             await paths.RunAsync(2);
