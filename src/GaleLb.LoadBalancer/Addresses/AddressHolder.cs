@@ -26,7 +26,7 @@ namespace GaleLb.LoadBalancer.Addresses;
 internal sealed class AddressHolder(
     IReplica replica, ClusterMachine machine, AddressLeader leader, PeerNetwork network, IDataPlane dataPlane, Func<bool> isReady,
     TimeProvider time, ILogger<AddressHolder> log, FailoverTime? configured = null)
-    : PeriodicWork((configured ?? FailoverTime.Default).Interval, time, log)
+    : PeriodicWork((configured ?? FailoverTime.Default).Interval, time, log, Work.Leases)
 {
     /// <summary>Several times what another replica takes to announce an address once it has the lease.</summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromMilliseconds(100);
@@ -53,6 +53,9 @@ internal sealed class AddressHolder(
     private ImmutableArray<KeyValuePair<IpKey, IPAddress>> _addresses = [];
     private bool _hasBeenReady;
     private IPAddress[] _logged = [];
+
+    /// <summary>The leases that had not expired when they were last applied.</summary>
+    private ServiceAddressLease[] _running = [];
     private bool _isApplied = true;
 
     /// <summary>The NAT source addresses of this replica that move. It opens connections only while it has them.</summary>
@@ -230,7 +233,8 @@ internal sealed class AddressHolder(
             return network.Link(status.Leader) is { } link
                 ? LeaseCodec.Read(await Time.CallAsync(
                     Granted.AnswerTimeout,
-                    ended => link.Client.LeaseAddressesAsync(LeaseCodec.Write(request), network.CallerHeader, cancellationToken: ended),
+                    ended => link.UrgentClient.LeaseAddressesAsync(
+                        LeaseCodec.Write(request), network.CallerHeader, cancellationToken: ended),
                     stop))
                 : null;
         }
@@ -267,6 +271,7 @@ internal sealed class AddressHolder(
         _isApplied = false;
         dataPlane.HoldAddresses(leases);
         _isApplied = true;
+        LogExpired(leases);
         IPAddress[] used = [.. leases.Where(l => l.Until > TimeSpan.Zero).Select(l => l.Address)];
         if (used.SequenceEqual(_logged))
             return;
@@ -274,5 +279,17 @@ internal sealed class AddressHolder(
         Log.LogInformation(
             "{Kind} addresses on this replica: {Addresses}", OnlySources ? "Source" : "Service",
             used.Length == 0 ? "none" : string.Join(", ", (object[])used));
+    }
+
+    private void LogExpired(ServiceAddressLease[] next)
+    {
+        TimeSpan now = dataPlane.LeaseClock;
+        if (Array.FindAll(_running, lease => lease.Until <= now) is { Length: > 0 } expired)
+        {
+            Log.LogWarning(
+                "The lease of {Addresses} has expired: no leader with a quorum renewed it in time, or this process was held up",
+                string.Join(", ", expired.Select(lease => lease.Address)));
+        }
+        _running = Array.FindAll(next, lease => lease.Until > now);
     }
 }

@@ -10,7 +10,7 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// </summary>
 internal sealed class ReplicaStatusMonitor(
     ClusterModule cluster, NodesModule nodes, DataPlaneModule plane, TimeProvider time, ILogger<ReplicaStatusMonitor> log)
-    : PeriodicWork(WorkThread.Interval, time, log)
+    : PeriodicWork(WorkThread.Interval, time, log, Work.Leases)
 {
     /// <summary>The advice may change often on a network that loses packets.</summary>
     private static readonly TimeSpan AdviceInterval = TimeSpan.FromSeconds(5);
@@ -29,9 +29,12 @@ internal sealed class ReplicaStatusMonitor(
         cluster.Machine.Clock.Reach(cluster.Network.LogTimeOf(status.Leader));
         cluster.Network.Follow(status);
         CatchUp(status, stop);
+        // During an election, no other replica would serve nodes better, and thousands of new streams would only add work.
+        bool keepsNodes = !nodes.Contact.Lost.IsCancellationRequested && cluster.Network.IsElecting(status);
         // Nodes need both directions: this replica must hear the leader, and the leader must receive heartbeats from this replica.
         // From an old state, they would learn that services are gone, and remove their addresses.
-        nodes.Contact.Set(_caughtUp && status.LeaderContact && nodes.Forwarder.Delivers, Patience());
+        bool servesNodes = _caughtUp && status.LeaderContact && nodes.Forwarder.Delivers;
+        nodes.Contact.Set(servesNodes || keepsNodes, Patience());
         plane.Readiness.Follow(plane.Tables.View);
         if (status.LeaderContact)
             plane.DataPlane.ConfirmControl();

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Threading.Channels;
 using GaleLb.Consensus.Wire;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Log;
@@ -10,8 +11,9 @@ using PeerServiceClient = GaleLb.Rpc.V1.PeerService.PeerServiceClient;
 namespace GaleLb.LoadBalancer.Peers;
 
 /// <summary>
-/// The connection to the replica at one address. It repeats the introduction periodically and carries Raft messages while both
-/// replicas accept each other. Messages that cannot be sent at once are dropped; Raft sends them again.
+/// The connections to the replica at one address. It repeats the introduction periodically and carries Raft messages while both
+/// replicas accept each other. Messages that cannot be sent at once are dropped; Raft sends them again. Small messages of Raft
+/// and leases have a connection of their own, so that they wait behind nothing else.
 /// </summary>
 internal sealed class PeerLink : IAsyncDisposable
 {
@@ -31,12 +33,11 @@ internal sealed class PeerLink : IAsyncDisposable
     private const int QueuedMessagesMax = 4096;
 
     private readonly PeerNetwork _network;
-    private readonly RpcChannel _channel;
+    private readonly RpcChannel _channel, _urgentChannel;
     private readonly PortWatch _port;
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationToken _stopped;
-    private readonly Channel<Message> _outgoing = Channel.CreateBounded<Message>(
-        new BoundedChannelOptions(QueuedMessagesMax) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
+    private readonly Channel<Message> _urgent = NewQueue(), _bulk = NewQueue();
     private readonly TimeProvider _time;
 
     /// <summary>Completed when the next introduction should follow at once.</summary>
@@ -58,11 +59,16 @@ internal sealed class PeerLink : IAsyncDisposable
         _network = network;
         _channel = new RpcChannel(options);
         Client = new PeerServiceClient(_channel);
+        _urgentChannel = new RpcChannel(options);
+        UrgentClient = new PeerServiceClient(_urgentChannel);
     }
 
     public string Address { get; }
 
     public PeerServiceClient Client { get; }
+
+    /// <summary>Only for Raft and leases.</summary>
+    public PeerServiceClient UrgentClient { get; }
 
     /// <summary>Begins the introductions. Returns at once.</summary>
     public void Start() => _introducing = IntroduceForeverAsync(_stop.Token);
@@ -77,7 +83,7 @@ internal sealed class PeerLink : IAsyncDisposable
     }
 
     /// <summary>Never blocks.</summary>
-    public void Send(Message message) => _outgoing.Writer.TryWrite(message);
+    public void Send(Message message) => (message is CalledMessage { IsBulk: true } ? _bulk : _urgent).Writer.TryWrite(message);
 
     /// <summary>Brings the peer's record up to date: with its introduction, or with the reason why there is none.</summary>
     public async Task ExamineAsync()
@@ -103,13 +109,17 @@ internal sealed class PeerLink : IAsyncDisposable
         await _diagnosing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _port.Release();
         _channel.Dispose();
+        _urgentChannel.Dispose();
         _stop.Dispose();
     }
+
+    private static Channel<Message> NewQueue() => Channel.CreateBounded<Message>(
+        new BoundedChannelOptions(QueuedMessagesMax) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
 
     private async Task IntroduceForeverAsync(CancellationToken stop)
     {
         // The caller holds a lock, and must not wait for a connection.
-        await Task.Yield();
+        await Work.EnterPool();
         TimeSpan delay = RetryDelayMin;
         while (!stop.IsCancellationRequested)
         {
@@ -165,18 +175,49 @@ internal sealed class PeerLink : IAsyncDisposable
     private async Task ExchangeAsync(MemberId peer, CancellationToken stop)
     {
         long begun = _time.GetTimestamp();
-        using AsyncClientStreamingCall<RaftFrame, ExchangeSummary> call = Client.Exchange(_network.CallerHeader, cancellationToken: stop);
+        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        _isExchanging = true;
+        _network.Connected(Address, true);
+        Task bulk = SendBulkAsync(peer, ended.Token);
         try
         {
-            _isExchanging = true;
-            _network.Connected(Address, true);
+            await SendAsync(UrgentClient, _urgent, peer, ended.Token);
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            await bulk.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _network.Connected(Address, false);
+            _isExchanging = false;
+            // The peer may have restarted. One that ends each exchange at once must wait, or this would repeat without a pause.
+            if (_time.GetElapsedTime(begun) > IntroductionInterval)
+                Volatile.Read(ref _returned).TrySetResult();
+        }
+    }
+
+    /// <summary>Opens a second stream when a large message needs one. Its failure does not interrupt heartbeats.</summary>
+    private async Task SendBulkAsync(MemberId peer, CancellationToken stop)
+    {
+        while (await _bulk.Reader.WaitToReadAsync(stop))
+        {
+            await SendAsync(Client, _bulk, peer, stop);
+            await Task.Delay(RetryDelayMin, _time, stop);
+        }
+    }
+
+    /// <summary>Sends messages in one stream until that ends.</summary>
+    private async Task SendAsync(PeerServiceClient client, ChannelReader<Message> messages, MemberId peer, CancellationToken stop)
+    {
+        using AsyncClientStreamingCall<RaftFrame, ExchangeSummary> call = client.Exchange(_network.CallerHeader, cancellationToken: stop);
+        try
+        {
             using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
             _ = call.ResponseAsync.ContinueWith(
                 static (_, ended) => ((CancellationTokenSource)ended!).Cancel(), ended, CancellationToken.None,
                 TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-            while (await _outgoing.Reader.WaitToReadAsync(ended.Token))
+            while (await messages.WaitToReadAsync(ended.Token))
             {
-                while (_outgoing.Reader.TryRead(out Message? message))
+                while (messages.TryRead(out Message? message))
                 {
                     // The message may be for an earlier member at this address.
                     if (message.To != peer || !_network.IsAdmitted(Address))
@@ -188,14 +229,6 @@ internal sealed class PeerLink : IAsyncDisposable
         catch (Exception error) when (error is RpcException or OperationCanceledException)
         {
             // The periodic introductions detect that the peer is gone, and start the next exchange when it is back.
-        }
-        finally
-        {
-            _network.Connected(Address, false);
-            _isExchanging = false;
-            // The peer may have restarted. One that ends each exchange at once must wait, or this would repeat without a pause.
-            if (_time.GetElapsedTime(begun) > IntroductionInterval)
-                Volatile.Read(ref _returned).TrySetResult();
         }
     }
 }

@@ -33,6 +33,7 @@ public sealed class AddressHolderTests : IAsyncDisposable
         _side.Replica.Confirms = false;
         await _side.RenewForAsync(TimeSpan.FromSeconds(1));
         _side.DataPlane.HeldAddresses.Should().BeEmpty();
+        _side.HolderLog.Lines.Should().ContainSingle(line => line.StartsWith("The lease of 192.0.2.1 has expired"));
 
         _side.Replica.Confirms = true;
         await _side.RenewForAsync(TimeSpan.FromMilliseconds(100));
@@ -56,6 +57,22 @@ public sealed class AddressHolderTests : IAsyncDisposable
         });
 
         _side.Machine.State.Addresses.Values.Should().OnlyContain(a => a.Holder == SoleReplica.Id);
+    }
+
+    [Fact]
+    public async Task Answer_WhileALargeEntryIsApplied_CountsFromTheLastHeartbeats()
+    {
+        await _side.RenewForAsync(TimeSpan.FromSeconds(1));
+        _side.Replica.SlowBarrier = new TaskCompletionSource<Consensus.ReadResult>().Task;
+        _side.Replica.ConfirmedBefore = TimeSpan.FromMilliseconds(60);
+        LeaseRequest request = new(new MemberId(0x22), 1, TakesAddresses: true, [], new Term(1), null);
+
+        Task<LeaseAnswer?> ofEarlierRelease = _side.Leader.AnswerAsync(request, CancellationToken.None);
+        Task<LeaseAnswer?> answer = _side.Leader.AnswerAsync(request with { FailoverTime = FailoverTime.Default }, CancellationToken.None);
+        _side.Time.Advance(TimeSpan.FromMilliseconds(25));
+
+        (await answer.WaitAsync(TimeSpan.FromMinutes(1)))!.ConfirmedBefore.Should().Be(TimeSpan.FromMilliseconds(35));
+        ofEarlierRelease.IsCompleted.Should().BeFalse();
     }
 
     /// <summary>It had NAT source addresses before its configuration changed, and another replica has taken one over.</summary>

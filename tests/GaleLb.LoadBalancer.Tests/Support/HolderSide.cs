@@ -36,7 +36,7 @@ internal sealed class HolderSide : IAsyncDisposable
         _network = new PeerNetwork(identity, new PeerDirectory(), tls: null, Time, NullLogger<PeerNetwork>.Instance);
         CommandProposer proposer = new(Replica, _network, Machine, Time);
         Leader = new(Replica, Machine, proposer, Time, NullLogger<AddressLeader>.Instance);
-        Holder = new AddressHolder(Replica, Machine, Leader, _network, DataPlane, () => IsReady, Time, NullLogger<AddressHolder>.Instance)
+        Holder = new AddressHolder(Replica, Machine, Leader, _network, DataPlane, () => IsReady, Time, HolderLog)
         {
             OnlySources = onlySources,
             Sources = new SourceAddresses(SoleReplica.Id, [.. sources], IsMember, proposer, Time, Log),
@@ -59,6 +59,8 @@ internal sealed class HolderSide : IAsyncDisposable
     public AddressHolder Holder { get; }
 
     public ToldLogger<SourceAddresses> Log { get; } = new();
+
+    public ToldLogger<AddressHolder> HolderLog { get; } = new();
 
     public bool IsReady { get; set; } = true;
 

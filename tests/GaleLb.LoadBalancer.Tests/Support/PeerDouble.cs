@@ -59,6 +59,9 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
     /// <summary>Answers proposals, lease requests, and calls about connections and unanswered nodes.</summary>
     public Func<IMessage, IMessage> Called { get; set; } = _ => throw new RpcException(new Status(StatusCode.Unimplemented, ""));
 
+    /// <summary>Called with each message of Raft, and the address and port from which it came.</summary>
+    public Func<RaftFrame, string, Task> Received { get; set; } = (_, _) => Task.CompletedTask;
+
     public static async Task<PeerDouble> StartAsync(MemberId id, TlsIdentity? tls = null)
     {
         PeerDouble peer = new(id, tls);
@@ -96,9 +99,8 @@ internal sealed class PeerDouble : PeerService.PeerServiceBase, IAsyncDisposable
 
         async Task ReadAsync()
         {
-            await foreach (RaftFrame _ in frames.ReadAllAsync(ended.Token))
-            {
-            }
+            await foreach (RaftFrame frame in frames.ReadAllAsync(ended.Token))
+                await Received(frame, context.Peer);
         }
     }
 

@@ -126,8 +126,13 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
         ? Task.FromResult(new ProposalResult(ProposalOutcome.Committed, machine.AppliedIndex, Id, Commit(EntryKind.Command, command)))
         : Task.FromResult(new ProposalResult(ProposalOutcome.NotLeader, LogIndex.Zero, MemberId.None, default));
 
+    /// <summary>If set, barriers wait for this, as while a large entry is applied.</summary>
+    public Task<ReadResult>? SlowBarrier { get; set; }
+
     public Task<ReadResult> ReadBarrierAsync(CancellationToken cancellation)
     {
+        if (SlowBarrier is not null)
+            return SlowBarrier;
         if (!Confirms || ConfirmedBefore != TimeSpan.Zero)
             return Task.FromCanceled<ReadResult>(new CancellationToken(canceled: true));
         while (NotYetApplied.TryDequeue(out CommandEnvelope? committed))
