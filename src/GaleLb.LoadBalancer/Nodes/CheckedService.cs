@@ -77,6 +77,9 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
 
     public bool IsRunning { get; set; }
 
+    /// <summary>Whether its timeout is longer, because the last check timed out while this process was late.</summary>
+    public bool HasExtraTime { get; set; }
+
     /// <summary>The weight of the node in the service; 0 for a backup node.</summary>
     public ushort Weight { get; set; }
 
@@ -84,13 +87,10 @@ internal sealed class CheckedService(string service, ServiceCheck check, IPEndPo
     public TimeSpan StartsUntil { get; set; }
 
     /// <summary>Takes the verdict of the log while it has none of its own. It may have begun with a partly applied log.</summary>
-    /// <returns>Whether the state has changed.</returns>
-    public bool Follow(CheckOutcome? agreed)
+    public void Follow(CheckOutcome? agreed)
     {
-        if (_isDecided || IsAwaited || State == agreed)
-            return false;
-        State = agreed;
-        return true;
+        if (!_isDecided && !IsAwaited)
+            State = agreed;
     }
 
     /// <summary>Continues with the results of an equal check.</summary>

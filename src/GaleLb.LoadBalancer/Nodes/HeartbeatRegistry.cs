@@ -21,7 +21,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// Keeps the last heartbeat of each node process that is connected to this replica. The leader evaluates heartbeats at once, also those
 /// that followers send in batches. On a follower they wait for <see cref="ObservationForwarder"/>.
 /// </summary>
-internal sealed class HeartbeatRegistry(
+internal sealed partial class HeartbeatRegistry(
     ClusterMachine machine, SynchronizedHealthEvaluator health, ReplicaIdentity identity, IReplica replica, PeerDirectory directory,
     TimeProvider time)
 {
@@ -40,8 +40,9 @@ internal sealed class HeartbeatRegistry(
     public void Hear(Heartbeat heartbeat)
     {
         (string Node, ulong Instance) key = ReceivedHeartbeat.KeyOf(heartbeat);
-        // Count takes all locks of the dictionary, so only a new process asks for it.
-        if (!_heard.ContainsKey(key) && _heard.Count >= ForwardingTable.NodesMax && !ForgetSilent())
+        // Count takes all locks of the dictionary, so only a new process asks for it. The state limits standing results.
+        bool isNew = heartbeat.Serial == 0 && !_heard.ContainsKey(key);
+        if (isNew && _heard.Count >= ForwardingTable.NodesMax && !ForgetSilent())
             throw new RpcException(new Status(StatusCode.ResourceExhausted, $"a cluster has at most {ForwardingTable.NodesMax} nodes"));
         bool leads = replica.IsLeading;
         ReceivedHeartbeat heard = new(heartbeat, time.GetTimestamp(), Unsent: !leads, default);
@@ -91,6 +92,7 @@ internal sealed class HeartbeatRegistry(
                 Notice = verdict.Notice ?? "",
             });
         }
+        answers.HasChecks = batch.UnchangedChecks != 0 && health.ObserveUnchanged(via, batch.UnchangedChecks);
         Delivered(from, batch);
         return answers;
     }
@@ -131,6 +133,7 @@ internal sealed class HeartbeatRegistry(
             Second = SecondAddresses.Read(observation.SecondAddress, observation.SecondNotServing),
             Logins = LoginMessages.Read(observation.Logins, machine.State),
             IsCheck = observation.Check,
+            Serial = observation.Serial,
             Unreached = [.. observation.Unreached],
             Silent = [.. observation.Silent],
             ForwardsNothing = observation.ForwardsNothing || isWitness,
@@ -189,7 +192,7 @@ internal sealed class HeartbeatRegistry(
             {
                 Node = heard.Key.Node,
                 Instance = heard.Key.Instance,
-                AgeMs = (ulong)Math.Max(0, (time.GetElapsedTime(heard.HeardAt) - behind).TotalMilliseconds),
+                AgeMs = (ulong)Math.Max(0, (AgeOf(heard) - behind).TotalMilliseconds),
                 Status = (uint)heard.Heartbeat.Status,
             });
         }
@@ -205,7 +208,7 @@ internal sealed class HeartbeatRegistry(
         foreach (KeyValuePair<(string Node, ulong Instance), ReceivedHeartbeat> heard in _heard)
         {
             bool isLatest = _latest.TryGetValue(heard.Key.Node, out ulong latest) && latest == heard.Key.Instance;
-            if (time.GetElapsedTime(heard.Value.HeardAt) <= (isLatest ? old : gone) || !_heard.TryRemove(heard))
+            if (AgeOf(heard.Value) <= (isLatest ? old : gone) || !_heard.TryRemove(heard))
                 continue;
             any = true;
             _latest.TryRemove(new KeyValuePair<string, ulong>(heard.Key.Node, heard.Key.Instance));
@@ -247,7 +250,7 @@ internal sealed class HeartbeatRegistry(
             return evaluated;
         if (!_latest.TryGetValue(node, out ulong instance) || !_heard.TryGetValue((node, instance), out ReceivedHeartbeat? heard))
             return default;
-        long age = (long)time.GetElapsedTime(heard.HeardAt).TotalMilliseconds;
+        long age = (long)AgeOf(heard).TotalMilliseconds;
         return age <= machine.State.NodeHealth.ChecksTimeoutMs
             ? new NodeLiveness((uint)heard.Verdict.Passes, age, identity.Address, heard.Heartbeat.Detail)
             : default;

@@ -38,7 +38,7 @@ internal sealed partial class NodeChecker
                 Discard(node, service);
             foreach (CheckedService service in node.AtSecond)
                 DiscardAtSecond(node, service);
-            node.ReportAt = TimeSpan.Zero;
+            ReportBy(node, TimeSpan.Zero);
         }
     }
 

@@ -5,7 +5,6 @@ using GaleLb.State.Forwarding;
 using GaleLb.State.Health;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
-using Microsoft.Extensions.Logging;
 
 namespace GaleLb.LoadBalancer.Nodes;
 
@@ -45,46 +44,14 @@ internal sealed partial class NodeChecker
         }
     }
 
-    private void StartDueAtSecond(CheckedNode node, CancellationToken stop)
+    private void FinishAtSecond(CheckedNode node, CheckedService[] services, CheckResult result, CheckStart begun, CancellationToken stop)
     {
-        if (node.AtSecond.IsEmpty)
-            return;
-        TimeSpan now = Now;
-        foreach (IGrouping<(ProbeTarget Probe, long IntervalMs), CheckedService> equal in
-            node.AtSecond.Where(s => !s.IsRunning && s.NextAt <= now).GroupBy(s => (s.Probe, s.Check.IntervalMs)))
+        lock (_gate)
         {
-            TimeSpan next = now + UntilNext(node.Record.Name, equal.Key.IntervalMs);
-            foreach (CheckedService service in equal)
-                (service.IsRunning, service.NextAt) = (true, next);
-            _ = CheckSecondAsync(node, equal.Key.Probe, [.. equal], stop);
-        }
-    }
-
-    private async Task CheckSecondAsync(CheckedNode node, ProbeTarget target, CheckedService[] services, CancellationToken stop)
-    {
-        try
-        {
-            TimeSpan begun = Now;
-            CheckResult result = isAllowed(target.EndPoint.Address)
-                ? await RunAsync(target, services)
-                : new(CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
-            // A failure during a delay of this process may be its own.
-            if (stop.IsCancellationRequested || (result.Outcome != CheckOutcome.Passed && lag() > PauseTolerantClock.LagMax))
-                return;
-            lock (_gate)
-            {
-                if (Array.FindAll(services, service => TakeAtSecond(node, service, result, begun)).Length > 0)
-                    Report(node);
-            }
-        }
-        catch (Exception error)
-        {
-            Log.LogWarning(error, "The check of service {Service} at {Target} could not run", services[0].Service, target.EndPoint);
-        }
-        finally
-        {
-            lock (_gate)
-                Array.ForEach(services, service => service.IsRunning = false);
+            bool counts = !stop.IsCancellationRequested && Counts(result, begun, services);
+            if (counts && Array.FindAll(services, service => TakeAtSecond(node, service, result, begun.At)).Length > 0)
+                ReportChange(node);
+            Release(node, services);
         }
     }
 

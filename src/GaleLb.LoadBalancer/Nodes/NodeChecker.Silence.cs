@@ -13,6 +13,9 @@ internal sealed partial class NodeChecker
 {
     private const int ComparedMax = 3;
 
+    /// <summary>By service: the checks that may serve for a comparison in this round; null until one is needed.</summary>
+    private ILookup<string, CheckedService>? _compared;
+
     /// <summary>See <see cref="LifeSignListener.ListenAsync"/>. Without it, only answers to the check are signs of life.</summary>
     internal Func<IPAddress, bool, Task, Task<MachineSigns>> Listen { get; set; } = (_, _, _) => Task.FromResult(default(MachineSigns));
 
@@ -20,7 +23,7 @@ internal sealed partial class NodeChecker
     private async Task<CheckResult> RunAsync(ProbeTarget target, CheckedService[] services)
     {
         if (!target.PassesOnSilence)
-            return await RunAsync(target);
+            return await RunAsync(target, services[0].HasExtraTime ? ExtraTime : TimeSpan.Zero);
         Observation seen = await ObserveAsync(target, confirms: false);
         if (seen.Result.Outcome != CheckOutcome.Passed)
             return seen.Result;
@@ -72,11 +75,12 @@ internal sealed partial class NodeChecker
     /// <summary>Returns the checks of some other nodes that work. A firewall may treat the other IP version differently.</summary>
     private ProbeTarget[] FindCompared(IPAddress address, CheckedService[] services, LifeSigns former)
     {
-        HashSet<string> names = [.. services.Select(service => service.Service)];
+        _compared ??= _nodes.Values.SelectMany(node => node.Services.Concat(node.AtSecond)).Where(other => !other.LacksSigns)
+            .ToLookup(other => other.Service);
         return
         [
-            .. _nodes.Values.SelectMany(node => node.Services.Concat(node.AtSecond))
-                .Where(other => other is { State: CheckOutcome.Passed, LacksSigns: false } && names.Contains(other.Service))
+            .. services.SelectMany(service => _compared[service.Service])
+                .Where(other => other is { State: CheckOutcome.Passed, LacksSigns: false })
                 .Where(other => other.Target.AddressFamily == address.AddressFamily && !other.Target.Address.Equals(address))
                 .Where(other => Outlives(other.Signs, former)).Select(other => other.Probe).Distinct().Take(ComparedMax),
         ];

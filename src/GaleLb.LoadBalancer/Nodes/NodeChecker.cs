@@ -23,7 +23,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 internal sealed partial class NodeChecker(
     ClusterMachine machine, HeartbeatRegistry heartbeats, ServiceProbe probe, Func<IPAddress, bool> isAllowed, Func<double> turn,
     Func<TimeSpan> lag, TimeProvider time, ILogger<NodeChecker> log)
-    : PeriodicWork(WorkThread.Interval, time, log)
+    : PeriodicWork(WorkThread.Interval, time, log, Work.Checks)
 {
     /// <summary>The time between checks whose success somebody waits for.</summary>
     private static readonly TimeSpan AwaitedInterval = TimeSpan.FromMilliseconds(100);
@@ -34,8 +34,8 @@ internal sealed partial class NodeChecker(
     /// </summary>
     private static readonly TimeSpan StartingTime = TimeSpan.FromSeconds(2);
 
-    /// <summary>A check runs this much earlier if an equal one of another service is due. Then they stay together.</summary>
-    private static readonly TimeSpan SharingTolerance = TimeSpan.FromMilliseconds(40);
+    /// <summary>A node with more checks is reported once a round, and not after each change.</summary>
+    private const int FewChecks = 16;
 
     private readonly Lock _gate = new();
     private readonly CheckSecrets _secrets = probe.Secrets;
@@ -50,8 +50,8 @@ internal sealed partial class NodeChecker(
     /// <summary>The services that have defined nodes.</summary>
     private ServiceDefinition[] _served = [];
 
-    /// <summary>The services of which a node answers this replica; null if a result has changed that since.</summary>
-    private HashSet<string>? _reached;
+    /// <summary>By service: the number of nodes that answer this replica; null if they were not counted since the checks changed.</summary>
+    private Dictionary<string, int>? _reached;
 
     /// <summary>Whether this replica is a witness, or has no packet programs.</summary>
     public bool ForwardsNothing { get; init; }
@@ -64,26 +64,7 @@ internal sealed partial class NodeChecker(
 
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
-    protected override async ValueTask RoundAsync(CancellationToken stop)
-    {
-        ClusterState state = machine.State;
-        if (ReferenceEquals(state.Nodes, _followed.Nodes) && ReferenceEquals(state.Services, _followed.Services) && _nodes.Count == 0)
-            return;
-        // The thread of the rounds has other work to do.
-        await Task.Yield();
-        lock (_gate)
-        {
-            Follow(state);
-            FollowContact();
-            foreach (CheckedNode node in _nodes.Values)
-            {
-                StartDue(node, stop);
-                StartDueAtSecond(node, stop);
-                if (Now >= node.ReportAt)
-                    Report(node);
-            }
-        }
-    }
+    private TimeSpan ReportInterval => TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs);
 
     /// <summary>Returns the last result of a node's service on this replica; null if there is none.</summary>
     public CheckResult? FindLastResult(string node, string service)
@@ -104,96 +85,77 @@ internal sealed partial class NodeChecker(
         }
     }
 
-    /// <summary>Starts the checks of a node that are due. Equal ones run once for all their services.</summary>
-    private void StartDue(CheckedNode node, CancellationToken stop)
+    /// <summary>Tries a new port after a success, and the fallback ports after a refusal.</summary>
+    private async Task ContinueAsync(
+        CheckedNode node, CheckedService[] services, CheckResult result, CheckStart begun, CancellationToken stop)
     {
-        TimeSpan now = Now;
-        if (!node.Services.Any(service => !service.IsRunning && service.NextAt <= now))
-            return;
-        foreach (IGrouping<(ProbeTarget Check, ProbeTarget? NewPort), CheckedService> equal in
-            node.Services.Where(s => !s.IsRunning && s.NextAt <= now + SharingTolerance).GroupBy(s => (s.Probe, s.NewPortProbe)))
+        bool isRefused = result.IsRefusal;
+        if (result.Outcome == CheckOutcome.Passed && services[0].NewPortProbe is { } newPort)
         {
-            if (equal.All(service => service.NextAt > now))
-                continue;
-            foreach (IGrouping<long, CheckedService> together in equal.GroupBy(service => service.Check.IntervalMs))
-            {
-                TimeSpan next = now + UntilNext(node.Record.Name, together.Key);
-                foreach (CheckedService service in together)
-                    (service.IsRunning, service.NextAt) = (true, next);
-            }
-
-            _ = CheckAsync(node, equal.Key.Check, [.. equal], stop);
-        }
-    }
-
-    private async Task CheckAsync(CheckedNode node, ProbeTarget target, CheckedService[] services, CancellationToken stop)
-    {
-        try
-        {
-            TimeSpan begun = Now;
-            CheckResult result = new(
-                CheckOutcome.Unreached, $"{target.EndPoint.Address} is in none of the allowed networks of this replica");
-            if (isAllowed(target.EndPoint.Address))
-                result = await RunAsync(target, services);
-            bool isRefused = result.IsRefusal;
-            if (result.Outcome == CheckOutcome.Passed && services[0].NewPortProbe is { } newPort)
-            {
-                // Silence proves nothing: a firewall may admit only the source addresses there.
-                if (await RunAsync(newPort) is { Outcome: CheckOutcome.Failed } refusal)
-                    result = refusal;
-                else
-                    Array.ForEach(services, service => service.NewPortProbe = null);
-            }
-
-            if (isRefused)
-                await Task.WhenAll(services.GroupBy(s => s.Check.FallbackPort).Select(s => FallBackAsync(s.Key, [.. s], result, begun)));
+            // Silence proves nothing: a firewall may admit only the source addresses there.
+            if (await RunAsync(newPort) is { Outcome: CheckOutcome.Failed } refusal)
+                result = refusal;
             else
-                Finish(node, services, result with { IsRefusal = false }, handshake: null, begun, stop);
-        }
-        catch (Exception error)
-        {
-            // For instance, there are no file descriptors left. That says nothing about the node.
-            Log.LogWarning(error, "The check of service {Service} at {Target} could not run", services[0].Service, target.EndPoint);
-            lock (_gate)
-                Array.ForEach(services, service => service.IsRunning = false);
+                Array.ForEach(services, service => service.NewPortProbe = null);
         }
 
-        async Task FallBackAsync(ushort port, CheckedService[] same, CheckResult refusal, TimeSpan begun)
+        if (isRefused)
+            await Task.WhenAll(services.GroupBy(s => s.Check.FallbackPort).Select(s => FallBackAsync(s.Key, [.. s])));
+        else
+            Finish(node, services, result with { IsRefusal = false }, handshake: null, begun, stop);
+
+        async Task FallBackAsync(ushort port, CheckedService[] same)
         {
             CheckResult? handshake = port == 0 ? null : await RunAsync(
-                new ProbeTarget(new ServiceCheck { TimeoutMs = target.Check.TimeoutMs }, new IPEndPoint(target.EndPoint.Address, port)));
-            Finish(node, same, refusal, handshake, begun, stop);
+                new ProbeTarget(new ServiceCheck { TimeoutMs = same[0].Check.TimeoutMs }, new IPEndPoint(same[0].Target.Address, port)));
+            Finish(node, same, result, handshake, begun, stop);
         }
     }
 
     /// <param name="handshake">The result at the fallback port of these services; null if none was tried.</param>
     private void Finish(
-        CheckedNode node, CheckedService[] services, CheckResult result, CheckResult? handshake, TimeSpan begun, CancellationToken stop)
+        CheckedNode node, CheckedService[] services, CheckResult result, CheckResult? handshake, CheckStart begun, CancellationToken stop)
     {
         lock (_gate)
         {
-            Array.ForEach(services, service => service.IsRunning = false);
-            // A failure during a delay of this process may be its own.
-            if (stop.IsCancellationRequested || ((handshake ?? result).Outcome != CheckOutcome.Passed && lag() > PauseTolerantClock.LagMax))
-                return;
-            _reached = null;
-            CheckedService[] changed = Array.FindAll(services, Changes);
+            CheckedService[] changed = !stop.IsCancellationRequested && Counts(handshake ?? result, begun, services)
+                ? Array.FindAll(services, Changes)
+                : [];
+            Release(node, services);
             foreach (IGrouping<CheckOutcome?, CheckedService> equal in changed.Where(s => !s.IsTrial).GroupBy(s => s.State))
                 LogChange(node.Record.Name, [.. equal], equal.First().Last!.Value);
             if (node.Record.IsSuspect && Array.Exists(changed, service => service.State == CheckOutcome.Passed))
                 DiscardSilence(node);
             if (changed.Length > 0)
-                Report(node);
+                ReportChange(node);
+            else if (!Array.TrueForAll(services, IsSettled))
+                ReportBy(node, Now + ReportInterval);
         }
 
         bool Changes(CheckedService service)
         {
-            CheckOutcome? before = service.State;
+            (CheckOutcome? before, bool wasReached) = (service.State, IsReached(service));
             Take(service, Judge(node.Record, service, result, handshake));
-            if (WasCutOffSince(begun))
+            if (wasReached != IsReached(service) && IsPresent(node) && node.Services.Contains(service))
+                _reached?[service.Service] = _reached.GetValueOrDefault(service.Service) + (wasReached ? -1 : 1);
+            if (WasCutOffSince(begun.At))
                 Discard(node, service);
             return before != service.State;
         }
+    }
+
+    private static bool IsReached(CheckedService service) => service is { IsTrial: false, Last.Outcome: not CheckOutcome.Unreached };
+
+    /// <summary>Whether its part of a report changes only with its state.</summary>
+    private static bool IsSettled(CheckedService service) =>
+        service is { State: CheckOutcome.Passed, IsTrial: false, IsInDoubt: false, Logins: null };
+
+    private void ReportChange(CheckedNode node)
+    {
+        if (node.Services.Length <= FewChecks)
+            Report(node);
+        else
+            ReportBy(node, TimeSpan.Zero);
     }
 
     /// <summary>Returns the result that counts for a service. Only a fallback changes it.</summary>
@@ -221,9 +183,9 @@ internal sealed partial class NodeChecker(
             _portInUseUntil[service.Service] = Now + TimeSpan.FromMilliseconds((check.Fall * check.PeriodMsMax) + check.TimeoutMs);
     }
 
-    private async Task<CheckResult> RunAsync(ProbeTarget target)
+    private async Task<CheckResult> RunAsync(ProbeTarget target, TimeSpan extra = default)
     {
-        using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs), Time);
+        using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(target.Check.TimeoutMs) + extra, Time);
         return await Probe(target, timeout.Token);
     }
 
@@ -255,24 +217,26 @@ internal sealed partial class NodeChecker(
     /// </summary>
     private void Report(CheckedNode node)
     {
-        if (!_nodes.TryGetValue(node.Record.Name, out CheckedNode? present) || present != node)
+        if (!IsPresent(node))
             return;
+        node.ReportAt = TimeSpan.MaxValue;
+        if (!node.Services.All(IsSettled))
+            ReportBy(node, Now + ReportInterval);
         // A routable node must not fall silent while its changed check runs.
         bool isRoutable = node.Record.Phase == NodePhase.Routable;
         ImmutableArray<CheckedService> counted = node.Services.RemoveAll(service => service.IsTrial);
         bool hasReport = counted.IsEmpty || counted.Any(s => s.State is not null || (s.IsAwaited && isRoutable));
         if (!hasReport)
-            return;
-
-        node.ReportAt = Now + TimeSpan.FromMilliseconds(machine.State.NodeHealth.HeartbeatIntervalMs);
-        CheckedService[] failing = [.. counted.Where(s => s.State != CheckOutcome.Passed && !s.IsAwaited)];
-        if (failing.Length > 0)
         {
-            _reached ??= [.. _nodes.Values.SelectMany(n => n.Services)
-                .Where(s => s is { IsTrial: false, Last.Outcome: not CheckOutcome.Unreached }).Select(s => s.Service)];
+            heartbeats.Withdraw(node.Record.Name);
+            return;
         }
 
-        heartbeats.Hear(new Heartbeat(
+        CheckedService[] failing = [.. counted.Where(s => s.State != CheckOutcome.Passed && !s.IsAwaited)];
+        if (failing.Length > 0)
+            _reached ??= _nodes.Values.SelectMany(n => n.Services).Where(IsReached).CountBy(s => s.Service).ToDictionary();
+
+        heartbeats.Report(new Heartbeat(
             node.Record.Name, node.Description, ServingStatus.Serving,
             [.. failing.Select(s => s.Service)],
             string.Join("; ", failing.Select(s => s.Last?.Detail).Where(detail => detail?.Length > 0).Distinct().Take(3)))
@@ -285,7 +249,7 @@ internal sealed partial class NodeChecker(
             ForwardsNothing = ForwardsNothing,
             Silent = [.. failing.Where(s => s.Last is null or { Outcome: CheckOutcome.Unreached }).Select(s => s.Service)],
             Draining = [.. failing.Where(s => s.State == CheckOutcome.Draining).Select(s => s.Service)],
-            Unreached = [.. failing.Select(s => s.Service).Where(service => !_reached!.Contains(service)), .. InDoubt(counted)],
+            Unreached = [.. failing.Select(s => s.Service).Where(name => _reached!.GetValueOrDefault(name) == 0), .. InDoubt(counted)],
         });
     }
 
@@ -295,7 +259,6 @@ internal sealed partial class NodeChecker(
             return;
         bool hasSameChecks = HaveSameChecks(_followed, state);
         _followed = state;
-        ulong formerIndex = _checksIndex;
         _checksIndex = state.FindChecksIndex().Value;
         _reached = null;
         (long started, int count) = (0, 0);
@@ -321,16 +284,17 @@ internal sealed partial class NodeChecker(
                 _nodes[record.Name] = known = new CheckedNode();
             (known.Record, known.Services, known.Served) = (record, [.. services], [.. own.Select(s => s.Name)]);
             known.AtSecond = FollowSecond(known, own);
-            // The leader counts no result for a changed service until it has a report that knows of the change.
-            if (own.Any(service => service.CheckChange.Value > formerIndex))
-                known.ReportAt = TimeSpan.Zero;
+            ReportBy(known, TimeSpan.Zero);
             served.UnionWith(known.Served);
         }
 
         if (_nodes.Count > count)
         {
             foreach (string name in _nodes.Keys.Where(name => state.FindNode(name) is not { IsDefined: true, Place: not null }).ToArray())
+            {
                 _nodes.Remove(name);
+                heartbeats.Withdraw(name);
+            }
         }
 
         foreach (string name in _portInUseUntil.Keys.Where(name => !served.Contains(name)).ToArray())
@@ -387,8 +351,8 @@ internal sealed partial class NodeChecker(
             one.Weight = weight;
             one.IsTcp = defined.Protocol == Protocol.Tcp;
             one.IsTrial = planned.IsTrial;
-            if (known is not null && !IsPending(one) && one.Follow(StateOf(record, service.Name)))
-                known.ReportAt = TimeSpan.Zero;
+            if (known is not null && !IsPending(one))
+                one.Follow(StateOf(record, service.Name));
             services.Add(one);
         }
 
@@ -417,9 +381,9 @@ internal sealed partial class NodeChecker(
         ((uint)XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(node)) + (long)(turn * interval)) % interval;
 
     /// <summary>The time until this replica's next turn. Replicated time is nearly the same on all replicas.</summary>
-    private TimeSpan UntilNext(string node, long interval)
+    private TimeSpan UntilNext(string node, long interval, long logTime)
     {
-        long left = (TurnOf(node, turn(), interval) - (machine.Clock.NowMs % interval) + interval) % interval;
+        long left = (TurnOf(node, turn(), interval) - (logTime % interval) + interval) % interval;
         return TimeSpan.FromMilliseconds(left < interval / 2 ? left + interval : left);
     }
 
@@ -447,7 +411,10 @@ internal sealed partial class NodeChecker(
         /// <summary>The names of its services, also of those without a check.</summary>
         public string[] Served { get; set; } = [];
 
-        /// <summary>When the results are due again, although nothing has changed.</summary>
+        /// <summary>When its report may differ, although no state has changed.</summary>
         public TimeSpan ReportAt { get; set; }
+
+        /// <summary>When a round has to look at it next.</summary>
+        public TimeSpan DueAt { get; set; } = TimeSpan.MaxValue;
     }
 }

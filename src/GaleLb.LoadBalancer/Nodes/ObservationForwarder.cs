@@ -21,7 +21,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 internal sealed class ObservationForwarder(
     IReplica replica, PeerNetwork network, HeartbeatRegistry desk, SynchronizedHealthEvaluator health, TimeSpan patience, TimeProvider time,
     ILogger<ObservationForwarder> log)
-    : PeriodicWork(WorkThread.Interval, time, log)
+    : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {
     private const int BatchMax = 4096;
 
@@ -55,8 +55,9 @@ internal sealed class ObservationForwarder(
             (_asked, _failingSince, _delivers) = (status.Leader, null, true);
         if (status.Role == RaftRole.Leader || network.Link(status.Leader) is not { } link)
             return;
-        List<ReceivedHeartbeat> unsent = desk.TakeUnsent(BatchMax);
-        if (unsent.Count == 0 && network.TakesEmptyBatches(status.Leader))
+        (List<ReceivedHeartbeat> unsent, ulong digest) = desk.TakeUnsentWithDigest();
+        bool isEmpty = unsent.Count == 0 && digest == 0;
+        if (isEmpty && network.TakesEmptyBatches(status.Leader))
         {
             Volatile.Write(ref _upToDate, status.Leader.Value);
             return;
@@ -64,7 +65,7 @@ internal sealed class ObservationForwarder(
 
         Volatile.Write(ref _upToDate, 0);
         // Twice as often as announced, so that a round may be late.
-        if (unsent.Count == 0 && _sentAt is { } last && Time.GetElapsedTime(last) < health.DeliveryInterval / 2)
+        if (isEmpty && _sentAt is { } last && Time.GetElapsedTime(last) < health.DeliveryInterval / 2)
             return;
         long begun = Time.GetTimestamp();
         int sent = 0;
@@ -73,6 +74,7 @@ internal sealed class ObservationForwarder(
             do
             {
                 ObservationBatch batch = Pack(unsent, sent);
+                batch.UnchangedChecks = sent + batch.Heartbeats.Count == unsent.Count ? digest : 0;
                 // The timeout covers the whole exchange: a leader that accepts the stream but reads nothing must not delay the batch for
                 // its successor.
                 await SendAsync(link, status.Leader, batch).WaitAsync(AnswerTimeout, Time, stop);
@@ -115,6 +117,8 @@ internal sealed class ObservationForwarder(
         foreach (ObservationAnswer answer in call.ResponseStream.Current.Answers)
             desk.Note((answer.Node, answer.Instance), Verdict(answer));
         health.Disagreements.Take([.. call.ResponseStream.Current.Disagreements]);
+        if (batch.UnchangedChecks != 0 && !call.ResponseStream.Current.HasChecks)
+            desk.RepeatChecks();
     }
 
     /// <summary>Packs heartbeats from index <paramref name="start"/> on into one message, at least one.</summary>
@@ -123,7 +127,7 @@ internal sealed class ObservationForwarder(
         ObservationBatch batch = NewBatch();
         batch.Sequence = ++_sequence;
         int bytes = 0;
-        for (int i = start; i < unsent.Count; i++)
+        for (int i = start; i < Math.Min(unsent.Count, start + BatchMax); i++)
         {
             HeartbeatObservation observation = Observation(unsent[i]);
             bytes += observation.CalculateSize();
@@ -156,8 +160,9 @@ internal sealed class ObservationForwarder(
             MaxConnections = description.MaxConnections,
             Status = (uint)heard.Heartbeat.Status,
             Detail = detail,
-            AgeMs = (uint)Time.GetElapsedTime(heard.HeardAt).TotalMilliseconds,
+            AgeMs = (uint)desk.AgeOf(heard).TotalMilliseconds,
             Count = 1,
+            Serial = heard.Heartbeat.Serial,
             RunsTrials = heard.Heartbeat.PassedTrials is not null,
             PassedTrials = { heard.Heartbeat.PassedTrials ?? [] },
             SecondAddress = heard.Heartbeat.Second?.Address.ToString() ?? "",

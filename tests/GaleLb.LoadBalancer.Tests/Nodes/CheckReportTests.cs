@@ -84,6 +84,7 @@ public sealed class CheckReportTests : IAsyncDisposable
         // The first report may precede the result of the other node.
         _side.Time.Advance(TimeSpan.FromMilliseconds(_side.State.NodeHealth.HeartbeatIntervalMs));
         await checker.RunOnceAsync(CancellationToken.None);
+        _side.Observations.RepeatChecks();
         return _side.Observations.TakeUnsent(2).ToDictionary(heard => heard.Heartbeat.Node, heard => heard.Heartbeat);
     }
 }

@@ -1,6 +1,8 @@
 using System.Net;
 using GaleLb.Checks;
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Runtime;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -38,10 +40,14 @@ public sealed class CheckScheduleTests : IAsyncDisposable
     [InlineData(true, 1000, "passed")]
     [InlineData(false, 1000, null)]
     [InlineData(false, 0, "failed")]
-    public async Task Result_WhileThisReplicaIsDelayed_CountsOnlyIfItPasses(bool passes, int lagMs, string? shown)
+    public async Task SlowResult_WhileThisReplicaIsDelayed_CountsOnlyIfItPasses(bool passes, int lagMs, string? shown)
     {
         _side.Lag = TimeSpan.FromMilliseconds(lagMs);
-        _result = _ => Task.FromResult(passes ? CheckResult.Passed : Refused);
+        _result = _ =>
+        {
+            _side.Time.Advance(TimeSpan.FromSeconds(2));
+            return Task.FromResult(passes ? CheckResult.Passed : Refused);
+        };
 
         await RunAsync(1);
 
@@ -131,6 +137,105 @@ public sealed class CheckScheduleTests : IAsyncDisposable
         await RunAsync(1);
 
         Failing().Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(2000, 1000, false)]
+    [InlineData(2000, 100, true)]
+    [InlineData(10, 1000, true)]
+    public async Task Failure_AfterTheThreadOfChecksWasLate_CountsOnlyIfTheServerHadItsTime(int tookMs, int lateMs, bool counts)
+    {
+        long now = 0;
+        _side.Checker.OwnDelay = new WorkDelay(() => now);
+        _side.Checker.OwnDelay.Begin(now);
+        _result = _ =>
+        {
+            now = lateMs;
+            _side.Time.Advance(TimeSpan.FromMilliseconds(tookMs));
+            return Task.FromResult(Refused);
+        };
+
+        await RunAsync(1);
+
+        _side.Checker.FindLastResult("db", "default").HasValue.Should().Be(counts);
+    }
+
+    [Fact]
+    public async Task Timeout_WhileThisReplicaStaysDelayed_CountsAfterALongerAttempt()
+    {
+        _side.Lag = TimeSpan.FromSeconds(1);
+        List<int> seconds = [];
+        _side.Checker.Probe = (_, timeout) =>
+        {
+            for (seconds.Add(0); !timeout.IsCancellationRequested; seconds[^1]++)
+                _side.Time.Advance(TimeSpan.FromSeconds(1));
+            return Task.FromResult(new CheckResult(CheckOutcome.Unreached, "no answer"));
+        };
+
+        await RunAsync(2);
+
+        seconds.Should().Equal(seconds[0], seconds[0] + 3);
+        Failing().Should().Equal("default");
+    }
+
+    [Fact]
+    public async Task Checker_IsStuck_ItsResultsCountLikeThoseOfAWitnessUntilItGoesOn()
+    {
+        await RunAsync(2);
+        Abstains().Should().BeFalse();
+
+        _side.Time.Advance(TimeSpan.FromSeconds(10));
+        Abstains().Should().BeTrue();
+
+        await RunAsync(1);
+        Abstains().Should().BeFalse();
+
+        bool Abstains() => _side.Observations.TakeUnsentWithDigest().Unsent.Single().Heartbeat.ForwardsNothing;
+    }
+
+    [Fact]
+    public async Task Round_HasNoTimeForAllChecks_StretchesThoseOfTheLargeService()
+    {
+        _side.Apply(new AddService(new("mail", [], 25, Protocol.Tcp, ForwardingMode.L4, HashPolicy.FiveTuple, 25)));
+        for (int i = 1; i <= 100; i++)
+            _side.Apply(new DefineNode(new($"a{i}", IPAddress.Parse($"127.0.1.{i}"), 0, 100, ["default"])));
+        await RunAsync(2);
+        _ports.Clear();
+        _result = _ =>
+        {
+            _side.Time.Advance(TimeSpan.FromMilliseconds(2));
+            return Task.FromResult(CheckResult.Passed);
+        };
+
+        await RunAsync(3);
+
+        _ports.CountBy(port => port).ToDictionary().Should().Equal(new Dictionary<int, int> { [25] = 3, [8080] = 45 });
+    }
+
+    [Fact]
+    public void Queue_OfSeveralServices_BeginsWithWritersAndStarvesNobody()
+    {
+        CheckQueue<string> queue = new();
+        Array.ForEach(["a1", "a2", "a3", "b1"], check => queue.Add(check[..1], check));
+        Array.ForEach(["w1", "w2", "w3"], queue.AddOfWriter);
+
+        queue.Take(3).Should().Equal("w1", "w2", "a1");
+        queue.Take(9).Should().Equal("w3", "b1", "a2", "a3");
+    }
+
+    [Fact]
+    public async Task Result_StaysTheSame_IsReportedOnce()
+    {
+        _result = _ => Task.FromResult(Refused);
+        await RunAsync(1);
+        Failing().Should().Equal("default");
+
+        await RunAsync(3);
+        _side.Observations.TakeUnsent(1).Should().BeEmpty();
+
+        _result = _ => Task.FromResult(Refused with { Detail = "reset" });
+        await RunAsync(1);
+        _side.Observations.TakeUnsent(1).Single().Heartbeat.Detail.Should().Be("reset");
     }
 
     private string[] Failing() => [.. _side.Observations.TakeUnsent(1).Single().Heartbeat.NotServing];
