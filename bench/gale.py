@@ -40,12 +40,12 @@ class Process:
             found[task.name] = (status["Name"].strip(), ran, int(status["voluntary_ctxt_switches"]))
         return found
 
-    def resident(self):
-        """Resident memory in MB."""
+    def resident(self, field="VmRSS"):
+        """Resident memory in MB, or with VmHWM its peak."""
         for line in pathlib.Path(f"/proc/{self.child.pid}/status").read_text().splitlines():
-            if line.startswith("VmRSS:"):
+            if line.startswith(f"{field}:"):
                 return int(line.split()[1]) / 1024
-        raise RuntimeError("no VmRSS")
+        raise RuntimeError(f"no {field}")
 
 
 def output_in(prefix, namespace, *command):

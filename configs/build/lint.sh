@@ -66,6 +66,7 @@ check_python() { # FILE... : the types of each suite as a whole, since its modul
 	for suite in e2e/guides e2e/kubernetes; do
 		MYPYPATH=$suite:e2e mypy --config-file e2e/setup.cfg --cache-dir ".build/mypy/$suite" "$suite" || return
 	done
+	MYPYPATH=bench/overload mypy --config-file e2e/setup.cfg --cache-dir .build/mypy/bench bench/overload || return
 	MYPYPATH=tests mypy --config-file e2e/setup.cfg --cache-dir .build/mypy/tests tests/*.py
 }
 check_benchmarks() { PYTHONPATH=bench python3 -B -m unittest discover bench/tests; }
