@@ -35,6 +35,8 @@ internal sealed class Oracle(SetUp setUp, bool isPatient)
         return rounds.Skip(2).SelectMany((round, n) => round.Intersect(rounds[n]).Intersect(rounds[n + 1])).Distinct();
     }
 
+    public bool HadStall => _stalls.Any(stall => stall.To.AddSeconds(Takeover) >= _stepBegan);
+
     public bool IsCopied(DefinedService service) => service.IsDirect || setUp.HasSourceAddresses;
 
     public int WriterOf(DefinedService service) => _inUse[service.Number][0];

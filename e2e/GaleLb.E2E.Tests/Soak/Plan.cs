@@ -68,6 +68,9 @@ internal sealed record Step(
     public static ImmutableArray<Enum> Kinds { get; } =
         [.. Enum.GetValues<ChangeKind>(), .. Enum.GetValues<ClusterFault>(), .. Enum.GetValues<ServerFault>()];
 
+    /// <summary>Whether many clients read the REST API during a change.</summary>
+    public bool HasReaders => Value % 7 == 0;
+
     public static Step Draw(Random random)
     {
         // Growth is seldom valid, and restarts are the most common event of a real cluster.

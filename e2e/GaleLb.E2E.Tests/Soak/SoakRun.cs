@@ -94,13 +94,21 @@ internal sealed class SoakRun : IDisposable
     private async Task StepAsync(Step step)
     {
         _oracle.BeginStep();
+        var keepsAllReplicas = step.Kind is ChangeKind and not (ChangeKind.Grow or ChangeKind.Shrink);
+        var expired = CountExpiredLeases();
         try
         {
-            await _clients.UseDuringAsync(CarryOutAsync(step));
+            var readers = Enumerable.Range(0, keepsAllReplicas && step.HasReaders ? 64 : 0).Select(_ => ReadAsync(step));
+            await _clients.UseDuringAsync(Task.WhenAll([.. readers, CarryOutAsync(step)]));
         }
         catch (Exception error) when (error is TimeoutException or InvalidOperationException or HttpRequestException)
         {
             _broken.Enqueue(error.Message);
+        }
+
+        if (keepsAllReplicas && !_oracle.HadStall && CountExpiredLeases() > expired)
+        {
+            _broken.Enqueue("a lease expired without a cause");
         }
 
         var seen = _clients.Collect();
@@ -114,6 +122,17 @@ internal sealed class SoakRun : IDisposable
             + $"stalls have excused {_oracle.ExcusedByStalls} so far");
         _oracle.EndOutages();
         await OpenAsync();
+    }
+
+    private int CountExpiredLeases() => _site.Members.Sum(n => _site.Cluster.Replica(n).Log.AsSpan().Count("has expired: no leader"));
+
+    private async Task ReadAsync(Step step)
+    {
+        var api = _site.Cluster.Api(_site.Members[step.Replica % _site.Members.Length]);
+        for (var request = 0; request < 10; request++)
+        {
+            await api.GetAsync("/api/v1/nodes");
+        }
     }
 
     private async Task CarryOutAsync(Step step)
