@@ -24,7 +24,6 @@ internal static class ApiServer
             options.Listeners.Select(l => l.EndPoint),
             outside is null ? null : () => present().Select(a => new IPEndPoint(a, outside.EndPoint.Port)));
         whenChanged(addresses.Refresh);
-        ConnectionAdmission handshakes = new(options.Threads.Handshakes, time);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(logging);
         builder.Services.AddSingleton<IHostLifetime, OwnerLifetime>();
@@ -41,12 +40,13 @@ internal static class ApiServer
                 listen.Protocols = HttpProtocols.Http1;
                 if ((options.Listeners.FirstOrDefault(l => l.EndPoint.Equals(listen.IPEndPoint)) ?? outside)?.Tls is { } tls)
                 {
-                    listen.Use(handshakes.Guard);
                     listen.UseTls(
                         tls, SslApplicationProtocol.Http11, required: false, time, options.Refusals.OfHandshakes(ListenerKind.Api));
                 }
             });
         });
+        if (options.Listeners.Any(listener => listener.Tls is not null))
+            new ConnectionAdmission(options.Threads.Handshakes, time).AddTo(builder.Services);
         WebApplication application = builder.Build();
         ILogger log = logging.CreateLogger("gale-lb.rest");
         ResponseBuffers buffers = new(time, log);

@@ -1,32 +1,34 @@
-using System.Diagnostics.CodeAnalysis;
+using System.Net;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace GaleLb.LoadBalancer.Runtime;
 
 /// <summary>
-/// Admits the new connections of a port in the order of their arrival and at a bounded rate, and more slowly while earlier work waits.
-/// Kestrel makes their handshakes in the thread pool, where thousands at once would delay Raft.
+/// Accepts the new connections of a port at a bounded rate, and more slowly while earlier work waits. Kestrel opens and closes them in the
+/// thread pool, where thousands at once would delay Raft. The others wait in the kernel, which costs nothing.
 /// </summary>
 /// <param name="thread">Serves the connections.</param>
-[SuppressMessage("Design", "CA1001", Justification = "Of a semaphore only the wait handle needs disposal, and nobody asks for it.")]
 internal sealed class ConnectionAdmission(WorkThread thread, TimeProvider time)
 {
-    /// <summary>For each <see cref="WorkThread.Interval"/>.</summary>
-    public const int ConnectionsMax = 32;
+    /// <summary>So many are accepted before the next one waits behind their work.</summary>
+    public const int Group = 16;
 
-    /// <summary>So many are admitted before the next one waits behind their work.</summary>
-    private const int Group = 8;
+    /// <summary>The kernel keeps so many. gale-node gives up after a second, and would leave a longer queue before its turn.</summary>
+    private const int QueuedMax = 256;
 
-    /// <summary>gale-node gives up after a second. Its handshake would be wasted, so an older connection stands back as long.</summary>
-    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
+    /// <summary>The pause after a group is so many times longer than the wait behind earlier work.</summary>
+    private const int PauseFactor = 4;
+
+    private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(25), PauseMax = TimeSpan.FromSeconds(1);
 
     /// <summary>All nodes are admitted within this time. A longer backlog comes from clients that fail again and again.</summary>
     private static readonly TimeSpan LagMax = TimeSpan.FromMinutes(1);
 
-    private readonly SemaphoreSlim _turn = new(1);
     private readonly Lock _gate = new();
-    private long _intervalAt = time.GetTimestamp(), _backlogAt;
-    private int _admitted, _waiting;
+    private long _backlogAt;
+    private int _busyListeners;
 
     /// <summary>For how long connections have been waiting without a break; zero after <see cref="LagMax"/>.</summary>
     public TimeSpan Lag => Backlog is var backlog && backlog < LagMax ? backlog : TimeSpan.Zero;
@@ -36,60 +38,72 @@ internal sealed class ConnectionAdmission(WorkThread thread, TimeProvider time)
         get
         {
             lock (_gate)
-                return _waiting > 0 ? time.GetElapsedTime(_backlogAt) : TimeSpan.Zero;
+                return _busyListeners > 0 ? time.GetElapsedTime(_backlogAt) : TimeSpan.Zero;
         }
     }
 
-    public ConnectionDelegate Guard(ConnectionDelegate next) => async connection =>
-    {
-        if (await WaitAsync(connection.ConnectionClosed))
-            await next(connection);
-    };
+    /// <summary>Paces each address of a server by itself. Called after Kestrel was added.</summary>
+    public void AddTo(IServiceCollection services) => services
+        .Configure<SocketTransportOptions>(sockets => sockets.Backlog = QueuedMax)
+        .AddSingleton<SocketTransportFactory>()
+        .RemoveAll<IConnectionListenerFactory>()
+        .AddSingleton<IConnectionListenerFactory>(provider => new Factory(provider.GetRequiredService<SocketTransportFactory>(), this));
 
-    /// <summary>Returns false if the client has given up meanwhile.</summary>
-    internal async Task<bool> WaitAsync(CancellationToken closed)
+    internal IConnectionListener Pace(IConnectionListener sockets) => new Listener(sockets, this);
+
+    private void CountBusy(int change)
     {
         lock (_gate)
         {
-            if (_waiting++ == 0)
+            if (_busyListeners == 0)
                 _backlogAt = time.GetTimestamp();
-        }
-        bool isAdmitted;
-        while (!(isAdmitted = await TryAdmitAsync(closed)) && !closed.IsCancellationRequested)
-            await Task.Delay(WaitMax, time, CancellationToken.None);
-        thread.Delay.Note(Backlog);
-        lock (_gate)
-            _waiting--;
-        return isAdmitted;
-    }
-
-    private async Task<bool> TryAdmitAsync(CancellationToken closed)
-    {
-        long arrivedAt = time.GetTimestamp();
-        await _turn.WaitAsync(CancellationToken.None);
-        try
-        {
-            if (closed.IsCancellationRequested || time.GetElapsedTime(arrivedAt) > WaitMax)
-                return false;
-            if (++_admitted % Group == 0)
-                await PauseAsync();
-            return true;
-        }
-        finally
-        {
-            _turn.Release();
+            _busyListeners += change;
         }
     }
 
-    private async Task PauseAsync()
+    /// <param name="groupAt">When the last group began; null for the first one.</param>
+    /// <returns>When the next group begins.</returns>
+    private async Task<long> PauseAsync(long? groupAt)
     {
+        long begun = time.GetTimestamp();
         await thread.Enter();
         await Work.EnterPool();
-        if (_admitted < ConnectionsMax)
-            return;
-        TimeSpan left = WorkThread.Interval - time.GetElapsedTime(_intervalAt);
-        if (left > TimeSpan.Zero)
+        thread.Delay.Note(Backlog);
+        TimeSpan pause = TimeSpan.FromTicks(Math.Clamp(PauseFactor * time.GetElapsedTime(begun).Ticks, PauseMin.Ticks, PauseMax.Ticks));
+        if (groupAt is { } last && pause - time.GetElapsedTime(last) is { Ticks: > 0 } left)
             await Task.Delay(left, time);
-        (_admitted, _intervalAt) = (0, time.GetTimestamp());
+        return time.GetTimestamp();
+    }
+
+    private sealed class Factory(IConnectionListenerFactory sockets, ConnectionAdmission admission) : IConnectionListenerFactory
+    {
+        public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
+            admission.Pace(await sockets.BindAsync(endpoint, cancellationToken));
+    }
+
+    private sealed class Listener(IConnectionListener sockets, ConnectionAdmission admission) : IConnectionListener
+    {
+        private long? _groupAt;
+        private int _accepted;
+        private bool _isBusy;
+
+        public EndPoint EndPoint => sockets.EndPoint;
+
+        public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+        {
+            if (_accepted == Group)
+                (_groupAt, _accepted) = (await admission.PauseAsync(_groupAt), 0);
+            _accepted++;
+            ValueTask<ConnectionContext?> next = sockets.AcceptAsync(cancellationToken);
+            bool hasWaited = next.IsCompleted;
+            if (hasWaited != _isBusy)
+                admission.CountBusy(hasWaited ? 1 : -1);
+            _isBusy = hasWaited;
+            return await next;
+        }
+
+        public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => sockets.UnbindAsync(cancellationToken);
+
+        public ValueTask DisposeAsync() => sockets.DisposeAsync();
     }
 }

@@ -81,6 +81,9 @@ public sealed class RpcServer : IAsyncDisposable
         // gRPC does not limit the size of decompressed messages.
         builder.Services.PostConfigure<GrpcServiceOptions>(grpc => grpc.CompressionProviders.Clear());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
+        // Each message then waits less often in the thread pool. That is safe, since HTTP/2 still gives each call a task of its own.
+        builder.WebHost.UseSockets(sockets => sockets.UnsafePreferInlineScheduling = true);
+        _options.ConfigureServices?.Invoke(builder.Services);
         WebApplication application = builder.Build();
         application.Use(new CallGate(_options, application.Lifetime.ApplicationStopping).PassAsync);
         foreach (Action<ServiceBinderBase> service in _services)
@@ -120,7 +123,6 @@ public sealed class RpcServer : IAsyncDisposable
     {
         listen.Protocols = HttpProtocols.Http2;
         listen.Use(shares.Guard);
-        listen.Use(_options.Admit);
         if (_options.Tls is { } tls)
             listen.UseTls(tls, SslApplicationProtocol.Http2, required: true, _options.Time, _options.TlsRefused);
     }

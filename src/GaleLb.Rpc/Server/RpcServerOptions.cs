@@ -1,8 +1,8 @@
 using System.Net;
 using GaleLb.Rpc.Security;
 using Grpc.Core;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace GaleLb.Rpc.Server;
 
@@ -31,8 +31,8 @@ public sealed class RpcServerOptions
     /// </summary>
     public long ConnectionsMax { get; init; } = 20_000;
 
-    /// <summary>Lets a new connection wait before its handshake.</summary>
-    public Func<ConnectionDelegate, ConnectionDelegate> Admit { get; init; } = static next => next;
+    /// <summary>May replace services of Kestrel.</summary>
+    public Action<IServiceCollection>? ConfigureServices { get; init; }
 
     /// <summary>Runs an allowed call of the method with this name, for instance on another thread.</summary>
     public Func<string, Func<Task>, Task> Dispatch { get; init; } = static (_, call) => call();

@@ -63,47 +63,4 @@ public sealed class WorkThreadTests
         findings.Read().Should().ContainSingle().Which.Should().Match<Finding>(
             found => found.Code == "overloaded" && found.Subject == "checks" && found.Message.Contains("lengthen the intervals"));
     }
-
-    [Fact]
-    public async Task Admission_ManyConnections_WaitForTheNextIntervalInTheirOrder()
-    {
-        ConnectionAdmission admission = new(_thread, _time);
-        for (int i = 1; i < ConnectionAdmission.ConnectionsMax; i++)
-            (await admission.WaitAsync(CancellationToken.None)).Should().BeTrue();
-        Task<bool>[] later = [admission.WaitAsync(default), admission.WaitAsync(new(canceled: true)), admission.WaitAsync(default)];
-        while (_time.NextDue != WorkThread.Interval && !later[0].IsCompleted)
-            await Task.Delay(1);
-
-        _time.Advance(WorkThread.Interval / 2);
-        admission.Lag.Should().Be(WorkThread.Interval / 2);
-        later.Should().NotContain(task => task.IsCompleted);
-        _time.Advance(WorkThread.Interval / 2);
-
-        (await Task.WhenAll(later)).Should().Equal(true, false, true);
-        admission.Lag.Should().Be(TimeSpan.Zero);
-    }
-
-    [Fact]
-    public async Task Admission_ConnectionHasWaitedLong_LetsANewOneGoFirstAndExcusesSilenceOnlyForAMinute()
-    {
-        ConnectionAdmission admission = new(_thread, _time);
-        Task<bool>[] old;
-        using (new BlockedThread(_thread))
-        {
-            old = [.. Enumerable.Range(0, 9).Select(_ => admission.WaitAsync(default))];
-            _time.Advance(TimeSpan.FromSeconds(59));
-            admission.Lag.Should().Be(TimeSpan.FromSeconds(59));
-            _time.Advance(TimeSpan.FromSeconds(1));
-            admission.Lag.Should().Be(TimeSpan.Zero);
-        }
-
-        (await admission.WaitAsync(default)).Should().BeTrue();
-        old[^1].IsCompleted.Should().BeFalse();
-        while (!old[^1].IsCompleted)
-        {
-            _time.Advance(WorkThread.Interval);
-            await Task.Delay(1);
-        }
-        (await Task.WhenAll(old)).Should().NotContain(false);
-    }
 }
