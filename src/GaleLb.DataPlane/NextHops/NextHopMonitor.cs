@@ -182,6 +182,10 @@ public sealed class NextHopMonitor : IDisposable
         return true;
     }
 
+    /// <summary>A pass visits all nodes and interfaces. If they are many, the notifications of a pause share the next one.</summary>
+    internal static TimeSpan RestAfter(TimeSpan pass) =>
+        TimeSpan.FromMilliseconds(pass.TotalMilliseconds < 3 ? 0 : Math.Min(9 * pass.TotalMilliseconds, 500));
+
     private void Run()
     {
         long read = _time.GetTimestamp(), probed = read, hostChecked = read;
@@ -191,6 +195,7 @@ public sealed class NextHopMonitor : IDisposable
             {
                 // Other periodic work is not more frequent, and shares this wake-up.
                 bool heard = Hear(HostInterval - _time.GetElapsedTime(hostChecked), out bool overrun);
+                long begun = _time.GetTimestamp();
                 NetworkSnapshot? network;
                 lock (_gate)
                 {
@@ -215,6 +220,7 @@ public sealed class NextHopMonitor : IDisposable
 
                 if (network is not null)
                     _followNetwork(network);
+                TimeSpan rest = heard || overrun ? RestAfter(_time.GetElapsedTime(begun)) : TimeSpan.Zero;
                 if (_filtersChanged || _time.GetElapsedTime(hostChecked) >= HostInterval)
                 {
                     _filtersChanged = false;
@@ -223,6 +229,8 @@ public sealed class NextHopMonitor : IDisposable
                 }
 
                 _failure = null;
+                if (rest > TimeSpan.Zero && !_isStopping)
+                    _signal.Wait((long)rest.TotalMilliseconds);
             }
             catch (Exception e) when (e is BpfException or DataPlaneException)
             {
