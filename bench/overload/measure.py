@@ -17,7 +17,6 @@ from report import report
 
 Figures = Iterator[tuple[str, float]]
 PATIENCE = 0.9  # of a new connection, in seconds; clients repeat a SYN after 1 s
-STREAMS = 10_000
 UNCHECKED = service(81, 'protocol = "udp"')
 
 
@@ -71,9 +70,9 @@ def silence(network: Network) -> Figures:
     yield "all failures noticed after, s", time.monotonic() - begun
 
 
-def connect_nodes(network: Network) -> Figures:
-    network.run("node-3", "fleet", sys.executable, pathlib.Path(__file__).with_name("fleet.py"), STREAMS, "s80")
-    return await_nodes(network, STREAMS, time.monotonic())
+def connect_nodes(network: Network, count: int = 6000) -> Figures:
+    network.run("node-3", "fleet", sys.executable, pathlib.Path(__file__).with_name("fleet.py"), count, "s80")
+    return await_nodes(network, count, time.monotonic())
 
 
 @dataclasses.dataclass
@@ -89,7 +88,8 @@ LOADS = {
     "checks": Load(add_checks, 20),
     "tls": Load(add_tls, 12),
     "silence": Load(silence, 20, service(80) + nodes(4000)),
-    "streams": Load(connect_nodes, 40, service(80), must_be_harmless=False),
+    "streams": Load(connect_nodes, 20, service(80), must_be_harmless=False),
+    "crowd": Load(lambda network: connect_nodes(network, 10_000), 40, service(80), must_be_harmless=False),
     "apply": Load(add_lists, 20, must_be_harmless=False),
 }
 HARMS = "failed connections, in all", "expired leases, in all", "elections, in all"
@@ -141,7 +141,7 @@ def main() -> None:
     options = parser.parse_intermixed_args()
     if unknown := set(options.loads) - {*LOADS, "idle"}:
         parser.error(f"unknown load {min(unknown)}; expected {', '.join(LOADS)} or idle")
-    chosen = options.loads or (["readers"] if options.quick else [*LOADS, "idle"])
+    chosen = options.loads or (["readers"] if options.quick else [*LOADS.keys() - {"crowd"}, "idle"])
     results: list[tuple[int, str, str, float]] = []
     harmful = []
     for name in filter(chosen.__contains__, LOADS):

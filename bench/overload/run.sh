@@ -10,7 +10,8 @@
 #   tls       200 nodes with an HTTPS check are added
 #   silence   4,000 servers with a TCP check fall silent
 # It fails if the cluster does not recover from these:
-#   streams   10,000 nodes connect at once, and send heartbeats
+#   streams   6,000 nodes connect at once, and send heartbeats
+#   crowd     the same with 10,000; only on request, because their heartbeats alone fill two cores
 #   apply     a file of 6 MB is applied
 # And without a client:
 #   idle      the processor time of the leader and of HAProxy, at the same time and with the same nodes
