@@ -72,6 +72,20 @@ static __always_inline struct gale_config *config_lookup(void)
 	return bpf_map_lookup_elem(&config, &zero);
 }
 
+/*
+ * Whether a flow's node may be missing only because the table is late. Copies arrive before the first table after a boot, and they can
+ * overtake a later one. The packet is then dropped, so that its sender repeats it.
+ */
+static __always_inline int node_may_be_coming(const struct gale_flow *flow)
+{
+	struct gale_config *settings = config_lookup();
+	struct gale_node *node = node_lookup(flow->node_index);
+
+	if (!settings || !node)
+		return 0;
+	return settings->flags & GALE_CONFIG_MOVING && node->generation < flow->node_generation;
+}
+
 static __always_inline int machine_is_shared(void)
 {
 	struct gale_config *settings = config_lookup();

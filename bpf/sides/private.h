@@ -137,6 +137,8 @@ static __noinline int flow_update_state_reverse(struct packet *packet, struct ga
 		return -1;
 	}
 	if (refused) {
+		if (node_may_be_coming(flow))
+			return GALE_DROP_NAT_UNKNOWN;
 		flow_give_up(flow);
 		return GALE_DROP_NODE_REFUSED;
 	}

@@ -55,6 +55,8 @@ static __noinline int flow_update_state(struct packet *packet, struct gale_flow 
 	if (state_may_lose_port(flow->state) && !flow_has_port(args))
 		return GALE_DROP_NO_FLOW;
 	if (refused) {
+		if (node_may_be_coming(flow))
+			return GALE_DROP_NO_FLOW;
 		if (packet->key.protocol == IPPROTO_TCP)
 			flow_give_up(flow);
 		return GALE_DROP_NODE_REFUSED;

@@ -59,6 +59,25 @@ public sealed class MovingFlowTests(PacketRig rig) : IClassFixture<PacketRig>
         OpenFrom(client).Should().NotBe(used);
     }
 
+    [RootTheory]
+    [InlineData(true, GaleConfigFlag.Moving, 0, true)]
+    [InlineData(false, GaleConfigFlag.Moving, 0, true)]
+    [InlineData(true, GaleConfigFlag.Moving, 1, false)]
+    [InlineData(true, default(GaleConfigFlag), 0, false)]
+    public void Flow_WhoseNodeIsMissing_LastsOnlyIfTheTableMayBeLate(bool nodeSends, GaleConfigFlag flags, uint generation, bool lasts)
+    {
+        World.SetUp(rig, 1, _ => 0, flags: flags);
+        IPEndPoint client = World.Client(ipv4: true, 1), used = OpenFrom(client);
+        byte[] ack = PacketBuilder.Build(client, World.VipFour, PacketBuilder.Tcp, PacketBuilder.Ack);
+        rig.Run(GaleObject.TcPrivate, PacketBuilder.Build(Node, used, PacketBuilder.Tcp, PacketBuilder.Syn | PacketBuilder.Ack));
+        rig.Run(GaleObject.XdpPublic, ack);
+        rig.Map("nodes").Update(0u, new GaleNode { Generation = generation });
+
+        byte[] result = nodeSends ? Send(used, PacketBuilder.Tcp).Frame : rig.Run(GaleObject.XdpPublic, ack).Frame;
+
+        ParsedFrame.From(result).Source.Equals(nodeSends ? Node : client).Should().Be(lasts, "a reset would go back to the sender");
+    }
+
     /// <summary>Returns the source that the node sees.</summary>
     private IPEndPoint OpenFrom(IPEndPoint client)
     {
