@@ -53,10 +53,12 @@ public sealed class ConnectionAdmissionTests
 
     private sealed class Sockets(int waiting) : IConnectionListener
     {
+        private int _accepted;
+
         public EndPoint EndPoint { get; } = new IPEndPoint(IPAddress.Loopback, 0);
 
         public ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
-            waiting-- > 0 ? new(new DefaultConnectionContext()) : new(new TaskCompletionSource<ConnectionContext?>().Task);
+            _accepted++ < waiting ? new(new DefaultConnectionContext()) : new(new TaskCompletionSource<ConnectionContext?>().Task);
 
         public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => ValueTask.CompletedTask;
 
