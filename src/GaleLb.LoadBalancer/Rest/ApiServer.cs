@@ -32,12 +32,12 @@ internal static class ApiServer
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
-            // Three full queues leave room for /healthz.
-            kestrel.Limits.MaxConcurrentConnections = 4 * RequestQueue.WaitingMax;
+            kestrel.Limits.MaxConcurrentConnections = options.Connections.Max;
             kestrel.Limits.MaxRequestBodySize = RequestBody.BytesMax;
             kestrel.Listen(addresses, listen =>
             {
                 listen.Protocols = HttpProtocols.Http1;
+                listen.Use(options.Connections.Count);
                 if ((options.Listeners.FirstOrDefault(l => l.EndPoint.Equals(listen.IPEndPoint)) ?? outside)?.Tls is { } tls)
                 {
                     listen.UseTls(
@@ -50,6 +50,7 @@ internal static class ApiServer
         WebApplication application = builder.Build();
         ILogger log = logging.CreateLogger("gale-lb.rest");
         ResponseBuffers buffers = new(time, log);
+        application.Use(options.Connections.LimitKeepAlive);
         application.UseDashboard();
         application.Use(async (context, next) =>
         {

@@ -18,10 +18,12 @@ internal sealed class RequestThreads
 
     public RequestQueue Operators { get; } = new("api_status");
 
+    public RequestQueue Metrics { get; } = new("api_metrics");
+
     /// <summary>Paces new connections with TLS.</summary>
     public WorkThread Handshakes { get; } = new("api_handshakes");
 
-    public IEnumerable<WorkThread> All => [Reads.Thread, Writes.Thread, Operators.Thread, Handshakes];
+    public IEnumerable<WorkThread> All => [Reads.Thread, Writes.Thread, Operators.Thread, Metrics.Thread, Handshakes];
 
     /// <summary>Returns null for an endpoint that costs nothing, and is answered at once.</summary>
     public RequestQueue? Of(ApiEndpoint endpoint)
@@ -30,6 +32,8 @@ internal sealed class RequestThreads
             return null;
         if (OfOperators.Contains(endpoint))
             return Operators;
+        if (endpoint == ApiEndpoints.Metrics)
+            return Metrics;
         return endpoint.IsWrite ? Writes : Reads;
     }
 }

@@ -53,5 +53,8 @@ internal sealed record RestOptions
 
     public RequestThreads Threads { get; init; } = new();
 
+    /// <summary>By default, there is room for all four queues of <see cref="Threads"/>.</summary>
+    public ApiConnections Connections { get; init; } = new(4 * RequestQueue.WaitingMax);
+
     public WatchOptions Watching { get; init; } = new();
 }

@@ -8,6 +8,27 @@ namespace GaleLb.LoadBalancer.Tests.Rest;
 public sealed class RequestThreadsTests
 {
     [Fact]
+    public async Task Answer_TooManyConnectionsAreOpen_EndsItsConnection()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync(new ReplicaSetup(KeptConnections: 1));
+        using HttpClient other = new(new SocketsHttpHandler { UseProxy = false });
+
+        using HttpResponseMessage first = await api.SendRawAsync("GET", "/healthz");
+        using HttpResponseMessage second = await other.GetAsync(new Uri(api.Address, "/metrics"));
+
+        (first.Headers.ConnectionClose, second.Headers.ConnectionClose).Should().Be((null, true));
+    }
+
+    [Fact]
+    public async Task Metrics_WhileOtherReadsWait_AreAnswered()
+    {
+        await using ApiHarness api = await ApiHarness.StartAsync();
+        using BlockedThread reads = new(api.Threads.Reads.Thread);
+
+        (await api.GetMetricsAsync()).Should().Contain("galelb_work_delay_seconds{work=\"api_metrics\"}");
+    }
+
+    [Fact]
     public async Task Requests_OtherReadsAndWritesAreStuck_HealthStatusAndDrainGetThrough()
     {
         await using ApiHarness api = (await ApiHarness.StartAsync()).WithRoutable(2);
@@ -37,7 +58,7 @@ public sealed class RequestThreadsTests
                 await Task.Delay(1);
 
             using HttpClient client = new();
-            using HttpResponseMessage refused = await client.GetAsync(new Uri(api.Address, "/metrics"));
+            using HttpResponseMessage refused = await client.GetAsync(new Uri(api.Address, "/api/v1/nodes"));
             (refused.StatusCode, refused.Headers.RetryAfter?.Delta).Should().Be((HttpStatusCode.TooManyRequests, TimeSpan.FromSeconds(1)));
             (await api.SendAsync("PUT", "nodes/node-1/weight", """{"weight":5}""")).Being(200);
         }

@@ -100,6 +100,7 @@ internal sealed class ApiHarness : IAsyncDisposable
             IsStopping = () => IsStopping,
             Watching = watching,
             Threads = Threads,
+            Connections = new(setup.KeptConnections),
             Recovery = Recovery,
         };
         _rest = new RestModule(rest, _cluster, _plane, _nodes, Time, NullLoggerFactory.Instance);
@@ -303,7 +304,7 @@ internal sealed class ApiHarness : IAsyncDisposable
 /// <summary>The kind of replica behind an <see cref="ApiHarness"/>.</summary>
 internal sealed record ReplicaSetup(
     bool IsBootstrapped = true, bool IsWitness = false, bool RoutesAddresses = false, string? DataDirectory = null,
-    AddressFailover Failover = AddressFailover.None);
+    AddressFailover Failover = AddressFailover.None, int KeptConnections = 4096);
 
 /// <summary>An answer of the API. <paramref name="Json"/> is always an object.</summary>
 internal sealed record ApiAnswer(int Status, string? ETag, TimeSpan? RetryAfter, JsonElement Json)
