@@ -81,7 +81,7 @@ static __always_inline int node_may_be_coming(const struct gale_flow *flow)
 	struct gale_config *settings = config_lookup();
 	struct gale_node *node = node_lookup(flow->node_index);
 
-	if (!settings || !node)
+	if (!settings || !node || flow->node_generation == GALE_GENERATION_ENDED)
 		return 0;
 	return settings->flags & GALE_CONFIG_MOVING && node->generation < flow->node_generation;
 }

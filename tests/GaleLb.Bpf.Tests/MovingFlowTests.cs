@@ -78,6 +78,25 @@ public sealed class MovingFlowTests(PacketRig rig) : IClassFixture<PacketRig>
         ParsedFrame.From(result).Source.Equals(nodeSends ? Node : client).Should().Be(lasts, "a reset would go back to the sender");
     }
 
+    [RootTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Flow_ThatWasEnded_IsResetAlsoWhileAnAddressMoves(bool nodeSends)
+    {
+        World.SetUp(rig, 1, _ => 0, flags: GaleConfigFlag.Moving);
+        IPEndPoint client = World.Client(ipv4: true, 1), used = OpenFrom(client);
+        byte[] ack = PacketBuilder.Build(client, World.VipFour, PacketBuilder.Tcp, PacketBuilder.Ack);
+        rig.Run(GaleObject.TcPrivate, PacketBuilder.Build(Node, used, PacketBuilder.Tcp, PacketBuilder.Syn | PacketBuilder.Ack));
+        rig.Run(GaleObject.XdpPublic, ack);
+        rig.Map("nodes").Update(0u, new GaleNode { Generation = 1 });
+        // A packet of the other end makes the programs end the flow.
+        _ = nodeSends ? rig.Run(GaleObject.XdpPublic, ack).Frame : Send(used, PacketBuilder.Tcp).Frame;
+
+        byte[] result = nodeSends ? Send(used, PacketBuilder.Tcp).Frame : rig.Run(GaleObject.XdpPublic, ack).Frame;
+
+        ParsedFrame.From(result).Source.Should().Be(nodeSends ? used : World.VipFour, "the reset goes back to the sender");
+    }
+
     /// <summary>Returns the source that the node sees.</summary>
     private IPEndPoint OpenFrom(IPEndPoint client)
     {
