@@ -189,6 +189,7 @@ public sealed class NextHopMonitor : IDisposable
     private void Run()
     {
         long read = _time.GetTimestamp(), probed = read, hostChecked = read;
+        TimeSpan lastRest = TimeSpan.Zero;
         while (!_isStopping)
         {
             try
@@ -220,7 +221,10 @@ public sealed class NextHopMonitor : IDisposable
 
                 if (network is not null)
                     _followNetwork(network);
-                TimeSpan rest = heard || overrun ? RestAfter(_time.GetElapsedTime(begun)) : TimeSpan.Zero;
+                // A single slow pass may have waited for the lock or for a processor.
+                TimeSpan earned = heard || overrun ? RestAfter(_time.GetElapsedTime(begun)) : TimeSpan.Zero;
+                TimeSpan rest = earned < lastRest ? earned : lastRest;
+                lastRest = earned;
                 if (_filtersChanged || _time.GetElapsedTime(hostChecked) >= HostInterval)
                 {
                     _filtersChanged = false;
