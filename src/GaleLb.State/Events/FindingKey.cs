@@ -2,7 +2,7 @@ using GaleLb.State.Texts;
 
 namespace GaleLb.State.Events;
 
-/// <summary>Identifies a finding: a reason why clients fail although the checks pass. Parts that do not apply are empty.</summary>
+/// <summary>Identifies a finding. Parts that do not apply are empty.</summary>
 public sealed record FindingKey(string Code, string Service, string Node, string Subject, string Replica)
 {
     /// <summary>Returns the finding that an event begins or ends; null for other events.</summary>

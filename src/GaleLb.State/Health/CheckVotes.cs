@@ -215,7 +215,7 @@ internal sealed class CheckVotes
             Vote failing = isOut ? votes.First(other => other.Fails(service.Name)) : vote;
             CheckDisagreement difference = new(vote.Replica, service.Name, node.Name, Fails: !isOut, failing.Result.Detail);
             int known = before.FindIndex(earlier => earlier.Difference with { Detail = difference.Detail } == difference);
-            _differences.Add(known >= 0 ? before[known] : (difference, lastingAt));
+            _differences.Add((difference, known >= 0 ? before[known].LastingAt : lastingAt));
         }
     }
 

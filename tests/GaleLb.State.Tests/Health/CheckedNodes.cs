@@ -44,6 +44,9 @@ internal sealed class CheckedNodes
     /// <summary>The replicas whose check of "web" fails at second addresses.</summary>
     public string[] FailAtSecond { get; set; } = [];
 
+    /// <summary>Begins the detail of each result.</summary>
+    public string Verb { get; set; } = "seen";
+
     /// <summary>What all replicas find on the database of a node.</summary>
     public Func<string, ImmutableArray<LoginResult>> Logins { get; set; } = _ => [];
 
@@ -65,7 +68,7 @@ internal sealed class CheckedNodes
     {
         ImmutableArray<string> failing =
             [.. Simulation.State.Services.Keys.Where(s => Finds(replica, node.Name, s) is Finding.Refused or Finding.NoAnswer)];
-        return new Heartbeat(node.Name, node.Definition!.Describe(node.Instance), ServingStatus.Serving, failing, $"seen by {replica}")
+        return new Heartbeat(node.Name, node.Definition!.Describe(node.Instance), ServingStatus.Serving, failing, $"{Verb} by {replica}")
         {
             IsCheck = true,
             Logins = Logins(node.Name),

@@ -71,6 +71,9 @@ public sealed class WitnessVoteTests
 
         _nodes.Run(1);
         Disagreements().Should().Equal(new CheckDisagreement("witness", "web", "n1", Fails: true, "seen by witness"));
+        _nodes.Verb = "now seen";
+        _nodes.Run(1);
+        Disagreements().Single().Detail.Should().Be("now seen by witness");
 
         See(Passes, Passes, Passes, seconds: 0.1);
         Disagreements().Should().BeEmpty();
