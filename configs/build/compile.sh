@@ -41,8 +41,17 @@ publish() {
 	mkdir -p bin
 	# Renamed into place: a running gale-lb keeps the file it was started from.
 	cp "$out/$binary" "bin/.$binary.new"
+	if [[ $kind == release ]]; then add_symbols "$out/$binary.dbg" "bin/.$binary.new"; fi
 	mv "bin/.$binary.new" "bin/$binary"
 	mark_fresh "$binary" "$now"
+}
+
+# Puts the names of all functions into a program, compressed (MiniDebugInfo). gdb and coredumpctl read them there, in every kind of package.
+add_symbols() { # DEBUG-FILE PROGRAM
+	nm --defined-only --format=posix "$1" | awk '$2 ~ /^[TtW]$/ { print $1 }' >"$1.functions"
+	objcopy --strip-all --keep-symbols="$1.functions" "$1" "$1.mini"
+	xz -3 --threads=1 --force "$1.mini"
+	objcopy --add-section ".gnu_debugdata=$1.mini.xz" "$2"
 }
 
 verb_build() {

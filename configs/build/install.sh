@@ -51,9 +51,9 @@ use_bpftool() {
 	if tool=$(find_bpftool) && [[ $tool != "$(command -v bpftool)" ]]; then PATH=${tool%/*}:$PATH; fi
 }
 
-readonly build_packages=(libbpf-dev libelf-dev zlib1g-dev curl ca-certificates)
+readonly build_packages=(libbpf-dev libelf-dev zlib1g-dev curl ca-certificates binutils xz-utils)
 readonly test_packages=(iproute2 ethtool iputils-ping nftables tcpdump procps util-linux mount e2fsprogs python3 python3-grpcio python3-protobuf
-	python3-scapy protobuf-compiler jq zsh ansible-core xz-utils rpm cpio)
+	python3-scapy protobuf-compiler jq zsh ansible-core rpm cpio)
 # Another version may format otherwise. Debian 12 and 13 and Ubuntu 24.04 package this one.
 readonly clang_format=clang-format-19
 
