@@ -9,13 +9,20 @@ internal class LineLog(TextWriter output, TimeProvider time)
 {
     private readonly TextWriter _output = TextWriter.Synchronized(output);
 
-    public void Write(string line)
+    public bool ToJournal { get; init; } = Journal.Reads(Journal.Output);
+
+    public void Write(string line) => Write(line, isWarning: line.StartsWith("warning: ", StringComparison.Ordinal));
+
+    public void Warn(string line) => Write(line, isWarning: true);
+
+    public void Write(string line, bool isWarning)
     {
+        string priority = ToJournal && isWarning ? Journal.Warning : "";
         string stamp = time.GetUtcNow().ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'");
         try
         {
             // Write each line with one call, so that lines of several threads do not mix.
-            _output.Write($"{stamp} {PrintableText.Of(line)}\n");
+            _output.Write($"{priority}{stamp} {PrintableText.Of(line)}\n");
             _output.Flush();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

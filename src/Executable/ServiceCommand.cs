@@ -24,6 +24,9 @@ internal sealed class ServiceCommand<T>(
 
     private readonly Option<bool> _check = new("--check-config") { Description = "Check the file and exit: 0 if it is valid, 2 if not" };
 
+    /// <summary>Returns why a valid file does not fit this machine. It may be meant for another one.</summary>
+    public Func<T, IEnumerable<string>> CompareWithMachine { get; init; } = static _ => [];
+
     /// <summary>Runs the service with its options, unless the command line asks for something else or contains an error.</summary>
     public async Task<int> RunAsync(
         IReadOnlyList<string> arguments, TextWriter output, TextWriter errors, Func<ParseResult, string, T, Task<int>> run)
@@ -42,13 +45,15 @@ internal sealed class ServiceCommand<T>(
         string file = parsed.GetRequiredValue(_config)[^1];
         ConfigurationResult<T> result = load(file);
         foreach (ConfigurationMessage warning in result.Warnings)
-            await errors.WriteLineAsync($"warning: {warning}");
+            await errors.WriteLineAsync(Journal.Mark(Journal.Warning, $"warning: {warning}"));
         foreach (ConfigurationMessage error in result.Errors)
-            await errors.WriteLineAsync(error.ToString());
+            await errors.WriteLineAsync(Journal.Mark(Journal.Error, error.ToString()));
         if (result.Options is not { } configuration)
             return ProgramCommandLine.BadUsage;
         if (!parsed.GetValue(_check))
             return await run(parsed, file, configuration);
+        foreach (string warning in CompareWithMachine(configuration))
+            await errors.WriteLineAsync($"warning: {file}: {warning}");
         await output.WriteLineAsync($"{file}: ok");
         return 0;
     }

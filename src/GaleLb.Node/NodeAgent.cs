@@ -116,7 +116,7 @@ internal sealed class NodeAgent(
         if (!_hasToldListFailed)
         {
             _hasToldListFailed = true;
-            log.Write($"no replica is usable; retrying at least every {DurationText.Format(_selector.BackoffMax)}");
+            log.Warn($"no replica is usable; retrying at least every {DurationText.Format(_selector.BackoffMax)}");
         }
         await Task.Delay(delay, time, stop).ContinueWith(
             static _ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);

@@ -34,7 +34,7 @@ internal sealed class ReplicaCredentials(TlsIdentity? tls, string? tokenFile)
             return null;
         log.Write(CertificateWatch.Describe(Tls));
         return new CertificateWatch(
-            Tls, time, log.Write, failed => log.Write($"the new certificates cannot be used: {failed}"),
+            Tls, time, log.Write, failed => log.Warn($"the new certificates cannot be used: {failed}"),
             warning => log.Write($"warning: {warning}"));
     }
 

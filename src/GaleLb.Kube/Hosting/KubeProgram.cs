@@ -40,12 +40,15 @@ internal static class KubeProgram
                 }
                 catch (InvalidDataException e)
                 {
-                    await errors.WriteLineAsync(PrintableText.Of($"gale-kube: {e.Message}"));
+                    await errors.WriteLineAsync(Journal.Mark(Journal.Error, PrintableText.Of($"gale-kube: {e.Message}")));
                     return ProgramCommandLine.BadUsage;
                 }
 
                 if (cluster.IsUnverified)
-                    await errors.WriteLineAsync("warning: with insecure-skip-tls-verify, anybody on the path can pose as the API server");
+                {
+                    await errors.WriteLineAsync(Journal.Mark(
+                        Journal.Warning, "warning: with insecure-skip-tls-verify, anybody on the path can pose as the API server"));
+                }
                 if (parsed.GetValue(check))
                     await output.WriteLineAsync($"{file}: ok");
                 else if (parsed.GetValue(plan))
@@ -79,7 +82,7 @@ internal static class KubeProgram
         log.Write($"gale-kube {ProgramCommandLine.Version} starting; {purpose}, replica {replica.Address.Authority}");
         // Ready at once: the API server may itself be a service of GaleLB, or be away for long.
         if (systemd?.Ready(purpose) is { } unheard)
-            log.Write(unheard);
+            log.Warn(unheard);
         await Loops.RunAsync(stop.Token, mirror.RunAsync, reconciler.RunAsync, reporter.RunAsync, ShowStatusAsync);
         log.Write("stopped");
 

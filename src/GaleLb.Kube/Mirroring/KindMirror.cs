@@ -139,7 +139,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<Ob
     private void Fail(string step, HttpRequestException error)
     {
         _problem = $"cannot {step} {kind.Name}s: {error.Message}";
-        LogOnce($"cannot {step} {kind.Name}s, so nothing changes: {error.Message}");
+        LogOnce($"cannot {step} {kind.Name}s, so nothing changes: {error.Message}", isWarning: true);
     }
 
     private async Task ListAsync(CancellationToken round)
@@ -189,7 +189,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<Ob
                 () =>
                 {
                     _problem = null;
-                    LogOnce($"watching {kind.Name}s");
+                    LogOnce($"watching {kind.Name}s", isWarning: false);
                     Publish(null, round);
                 },
                 line => Receive(line, round), round);
@@ -250,7 +250,7 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<Ob
     private void Report(ObjectKey key, string line)
     {
         if (_reported.Add(key))
-            log.Write(ShortText.Of(line, LogLineMax));
+            log.Warn(ShortText.Of(line, LogLineMax));
     }
 
     /// <summary>Finds the type and the object of an event. The type decides how the object is read.</summary>
@@ -285,9 +285,9 @@ internal sealed class KindMirror<T>(ResourceKind<T> kind, KubeApi api, Action<Ob
         changed(key);
     }
 
-    private void LogOnce(string line)
+    private void LogOnce(string line, bool isWarning)
     {
         if (line != _logged)
-            log.Write(_logged = line);
+            log.Write(_logged = line, isWarning);
     }
 }

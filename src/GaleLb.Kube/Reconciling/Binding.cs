@@ -67,7 +67,7 @@ internal sealed class Binding(KubeOptions options, BalancerClient client, LineLo
             + $"If its kubeconfig and class are right, run \"galectl groups bind {options.Group} {identity}\".";
         string line = $"{_refusal} {obstacle}";
         if (line != _logged)
-            log.Write(_logged = line);
+            log.Warn(_logged = line);
     }
 
     private async Task<bool> IsSupportedAsync(BalancerView view, CancellationToken cancellation)

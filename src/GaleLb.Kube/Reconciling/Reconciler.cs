@@ -114,7 +114,7 @@ internal sealed class Reconciler
         catch (HttpRequestException e)
         {
             if (_failure != e.Message)
-                _log.Write(e.Message);
+                _log.Warn(e.Message);
             (_failure, _view) = (e.Message, null);
             _binding.Interrupt();
             // A refusal lasts, such as one of the token. If the replica is only away, another instance has the task.

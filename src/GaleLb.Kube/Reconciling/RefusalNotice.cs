@@ -55,7 +55,7 @@ internal sealed class RefusalNotice(KubeOptions options, IServiceWriter writer, 
         catch (HttpRequestException e)
         {
             if (_logged != e.Message)
-                log.Write($"Service {service.Metadata.Key}: {e.Message}");
+                log.Warn($"Service {service.Metadata.Key}: {e.Message}");
             _logged = e.Message;
             return false;
         }

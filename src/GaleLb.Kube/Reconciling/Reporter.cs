@@ -37,7 +37,7 @@ internal sealed class Reporter(BalancerClient client, Func<string?> problem, Lin
         {
             // Status 404 is normal: the group does not exist yet, or the replica's release takes no reports.
             if (e.StatusCode != HttpStatusCode.NotFound && e.Message != _logged)
-                log.Write($"cannot report to the replica: {e.Message}");
+                log.Warn($"cannot report to the replica: {e.Message}");
             (_isTaken, _logged) = (false, e.Message);
         }
     }

@@ -95,7 +95,7 @@ internal sealed class StatusWriter(IServiceWriter writer, LineLog log, TimeProvi
         catch (HttpRequestException e)
         {
             if (written.Failure != e.Message)
-                log.Write($"Service {service.Metadata.Key}: {e.Message}");
+                log.Warn($"Service {service.Metadata.Key}: {e.Message}");
             (written.FailedAt, written.Failure) = (time.GetTimestamp(), e.Message);
         }
     }

@@ -1,4 +1,5 @@
 using GaleLb.Configuration;
+using GaleLb.Executable;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 using Microsoft.Extensions.Options;
@@ -36,7 +37,8 @@ internal static class Logging
         });
         OptionsMonitor<ConsoleLoggerOptions> options = new(
             new OptionsFactory<ConsoleLoggerOptions>([console], []), [], new OptionsCache<ConsoleLoggerOptions>());
-        factory.AddProvider(new ConsoleLoggerProvider(options, [new LineFormatter(time)]));
+        bool toJournal = Journal.Reads(toStandardError ? Journal.Errors : Journal.Output);
+        factory.AddProvider(new ConsoleLoggerProvider(options, [new LineFormatter(time, toJournal)]));
         return factory;
     }
 }
@@ -45,7 +47,7 @@ internal static class Logging
 /// Writes an event as time, level, category and message. Messages quote users, nodes and other replicas: they are
 /// <see cref="PrintableText"/>, so that none of them can look like another line.
 /// </summary>
-internal sealed class LineFormatter(TimeProvider time) : ConsoleFormatter(FormatterName)
+internal sealed class LineFormatter(TimeProvider time, bool toJournal = false) : ConsoleFormatter(FormatterName)
 {
     public const string FormatterName = "line";
 
@@ -53,11 +55,21 @@ internal sealed class LineFormatter(TimeProvider time) : ConsoleFormatter(Format
     {
         string message = logEntry.Formatter(logEntry.State, logEntry.Exception);
         string error = logEntry.Exception is { } exception ? " " + exception.ToString().ReplaceLineEndings(" ") : "";
+        if (toJournal)
+            textWriter.Write(Priority(logEntry.LogLevel));
         textWriter.Write(
             $"{time.GetUtcNow():yyyy-MM-ddTHH:mm:ss.fffZ} {Word(logEntry.LogLevel)}: {logEntry.Category}[{logEntry.EventId.Id}] ");
         textWriter.Write(PrintableText.Of(message + error));
         textWriter.Write('\n');
     }
+
+    private static string Priority(LogLevel level) => level switch
+    {
+        LogLevel.Warning => Journal.Warning,
+        LogLevel.Error => Journal.Error,
+        LogLevel.Critical => Journal.Critical,
+        _ => "",
+    };
 
     private static string Word(LogLevel level) => level switch
     {

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using GaleLb.Configuration.Options;
+using GaleLb.Executable;
 
 namespace GaleLb.LoadBalancer.Records;
 
@@ -28,10 +29,8 @@ internal static class RecordSinks
         _ => DescriptorSink.OfStandardOutput(),
     };
 
-    /// <summary>A process with another output can have inherited the variable, and a container can lack the socket.</summary>
-    private static bool LeadsToJournal() =>
-        Environment.GetEnvironmentVariable("JOURNAL_STREAM")?.Split(':') is [_, var inode]
-        && new FileInfo("/proc/self/fd/1").LinkTarget == $"socket:[{inode}]" && File.Exists(JournalPath);
+    /// <summary>A container can lack the socket.</summary>
+    private static bool LeadsToJournal() => Journal.Reads(Journal.Output) && File.Exists(JournalPath);
 }
 
 /// <summary>A stream to journald, as sd_journal_stream_fd(3) opens it. The replica's messages have another one.</summary>

@@ -93,7 +93,7 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
         }
         catch (HostNetworkException e)
         {
-            log.Write($"open connections of l2 and l3 services cannot be kept: {e.Message}");
+            log.Warn($"open connections of l2 and l3 services cannot be kept: {e.Message}");
         }
     }
 
@@ -147,7 +147,7 @@ internal sealed class HostSetup(NodeOptions options, NodeServiceAddresses addres
         catch (HostNetworkException e)
         {
             if (e.Message != _lastLogged)
-                log.Write($"{e.Message}; l3 services are reported as not serving");
+                log.Warn($"{e.Message}; l3 services are reported as not serving");
             _lastLogged = e.Message;
             return false;
         }

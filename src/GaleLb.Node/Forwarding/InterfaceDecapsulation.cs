@@ -44,7 +44,7 @@ internal sealed class InterfaceDecapsulation(string device, IUnwrapper program, 
         }
         catch (HostNetworkException e)
         {
-            log.Write($"cleanup failed: {e.Message}");
+            log.Warn($"cleanup failed: {e.Message}");
         }
     }
 

@@ -102,7 +102,7 @@ internal sealed class NodeServiceAddresses(string device, IHostNetwork network, 
                 continue;
             refused.Add(address);
             if (!Refused.Contains(address))
-                log.Write($"{failure}; services at {address} are reported as not serving");
+                log.Warn($"{failure}; services at {address} are reported as not serving");
         }
         foreach (IPAddress address in _held.Except(wanted))
             Attempt(() => Release(address));
@@ -167,11 +167,11 @@ internal sealed class NodeServiceAddresses(string device, IHostNetwork network, 
             KeptAddress found = default;
             string? failure = (IsV4(address) ? loud : null) ?? Failure(() => found = network.KeepAddress(address, device));
             if (found == KeptAddress.Added)
-                log.Write($"service address {address} was missing on {device} and has been added again");
+                log.Warn($"service address {address} was missing on {device} and has been added again");
             if (failure is null)
                 _lost.Remove(address);
             else if (_lost.Add(address))
-                log.Write($"service address {address} cannot be kept, retrying every second: {failure}");
+                log.Warn($"service address {address} cannot be kept, retrying every second: {failure}");
         }
     }
 
@@ -198,7 +198,7 @@ internal sealed class NodeServiceAddresses(string device, IHostNetwork network, 
     private void Attempt(Action action)
     {
         if (Failure(action) is { } failure)
-            log.Write($"cleanup failed: {failure}");
+            log.Warn($"cleanup failed: {failure}");
     }
 
     private static string? Failure(Action action)

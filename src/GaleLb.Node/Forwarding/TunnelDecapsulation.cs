@@ -128,7 +128,7 @@ internal sealed class TunnelDecapsulation(NodeForwardingOptions options, IHostNe
             {
                 failures[device] = $"{device.Name} cannot take l3 packets: {e.Message}";
                 if (failures[device] != _failures.GetValueOrDefault(device))
-                    log.Write(failures[device]);
+                    log.Warn(failures[device]);
             }
         }
         (_interfaces, _failures) = (interfaces, failures);

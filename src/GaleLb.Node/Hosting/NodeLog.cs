@@ -13,7 +13,9 @@ internal sealed class NodeLog(TextWriter output, TimeProvider time) : LineLog(ou
         string failing = now.NotServing.IsEmpty ? "" : $" but for {string.Join(", ", now.NotServing)}";
         string status = now.Status == ServingStatus.Serving ? $"serving{failing}" : "not serving";
         string detail = now.Text.Length > 0 ? $": {now.Text}" : "";
-        Write(before is null ? $"service check: {status}{detail}" : $"service check changed: {status}{detail}");
+        Write(
+            before is null ? $"service check: {status}{detail}" : $"service check changed: {status}{detail}",
+            isWarning: now.Status != ServingStatus.Serving);
     }
 
     /// <summary>Logs a change of this node's state in the cluster, or of the reason that the cluster gives.</summary>
@@ -25,7 +27,9 @@ internal sealed class NodeLog(TextWriter output, TimeProvider time) : LineLog(ou
             NodeState.Refused => $"refused{Because(now.Reason)}",
             _ => Name(now.State) + (now.Reason.Length > 0 ? $": {now.Reason}" : ""),
         };
-        Write(before == NodeState.Unspecified || before == now.State ? $"state {state}" : $"state {Name(before)} → {state}");
+        Write(
+            before == NodeState.Unspecified || before == now.State ? $"state {state}" : $"state {Name(before)} → {state}",
+            isWarning: now.State is NodeState.Blacklisted or NodeState.Refused);
     }
 
     private static string Because(string reason) => reason.Length > 0 ? $" because {reason}" : "";

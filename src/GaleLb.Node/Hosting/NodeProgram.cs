@@ -32,8 +32,9 @@ internal static class NodeProgram
         string name = options.Node.Name ?? Environment.MachineName;
         if (!NodeIdentity.IsName(name))
         {
-            await errors.WriteLineAsync(
-                $"gale-node: the host name '{name}' is not a valid node name; set node.name to 1 to 253 characters of [a-zA-Z0-9._-]");
+            await errors.WriteLineAsync(Journal.Mark(
+                Journal.Error,
+                $"gale-node: the host name '{name}' is not a valid node name; set node.name to 1 to 253 characters of [a-zA-Z0-9._-]"));
             return Failed;
         }
         ReplicaCredentials credentials;
@@ -43,7 +44,7 @@ internal static class NodeProgram
         }
         catch (InvalidDataException e)
         {
-            await errors.WriteLineAsync($"gale-node: {e.Message}");
+            await errors.WriteLineAsync(Journal.Mark(Journal.Error, $"gale-node: {e.Message}"));
             return Failed;
         }
 
@@ -69,7 +70,7 @@ internal static class NodeProgram
         await using ITimer? following = host.FollowInterfaces(time);
         NodeAgent agent = new(options, identity, credentials, host, Random.Shared, time, log);
         if (systemd?.Ready($"node {name}; replicas: {string.Join(", ", options.LoadBalancers)}") is { } unheard)
-            log.Write(unheard);
+            log.Warn(unheard);
         using SystemdWatchdog? watch = systemd is null ? null : new SystemdWatchdog(systemd, agent.Progress, time, log);
         watch?.Start();
         bool isNoted = await agent.RunAsync(stop.Token);

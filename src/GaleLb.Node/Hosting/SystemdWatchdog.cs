@@ -30,13 +30,13 @@ internal sealed class SystemdWatchdog(SystemdNotifier systemd, LoopProgress prog
         TimeSpan overdue = progress.Overdue;
         bool isBehind = overdue >= Grace;
         if (isBehind && !_isBehind)
-            log.Write($"the heartbeat loop is {DurationText.Format(overdue)} late; the systemd watchdog is not notified");
+            log.Warn($"the heartbeat loop is {DurationText.Format(overdue)} late; the systemd watchdog is not notified");
         _isBehind = isBehind;
         if (isBehind)
             return;
         string? failure = systemd.Alive();
         if (failure is not null && !_isUnheard)
-            log.Write(failure);
+            log.Warn(failure);
         _isUnheard = failure is not null;
     }
 }

@@ -85,7 +85,7 @@ internal sealed partial class KeeperProcess(string node)
         }
         catch (Exception e) when (e is HostNetworkException or SocketException)
         {
-            log.Write($"open connections are no longer kept: {e.Message}");
+            log.Warn($"open connections are no longer kept: {e.Message}");
             return 1;
         }
 

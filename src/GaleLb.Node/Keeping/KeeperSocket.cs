@@ -56,7 +56,7 @@ internal static partial class KeeperSocket
         }
         catch (Exception e) when (e is SocketException or IOException or FormatException)
         {
-            log.Write($"nothing was taken over from the process that keeps open connections: {e.Message}");
+            log.Warn($"nothing was taken over from the process that keeps open connections: {e.Message}");
             return null;
         }
     }

@@ -15,15 +15,18 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--check-config --config {0}")]
     [InlineData("--config missing --config {0} --check-config --check-config")]
     [InlineData("--config {0} --detach --check-config")]
-    public async Task RunAsync_CheckConfigOfAGoodFile_IsOk(string arguments)
+    public async Task RunAsync_CheckConfigOfAGoodFile_IsOkAndNamesAMissingInterface(string arguments)
     {
         // A response file would be another meaning of "@".
         string file = Path.Combine(_directory, "@lb.toml");
-        File.Copy(Path.Combine(Repository.Root, "configs", "lb.toml"), file);
+        string sample = Repository.Read("configs/lb.toml").Replace("eth0", "lo", StringComparison.Ordinal);
+        await File.WriteAllTextAsync(file, sample.Replace("eth1", "gale-none", StringComparison.Ordinal));
 
         (int code, string output, string errors) = await RunAsync(string.Format(arguments, file));
 
-        (code, output, errors).Should().Be((0, $"{file}: ok\n", ""));
+        (code, output).Should().Be((0, $"{file}: ok\n"));
+        errors.TrimEnd().Split('\n').Should().ContainSingle()
+            .Which.Should().Match("warning: *_public = \"gale-none\": this machine has no *");
     }
 
     [Theory]

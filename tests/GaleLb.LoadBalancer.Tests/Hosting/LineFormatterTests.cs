@@ -21,4 +21,19 @@ public sealed class LineFormatterTests
             "2026-01-01T00:00:00.000Z warn: gale-lb.rest[3] asked by x\\n2026-01-01T00:00:00.000Z info: forged\\x1b[2J "
             + "System.IO.InvalidDataException: one two\n");
     }
+
+    [Theory]
+    [InlineData(LogLevel.Information, "20")]
+    [InlineData(LogLevel.Warning, "<4>20")]
+    [InlineData(LogLevel.Error, "<3>20")]
+    [InlineData(LogLevel.Critical, "<2>20")]
+    public void Write_ToTheJournal_BeginsWithThePriority(LogLevel level, string start)
+    {
+        using StringWriter output = new();
+
+        new LineFormatter(new ManualTime(), toJournal: true).Write(
+            new LogEntry<string>(level, "c", default, "text", null, (text, _) => text), scopeProvider: null, output);
+
+        output.ToString().Should().StartWith(start);
+    }
 }

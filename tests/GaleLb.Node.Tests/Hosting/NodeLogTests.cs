@@ -9,6 +9,19 @@ public sealed class NodeLogTests
     private readonly StringWriter _output = new();
 
     [Fact]
+    public void Write_ToTheJournal_MarksOnlyWarnings()
+    {
+        using StringWriter output = new();
+        NodeLog log = new(output, new ManualTime()) { ToJournal = true };
+
+        log.Write("starting");
+        log.Write("warning: this");
+        log.Warn("that");
+
+        output.ToString().Should().Match("20* starting\n<4>20* warning: this\n<4>20* that\n");
+    }
+
+    [Fact]
     public void Write_Line_BeginsWithTheTimeInUtc()
     {
         Log.Write("words");
