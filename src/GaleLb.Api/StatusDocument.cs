@@ -10,9 +10,14 @@ public sealed record StatusDocument : AnswerDocument
 
     /// <summary>What this replica waits for, such as being added to a cluster.</summary>
     public string? Waiting { get; set; }
+
+    /// <summary>Releases before 0.3.0 leave it out.</summary>
+    public HealthDocument? Health { get; set; }
+
+    /// <summary>The texts of some findings of this replica. Prefer health.</summary>
     public IReadOnlyList<string> Warnings { get; set; } = [];
 
-    /// <summary>The findings of all replicas that this one reaches.</summary>
+    /// <summary>Those findings of health that say why clients fail, or would fail, although the checks pass.</summary>
     public IReadOnlyList<FindingDocument> Findings { get; set; } = [];
 
     /// <summary>The number of further findings. Each replica reports at most 100.</summary>
@@ -81,6 +86,12 @@ public sealed record NodeCountsDocument
 
     /// <summary>Routable nodes that fail the check of one of their services.</summary>
     public int Failing { get; set; }
+
+    /// <summary>How many of the failing nodes only have another role, as the standby of a database has.</summary>
+    public int FailingByRole { get; set; }
+
+    /// <summary>How many of the nodes that are down only have another role.</summary>
+    public int DownByRole { get; set; }
 }
 
 public sealed record DataPlaneDocument

@@ -181,10 +181,9 @@ public sealed record ApplyResult(LogIndex Index, string Digest, int Operations, 
 /// <param name="Attached">All programs are attached.</param>
 /// <param name="Mode">The mode of the public interface.</param>
 /// <param name="AppliedIndex">The index of the last table applied by this process; null before the first.</param>
-/// <param name="Warnings">Messages for operators, one sentence each.</param>
 public sealed record DataPlaneStatus(
     bool Attached, XdpMode Mode, ImmutableArray<InterfaceStatus> Interfaces, LogIndex? AppliedIndex, string? TableDigest,
-    ImmutableArray<NextHopStatus> NextHops, ImmutableArray<string> Warnings)
+    ImmutableArray<NextHopStatus> NextHops, ImmutableArray<DataPlaneWarning> Warnings)
 {
     /// <summary>
     /// Why no packet reaches a node although the programs are attached, and what to do; null if there is no such reason. It is also in

@@ -42,7 +42,7 @@ public sealed class MemoryDataPlane(DataPlaneOptions options, TimeProvider time)
                     Attached: false, XdpMode.Off, interfaces, _table?.Index, _table?.Digest,
                     [.. (_table?.Nodes ?? []).Present().Select(
                         n => new NextHopStatus(n.Index, n.Name, Resolved: false, "xdp_mode is off"))],
-                    ["xdp_mode is off: this replica forwards no packets"])
+                    [new(WarningKind.Remark, "xdp_mode is off: this replica forwards no packets")])
                 {
                     IsMachineShared = _isShared,
                 };

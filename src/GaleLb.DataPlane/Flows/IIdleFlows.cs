@@ -7,7 +7,7 @@ namespace GaleLb.DataPlane.Flows;
 /// <param name="Source">The address that the node sees.</param>
 /// <param name="Slot">Its position in the flow table.</param>
 /// <param name="Version">Of that slot.</param>
-public readonly record struct IdleFlow(GaleFlowKey Key, GaleAddress Source, uint Slot, uint Version);
+public readonly record struct IdleFlow(GaleFlowKey Key, GaleAddress Source, uint Slot, uint Version, long TimeoutMs);
 
 /// <summary>Finds and ends idle TCP connections of L4. One that nobody ends is forgotten a minute after its timeout.</summary>
 public interface IIdleFlows

@@ -80,12 +80,12 @@ internal sealed class IdleFlows(
                     continue;
                 ref GaleFlowSlot slot = ref flows.At(set).Slot[index];
                 uint version = Volatile.Read(ref slot.Version);
-                bool isIdle = IsOpen(slot.State) && timeoutsMs.TryGetValue(slot.ServiceId, out long timeoutMs)
+                bool isIdle = timeoutsMs.TryGetValue(slot.ServiceId, out long timeoutMs) && IsOpen(slot.State)
                     && MonotonicClock.MsSince(slot.LastSeenMs, nowMs) > timeoutMs + GrainMs;
                 if (!isIdle || !flows.TryCopy(set, index, out GaleFlowKey key, out GaleFlow flow))
                     continue;
                 if (held?.Contains(flow.Source) ?? copied == 0)
-                    found.Add(new IdleFlow(key, flow.Source, (uint)((set * FlowEnder.SlotsInSet) + index), version));
+                    found.Add(new IdleFlow(key, flow.Source, (uint)((set * FlowEnder.SlotsInSet) + index), version, timeoutMs));
             }
         }
     }

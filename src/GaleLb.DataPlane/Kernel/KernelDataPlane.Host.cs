@@ -10,7 +10,7 @@ public sealed partial class KernelDataPlane
 
     private ArpSettings[]? _arpSettings;
     private (string Interfaces, int Count, TimeSpan At)? _removal;
-    private volatile string[] _hostWarnings = [];
+    private volatile DataPlaneWarning[] _hostWarnings = [];
 
     private ArpSettings[] Arp => _arpSettings ??=
     [
@@ -28,8 +28,7 @@ public sealed partial class KernelDataPlane
                 return;
             TimeSpan now = BootClock.Now;
             string? arp = Arp.Select(settings => settings.Check(now, _isShared)).OfType<string>().FirstOrDefault();
-            string?[] warnings = [RestorePrograms(now), arp, CheckStrayClients(now)];
-            _hostWarnings = [.. warnings.OfType<string>()];
+            _hostWarnings = [.. DataPlaneWarning.Each(WarningKind.Interface, RestorePrograms(now), arp, CheckStrayClients(now))];
             // Another process may have removed all programs with their pins (--detach).
             if (PinDirectory.Has(_pins.TcPrivateProgram))
                 PrepareMachine();

@@ -13,6 +13,7 @@ using GaleLb.DataPlane.Planning;
 using GaleLb.DataPlane.Probes;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
+using static GaleLb.DataPlane.DataPlaneWarning;
 
 namespace GaleLb.DataPlane.Kernel;
 
@@ -46,7 +47,7 @@ public sealed partial class KernelDataPlane : IDataPlane
     private readonly RoutedSources? _routedSources;
     private volatile LocalBinding _binding;
     private ImmutableArray<IPAddress> _privateSources;
-    private readonly ImmutableArray<string> _startWarnings;
+    private readonly ImmutableArray<DataPlaneWarning> _startWarnings;
 
     /// <summary>As they were at the start, in the order of the options.</summary>
     private readonly ImmutableArray<Link> _publicLinks;
@@ -70,7 +71,7 @@ public sealed partial class KernelDataPlane : IDataPlane
     {
         _options = options;
         _time = time;
-        List<string> warnings = [];
+        List<string> warnings = [], remarks = [];
 
         HostRequirements.Check();
         NetworkSnapshot whole;
@@ -178,7 +179,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         _attachments = Attachments.Attach(_programs, _choice, _publicLinks, _privateLink, network, _pins, warnings, rollback);
         if (migration?.End(rollback) is > 0 and ulong lost)
         {
-            warnings.Add(
+            remarks.Add(
                 $"{lost} connections were dropped at the start, because established_flows or half_open_flows is smaller than before");
         }
 
@@ -206,7 +207,7 @@ public sealed partial class KernelDataPlane : IDataPlane
         if (options.PublicHook == PublicHook.Xdp)
         {
             _redirectErrors = RedirectErrors.Attach(
-                maps, _publicLinks.Concat(_publicLinks.SelectMany(network.PortsOf)), _privateLink, warnings);
+                maps, _publicLinks.Concat(_publicLinks.SelectMany(network.PortsOf)), _privateLink, remarks);
         }
 
         if (_redirectErrors is not null)
@@ -221,14 +222,14 @@ public sealed partial class KernelDataPlane : IDataPlane
         _ = _handshakes.Take(); // These are from before this process.
         _pathRequests = NetlinkSocket.OpenForChanges();
         _clientRoutes = OpenClientRoutes(maps);
-        _probes = OpenProbes(warnings);
+        _probes = OpenProbes(remarks);
         rollback.OnFailure(DisposePaths);
         _ender = new FlowEnder(
             _programs.End, () => FlowTable.OpenPinned(_pins.Root, _flowSeed), () => _copier?.Sources,
             options.OnNodeFailure == RefusalPolicy.Reset ? new EndNotices(_publicLink.Name, _clientRoutes.Find, time) : null, time)
         { HeldAddresses = () => HeldAddresses };
         Idle = FollowIdleFlows(config.FlowSets);
-        _startWarnings = [.. warnings];
+        _startWarnings = [.. Each(WarningKind.InterfaceAtStart, warnings), .. Each(WarningKind.Remark, remarks)];
     }
 
     public DataPlaneStatus Status
@@ -238,11 +239,13 @@ public sealed partial class KernelDataPlane : IDataPlane
             ImmutableArray<InterfaceStatus> interfaces = ReadInterfaces();
             bool isAttached = _attachments.AreComplete;
             string? obstacle = Obstacle;
-            string?[] failures =
+            DataPlaneWarning[] failures =
             [
-                _moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure, _traceFailure,
-                _routedSources?.Failure, .. _moving?.SubnetWarnings ?? [],
-                obstacle ?? _redirectErrors?.Warning, .. LinkWarnings(interfaces), _clientRoutes.Failure, _records.Failure,
+                .. Each(WarningKind.Failure, _moving?.Failure, _routed?.Failure, _nextHops.Failure, _sweeper.Failure, _ender.Failure),
+                .. Each(WarningKind.Failure, _traceFailure, _routedSources?.Failure, _clientRoutes.Failure, _records.Failure),
+                .. Each(WarningKind.Failure, _machineWarnings),
+                .. Each(WarningKind.Interface, [.. _moving?.SubnetWarnings ?? [], .. LinkWarnings(interfaces)]),
+                .. Each(obstacle is null ? WarningKind.Interface : WarningKind.Obstacle, obstacle ?? _redirectErrors?.Warning),
             ];
             DataPlaneStatus status;
             ForwardingTable? table;
@@ -256,7 +259,7 @@ public sealed partial class KernelDataPlane : IDataPlane
                     _table?.Index,
                     _table?.Digest,
                     [],
-                    [.. _startWarnings, .. _hostWarnings, .. _machineWarnings, .. _unserved, .. failures.OfType<string>()])
+                    [.. _startWarnings, .. _hostWarnings, .. Each(WarningKind.ServiceLeftOut, _unserved), .. failures])
                 {
                     Obstacle = obstacle,
                     IsMachineShared = _isShared,
@@ -266,8 +269,11 @@ public sealed partial class KernelDataPlane : IDataPlane
 
             ImmutableArray<NextHopStatus> hops = _nextHops.Status;
             // An obstacle of the whole interface has its own warning.
-            IEnumerable<string> unreached = table is null || L2Obstacle is not null ? [] : L2Warnings.Of(table, hops);
-            return status with { NextHops = hops, Warnings = [.. status.Warnings, .. unreached, .. LoopbackWarnings(table)] };
+            IEnumerable<DataPlaneWarning> unreached = table is null || L2Obstacle is not null ? [] : L2Warnings.Of(table, hops);
+            if (table is not null)
+                unreached = unreached.Concat(Each(WarningKind.AllBeyondL2, ServicesWithoutL2(table)));
+            IEnumerable<DataPlaneWarning> local = Each(WarningKind.ServiceLeftOut, LoopbackWarnings(table));
+            return status with { NextHops = hops, Warnings = [.. status.Warnings, .. unreached, .. local] };
         }
     }
 

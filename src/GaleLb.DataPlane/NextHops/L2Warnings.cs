@@ -10,7 +10,7 @@ internal static class L2Warnings
     private const int ShownMax = 3;
 
     /// <summary>Returns one warning for each such service.</summary>
-    public static IEnumerable<string> Of(ForwardingTable table, ImmutableArray<NextHopStatus> hops)
+    public static IEnumerable<DataPlaneWarning> Of(ForwardingTable table, ImmutableArray<NextHopStatus> hops)
     {
         ServiceRow[] services =
             [.. table.Services.Where(s => s is { Forwarding: ForwardingMode.L2, Ring: not null }).DistinctBy(s => s.Name)];
@@ -26,7 +26,9 @@ internal static class L2Warnings
             string named = string.Join("; ", nodes.Take(ShownMax).Select(hop => $"{hop.Name}, because {hop.L2Obstacle}"));
             string more = nodes.Length > ShownMax ? $"; and {nodes.Length - ShownMax} more" : "";
             string effect = nodes.Length == members.Count ? "The service has no other node" : "The other nodes get their clients";
-            yield return $"service {service.Name}: forwarding \"l2\" cannot reach node {named}{more}. {effect}";
+            yield return new(
+                nodes.Length == members.Count ? WarningKind.AllBeyondL2 : WarningKind.SomeBeyondL2,
+                $"service {service.Name}: forwarding \"l2\" cannot reach node {named}{more}. {effect}", service.Name);
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
@@ -72,14 +73,14 @@ internal sealed class MachineAddresses(
         address => $"{address.ToAddress()} is {users.FindMachine(address)}, " + (state.Pools.Assigned.GetValueOrDefault(address) is { } held
             ? $"but {held.Key} of group '{held.Group}' had it before and keeps it" : "so it is never assigned")));
 
-    /// <summary>Returns a warning for each such pool, and one for the services at addresses of machines.</summary>
-    public IEnumerable<string> Warnings(ClusterState state)
+    /// <summary>Returns a finding for each such pool, and one for the services at addresses of machines.</summary>
+    public IEnumerable<Finding> Findings(ClusterState state)
     {
         AddressUsers users = UsersIn(state);
         foreach (AddressPool pool in state.Pools.Defined)
         {
             if (WarningOf(state, users, pool) is { } warning)
-                yield return $"pool '{pool.Name}': {warning}";
+                yield return new(FindingCode.PoolHasMachine, $"pool '{pool.Name}': {warning}") { Subject = pool.Name };
         }
 
         // Without failover, a service can be meant for the address of one replica, which can have a node too.
@@ -89,7 +90,7 @@ internal sealed class MachineAddresses(
             .Where(address => others.FindMachine(address) is not null && !meant.Contains(IpKey.Of(address)))
             .Select(address => $"service '{service.Name}' is at {address}, which is {others.FindMachine(address)}"));
         if (Summary(clashes) is { } text)
-            yield return text;
+            yield return new(FindingCode.AddressOfMachine, text);
     }
 
     private static string? Summary(IEnumerable<string> findings)

@@ -31,5 +31,5 @@ internal static class NetworkWarnings
         }
     }
 
-    private static string List(IEnumerable<IPAddress> addresses) => AddressWarnings.List([.. addresses.Select(a => a.ToString())]);
+    private static string List(IEnumerable<IPAddress> addresses) => AddressFindings.List(addresses.Select(a => a.ToString()));
 }

@@ -5,6 +5,7 @@ using GaleLb.Configuration.Writing;
 using GaleLb.Consensus;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -38,13 +39,13 @@ internal sealed class FileReloader(
 
     private readonly FileOnDisk _file = new(path, running.Started);
     private readonly SemaphoreSlim _turn = new(1);
-    private volatile string[] _warnings = [];
+    private volatile Finding[] _findings = [];
     private string? _failure;
 
     /// <summary>The state of the last comparison; null to compare again.</summary>
     private ClusterState? _compared;
 
-    public IReadOnlyList<string> Warnings => _warnings;
+    public IReadOnlyList<Finding> Findings => _findings;
 
     /// <summary>The last valid content of the file.</summary>
     public LoadBalancerOptions OnDisk => _file.Options;
@@ -74,7 +75,9 @@ internal sealed class FileReloader(
             if (_failure is not null)
                 Log.LogError("Reload of {File} failed: {Reason}", path, _failure);
             await CompareAsync(stop);
-            return _failure is null ? new(true, [.. lines, .. _warnings]) : new(false, [$"the reload of {path} failed: {_failure}"]);
+            return _failure is null
+                ? new(true, [.. lines, .. _findings.Select(finding => finding.Message)])
+                : new(false, [$"the reload of {path} failed: {_failure}"]);
         }
         finally
         {
@@ -212,13 +215,18 @@ internal sealed class FileReloader(
     private async Task CompareAsync(CancellationToken stop)
     {
         ClusterState state = _compared = machine.State;
-        List<string> warnings = [];
+        List<Finding> found = [];
         if (_file.Errors.Count > 0)
-            warnings.Add($"the configuration file has errors, so a reload or a restart fails: {_file.Errors[0]}");
+        {
+            string message = $"the configuration file has errors, so a reload or a restart fails: {_file.Errors[0]}";
+            found.Add(new(FindingCode.FileInvalid, message));
+        }
         else if (_failure is not null)
-            warnings.Add($"the last reload of {path} failed: {_failure}");
+        {
+            found.Add(new(FindingCode.FileInvalid, $"the last reload of {path} failed: {_failure}"));
+        }
         if (OwnSections.Differences(running.Started, _file.Options) is { IsEmpty: false } own)
-            warnings.Add($"{path} has changes that need a restart (systemctl restart gale-lb): {List(own)}");
+            found.Add(new(FindingCode.FileNotApplied, $"{path} has changes that need a restart (systemctl restart gale-lb): {List(own)}"));
         // The log may still be on its way to this replica.
         if (!replica.Status.LeaderContact)
             _compared = null;
@@ -228,12 +236,10 @@ internal sealed class FileReloader(
             if (file.IsTaken)
                 running.Adopt(_file.Settings);
             if (file.IsTaken || !await AcknowledgeAsync(file, state, stop))
-                warnings.AddRange(FindDifferences(file, state));
+                found.AddRange(FindDifferences(file, state));
         }
 
-        foreach (string warning in warnings.Except(_warnings, StringComparer.Ordinal))
-            Log.LogWarning("{Warning}", warning);
-        _warnings = [.. warnings];
+        _findings = [.. found.Select(finding => finding with { Subject = path })];
     }
 
     /// <summary>Returns whether the log now has the file as this replica's.</summary>
@@ -253,7 +259,7 @@ internal sealed class FileReloader(
             && (await SubmitAsync(command, state, stop)).Answer is { IsOk: true };
     }
 
-    private IEnumerable<string> FindDifferences(FileComparison file, ClusterState state)
+    private IEnumerable<Finding> FindDifferences(FileComparison file, ClusterState state)
     {
         if (state.Staged is { } staged && ListedSettings.Of(staged.Settings).Digest == ListedSettings.Of(_file.Settings).Digest)
             yield break;
@@ -262,18 +268,20 @@ internal sealed class FileReloader(
         bool canApply = state.StateVersion >= StateVersions.AppliedFiles;
         if (keys[true].Any())
         {
-            yield return $"{path} has changes that are not in effect: {List(keys[true])}. To apply them: "
-                + (canApply ? "systemctl reload gale-lb" : $"galectl config stage {path}");
+            yield return new(
+                FindingCode.FileNotApplied, $"{path} has changes that are not in effect: {List(keys[true])}. To apply them: "
+                + (canApply ? "systemctl reload gale-lb" : $"galectl config stage {path}"));
         }
 
         if (keys[false].Any())
         {
-            yield return $"the cluster has changed since it read {path}, and differs from it in {List(keys[false])}. To update the file: "
+            yield return new(
+                FindingCode.FileOutdated,
+                $"the cluster has changed since it read {path}, and differs from it in {List(keys[false])}. To update the file: "
                 + "copy the one that you applied, or save the output of galectl config export"
-                + (canApply ? $". To undo the changes: galectl apply {path}" : "");
+                + (canApply ? $". To undo the changes: galectl apply {path}" : ""));
         }
     }
 
-    private static string List(IEnumerable<string> keys) =>
-        string.Join(", ", keys.Take(KeysShownMax)) + (keys.Count() - KeysShownMax is > 0 and var more ? $" and {more} more" : "");
+    private static string List(IEnumerable<string> keys) => Finding.Some(keys, KeysShownMax);
 }

@@ -2,6 +2,7 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Nodes;
@@ -23,12 +24,12 @@ internal sealed class MachineSharing(
     private static readonly TimeSpan DifferenceGrace = TimeSpan.FromSeconds(10);
 
     private volatile bool _isOn = !identity.IsWitness && (hasKey || dataPlane.Status.IsMachineShared);
-    private volatile string[] _warnings = [];
-    private long? _differsSince;
 
     public bool IsOn => _isOn;
 
-    public IEnumerable<string> Warnings => _warnings;
+    public IEnumerable<Finding> Findings => Finding.Each(FindingCode.SettingsDiffer, FindDifference())
+        .Select(finding => finding with { Subject = "shared_machines", After = DifferenceGrace })
+        .Concat(Finding.Each(FindingCode.LocalNodeConflict, FindMissingKey(machine.State)));
 
     public IEnumerable<BalancerMachine> Balancers => identity.IsWitness ? Others : Others.Prepend(Own);
 
@@ -62,10 +63,6 @@ internal sealed class MachineSharing(
         // An introduction can change the decision without a change of the state.
         if (tables.View.InKernel && (FindReason(machine.State) is not null) != _isOn)
             tables.Wake();
-        string[] warnings = [.. new[] { FindDifference(), FindMissingKey(machine.State) }.OfType<string>()];
-        foreach (string warning in warnings.Except(_warnings))
-            Log.LogWarning("{Warning}", warning);
-        _warnings = warnings;
         return ValueTask.CompletedTask;
     }
 
@@ -112,8 +109,7 @@ internal sealed class MachineSharing(
     {
         ILookup<bool, string> byWay =
             Balancers.Where(balancer => balancer is { IsKnown: true, IsEmpty: false }).ToLookup(b => b.IsShared, b => b.Address.ToString());
-        _differsSince = byWay.Count > 1 ? _differsSince ?? Time.GetTimestamp() : null;
-        return _differsSince is { } since && Time.GetElapsedTime(since) >= DifferenceGrace
+        return byWay.Count > 1
             ? $"shared machines are on at {string.Join(", ", byWay[true])} and off at {string.Join(", ", byWay[false])}; expected the "
             + $"same release everywhere, and {Key} on all balancers or on none"
             : null;

@@ -1,6 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
@@ -26,7 +27,8 @@ internal sealed class PendingChanges(
     /// <summary>How long other changes wait for their first results, so that their answers can have them.</summary>
     public TimeSpan UsualTimeout { get; init; }
 
-    public IEnumerable<string> Warnings => machine.State.Services.Values.Where(service => service.HasFailedChange).Select(Describe);
+    public IEnumerable<Finding> Findings => machine.State.Services.Values.Where(service => service.HasFailedChange)
+        .Select(service => new Finding(FindingCode.ChangePending, Describe(service)) { Service = service.Name });
 
     /// <summary>Returns the services of a request that could still keep their former check, as they were after its entry.</summary>
     /// <param name="command">Null for a file.</param>

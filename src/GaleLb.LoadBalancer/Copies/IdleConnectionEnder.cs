@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using GaleLb.DataPlane.Flows;
 using GaleLb.DataPlane.Layout;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
 using GaleLb.Rpc.V1;
@@ -31,6 +32,12 @@ internal sealed class IdleConnectionEnder(
 
     /// <summary>When each present or former member with copies was last known to run, or else when it was first noticed.</summary>
     private readonly Dictionary<MemberId, long> _ranAt = [];
+
+    private volatile Pause? _pause;
+
+    /// <summary>Says why a connection was kept in the last minute, after which it is forgotten. Thread-safe.</summary>
+    public IEnumerable<Finding> Findings =>
+        _pause is { } pause && Time.GetElapsedTime(pause.At).TotalMinutes < 1 ? [new(FindingCode.IdleResetsPaused, pause.Message)] : [];
 
     /// <summary>
     /// Whether addresses move by ARP. The holder of a source address then sees both directions, and its times are copied, so they outlast
@@ -106,6 +113,13 @@ internal sealed class IdleConnectionEnder(
         uint knownMs = silent.Select(WithdrawnMs).Concat(answers.Select(answer => answer.KnownMs)).Append(flows.KnownMs).Min();
         if (UsesArp && knownMs > RepeatedWithinMs)
             knownMs = uint.MaxValue;
+        if (idle.Any(flow => knownMs <= flow.TimeoutMs))
+        {
+            string cause = answers.Length < others.Count
+                ? "does not answer. Repair, upgrade or remove it"
+                : "has booted or left lately. This ends by itself";
+            _pause = new(Time.GetTimestamp(), $"Idle connections get no reset, because a replica that may have seen packets {cause}.");
+        }
         for (int i = 0; i < idle.Count; i++)
         {
             uint idleMs = uint.MaxValue;
@@ -138,4 +152,6 @@ internal sealed class IdleConnectionEnder(
         }
         return null;
     }
+
+    private sealed record Pause(long At, string Message);
 }

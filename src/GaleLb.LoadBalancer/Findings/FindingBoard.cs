@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -17,15 +19,22 @@ internal sealed class FindingBoard(
     ILogger<FindingBoard> log)
     : PeriodicWork(TimeSpan.FromSeconds(1), time, log)
 {
+    private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(15);
+
     private readonly List<Func<IEnumerable<Finding>>> _sources = [];
-    private readonly HashSet<FindingKey> _logged = [];
+    private readonly LastingFindings _lasting = new(time);
+    private readonly FindingLog _changes = new(time, log);
     private volatile FindingsView _view = FindingsView.Empty;
     private volatile FindingReport? _report;
+    private long _viewAt = time.GetTimestamp();
 
     /// <summary>Returns what this replica knows about its paths to nodes. Set before the start.</summary>
     public Func<ImmutableArray<PathVerdict>> Verdicts { get; set; } = static () => [];
 
-    public FindingsView View => _view;
+    /// <inheritdoc cref="ReplicaFindings.Served"/>
+    public Func<IReadOnlySet<IPAddress>?> Served { get; init; } = static () => null;
+
+    public FindingsView View => Time.GetElapsedTime(Volatile.Read(ref _viewAt)) < StaleAfter ? _view : _view with { IsStale = true };
 
     /// <summary>What this replica sends to the others; null before the first round.</summary>
     public FindingReport? Report => _report;
@@ -42,34 +51,65 @@ internal sealed class FindingBoard(
             .. members.Where(peer => peer is { Refusal: null, Introduction: not null } && network.IsReachable(peer))
                 .Select(peer => FindingCodec.Read(peer!.Introduction!)),
         ];
-        PathVerdict[] verdicts = Ask<PathVerdict>(() => Verdicts(), stop);
+        PathVerdict[] verdicts = Ask<PathVerdict>(() => Verdicts(), stop) ?? [];
         HashSet<PathVerdict> refuted = [.. others.SelectMany(o => o.Verdicts).Concat(verdicts).Where(v => v.State == PathState.Refuted)];
-        Finding[] all = [.. _sources.SelectMany(source => Ask(source, stop)).Where(IsVisible).Select(FindingCodec.Fit).DistinctBy(KeyOf)];
-        ImmutableArray<Finding> shown = SelectFairly(all);
-        ReplicaFindings own = new(address, forwards, shown, all.Length - shown.Length, SelectDecisive(verdicts));
+        (ClusterState state, bool leads) = (machine.State, replica.IsLeading);
+        IReadOnlySet<IPAddress>? served = Served();
+        ClientImpact impact = new(state, replica.Self, forwards, served);
+        bool followsReport = !leads && others.Any(other => other.Leads);
+        // Followers time the leader's findings too, so that an election interrupts none.
+        Finding[] all =
+        [
+            .. _lasting.Of(_sources.SelectMany(source => Ask(source, stop) ?? [new(FindingCode.FindingsIncomplete, "A source failed")]))
+                .Where(finding => IsVisible(finding) && !(followsReport && IsOfLeader(finding)))
+                .Select(impact.Weigh).Select(WithRemedy).Select(FindingCodec.Fit)
+                .DistinctBy(finding => (KeyOf(finding), finding.IsBeyondChecks ? "" : finding.Message)),
+        ];
+        ILookup<bool, Finding> isBeyond = all.ToLookup(finding => finding.IsBeyondChecks);
+        ReplicaFindings own = new(address, forwards, [.. isBeyond.SelectMany(SelectFairly)], Excess(true), SelectDecisive(verdicts))
+        {
+            OthersOmitted = Excess(false),
+            Leads = leads,
+            Served = served,
+        };
 
-        // All replicas use the same order, so that they show the same message for a finding of the cluster.
+        // All replicas use the same order, so that they show the same messages for a finding of the cluster.
         ImmutableArray<ReplicaFindings> reports = [.. others.Append(own).OrderBy(report => report.Replica, StringComparer.Ordinal)];
         IEnumerable<VisibleFinding> visible = reports
-            .SelectMany(report => report.Findings.Where(IsVisible).Select(finding => VisibleFinding.Of(finding, report.Replica)))
-            .DistinctBy(finding => finding.Key).OrderBy(finding => finding.Key.ToString(), StringComparer.Ordinal);
+            .SelectMany(report => report.Findings.Where(IsVisible).Select(f => VisibleFinding.Of(f, report.Replica)).GroupBy(f => f.Key))
+            .DistinctBy(same => same.Key).SelectMany(same => same)
+            .OrderByDescending(finding => finding.Severity).ThenBy(finding => finding.Key.ToString(), StringComparer.Ordinal);
         int forwarding = members.Count(peer => FindingCodec.Forwards(peer?.Introduction)) + (forwards ? 1 : 0);
-        _report = FindingCodec.Write(own);
-        _view = new FindingsView([.. visible], reports, forwarding);
-        LogChanges(shown, all);
+        _report = FindingCodec.Write(leads ? own : own with { Findings = own.Findings.RemoveAll(IsOfLeader) });
+        _view = new FindingsView([.. visible], reports, forwarding)
+        {
+            HasLeader = replica.Status.LeaderContact,
+            HasNodes = state.Services.Values.Any(service => service.Input.Nodes > 0),
+        };
+        Volatile.Write(ref _viewAt, Time.GetTimestamp());
+        _changes.Write(_view.Visible.Where(f => f.Key.Replica.Length == 0 || f.Key.Replica == address), all.Select(KeyOf));
         return ValueTask.CompletedTask;
+
+        int Excess(bool beyondChecks) => Math.Max(0, isBeyond[beyondChecks].Count() - FindingCodec.FindingsMax);
 
         bool IsVisible(Finding f) => !f.IsOfProbe || !refuted.Contains(new PathVerdict(f.Service, f.Node, PathState.Refuted));
     }
 
-    /// <summary>The codes take turns, and so do the services of a code. The result does not depend on the order of the sources.</summary>
-    private static ImmutableArray<Finding> SelectFairly(Finding[] all)
+    private static bool IsOfLeader(Finding finding) => finding.Kind.Scope == FindingScope.Leader;
+
+    private static Finding WithRemedy(Finding finding) =>
+        finding.Kind.Remedy is [_, ..] remedy ? finding with { Message = $"{finding.Message.TrimEnd('.')}. {remedy}." } : finding;
+
+    /// <summary>
+    /// Prefers the worst. Their codes take turns, and so do the services of a code. The result does not depend on the order of the sources.
+    /// </summary>
+    private static IEnumerable<Finding> SelectFairly(IEnumerable<Finding> all)
     {
-        if (all.Length <= FindingCodec.FindingsMax)
-            return [.. all];
         IEnumerable<Finding> sorted = all.OrderBy(f => f.Code, StringComparer.Ordinal).ThenBy(f => f.Service, StringComparer.Ordinal)
             .ThenBy(f => f.Node, StringComparer.Ordinal).ThenBy(f => f.Subject, StringComparer.Ordinal);
-        return [.. InTurns(sorted.GroupBy(f => f.Code).Select(code => InTurns(code.GroupBy(f => f.Service))))];
+        return sorted.GroupBy(f => f.Severity).OrderByDescending(same => same.Key)
+            .SelectMany(same => InTurns(same.GroupBy(f => f.Code).Select(code => InTurns(code.GroupBy(f => f.Service)))))
+            .Take(FindingCodec.FindingsMax);
 
         static IEnumerable<Finding> InTurns(IEnumerable<IEnumerable<Finding>> groups) =>
             groups.SelectMany(group => group.Index()).OrderBy(one => one.Index).Take(FindingCodec.FindingsMax).Select(one => one.Item);
@@ -94,8 +134,8 @@ internal sealed class FindingBoard(
         }
     }
 
-    /// <summary>A source that fails must not freeze the findings of the others.</summary>
-    private T[] Ask<T>(Func<IEnumerable<T>> source, CancellationToken stop)
+    /// <summary>Returns null if the source fails. That must not freeze the findings of the others.</summary>
+    private T[]? Ask<T>(Func<IEnumerable<T>> source, CancellationToken stop)
     {
         try
         {
@@ -104,22 +144,7 @@ internal sealed class FindingBoard(
         catch (Exception error) when (!stop.IsCancellationRequested)
         {
             Log.LogError(error, "A source of findings failed; retrying");
-            return [];
-        }
-    }
-
-    private void LogChanges(ImmutableArray<Finding> shown, Finding[] all)
-    {
-        foreach (FindingKey ended in _logged.Except(all.Select(KeyOf)).ToArray())
-        {
-            _logged.Remove(ended);
-            Log.LogInformation("No longer found: {Finding}", ended);
-        }
-        foreach (Finding finding in shown)
-        {
-            FindingKey key = KeyOf(finding);
-            if (_logged.Add(key))
-                Log.LogWarning("Finding {Finding}: {Message}", key, finding.Message);
+            return null;
         }
     }
 

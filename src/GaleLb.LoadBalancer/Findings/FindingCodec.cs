@@ -1,6 +1,9 @@
+using System.Net;
 using System.Text;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
+using Google.Protobuf;
 
 namespace GaleLb.LoadBalancer.Findings;
 
@@ -14,28 +17,27 @@ internal static class FindingCodec
     {
         ForwardsNothing = !report.Forwards,
         Omitted = report.Omitted,
-        Findings =
-        {
-            report.Findings.Select(f => new ReportedFinding
-            {
-                Code = f.Code,
-                Service = f.Service,
-                Node = f.Node,
-                Subject = f.Subject,
-                Message = f.Message,
-                OfCluster = f.IsOfCluster,
-                OfProbe = f.IsOfProbe,
-            }),
-        },
+        OthersOmitted = report.OthersOmitted,
+        Leads = report.Leads,
+        Served = report.Served is { } served ? new() { Addresses = { served.Select(Write) } } : null,
+        Findings = { report.Findings.Where(f => f.IsBeyondChecks).Select(Write) },
+        Others = { report.Findings.Where(f => !f.IsBeyondChecks).Select(Write) },
         Verdicts = { report.Verdicts.Select(v => new ReportedVerdict { Service = v.Service, Node = v.Node, State = (uint)v.State }) },
     };
 
     public static ReplicaFindings Read(Introduction introduction)
     {
         FindingReport report = introduction.Fitness?.Findings ?? new FindingReport();
+        IEnumerable<Finding> findings = report.Findings.Take(FindingsMax).Select(f => Read(f, isBeyondChecks: true))
+            .Concat(report.Others.Take(FindingsMax).Select(f => Read(f, isBeyondChecks: false)));
         return new ReplicaFindings(
-            introduction.Address, Forwards(introduction), [.. report.Findings.Take(FindingsMax).Select(Read)], report.Omitted,
-            [.. report.Verdicts.Take(VerdictsMax).Select(v => new PathVerdict(v.Service, v.Node, (PathState)v.State))]);
+            introduction.Address, Forwards(introduction), [.. findings], report.Omitted,
+            [.. report.Verdicts.Take(VerdictsMax).Select(v => new PathVerdict(v.Service, v.Node, (PathState)v.State))])
+        {
+            OthersOmitted = report.OthersOmitted,
+            Leads = report.Leads,
+            Served = report.Served?.Addresses.Where(bytes => bytes.Length is 4 or 16).Select(b => new IPAddress(b.Span)).ToHashSet(),
+        };
     }
 
     /// <summary>A member forwards packets unless it has said otherwise.</summary>
@@ -52,8 +54,24 @@ internal static class FindingCodec
         Message = Fit(finding.Message),
     };
 
-    private static Finding Read(ReportedFinding f) => Fit(new Finding(f.Code, f.Message)
+    private static ByteString Write(IPAddress address) => ByteString.CopyFrom(address.GetAddressBytes());
+
+    private static ReportedFinding Write(Finding f) => new()
     {
+        Code = f.Code,
+        Severity = (uint)f.Severity,
+        Service = f.Service,
+        Node = f.Node,
+        Subject = f.Subject,
+        Message = f.Message,
+        OfCluster = f.IsOfCluster,
+        OfProbe = f.IsOfProbe,
+    };
+
+    private static Finding Read(ReportedFinding f, bool isBeyondChecks) => Fit(new Finding(f.Code, f.Message)
+    {
+        Severity = Enum.IsDefined((Severity)f.Severity) ? (Severity)f.Severity : FindingCode.KindOf(f.Code).Severity,
+        IsBeyondChecks = isBeyondChecks,
         Service = f.Service,
         Node = f.Node,
         Subject = f.Subject,

@@ -1,3 +1,4 @@
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Commands;
 using GaleLb.State.Events;
@@ -49,18 +50,20 @@ internal sealed class FindingEvents
     public List<RecordFinding> Decide(FindingsView view, LogTime now)
     {
         List<RecordFinding> commands = [];
-        HashSet<FindingKey> visible = [.. view.Visible.Select(finding => finding.Key)];
+        // These events say that clients fail, or would fail although the checks pass.
+        VisibleFinding[] recorded = [.. view.Visible.Where(f => f.IsBeyondChecks || f.Severity == Severity.Outage).DistinctBy(f => f.Key)];
+        HashSet<FindingKey> visible = [.. recorded.Select(finding => finding.Key)];
         foreach ((FindingKey key, LogTime? missing) in _open)
         {
             bool mayBeOmitted =
-                view.Reports.Any(report => report.Omitted > 0 && (key.Replica.Length == 0 || key.Replica == report.Replica));
+                view.Reports.Any(report => MayOmit(report) && (key.Replica.Length == 0 || key.Replica == report.Replica));
             _open[key] = visible.Contains(key) || mayBeOmitted ? null : missing ?? now;
             if (_open[key] is { } since && now.Since(since) >= EndAfterMs)
                 commands.Add(new RecordFinding(key, IsRaised: false, ""));
         }
 
         List<(FindingKey Key, LogTime At)> today = _raised.FindAll(raised => now.Since(raised.At) < DayMs);
-        foreach ((FindingKey key, string message) in view.Visible.Where(finding => !_open.ContainsKey(finding.Key)))
+        foreach ((FindingKey key, string message, _, _) in recorded.Where(finding => !_open.ContainsKey(finding.Key)))
         {
             bool isAllowed = today.Count < RaisedPerDayMax
                 && today.Count(raised => IsOfCodeAndHour(raised.Key, raised.At)) < RaisedPerCodeAndHourMax
@@ -74,4 +77,7 @@ internal sealed class FindingEvents
         }
         return commands;
     }
+
+    private static bool MayOmit(ReplicaFindings report) => report.Omitted > 0
+        || (report.OthersOmitted > 0 && report.Findings.All(finding => finding.IsBeyondChecks || finding.Severity == Severity.Outage));
 }

@@ -1,30 +1,80 @@
 using System.Collections.Immutable;
+using System.Net;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Events;
 
 namespace GaleLb.LoadBalancer.Findings;
 
 /// <summary>The findings and verdicts of one replica.</summary>
 /// <param name="Replica">Its address.</param>
-/// <param name="Omitted">The number of its findings that did not fit.</param>
+/// <param name="Omitted">The number of its findings beyond the checks that did not fit.</param>
 internal sealed record ReplicaFindings(
-    string Replica, bool Forwards, ImmutableArray<Finding> Findings, int Omitted, ImmutableArray<PathVerdict> Verdicts);
+    string Replica, bool Forwards, ImmutableArray<Finding> Findings, int Omitted, ImmutableArray<PathVerdict> Verdicts)
+{
+    public int OthersOmitted { get; init; }
 
-internal sealed record VisibleFinding(FindingKey Key, string Message)
+    /// <summary>Whether it has the findings of <see cref="FindingScope.Leader"/>.</summary>
+    public bool Leads { get; init; }
+
+    /// <summary>The addresses that it holds or announces; null if it has no failover, or does not say.</summary>
+    public IReadOnlySet<IPAddress>? Served { get; init; }
+}
+
+internal sealed record VisibleFinding(FindingKey Key, string Message, Severity Severity, bool IsBeyondChecks)
 {
     public static VisibleFinding Of(Finding finding, string replica) => new(
-        new FindingKey(finding.Code, finding.Service, finding.Node, finding.Subject, finding.IsOfCluster ? "" : replica), finding.Message);
+        new FindingKey(finding.Code, finding.Service, finding.Node, finding.Subject, finding.IsOfCluster ? "" : replica), finding.Message,
+        finding.Severity, finding.IsBeyondChecks);
 }
 
 /// <summary>What this replica and the members that it reaches report, at one moment.</summary>
+/// <param name="Visible">The worst come first.</param>
 /// <param name="ForwardingMembers">The number of members that forward packets, also of those that cannot be reached.</param>
 internal sealed record FindingsView(ImmutableArray<VisibleFinding> Visible, ImmutableArray<ReplicaFindings> Reports, int ForwardingMembers)
 {
     public static FindingsView Empty { get; } = new([], [], 0);
 
+    /// <summary>Whether the board has had no round for a long time.</summary>
+    public bool IsStale { get; init; }
+
+    public bool HasLeader { get; init; }
+
+    /// <summary>Whether any service has a node that takes connections.</summary>
+    public bool HasNodes { get; init; }
+
+    /// <inheritdoc cref="Finding.IsBeyondChecks"/>
+    public IEnumerable<VisibleFinding> BeyondChecks =>
+        Visible.Where(finding => finding.IsBeyondChecks).OrderBy(finding => finding.Key.ToString(), StringComparer.Ordinal);
+
     public int Omitted => Reports.Sum(report => report.Omitted);
 
+    public Severity Worst => Visible.IsEmpty ? Severity.Note : Visible[0].Severity;
+
+    /// <summary>One line that says whether clients are served.</summary>
+    public string Summary => Worst switch
+    {
+        Severity.Outage when !HasLeader => $"clients fail, as far as this replica can tell without a leader: {WorstCodes}",
+        Severity.Outage => $"clients fail: {WorstCodes}",
+        Severity.Risk => $"{Service}; risks: {WorstCodes}",
+        _ => Service,
+    };
+
     /// <summary>One line for scripts and releases of galectl that read only the warnings of the status.</summary>
-    public IEnumerable<string> Warnings => Visible.IsEmpty
-        ? []
-        : [$"clients fail or would fail; see the findings: {string.Join(", ", Visible.Select(finding => finding.Key.Code).Distinct())}"];
+    public IEnumerable<string> Warnings => BeyondChecks.Any()
+        ? [$"clients fail or would fail; see the findings: {string.Join(", ", Codes(BeyondChecks))}"]
+        : [];
+
+    private string WorstCodes => Finding.Some(Codes(Visible.Where(finding => finding.Severity == Worst)));
+
+    private string Service => this switch
+    {
+        { IsStale: true } => "this replica is too far behind to tell whether clients are served",
+        { HasLeader: false } => "this replica has no leader, so it cannot tell whether clients are served",
+        { ForwardingMembers: 0 } => "no replica forwards packets",
+        { HasNodes: false } => "no service has a node for clients",
+        _ => "clients are served",
+    };
+
+    private static IEnumerable<string> Codes(IEnumerable<VisibleFinding> findings) =>
+        findings.Select(finding => finding.Key.Code).Distinct().Order(StringComparer.Ordinal);
 }

@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Health;
 
 namespace GaleLb.LoadBalancer.Findings;

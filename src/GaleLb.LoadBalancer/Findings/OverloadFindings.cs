@@ -1,17 +1,14 @@
-using GaleLb.LoadBalancer.Findings.Configuration;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 
 namespace GaleLb.LoadBalancer.Findings;
 
-/// <summary>Names the kinds of work with which this replica stays behind. Not thread-safe.</summary>
-internal sealed class OverloadFindings(IReadOnlyList<WorkThread> threads, TimeProvider time)
+/// <summary>Names the kinds of work with which this replica stays behind.</summary>
+internal sealed class OverloadFindings(IReadOnlyList<WorkThread> threads)
 {
     private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>A start or a large change delays work for a shorter time.</summary>
-    private readonly LastingFindings _lasting = new(TimeSpan.FromSeconds(10), time);
-
-    public IEnumerable<Finding> Read() => _lasting.Of(threads.Where(thread => thread.Delay.Longest >= DelayMax).Select(Describe));
+    public IEnumerable<Finding> Read() => threads.Where(thread => thread.Delay.Longest >= DelayMax).Select(Describe);
 
     private static Finding Describe(WorkThread thread) =>
         new(FindingCode.Overloaded, $"this work is more than a second behind; {RemedyFor(thread.Name)}give the replica more processor time")

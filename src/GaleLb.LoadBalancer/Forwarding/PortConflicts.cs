@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
@@ -12,7 +13,6 @@ namespace GaleLb.LoadBalancer.Forwarding;
 /// </summary>
 internal sealed class PortConflicts
 {
-    private const int NamesMax = 3;
     private const int WarningsMax = 10;
 
     private readonly ClusterState _state;
@@ -79,7 +79,7 @@ internal sealed class PortConflicts
         string[] services = [.. _set.Where(s => IsConflict(node, s)).Select(s => $"{s.Name} (target_port {s.TargetPort})")];
         if (services.Length == 0)
             return null;
-        return $"service_port {node.Port} {(IsInForce ? "does not" : "will not")} count for {Join(services)}{Condition}";
+        return $"service_port {node.Port} {(IsInForce ? "does not" : "will not")} count for {Finding.Some(services)}{Condition}";
     }
 
     /// <summary>Whether set target ports take precedence. For that, all replicas must run a release that supports them.</summary>
@@ -93,8 +93,5 @@ internal sealed class PortConflicts
 
     private string Words(ServiceDefinition service) =>
         $"target_port {service.TargetPort} {(IsInForce ? "wins" : "will win")} over the service_port of "
-        + $"{Join([.. _nodes[service.Name].Select(n => $"{n.Name} ({n.Port})")])}{Condition}";
-
-    public static string Join(string[] names) =>
-        names.Length <= NamesMax ? string.Join(", ", names) : $"{string.Join(", ", names[..NamesMax])} and {names.Length - NamesMax} more";
+        + $"{Finding.Some([.. _nodes[service.Name].Select(n => $"{n.Name} ({n.Port})")])}{Condition}";
 }

@@ -2,6 +2,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane.Copies;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
@@ -28,7 +29,6 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly AddressAnnouncer? _announcer;
     private readonly ReachProbe? _reach;
     private readonly FitnessMonitor _fitness;
-    private readonly AddressWarnings _warnings;
     private readonly WithdrawalLeader _withdrawals;
     private FlowSender? _sender;
     private volatile Readout? _ready;
@@ -56,11 +56,6 @@ internal sealed class AddressModule : IAsyncDisposable
             ReadNetworks = plane.DataPlane.ReadPublicNetworks,
         };
         cluster.PeerHandshake.Fitness = () => FitnessCodec.Write(Fitness.Own);
-        _warnings = new AddressWarnings(
-            () => Fitness, () => plane.DataPlane.AddressConflicts, time, logging.CreateLogger<AddressWarnings>())
-        {
-            ReadState = () => cluster.Machine.State,
-        };
         Leader = new AddressLeader(
             cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<AddressLeader>(), () => Fitness);
         // The replica that leads need not be one that announces addresses.
@@ -128,7 +123,6 @@ internal sealed class AddressModule : IAsyncDisposable
             Heartbeats = Heartbeats,
             Fitness = () => Fitness,
         };
-        _warnings.Configured = plane.Options.FailoverTime;
         Heartbeats.Renewed = _holder.RunNow;
         _holder.FollowState();
     }
@@ -145,11 +139,12 @@ internal sealed class AddressModule : IAsyncDisposable
 
     public FitnessView Fitness => _fitness.View;
 
-    public IEnumerable<string> Warnings => _warnings.Read();
+    public IEnumerable<Finding> Findings => AddressFindings.Find(
+        Fitness, _cluster.Machine.State, _plane.DataPlane.AddressConflicts, _holder is null ? null : _plane.Options.FailoverTime);
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
-        new PeriodicWork?[] { _reach, _fitness, _warnings, _withdrawals, _sender, _holder, _announcer, Idle }.OfType<PeriodicWork>();
+        new PeriodicWork?[] { _reach, _fitness, _withdrawals, _sender, _holder, _announcer, Idle }.OfType<PeriodicWork>();
 
     public void Start()
     {
@@ -174,7 +169,6 @@ internal sealed class AddressModule : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _withdrawals.DisposeAsync();
-        await _warnings.DisposeAsync();
         await _fitness.DisposeAsync();
         if (_reach is not null)
             await _reach.DisposeAsync();

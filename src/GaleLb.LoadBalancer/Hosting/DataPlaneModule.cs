@@ -22,7 +22,7 @@ internal sealed class DataPlaneModule : IAsyncDisposable
     {
         (DataPlane, Options) = (dataPlane, options);
         Tables = new TableReconciler(machine, dataPlane, time, logging.CreateLogger<TableReconciler>());
-        Capacity = new CapacityMonitor(dataPlane, options, () => Tables.View.Table, time, logging.CreateLogger<CapacityMonitor>());
+        Capacity = new CapacityMonitor(dataPlane, options, () => Tables.View.Table, time);
         Traffic = new TrafficMeter(dataPlane, time, logging.CreateLogger<TrafficMeter>()) { Capacity = Capacity };
         Connections = new LocalConnections(dataPlane, () => Tables.View.Table, logging.CreateLogger<LocalConnections>());
         Readiness = new Readiness(options.Forwards);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Server;
 
@@ -11,9 +12,10 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// The addresses on which each port listens. Each port listens only on its own interface. Those of nodes and replicas follow the addresses
 /// of that interface.
 /// </summary>
-internal sealed record Endpoints(ListenAddresses Node, ListenAddresses Peer, ImmutableArray<IPEndPoint> Api, ImmutableArray<string> Remarks)
+internal sealed record Endpoints(
+    ListenAddresses Node, ListenAddresses Peer, ImmutableArray<IPEndPoint> Api, ImmutableArray<Finding> Remarks)
 {
-    public ImmutableArray<string> Warnings => [.. Remarks, .. Node.Problems, .. Peer.Problems];
+    public IEnumerable<Finding> Findings => [.. Remarks, .. Finding.Each(FindingCode.ListenerFailed, [.. Node.Problems, .. Peer.Problems])];
 
     /// <summary>This replica's own TCP ports. No service may use them.</summary>
     public ImmutableArray<ushort> ControlPorts =>
@@ -53,9 +55,13 @@ internal sealed record Endpoints(ListenAddresses Node, ListenAddresses Peer, Imm
         {
             api = [.. api, .. On(privateSide.Addresses.Select(a => a.Address), ports.ApiPort)];
         }
+        List<Finding> remarks = [.. Finding.Each(FindingCode.ListenerRemark, warnings)];
         if (!options.Security.MutualTls)
-            warnings.Add("[security] sets no certificates: replicas and nodes are identified only by their addresses");
-        return new Endpoints(Follow(ports.NodePort), Follow([.. peer]), api, [.. warnings]);
+        {
+            remarks.Add(new(
+                FindingCode.NoCertificates, "[security] sets no certificates: replicas and nodes are identified only by their addresses"));
+        }
+        return new Endpoints(Follow(ports.NodePort), Follow([.. peer]), api, [.. remarks]);
 
         ListenAddresses Follow(params ushort[] numbers) => new(
             On(privateSide.Addresses.Select(a => a.Address), numbers),

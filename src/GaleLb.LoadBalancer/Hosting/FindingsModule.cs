@@ -15,9 +15,15 @@ internal sealed class FindingsModule : IAsyncDisposable
 
     public FindingsModule(ClusterModule cluster, DataPlaneModule plane, NodesModule nodes, TimeProvider time, ILoggerFactory logging)
     {
+        bool hasFailover = cluster.File.Started.PublicInterface.Failover != AddressFailover.None;
         Board = new FindingBoard(
             cluster.Identity.Address, cluster.Forwards, cluster.Replica, cluster.Machine, cluster.Network, time,
-            logging.CreateLogger<FindingBoard>());
+            logging.CreateLogger<FindingBoard>())
+        {
+            Served = () => hasFailover ? plane.DataPlane.HeldAddresses.ToHashSet() : null,
+        };
+        if (hasFailover)
+            Board.Add(() => UnservedAddresses.Find(cluster.Machine.State, Board.View, hasLog: !cluster.Replica.Status.DirectoryEmpty));
         _leader = new FindingLeader(
             () => Board.View, cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<FindingLeader>());
         cluster.PeerHandshake.Findings = () => Board.Report;
@@ -38,15 +44,14 @@ internal sealed class FindingsModule : IAsyncDisposable
 
     /// <summary>Adds the findings that follow from the configuration and from controllers.</summary>
     /// <param name="file">Returns the present content of this replica's file.</param>
-    public void AddConfiguration(
-        ClusterModule cluster, DataPlaneOptions plane, LocalMachine local, Func<LoadBalancerOptions> file, TimeProvider time)
+    public void AddConfiguration(ClusterModule cluster, DataPlaneOptions plane, LocalMachine local, Func<LoadBalancerOptions> file)
     {
         IEnumerable<Introduction> Members() => cluster.Replica.Status.Membership.Members.Where(member => member.Id != cluster.Replica.Self)
             .Select(member => cluster.Network.Directory.Find(member.Id)?.Introduction).OfType<Introduction>();
         ConfigurationFindings configuration = new(
-            plane, () => cluster.Machine.State, () => local.View, Members, () => file().UnusedAddresses, time);
+            plane, () => cluster.Machine.State, () => local.View, Members, () => file().UnusedAddresses);
         Board.Add(configuration.Read);
-        Board.Add(new ControllerFindings(cluster.Controllers, () => cluster.Contact.Age, time).Read);
+        Board.Add(new ControllerFindings(cluster.Controllers, () => cluster.Contact.Age).Read);
     }
 
     public void Start()

@@ -12,10 +12,6 @@ internal sealed class ReplicaStatusMonitor(
     ClusterModule cluster, NodesModule nodes, DataPlaneModule plane, TimeProvider time, ILogger<ReplicaStatusMonitor> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Leases)
 {
-    /// <summary>The advice may change often on a network that loses packets.</summary>
-    private static readonly TimeSpan AdviceInterval = TimeSpan.FromSeconds(5);
-
-    private (string Text, long At)? _advised;
     private (RaftRole Role, Term Term, MemberId Leader) _lastLogged;
     private string? _waiting;
     private Task<ReadResult>? _catchingUp;
@@ -39,7 +35,6 @@ internal sealed class ReplicaStatusMonitor(
         if (status.LeaderContact)
             plane.DataPlane.ConfirmControl();
         LogChanges(status);
-        LogAdvice(status);
         return ValueTask.CompletedTask;
     }
 
@@ -74,16 +69,6 @@ internal sealed class ReplicaStatusMonitor(
     {
         if ((await barrier).Index is not null)
             Wake();
-    }
-
-    private void LogAdvice(ReplicaStatus status)
-    {
-        if (_advised is { At: var at } && Time.GetElapsedTime(at) < AdviceInterval)
-            return;
-        string? advice = QuorumLossAdvice.Of(status, cluster.Network, cluster.Contact)?.Text;
-        if (advice is not null && advice != _advised?.Text)
-            Log.LogWarning("{Advice}", advice);
-        _advised = advice is null ? null : (advice, Time.GetTimestamp());
     }
 
     private void LogChanges(ReplicaStatus status)

@@ -43,21 +43,14 @@ internal sealed class RestModule : IAsyncDisposable
         NodeConnections open = new(
             cluster.Connections, () => cluster.Machine.State,
             () => cluster.Survey.ReadProgress(new(plane.Tables.View.KernelIndex, cluster.Identity.IsWitness)), time);
-        RestOptions status = options with
-        {
-            Sources = () => nodes.Sources.Problems,
-            Warnings = () =>
-            [
-                .. options.Warnings(), .. machines.Warnings(cluster.Machine.State), .. nodes.OwnPortsIn(cluster.Machine.State).Warnings,
-                .. nodes.LocalNodes.Warnings(cluster.Machine.State), .. cluster.Sharing.Warnings, .. Pending.Warnings,
-                .. cluster.Network.Warnings,
-            ],
-            AddressUsers = machines.UsersIn,
-        };
+        RestOptions status = options with { Sources = () => nodes.Sources.Problems, AddressUsers = machines.UsersIn };
+        ServiceStates summaries = new(
+            (node, service) => nodes.Checker.FindLastResult(node.Name, service)?.Detail ?? nodes.Heartbeats.Of(node.Name).CheckFailure);
+        Findings = new FindingSources(parts, options, cluster, nodes, Pending, states, new ServiceFaults(summaries, time));
         Server = ApiServer.Build(
             options,
             [
-                new StatusApi(parts, states, watches, status, time).Map,
+                new StatusApi(parts, states, watches, status, () => Findings.OfWarnings.SelectMany(find => find()), time).Map,
                 new ClusterApi(parts, cluster.Members, states, runner, time).Map,
                 new MemberDrainApi(parts, runner, options.Fitness, time).Map,
                 new StateVersionApi(runner).Map,
@@ -74,7 +67,7 @@ internal sealed class RestModule : IAsyncDisposable
                     cluster.Machine, definitions, nodes.Heartbeats, plane.DataPlane, states, watches, runner, cluster.Traffic, open).Map,
                 new ServiceApi(services, selfPorts, nodes.LocalNodes, plane.DataPlane, states, runner, options.Findings).Map,
                 new ServiceNodeApi(states, cluster.Connections, open, nodes.Checks, nodes.Heartbeats) { Findings = options.Findings }.Map,
-                new ServiceStateApi(states, nodes.Checker, nodes.Heartbeats, options.Findings).Map,
+                new ServiceStateApi(states, summaries, nodes.Heartbeats, options.Findings).Map,
                 new ClusterConnectionApi(states, cluster.Connections).Map,
                 new ConnectionLogApi(states, cluster.Survey, plane.Records.Search, slow).Map,
                 new AddressApi(cluster.Identity, cluster.Replica, cluster.Network, plane.DataPlane, states, runner, options.Fitness)
@@ -93,6 +86,8 @@ internal sealed class RestModule : IAsyncDisposable
     }
 
     public DefinitionObstacles Obstacles { get; }
+
+    public FindingSources Findings { get; }
 
     public ReplicaParts Parts { get; }
 

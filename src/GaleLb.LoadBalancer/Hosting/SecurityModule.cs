@@ -91,6 +91,6 @@ internal sealed class SecurityModule : IAsyncDisposable
         return new CertificateWatch(
             tls, time, renewed => log.LogInformation("{Renewed}", renewed),
             failed => log.LogWarning("The new certificates cannot be used: {Failure}", failed),
-            warning => log.LogWarning("{Warning}", warning), address);
+            warned: null, address);
     }
 }

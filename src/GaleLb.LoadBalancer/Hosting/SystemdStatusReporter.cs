@@ -1,5 +1,7 @@
 using GaleLb.Consensus;
 using GaleLb.Executable;
+using GaleLb.LoadBalancer.Findings;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Nodes;
 
@@ -10,15 +12,18 @@ namespace GaleLb.LoadBalancer.Hosting;
 /// quorum does not trigger the watchdog, since a restart would not help.
 /// </summary>
 internal sealed class SystemdStatusReporter(
-    SystemdNotifier systemd, Func<long> turns, Func<ReplicaStatus> status, Func<NodeTally> nodes, TimeProvider time,
-    ILogger<SystemdStatusReporter> log)
+    SystemdNotifier systemd, Func<long> turns, Func<ReplicaStatus> status, Func<NodeTally> nodes, Func<FindingsView> findings,
+    TimeProvider time, ILogger<SystemdStatusReporter> log)
     : PeriodicWork(systemd.WatchInterval, time, log, Work.Peers)
 {
     private long _turns = -1;
     private string? _lastSent;
     private bool _unheard;
 
-    public static string Describe(ReplicaStatus status, NodeTally nodes)
+    public static string Describe(ReplicaStatus status, NodeTally nodes, FindingsView findings) =>
+        Describe(status, nodes) + (findings.Worst == Severity.Note ? "" : $"; {findings.Summary}");
+
+    private static string Describe(ReplicaStatus status, NodeTally nodes)
     {
         if (status.Bootstrap.Waiting)
             return $"Waiting: {status.Bootstrap.Reason}";
@@ -26,7 +31,7 @@ internal sealed class SystemdStatusReporter(
         if (status.Role == RaftRole.Leader)
             return $"Leads in term {status.Term}; {routable}";
         if (!status.LeaderContact)
-            return "No leader; forwards with the last table";
+            return "No leader";
         string leader = status.Membership.Find(status.Leader)?.Address ?? status.Leader.ToString();
         return $"Follows {leader} in term {status.Term}; {routable}";
     }
@@ -38,7 +43,7 @@ internal sealed class SystemdStatusReporter(
         if (systemd.WatchdogTimeout is not null && now != _turns)
             Heard(systemd.Alive());
         _turns = now;
-        string text = Describe(status(), nodes());
+        string text = Describe(status(), nodes(), findings());
         if (text != _lastSent && Heard(systemd.Status(text)))
             _lastSent = text;
     }

@@ -1,4 +1,5 @@
 using GaleLb.Checks;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 
@@ -8,18 +9,20 @@ namespace GaleLb.LoadBalancer.Nodes;
 internal static class CheckWarnings
 {
     /// <param name="services">The services that have defined nodes.</param>
-    public static IEnumerable<string> Find(IEnumerable<ServiceDefinition> services, CheckSecrets secrets)
+    public static IEnumerable<Finding> Find(IEnumerable<ServiceDefinition> services, CheckSecrets secrets)
     {
         foreach (ServiceDefinition service in services)
         {
             if (service is { Protocol: Protocol.Udp, HealthCheck: null })
             {
-                yield return $"The UDP service {service.Name} has no check, so a node gets datagrams even if its server has stopped. "
+                string message = $"The UDP service {service.Name} has no check, so a node gets datagrams even if its server has stopped. "
                     + "Give it a check, for example of the type \"udp\" or \"dns\".";
+                yield return new(FindingCode.CheckWeak, message) { Service = service.Name };
             }
             else if (service.HealthCheck is { } check && secrets.FindFault(check) is { } fault)
             {
-                yield return $"This replica cannot check service {service.Name}: {fault}.";
+                string message = $"This replica cannot check service {service.Name}: {fault}.";
+                yield return new(FindingCode.CheckUnusable, message) { Service = service.Name };
             }
         }
     }

@@ -1,16 +1,16 @@
 using System.Collections.Immutable;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Health;
 
 namespace GaleLb.LoadBalancer.Nodes;
 
 /// <summary>
 /// The warnings about replicas whose checks disagree with the cluster. The majority hides such a replica until another one fails. The
-/// leader finds them and sends them to the followers, so that every replica shows and logs them. Thread-safe.
+/// leader finds them and sends them to the followers, so that every replica has them in its warnings. Thread-safe.
 /// </summary>
-internal sealed class DisagreementWarnings(TimeProvider time, ILogger<DisagreementWarnings> log)
+internal sealed class DisagreementWarnings(TimeProvider time)
 {
     private const int WarningsMax = 32;
-    private const int NamesMax = 3;
 
     /// <summary>Warnings end if no leader repeats them for this time.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(15);
@@ -35,22 +35,16 @@ internal sealed class DisagreementWarnings(TimeProvider time, ILogger<Disagreeme
         return all.Length <= WarningsMax ? [.. all] : [.. all[..WarningsMax], $"There are {all.Length - WarningsMax} more disagreements."];
     }
 
-    /// <summary>Replaces the warnings, and logs the new ones.</summary>
     public void Take(ImmutableArray<string> warnings)
     {
         lock (_gate)
-        {
-            foreach (string warning in warnings.Except(_warnings))
-                log.LogWarning("{Warning}", warning);
             (_warnings, _takenAt) = (warnings, time.GetTimestamp());
-        }
     }
 
     private static string Sentence(CheckDisagreement[] group)
     {
         CheckDisagreement first = group[0];
-        string nodes = string.Join(", ", group.Take(NamesMax).Select(d => d.Node))
-            + (group.Length > NamesMax ? $" and {group.Length - NamesMax} more" : "");
+        string nodes = Finding.Some(group.Select(d => d.Node));
         string results = first.Fails ? "fails there, but passes" : "passes there, but fails";
         return $"Replica {first.Replica} disagrees about service {first.Service} on {nodes}: the check {results} for the cluster"
             + $"{(first.Detail.Length > 0 ? $" ({first.Detail})" : "")}. See that the nodes admit all replicas.";

@@ -1,3 +1,4 @@
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 
 namespace GaleLb.LoadBalancer.Nodes;
@@ -5,14 +6,14 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// <summary>
 /// Warns of the nodes at this replica that run only the substitute of an extended check. Thread-safe.
 /// </summary>
-internal sealed class EarlierNodeWarnings(ILogger<EarlierNodeWarnings> log)
+internal sealed class EarlierNodeWarnings
 {
     private const int WarningsMax = 8;
 
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<string, string> _byNode = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, Finding> _byNode = new(StringComparer.Ordinal);
 
-    public IEnumerable<string> Warnings
+    public IEnumerable<Finding> Findings
     {
         get
         {
@@ -35,11 +36,7 @@ internal sealed class EarlierNodeWarnings(ILogger<EarlierNodeWarnings> log)
         string warning = $"Node {heartbeat.Node} runs an earlier release, which does not know the check of service {service.Name}. "
             + "Unless it has a check of its own, it runs a weaker one. Upgrade it.";
         lock (_gate)
-        {
-            if (_byNode.GetValueOrDefault(heartbeat.Node) != warning)
-                log.LogWarning("{Warning}", warning);
-            _byNode[heartbeat.Node] = warning;
-        }
+            _byNode[heartbeat.Node] = new(FindingCode.NodeOutdated, warning) { Node = heartbeat.Node };
     }
 
     public void Forget(string node)

@@ -110,7 +110,7 @@ internal sealed class LocalNodes(
         return loopback.SelectMany(state.NodesAt)
             .Select(node => $"node '{node.Name}': {LocalNodeLimits.ExplainLoopback(node.Place!.Address, [self])}")
             .Concat(sharing.Balancers.Where(balancer => balancer.IsKnown).SelectMany(balancer => Warnings(state, balancer)))
-            .Distinct().Take(WarningsMax).Concat(FindOwnStandbys(state, ServicesIn(state)));
+            .Distinct().Take(WarningsMax);
     }
 
     /// <summary>Warns of services with one writer whose nodes have the service address on the machines of balancers.</summary>

@@ -4,6 +4,7 @@ using System.Net;
 using System.Text;
 using GaleLb.Checks;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
@@ -60,7 +61,7 @@ internal sealed partial class NodeChecker(
     internal Func<ProbeTarget, CancellationToken, Task<CheckResult>> Probe { get; set; } = probe.RunAsync;
 
     /// <summary>What keeps this replica from checking services.</summary>
-    public IEnumerable<string> Warnings => CheckWarnings.Find(Volatile.Read(ref _served), _secrets);
+    public IEnumerable<Finding> Findings => CheckWarnings.Find(Volatile.Read(ref _served), _secrets);
 
     private TimeSpan Now => Time.GetElapsedTime(_startedAt);
 
@@ -300,8 +301,6 @@ internal sealed partial class NodeChecker(
         foreach (string name in _portInUseUntil.Keys.Where(name => !served.Contains(name)).ToArray())
             _portInUseUntil.Remove(name);
         ServiceDefinition[] definitions = [.. state.Services.Values.Select(s => s.Definition).Where(s => served.Contains(s.Name))];
-        foreach (string warning in CheckWarnings.Find(definitions.Except(_served), _secrets))
-            Log.LogWarning("{Warning}", warning);
         Volatile.Write(ref _served, definitions);
     }
 

@@ -3,6 +3,7 @@ using System.Net;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Health;
@@ -20,7 +21,7 @@ internal sealed class NodeService(
     private readonly NodeConfig _config = new(machine, () => seconds.Allowed);
     private readonly ReportedFaults _faults = new(machine);
 
-    public IEnumerable<string> Warnings => earlier.Warnings;
+    public IEnumerable<Finding> Findings => earlier.Findings;
 
     /// <summary>What the nodes with a stream to this replica report about their hosts. Thread-safe.</summary>
     public IEnumerable<NodeFault> Faults => _faults.Current;

@@ -1,4 +1,5 @@
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Log;
 

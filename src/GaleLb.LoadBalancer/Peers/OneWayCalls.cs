@@ -4,7 +4,7 @@ namespace GaleLb.LoadBalancer.Peers;
 /// A series of introductions from a peer, while none of this replica gets through. Raft needs connections in both directions, so such a
 /// peer is of no use although it looks alive. The times are on the monotonic clock.
 /// </summary>
-internal sealed record OneWayCalls(long First, long Last, bool IsLogged = false)
+internal sealed record OneWayCalls(long First, long Last)
 {
     /// <summary>A peer that has just started calls before this replica's next attempt. Two attempts end within this time.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(6);

@@ -44,14 +44,7 @@ internal sealed class LossAnnouncer(RecordWriter? writer, TimeProvider time, ILo
         if (output.Waiting == 0 || output.Written != _written)
             (_written, _progressAt) = (output.Written, time.GetTimestamp());
         string? cause = writer?.Failure ?? (IsWithin(BlockedAfter, _progressAt) ? null : "it is blocked");
-        string? obstacle = cause is null ? null : $"the connection log cannot write to {writer?.SinkName}: {cause}";
-        if (obstacle == _obstacle)
-            return;
-        _obstacle = obstacle;
-        if (obstacle is null)
-            log.LogInformation("the connection log writes to {Sink} again", writer?.SinkName);
-        else
-            log.LogWarning("{Warning}", obstacle);
+        _obstacle = cause is null ? null : $"the connection log cannot write to {writer?.SinkName}: {cause}";
     }
 
     private void LogLosses()

@@ -3,6 +3,7 @@ using GaleLb.Configuration;
 using GaleLb.Configuration.Writing;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Flows;
+using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Nodes;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -49,6 +50,7 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
         [
             .. parts.LocalNodes.FindOwnStandbys(after, services)
                 .Except(parts.LocalNodes.FindOwnStandbys(before, LocalNodes.ServicesIn(before).Intersect(services))),
+            .. ServiceWarnings.OfChange(before, after),
         ];
         return counted.Length + notes.Length + warnings.Length > 0
             ? new() { Changes = [], Ending = counted, Notes = notes, Warnings = warnings }
@@ -61,7 +63,11 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
         Notes = before is null || after is null || ReferenceEquals(before, after)
             ? []
             : [.. ChangeOutcome.Describe(before, after, isDryRun), .. DescribeSharing(before, after)],
-        Warnings = after is null ? Warnings : [.. Warnings, .. parts.LocalNodes.FindOwnStandbys(after, view(after).Services)],
+        Warnings = after is null ? Warnings :
+        [
+            .. Warnings, .. parts.LocalNodes.FindOwnStandbys(after, view(after).Services),
+            .. ServiceWarnings.OfChange(before ?? after, after),
+        ],
         NeedsRestart = NeedsRestart,
         Rejected = [.. Rejected, .. answer.Items.Select(item => new RejectionDocument { Field = item.Field, Detail = item.Message })],
     };

@@ -8,6 +8,7 @@ using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Findings.Paths;
 using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Records;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.LoadBalancer.Runtime;
@@ -153,10 +154,18 @@ internal static class Metrics
 
     private static void Findings(StringBuilder text, FindingsView view)
     {
-        if (view.Visible.IsEmpty)
+        const string Name = "galelb_health_findings";
+        if (!view.Visible.IsEmpty)
+            Header(text, Name, "gauge", "All findings of all replicas that this one reaches. The severity is outage, risk or note.");
+        foreach (((Severity severity, FindingKey key), int count) in view.Visible.CountBy(f => (f.Severity, f.Key with { Node = "" })))
+        {
+            string labels = $"severity=\"{StateDocuments.Word(severity)}\",code=\"{Escape(key.Code)}\",service=\"{Escape(key.Service)}\"";
+            Sample(text, Name, $"{labels},subject=\"{Escape(key.Subject)}\",replica=\"{Escape(key.Replica)}\"", count);
+        }
+        if (!view.BeyondChecks.Any())
             return;
         Header(text, "galelb_findings", "gauge", "Reasons why clients fail although checks pass, of all replicas that this one reaches.");
-        foreach ((FindingKey key, int count) in view.Visible.CountBy(finding => finding.Key with { Subject = "" }))
+        foreach ((FindingKey key, int count) in view.BeyondChecks.CountBy(finding => finding.Key with { Subject = "" }))
         {
             string labels = $"code=\"{Escape(key.Code)}\",service=\"{Escape(key.Service)}\",node=\"{Escape(key.Node)}\"";
             Sample(text, "galelb_findings", $"{labels},replica=\"{Escape(key.Replica)}\"", count);

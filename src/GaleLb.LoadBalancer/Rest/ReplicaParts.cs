@@ -19,4 +19,8 @@ internal sealed record ReplicaParts(
 {
     /// <summary>Why this replica has no leader; null if it has one.</summary>
     public QuorumLossAdvice? Advice => QuorumLossAdvice.Of(Replica.Status, Network, Contact);
+
+    /// <summary>Says that new connections are refused because of dead_man; null if not.</summary>
+    public string? ControlPlaneTimeout => Settings.Refusal is not null || DataPlane.TakesNewFlows
+        ? null : "this replica accepts no new connections: it had no contact with a leader for longer than [data_plane] dead_man";
 }

@@ -24,9 +24,6 @@ internal sealed record RestOptions
     /// <summary>Expiry of this replica's certificate, and whether others accept it; null without certificates.</summary>
     public Func<CertificateHealth?> Certificate { get; init; } = () => null;
 
-    /// <summary>Warnings about the configuration, for the status.</summary>
-    public Func<IReadOnlyList<string>> Warnings { get; init; } = () => [];
-
     /// <summary>How well this replica and the others serve clients.</summary>
     public Func<FitnessView> Fitness { get; init; } = () => FitnessView.Empty;
 

@@ -6,11 +6,8 @@ using GaleLb.State;
 namespace GaleLb.LoadBalancer.Rest;
 
 /// <summary>The state of all services at a glance.</summary>
-internal sealed class ServiceStateApi(StateReader states, NodeChecker checker, LeaderHeartbeats heartbeats, Func<FindingsView> findings)
+internal sealed class ServiceStateApi(StateReader states, ServiceStates services, LeaderHeartbeats heartbeats, Func<FindingsView> findings)
 {
-    private readonly ServiceStates _services = new(
-        (node, service) => checker.FindLastResult(node.Name, service)?.Detail ?? heartbeats.Of(node.Name).CheckFailure);
-
     public void Map(ApiRoutes routes) => routes.Map(
         ApiEndpoints.ServiceStates, request => states.ReadAsync(request, () => ListAsync(request.HttpContext.RequestAborted)));
 
@@ -19,7 +16,7 @@ internal sealed class ServiceStateApi(StateReader states, NodeChecker checker, L
         ClusterState state = states.State;
         if (state.Services.Values.Any(service => service.Chosen is not null))
             await heartbeats.RefreshAsync(cancellation);
-        ServiceStatesDocument answer = _services.Of(state, findings().Visible.Select(finding => finding.Key.Service));
+        ServiceStatesDocument answer = services.Of(state, findings().BeyondChecks.Select(finding => finding.Key.Service));
         return Results.Json(states.DescribeWithoutDigest(state, answer), RestJson.Answers.ServiceStatesDocument);
     }
 }

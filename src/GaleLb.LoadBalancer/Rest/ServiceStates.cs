@@ -7,6 +7,16 @@ using GaleLb.State.Services;
 
 namespace GaleLb.LoadBalancer.Rest;
 
+/// <summary>A node, and the first service for which it has failed.</summary>
+internal sealed record FailedNode(NodeRecord Node, ServiceRecord Service);
+
+/// <param name="InOtherRole">The nodes that fail checks only because of their role, as the standby of a database does.</param>
+internal sealed record ServiceSurvey(List<ServiceSummaryDocument> Services, List<FailedNode> Failed, List<FailedNode> InOtherRole)
+{
+    /// <summary>The nodes that are down, and that are standbys of some service.</summary>
+    public IReadOnlyList<string> Standbys { get; init; } = [];
+}
+
 /// <summary>Sums up each service in one word. It counts the nodes again only after a node or a service has changed.</summary>
 /// <param name="lastFailure">Returns what the last check of a service has found on a node; null if that is not known.</param>
 internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailure)
@@ -21,28 +31,40 @@ internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailur
     public ServiceStatesDocument Of(ClusterState state, IEnumerable<string> findings)
     {
         Dictionary<string, int> found = findings.CountBy(name => name, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
-        List<ServiceSummaryDocument> services = [];
-        SortedSet<string> standbys = new(StringComparer.Ordinal);
-        foreach ((ServiceRecord service, ServiceSummaryDocument counts, List<NodeRecord> candidates) in Count(state))
-        {
-            NodeRecord[] others = [.. candidates.Where(node => QuotesServer(lastFailure(node, service.Name) ?? ""))];
-            standbys.UnionWith(others.Where(node => node.Phase == NodePhase.Down).Select(node => node.Name));
-            ServiceSummaryDocument summary = counts with
-            {
-                Standby = counts.Standby + others.Length,
-                Failed = counts.Failed - others.Length,
-                Findings = found.GetValueOrDefault(service.Name),
-            };
-            services.Add(summary with { State = StateOf(service, summary) });
-        }
-
+        ServiceSurvey survey = Survey(state);
+        IEnumerable<ServiceSummaryDocument> services = survey.Services
+            .Select(counts => counts with { Findings = found.GetValueOrDefault(counts.Name) })
+            .Select(counts => counts with { State = StateOf(state.Services[counts.Name], counts) });
         return new ServiceStatesDocument
         {
             Services = [.. services.OrderBy(one => (WorstFirst.IndexOf(one.State), (one.Active + one.Standby) / Math.Max(1.0, one.Nodes)))
                 .ThenBy(one => one.Name, NaturalOrder.Instance)],
-            Standbys = [.. standbys],
+            Standbys = survey.Standbys,
         };
     }
+
+    public ServiceSurvey Survey(ClusterState state)
+    {
+        List<ServiceSummaryDocument> services = [];
+        List<FailedNode> failed = [];
+        SortedDictionary<string, FailedNode> inOtherRole = new(StringComparer.Ordinal);
+        foreach ((ServiceRecord service, ServiceSummaryDocument counts, List<NodeRecord> candidates, List<NodeRecord> lost) in Count(state))
+        {
+            ILookup<bool, NodeRecord> answers = candidates.ToLookup(node => QuotesServer(lastFailure(node, service.Name) ?? ""));
+            foreach (NodeRecord node in answers[true])
+                inOtherRole[node.Name] = new(node, service);
+            failed.AddRange(lost.Concat(answers[false]).Select(node => new FailedNode(node, service)));
+            services.Add(counts with { Standby = counts.Standby + answers[true].Count(), Failed = counts.Failed - answers[true].Count() });
+        }
+
+        failed = [.. failed.DistinctBy(one => one.Node.Name)];
+        return new(services, failed, [.. inOtherRole.Values.ExceptBy(failed.Select(one => one.Node.Name), one => one.Node.Name)])
+        {
+            Standbys = [.. inOtherRole.Where(one => one.Value.Node.Phase == NodePhase.Down).Select(one => one.Key)],
+        };
+    }
+
+    public string? LastFailure(NodeRecord node, string service) => lastFailure(node, service);
 
     /// <summary>A server that is dead, hangs, or refuses or closes the connection is no standby.</summary>
     private static bool QuotesServer(string failure) =>
@@ -79,18 +101,19 @@ internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailur
             ILookup<string, NodeRecord> offering = state.Nodes.Values.SelectMany(node => node.Services, (node, service) => (node, service))
                 .ToLookup(pair => pair.service, pair => pair.node, StringComparer.Ordinal);
             Roles roles = new(state);
+            HashSet<string> named = [];
             _tallies = [.. state.Services.Values.Select(
-                service => Count(service, general.Concat(offering[service.Name]).Where(service.Includes), state, roles))];
+                service => Count(service, general.Concat(offering[service.Name]).Where(service.Includes), state, roles, named))];
             _counted = state;
             return _tallies;
         }
     }
 
-    private static Tally Count(ServiceRecord service, IEnumerable<NodeRecord> nodes, ClusterState state, Roles roles)
+    private static Tally Count(ServiceRecord service, IEnumerable<NodeRecord> nodes, ClusterState state, Roles roles, HashSet<string> named)
     {
         int absent = ServiceNode.Absent(service, state).Count();
         ServiceSummaryDocument counts = new() { Name = service.Name, Nodes = absent, Failed = absent };
-        List<NodeRecord> candidates = [];
+        List<NodeRecord> candidates = [], lost = [];
         foreach (NodeRecord node in nodes)
         {
             counts.Nodes++;
@@ -111,15 +134,18 @@ internal sealed class ServiceStates(Func<NodeRecord, string, string?> lastFailur
                     counts.Failed++;
                     if (roles.MayExplain(node, service))
                         candidates.Add(node);
+                    else if (named.Add(node.Name))
+                        lost.Add(node);
                     break;
             }
         }
 
-        return new Tally(service, counts, candidates);
+        return new Tally(service, counts, candidates, lost);
     }
 
     /// <param name="Candidates">The failed nodes that are standbys if they answer the check.</param>
-    private sealed record Tally(ServiceRecord Service, ServiceSummaryDocument Counts, List<NodeRecord> Candidates);
+    /// <param name="Lost">The other failed nodes, without those of earlier services.</param>
+    private sealed record Tally(ServiceRecord Service, ServiceSummaryDocument Counts, List<NodeRecord> Candidates, List<NodeRecord> Lost);
 
     private sealed class Roles(ClusterState state)
     {

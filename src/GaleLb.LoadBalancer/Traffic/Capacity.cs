@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.DataPlane.Flows;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Traffic;
@@ -43,21 +44,21 @@ internal sealed record Capacity(long Flows, long FlowsMax, ImmutableArray<PortUs
     public bool ArePortsNearlyUsed => !Ports.IsEmpty && Ports[0].Share >= WarningShare;
 
     /// <summary>The texts contain no counts, so that they are logged once.</summary>
-    public IEnumerable<string> Warnings
+    public IEnumerable<Finding> Findings
     {
         get
         {
             const string Top = "galectl conntrack --top names the clients with most connections";
             PortUse[] lacking = LacksPorts ? [.. Lacking()] : [];
             if (LacksPorts)
-                yield return $"new connections are refused: no source port is free towards {Names(lacking)}. {Top}";
+                yield return Exhausted("ports", $"new connections are refused: no source port is free towards {Names(lacking)}. {Top}");
             if (Ports.Where(use => use.Share >= WarningShare).Except(lacking).ToArray() is [_, ..] nearly)
-                yield return $"open connections use more than 80 % of the source ports towards {Names(nearly)}. {Top}";
+                yield return Low("ports", $"open connections use more than 80 % of the source ports towards {Names(nearly)}. {Top}");
             string table = $"(established_flows = {FlowsMax}){(BusiestNode is null ? "" : $", and {BusiestNode} has most of them")}. {Top}";
             if (LacksSlots)
-                yield return $"new connections are refused: open ones fill the flow table {table}";
+                yield return Exhausted("flow table", $"new connections are refused: open ones fill the flow table {table}");
             else if (IsTableNearlyFull)
-                yield return $"open connections fill more than 80 % of the flow table {table}";
+                yield return Low("flow table", $"open connections fill more than 80 % of the flow table {table}");
         }
     }
 
@@ -91,6 +92,10 @@ internal sealed record Capacity(long Flows, long FlowsMax, ImmutableArray<PortUs
     private IEnumerable<PortUse> Lacking() => Ports.Any(use => use.IsExhausted)
         ? Ports.Where(use => use.IsExhausted)
         : Ports.Where(use => use.Taken >= WarningShare * use.Ports);
+
+    private static Finding Exhausted(string subject, string message) => new(FindingCode.CapacityExhausted, message) { Subject = subject };
+
+    private static Finding Low(string subject, string message) => new(FindingCode.CapacityLow, message) { Subject = subject };
 
     private static string Names(IEnumerable<PortUse> uses)
     {

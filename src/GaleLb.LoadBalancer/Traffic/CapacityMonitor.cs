@@ -5,10 +5,9 @@ using GaleLb.State.Forwarding;
 
 namespace GaleLb.LoadBalancer.Traffic;
 
-/// <summary>Follows the use of the flow table and of source ports, and logs when either runs out.</summary>
+/// <summary>Follows the use of the flow table and of source ports.</summary>
 /// <param name="table">Returns the forwarding table that the kernel uses.</param>
-internal sealed class CapacityMonitor(
-    IDataPlane dataPlane, DataPlaneOptions options, Func<ForwardingTable> table, TimeProvider time, ILogger<CapacityMonitor> log)
+internal sealed class CapacityMonitor(IDataPlane dataPlane, DataPlaneOptions options, Func<ForwardingTable> table, TimeProvider time)
 {
     /// <summary>How many ports of nodes other replicas learn of.</summary>
     private const int SharedPortsMax = 5;
@@ -29,21 +28,11 @@ internal sealed class CapacityMonitor(
         Capacity now = Capacity.Of(
             isIdle ? FlowCensus.Empty : dataPlane.CountFlows(FlowFilter.Everything, clientsMax: 0), table(), options.EstablishedFlows,
             dataPlane.CountSourcePorts);
-        _current = now = now with
+        _current = now with
         {
             LacksSlots = _slots.Lasts(counters, now.IsTableNearlyFull),
             LacksPorts = _ports.Lasts(counters, now.ArePortsNearlyUsed),
         };
-        // The busiest node can change with each measurement.
-        if ((now with { BusiestNode = null }).Warnings.Except((before with { BusiestNode = null }).Warnings).Any())
-        {
-            foreach (string warning in now.Warnings)
-                log.LogWarning("Capacity: {Warning}", warning);
-        }
-        else if (before.Warnings.Any() && !now.Warnings.Any())
-        {
-            log.LogInformation("Capacity: the flow table and the source ports have room again");
-        }
     }
 
     /// <summary>Null if this replica forwards nothing.</summary>
@@ -55,7 +44,7 @@ internal sealed class CapacityMonitor(
             Flows = (ulong)now.Flows,
             FlowsMax = (ulong)now.FlowsMax,
             Refuses = now.LacksSlots || now.LacksPorts,
-            Warnings = { now.Warnings },
+            Warnings = { now.Findings.Select(finding => finding.Message) },
             SourcePorts =
             {
                 now.Ports.DistinctBy(use => use.Node.Name, StringComparer.Ordinal).Take(SharedPortsMax)

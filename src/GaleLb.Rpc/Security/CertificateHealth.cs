@@ -14,6 +14,9 @@ public sealed record CertificateHealth(DateTimeOffset Expiry, bool IsAccepted, I
     /// <summary>Warnings begin this long before the expiry, or in the last quarter of a shorter validity period.</summary>
     private static readonly TimeSpan Notice = TimeSpan.FromDays(14);
 
+    /// <summary>So many of the first warnings are about the certificate, and not about its files.</summary>
+    public int Faults { get; init; }
+
     /// <param name="identity">The identity with the certificate to check.</param>
     /// <param name="now">The time for which validity is checked.</param>
     /// <param name="address">The address at which other processes connect to this one; null if none do.</param>
@@ -42,7 +45,7 @@ public sealed record CertificateHealth(DateTimeOffset Expiry, bool IsAccepted, I
                 + $"{(left.Days > 0 ? $"{left.Days} days" : "less than a day")}: renew it, or {who} from then on");
         }
 
-        return new CertificateHealth(expiry, accepted, [.. warnings, .. identity.Exposures()]);
+        return new CertificateHealth(expiry, accepted, [.. warnings, .. identity.Exposures()]) { Faults = warnings.Count };
     }
 
     /// <summary>Formats a time for messages about certificates.</summary>

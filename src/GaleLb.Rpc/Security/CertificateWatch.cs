@@ -14,7 +14,7 @@ public sealed class CertificateWatch : IAsyncDisposable
     private readonly TlsIdentity _identity;
     private readonly Action<string> _renewed;
     private readonly Action<string> _failed;
-    private readonly Action<string> _warned;
+    private readonly Action<string>? _warned;
     private readonly IPAddress? _address;
     private readonly TimeProvider _time;
     private ITimer? _timer;
@@ -27,7 +27,7 @@ public sealed class CertificateWatch : IAsyncDisposable
     /// <param name="warned">Called for each new warning of <see cref="Health"/>. The warning about an expiry is repeated every day.</param>
     /// <param name="address">The address at which other processes connect to this one; null if none do.</param>
     public CertificateWatch(
-        TlsIdentity identity, TimeProvider time, Action<string> renewed, Action<string> failed, Action<string> warned,
+        TlsIdentity identity, TimeProvider time, Action<string> renewed, Action<string> failed, Action<string>? warned,
         IPAddress? address = null)
     {
         _identity = identity;
@@ -72,7 +72,7 @@ public sealed class CertificateWatch : IAsyncDisposable
     {
         CertificateHealth health = CertificateHealth.Of(_identity, _time.GetUtcNow(), _address);
         foreach (string warning in health.Warnings.Except(known, StringComparer.Ordinal))
-            _warned(warning);
+            _warned?.Invoke(warning);
         return health;
     }
 }

@@ -36,7 +36,7 @@ public sealed class SeveralSegmentsTests : IDisposable
         if (!isShared)
         {
             Wait.Until(
-                () => _lab.Balancer.Do(() => plane.Status).Warnings.Any(w => w.Contains("arp_ignore=1", StringComparison.Ordinal)),
+                () => _lab.Balancer.Do(() => plane.Status).Warnings.Texts().Any(w => w.Contains("arp_ignore=1", StringComparison.Ordinal)),
                 "the status names the missing setting");
             _lab.Balancer.Run("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1");
         }
@@ -81,7 +81,8 @@ public sealed class SeveralSegmentsTests : IDisposable
         Wait.Until(() => InterfaceOf(Six).HasLink && Warns("pub1 has lost its subnet fd73::/64"), "one IP version is back");
         InterfaceOf(Six).Interface.Should().Be("pub1");
 
-        bool Warns(string text) => _lab.Balancer.Do(() => plane.Status).Warnings.Any(w => w.Contains(text, StringComparison.Ordinal));
+        bool Warns(string text) => _lab.Balancer.Do(() => plane.Status).Warnings.Texts()
+            .Any(w => w.Contains(text, StringComparison.Ordinal));
     }
 
     [RootFact]

@@ -48,7 +48,7 @@ public sealed class EndedConnectionTests : IDisposable
             Wait.Until(() => OpenAtNode() == 0, $"the node is told ({reason})");
         }
 
-        plane.Status.Warnings.Should().NotContainMatch("*ended*");
+        plane.Status.Warnings.Texts().Should().NotContainMatch("*ended*");
     }
 
     /// <summary>The firewall drops the first notice, which is outside the window.</summary>

@@ -44,7 +44,7 @@ public sealed class FlowMigrationTests
             lab.Balancer.Do(() => plane.Apply(Tables.TwoNodes())).Operations.Should().Be(0, "all but the flows is as it was");
             lab.Balancer.Do(() => plane.ListFlows(FlowFilter.Everything, 10)).Should().ContainSingle().Which.State
                 .Should().Be("established");
-            lab.Balancer.Do(() => plane.Status).Warnings.Should().BeEmpty();
+            lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().BeEmpty();
             using BpfMap pinned = BpfMap.OpenPinned($"{lab.PinDirectory}/{FlowTable.Buckets}");
             pinned.Info.MaxEntries.Should().Be(FlowTable.SetsFor(size, 1024));
         }
@@ -101,7 +101,7 @@ public sealed class FlowMigrationTests
 
         ImmutableArray<FlowRow> left = lab.Balancer.Do(() => plane.ListFlows(FlowFilter.Everything, Flows));
         left.Length.Should().BeGreaterThan(1024);
-        lab.Balancer.Do(() => plane.Status).Warnings.Should().ContainSingle().Which
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().ContainSingle().Which
             .Should().StartWith($"{Flows - left.Length} connections were dropped at the start");
         using FlowTable table = Open(lab);
         Count(table).Should().Be(left.Length);
@@ -181,7 +181,7 @@ public sealed class FlowMigrationTests
         using KernelDataPlane plane = lab.StartDataPlane();
 
         File.Exists($"{lab.PinDirectory}/flows").Should().BeFalse();
-        lab.Balancer.Do(() => plane.Status).Warnings.Should().BeEmpty();
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().BeEmpty();
         lab.Balancer.Do(() => plane.ListFlows(FlowFilter.Everything, 100)).Should().HaveCount(Buckets);
         using FlowTable table = Open(lab);
         table.TryLookUpReverse(NodeKey(ClientKey(7)), out GaleFlowKey found, out GaleFlow flow).Should().BeTrue();
@@ -205,7 +205,7 @@ public sealed class FlowMigrationTests
 
         using KernelDataPlane plane = lab.StartDataPlane();
 
-        lab.Balancer.Do(() => plane.Status).Warnings.Should().BeEmpty();
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().BeEmpty();
         using FlowTable table = Open(lab);
         ShouldBeOpen(table, next, node);
     }
@@ -229,7 +229,7 @@ public sealed class FlowMigrationTests
 
         using KernelDataPlane plane = lab.StartDataPlane(lab.Options() with { EstablishedFlows = 1024, HalfOpenFlows = 1024 });
 
-        lab.Balancer.Do(() => plane.Status).Warnings.Should().BeEmpty();
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().BeEmpty();
         using FlowTable table = Open(lab);
         for (int number = 0; number < Flows; number++)
             ShouldBeOpen(table, ClientKey(Later + number), NodeKey(ClientKey(number)));

@@ -172,7 +172,7 @@ public sealed class HeaderlessTests
         // The cluster may still have such a service. Its clients are refused as without nodes.
         using KernelDataPlane plane = Start(lab, Service() with { Forwarding = ForwardingMode.L2 }, Lab.NodeOne);
         plane.L2Obstacle.Should().Match(Cause);
-        lab.Balancer.Do(() => plane.Status).Warnings.Should().ContainSingle().Which
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().ContainSingle().Which
             .Should().Match($"service service-0 receives no packets on this replica: {Cause}");
         lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefused");
         Packets(plane, "drop_no_nodes").Should().BePositive();

@@ -22,7 +22,7 @@ public sealed class ProtectedPortTests
 
         using TcpClient connection = lab.Open(routed);
         lab.Connect(Lab.VipOne, 1).Should().Equal("ConnectionRefused");
-        lab.Balancer.Do(() => plane.Status).Warnings.Should().ContainSingle()
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().ContainSingle()
             .Which.Should().Contain($"gets nothing at {Lab.VipOne} port {Lab.ServicePort}");
 
         lab.Balancer.Ip($"addr add {routed}/32 dev lo");

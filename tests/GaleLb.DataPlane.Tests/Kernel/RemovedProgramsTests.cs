@@ -30,7 +30,7 @@ public sealed class RemovedProgramsTests
             string warning =
                 $"another program has removed the packet programs of {device}, and gale-lb has attached them again (number {i} since its "
                 + "start)";
-            Wait.Until(() => lab.Balancer.Do(() => plane.Status).Warnings.Contains(warning), warning);
+            Wait.Until(() => lab.Balancer.Do(() => plane.Status).Warnings.Texts().Contains(warning), warning);
             lab.Balancer.Do(() => plane.Status).Attached.Should().BeTrue();
             lab.Connect(Lab.VipOne, 5).Should().OnlyContain(a => a.StartsWith("node"));
         }
@@ -50,7 +50,7 @@ public sealed class RemovedProgramsTests
         lab.Balancer.Run("tc", "qdisc", "del", "dev", "priv0", "clsact");
 
         Wait.Until(
-            () => lab.Balancer.Do(() => plane.Status).Warnings.Any(w => w.Contains("they cannot be attached again")), "a warning");
+            () => lab.Balancer.Do(() => plane.Status).Warnings.Texts().Any(w => w.Contains("they cannot be attached again")), "a warning");
         Directory.Exists(lab.PinDirectory).Should().BeFalse();
     }
 

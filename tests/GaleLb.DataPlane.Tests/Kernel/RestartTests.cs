@@ -157,7 +157,7 @@ public sealed class RestartTests
         plane = lab.StartDataPlane();
 
         Lab.Exchange(connection);
-        lab.Balancer.Do(() => plane.Status).Warnings.Should().BeEmpty();
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().BeEmpty();
         plane.SourcePorts[0].Should().Be(new SourceAddressPorts(Lab.PrivateOne, new PortRange(1024, 32767), before - 1));
         lab.Balancer.Do(plane.Stop);
     }
@@ -190,7 +190,7 @@ public sealed class RestartTests
         Wait.Until(() => plane.ReadCounters().RedirectErrors >= 10, "ten frames that were not transmitted");
         DataPlaneStatus status = lab.Balancer.Do(() => plane.Status);
         status.Obstacle.Should().StartWith("priv0 does not transmit what XDP redirects to it").And.Contain("xdp_mode = \"auto\"");
-        status.Warnings.Should().Contain(status.Obstacle);
+        status.Warnings.Texts().Should().Contain(status.Obstacle);
         foreach (TcpClient client in clients)
             client.Dispose();
 

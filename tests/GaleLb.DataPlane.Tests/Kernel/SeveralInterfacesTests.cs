@@ -143,12 +143,13 @@ public sealed class SeveralInterfacesTests : IDisposable
         _lab.Client.Ip($"addr add {Lab.ClientOne}/32 dev lo");
 
         _lab.Balancer.Ip("link set pub0 down");
-        Wait.Until(() => Status.Warnings.Any(w => w.Contains("pub0 has no link")), "the warning");
+        Wait.Until(() => Status.Warnings.Texts().Any(w => w.Contains("pub0 has no link")), "the warning");
         Lab.Exchange(connection);
         _lab.Balancer.Ip("link del pub0");
-        Wait.Until(() => Status.Warnings.Any(w => w.Contains("pub0 was deleted")), "the next warning");
+        Wait.Until(() => Status.Warnings.Texts().Any(w => w.Contains("pub0 was deleted")), "the next warning");
         _lab.Balancer.Run("tc", "qdisc", "del", "dev", "pub1", "clsact");
-        Wait.Until(() => Status.Warnings.Any(w => w.Contains("of pub1, and gale-lb has attached them again")), "the programs are back");
+        Wait.Until(() => Status.Warnings.Texts()
+            .Any(w => w.Contains("of pub1, and gale-lb has attached them again")), "the programs are back");
 
         (Status.Attached, Status.IsMachineShared).Should().Be((true, true));
         IPacketTrace trace = _lab.Balancer.Do(() => _plane!.TryTrace(PacketFilter.Everything))!;
@@ -180,7 +181,7 @@ public sealed class SeveralInterfacesTests : IDisposable
         {
             _lab.Balancer.Do(() => _plane.RouteAddresses([new(address, TimeSpan.MaxValue)]));
             _lab.Connect(address, 1);
-            return Status.Warnings.Any(w => w.Contains("arrive on pub1"));
+            return Status.Warnings.Texts().Any(w => w.Contains("arrive on pub1"));
         }
     }
 

@@ -43,7 +43,7 @@ public sealed class StartTests
         lab.Balancer.Run("ip", "link", "set", "dev", "priv0", "gro_max_size", "131072");
         using KernelDataPlane plane = lab.StartDataPlane(lab.Options(XdpMode.Tc));
 
-        lab.Balancer.Do(() => plane.Status).Warnings.Should().ContainSingle()
+        lab.Balancer.Do(() => plane.Status).Warnings.Texts().Should().ContainSingle()
             .Which.Should().StartWith(
                 "interface priv0 merges received packets (GRO) up to 131072 bytes, but packets above 65536 bytes cannot be forwarded");
     }

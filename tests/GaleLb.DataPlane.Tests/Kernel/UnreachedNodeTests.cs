@@ -30,7 +30,7 @@ public sealed class UnreachedNodeTests
         lab.Balancer.Do(() => plane.Apply(table));
 
         Wait.Until(() => Status().NextHops is [{ Resolved: true }, { L2Obstacle: not null }, ..], "the neighbours are known");
-        Status().Warnings.Should().ContainMatch(
+        Status().Warnings.Texts().Should().ContainMatch(
             "service service-0: forwarding \"l2\" cannot reach node node-1, because it has the MAC address * of replica two, *; "
             + $"node-2, because it is behind the router {other}; node-3, because it is on this replica's machine, *. The other nodes *");
         Chosen().Should().BeEquivalentTo([0]);

@@ -127,7 +127,7 @@ public sealed class HeldAddressTests
 
         lab.Start();
 
-        lab.Status.Warnings.Should().ContainSingle().Which.Should().EndWith("tc qdisc del dev pub0 ingress");
+        lab.Status.Warnings.Texts().Should().ContainSingle().Which.Should().EndWith("tc qdisc del dev pub0 ingress");
         GreetedClient.ByTcp(lab.Lab.Client, lab.Addresses[0], SharedLab.Remote).Should().StartWith("server-8003");
         lab.Status.IsMachineShared.Should().BeFalse();
 

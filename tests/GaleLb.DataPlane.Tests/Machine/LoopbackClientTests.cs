@@ -61,7 +61,7 @@ public sealed class LoopbackClientTests
         lab.Machine.Ip($"addr add {lab.Addresses[0]} dev lo");
 
         Wait.Until(() => !lab.Status.Warnings.IsEmpty, "there is a warning");
-        lab.Status.Warnings.Should().ContainSingle().Which.Should().Contain("10.72.0.80 is on its loopback interface");
+        lab.Status.Warnings.Texts().Should().ContainSingle().Which.Should().Contain("10.72.0.80 is on its loopback interface");
         lab.Status.LocalSources.Select(source => $"{source}").Should().Equal("192.0.0.8", "fd72::80");
         GreetedClient.ByTcp(lab.Lab.Client, lab.Addresses[0], SharedLab.Native).Should().Be("server-8001 192.0.0.8");
     }

@@ -41,7 +41,7 @@ public sealed class SharedMachineTests
         }
 
         lab.Status.LocalSources.Select(source => $"{source}").Should().Equal(sourceFour, sourceSix);
-        lab.Status.Warnings.Should().BeEmpty();
+        lab.Status.Warnings.Texts().Should().BeEmpty();
         lab.Plane.AddressConflicts.Should().BeEmpty();
     }
 

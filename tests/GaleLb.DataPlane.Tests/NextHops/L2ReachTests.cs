@@ -77,7 +77,10 @@ public sealed class L2ReachTests
             1, [L2(1, 1), L2(2, 2), L2(3, 3), L2(4, null), Tables.Service(5, null, 5, 1)],
             [Tables.Ring(1, 0, 1), Tables.Ring(2, 0), Tables.Ring(3, 1, 2, 3, 4)], []);
 
-        L2Warnings.Of(table, [Far(0) with { L2Obstacle = null }, Far(1), Far(2), Far(3), Far(4)]).Should().Equal(
+        DataPlaneWarning[] warnings = [.. L2Warnings.Of(table, [Far(0) with { L2Obstacle = null }, Far(1), Far(2), Far(3), Far(4)])];
+
+        warnings.Select(warning => warning.Kind).Should().Equal(WarningKind.SomeBeyondL2, WarningKind.AllBeyondL2);
+        warnings.Texts().Should().Equal(
             "service service-1: forwarding \"l2\" cannot reach node n1, because it is far. The other nodes get their clients",
             "service service-3: forwarding \"l2\" cannot reach node n1, because it is far; n2, because it is far; n3, because it is far; "
             + "and 1 more. The service has no other node");

@@ -3,6 +3,7 @@ using GaleLb.Configuration;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
@@ -64,18 +65,11 @@ public sealed class FailoverTimeTests
     public async Task Read_AnotherTimeAppliesForSeconds_WarnsWithTheReason(uint version, string reason)
     {
         await using HolderSide side = new();
-        await using AddressWarnings warnings = new(() => FitnessView.Empty, () => [], side.Time, NullLogger<AddressWarnings>.Instance)
-        {
-            ReadState = () => side.Machine.State with { StateVersion = version },
-            Configured = FailoverTime.Shortest,
-        };
 
-        for (int round = 0; round < 6; round++)
-        {
-            warnings.Read().Should().BeEmpty();
-            await warnings.RunOnceAsync(CancellationToken.None);
-        }
+        Finding found = AddressFindings.Find(
+            FitnessView.Empty, side.Machine.State with { StateVersion = version }, [], FailoverTime.Shortest).Single();
 
-        warnings.Read().Should().ContainSingle().Which.Should().Contain($"200ms here, but 550ms in the cluster; {reason}");
+        found.After.Should().Be(TimeSpan.FromSeconds(5));
+        found.Message.Should().Contain($"200ms here, but 550ms in the cluster; {reason}");
     }
 }

@@ -17,9 +17,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     private static readonly ServiceReach Reached = new(2, 2, false), Recovering = new(2, 0, false), Unreached = new(2, 0, true);
 
     private readonly NodeSide _side = new();
-    private readonly ToldLogger<AddressWarnings> _log = new();
     private readonly FitnessMonitor _monitor;
-    private readonly AddressWarnings _warnings;
     private ImmutableArray<AddressConflict> _conflicts = [];
     private ServiceReach _reach = Reached;
     private string? _disk;
@@ -31,12 +29,12 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         _monitor = new FitnessMonitor(
             () => _side.Replica.Status with { DiskFailure = _disk }, () => table, _side.Network, () => Web(_reach), () => true, _side.Time,
             NullLogger<FitnessMonitor>.Instance);
-        _warnings = new AddressWarnings(() => _monitor.View, () => _conflicts, _side.Time, _log);
     }
+
+    private string[] Warnings => AddressFindings.Find(_monitor.View, _side.State, _conflicts, configured: null).Texts();
 
     public async ValueTask DisposeAsync()
     {
-        await _warnings.DisposeAsync();
         await _monitor.DisposeAsync();
         await _side.DisposeAsync();
     }
@@ -74,7 +72,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         (_disk, _reach) = ("full", Unreached);
 
         (await RunAsync(10, other: null)).Unfitness.Should().BeNull();
-        _warnings.Read().Should().ContainSingle().Which.Should().StartWith("this replica reaches no node of service web;");
+        Warnings.Should().ContainSingle().Which.Should().StartWith("this replica reaches no node of service web;");
     }
 
     [Fact]
@@ -82,13 +80,13 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
     {
         _reach = Unreached;
         (await RunAsync(3, Reached)).Unfitness.Should().Be("this replica reaches no node, and another one does");
-        _log.Lines.Should().ContainSingle();
+        Warnings.Should().ContainSingle();
 
         _reach = Recovering;
         (await RunAsync(1, Reached)).Unfitness.Should().NotBeNull();
         _reach = Reached;
         (await RunAsync(1, Reached)).Unfitness.Should().BeNull();
-        _log.Lines.Last().Should().StartWith("This warning no longer applies: this replica reaches no node");
+        Warnings.Should().BeEmpty();
     }
 
     /// <summary>A firewall may pass only the packets of clients.</summary>
@@ -98,7 +96,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
         _reach = Unreached;
 
         (await RunAsync(3, Unreached)).Unfitness.Should().BeNull();
-        _warnings.Read().Should().BeEmpty();
+        Warnings.Should().BeEmpty();
     }
 
     [Fact]
@@ -109,7 +107,7 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
 
         await RunAsync(3, Reached);
 
-        _log.Lines.Should().ContainSingle().Which.Should()
+        Warnings.Should().ContainSingle().Which.Should()
             .Match("another machine, 02:00:00:00:00:07 on pub, also answers for 192.0.2.1, *, 192.0.2.5 and 2 more; *");
     }
 
@@ -152,7 +150,6 @@ public sealed class FitnessMonitorTests : IAsyncDisposable
                 Fitness = other is { } reach ? FitnessCodec.Write(new ReplicaFitness(true, true, false, Web(reach), LogIndex.Zero)) : null,
             });
             await _monitor.RunOnceAsync(CancellationToken.None);
-            await _warnings.RunOnceAsync(CancellationToken.None);
         }
 
         return _monitor.View;

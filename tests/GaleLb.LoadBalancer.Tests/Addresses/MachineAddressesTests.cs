@@ -42,7 +42,7 @@ public sealed class MachineAddressesTests
 
         with.FindObstacle(api.State, service).Should().BeNull();
         with.FindObstacle(api.State, service with { Name = "another", Port = 443 }).Should().BeNull();
-        with.Warnings(api.State).Should().Equal(warning);
-        without.Warnings(api.State).Should().Equal(isAlwaysWrong ? [warning] : []);
+        with.Findings(api.State).Texts().Should().Equal(warning);
+        without.Findings(api.State).Texts().Should().Equal(isAlwaysWrong ? [warning] : []);
     }
 }

@@ -4,6 +4,7 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Findings.Configuration;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;

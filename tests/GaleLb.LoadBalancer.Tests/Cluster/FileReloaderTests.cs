@@ -64,7 +64,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         await EditAsync(Web + "# a comment\n");
 
         _machine.AppliedIndex.Value.Should().Be(2);
-        _reloader.Warnings.Should().BeEmpty();
+        _reloader.Findings.Texts().Should().BeEmpty();
     }
 
     [Fact]
@@ -72,13 +72,13 @@ public sealed class FileReloaderTests : IAsyncLifetime
     {
         await StartAsync(Web + Db);
         Services.Should().Equal("web");
-        _reloader.Warnings.Should()
+        _reloader.Findings.Texts().Should()
             .Equal($"{_path} has changes that are not in effect: services.db. To apply them: systemctl reload gale-lb");
 
         (await ReloadAsync()).Lines.Should().Equal("added service db, port 5432");
 
         Services.Should().Equal("db", "web");
-        _reloader.Warnings.Should().BeEmpty();
+        _reloader.Findings.Texts().Should().BeEmpty();
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         Services.Should().Equal("db", "web");
         _machine.State.Services["web"].Definition.Should().Match<ServiceDefinition>(s => s.Hash == HashPolicy.Source && s.ProxyProtocol);
-        _reloader.Warnings.Should().ContainSingle().Which.Should()
+        _reloader.Findings.Texts().Should().ContainSingle().Which.Should()
             .Contain("services.db, services.web.hash, services.web.proxy_protocol").And.Contain($"galectl apply {_path}");
     }
 
@@ -159,7 +159,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         result.IsOk.Should().BeFalse();
         result.Lines.Should().ContainSingle().Which.Should().Match(reason);
-        _reloader.Warnings[0].Should().Match(reason);
+        _reloader.Findings.Texts()[0].Should().Match(reason);
         Services.Should().Equal("added", "web");
     }
 
@@ -183,7 +183,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         (await ReloadAsync()).IsOk.Should().BeTrue();
 
         string.Join(',', _machine.State.Services["web"].Definition.Addresses).Should().Be(applied);
-        _reloader.Warnings.Should().BeEmpty();
+        _reloader.Findings.Texts().Should().BeEmpty();
     }
 
     [Fact]
@@ -230,7 +230,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         await EditAsync(Web + Db);
 
-        _reloader.Warnings.Should().BeEmpty();
+        _reloader.Findings.Texts().Should().BeEmpty();
     }
 
     [Fact]
@@ -251,9 +251,9 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         (await ReloadAsync()).IsOk.Should().BeFalse();
 
-        _reloader.Warnings.Should().Contain($"the last reload of {_path} failed: the port is protected");
+        _reloader.Findings.Texts().Should().Contain($"the last reload of {_path} failed: the port is protected");
         await EditAsync(Web);
-        _reloader.Warnings.Should().BeEmpty();
+        _reloader.Findings.Texts().Should().BeEmpty();
     }
 
     [Theory]
@@ -315,7 +315,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         await _reloader.RunOnceAsync(CancellationToken.None);
 
-        _reloader.Warnings.Should().BeEmpty();
+        _reloader.Findings.Texts().Should().BeEmpty();
         (await ReloadAsync()).Lines.Should().ContainSingle().Which.Should().Contain("is missing, empty or a pipe");
     }
 
@@ -326,7 +326,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         await _reloader.RunOnceAsync(CancellationToken.None);
 
-        _reloader.Warnings.Should().ContainSingle().Which.Should().Contain("differs from it in services.web.");
+        _reloader.Findings.Texts().Should().ContainSingle().Which.Should().Contain("differs from it in services.web.");
     }
 
     [Fact]
@@ -334,12 +334,12 @@ public sealed class FileReloaderTests : IAsyncLifetime
     {
         await CreateClusterAsync(StateVersions.AppliedFiles - 1);
         await EditAsync(Web + Db);
-        _reloader.Warnings.Should().ContainSingle().Which.Should().EndWith($"galectl config stage {_path}");
+        _reloader.Findings.Texts().Should().ContainSingle().Which.Should().EndWith($"galectl config stage {_path}");
 
         _replica.Apply(new RaiseStateVersion(StateVersions.AppliedFiles));
         await _reloader.RunOnceAsync(CancellationToken.None);
 
-        _reloader.Warnings.Should().ContainSingle().Which.Should().EndWith("systemctl reload gale-lb");
+        _reloader.Findings.Texts().Should().ContainSingle().Which.Should().EndWith("systemctl reload gale-lb");
     }
 
     [Theory]
@@ -351,7 +351,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
 
         await EditAsync(Web + Db);
 
-        _reloader.Warnings.Should().HaveCount(warnings);
+        _reloader.Findings.Texts().Should().HaveCount(warnings);
     }
 
     [Theory]
@@ -376,7 +376,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
     {
         await EditAsync(Web + string.Concat(Enumerable.Range(101, 14).Select(n => $"[[services]]\nname = 's{n}'\nport = {n}\n")));
 
-        _reloader.Warnings.Should().ContainSingle().Which.Should().Contain("services.s112 and 2 more.");
+        _reloader.Findings.Texts().Should().ContainSingle().Which.Should().Contain("services.s112 and 2 more.");
     }
 
     [Theory]

@@ -1,6 +1,7 @@
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -16,6 +17,7 @@ public sealed class MachineSharingTests : IAsyncDisposable
 
     private readonly NodeSide _side = new();
     private readonly ToldLogger<MachineSharing> _log = new();
+    private LastingFindings? _lasting;
     private readonly MemoryDataPlane _kernel;
 
     public MachineSharingTests()
@@ -165,7 +167,7 @@ public sealed class MachineSharingTests : IAsyncDisposable
     {
         _side.Time.Advance(TimeSpan.FromSeconds(seconds));
         await sharing.RunOnceAsync(CancellationToken.None);
-        return sharing.Warnings;
+        return (_lasting ??= new(_side.Time)).Of(sharing.Findings).Texts();
     }
 
     private void Meet(bool isWitness = false, bool isShared = false) =>

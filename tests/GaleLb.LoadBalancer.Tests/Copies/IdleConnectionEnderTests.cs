@@ -49,6 +49,7 @@ public sealed class IdleConnectionEnderTests : IAsyncLifetime
         _peers[1].Called = _ => new IdleTimes { IdleMs = { 500, 150 }, KnownMs = 9_000 };
 
         (await RoundAsync()).Should().Equal((100, 9_000), (150, 9_000));
+        _ender.Findings.Should().BeEmpty();
     }
 
     [Fact]
@@ -60,6 +61,9 @@ public sealed class IdleConnectionEnderTests : IAsyncLifetime
         _time.Advance(TimeSpan.FromHours(1));
 
         (await RoundAsync()).Should().Equal((500, 0), (Ever, 0));
+        _ender.Findings.Texts().Should().ContainMatch("*no reset*does not answer*");
+        _time.Advance(TimeSpan.FromMinutes(1));
+        _ender.Findings.Should().BeEmpty();
     }
 
     [Theory]

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -47,7 +48,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
     public async Task Status_WithoutALeader_HasTheFindingsOfReachableMembers()
     {
         (_api.Replica.Role, _api.Replica.HasLeaderContact) = (RaftRole.Follower, false);
-        _own = [Silent, new("controller_silent", "why") { Subject = "shop", IsOfCluster = true }];
+        _own = [Silent, new("controller_silent", "why") { Subject = "shop", IsOfCluster = true, After = TimeSpan.Zero }];
         Report(2, _own, []);
         Report(3, [], []).Fitness = null;
         Report(4, _own, []);
@@ -61,6 +62,92 @@ public sealed class FindingBoardTests : IAsyncLifetime
         _others.Clear();
         await RunAsync(3);
         (await _api.GetAsync("status")).Column("findings", "replica").Should().Equal("", Address(1));
+    }
+
+    [Fact]
+    public async Task Status_NewKindsOfFindings_AreOnlyInTheNewFieldAndMetric()
+    {
+        Upgrade();
+        _own = [new(FindingCode.NoCertificates, "none."), new(FindingCode.DiskFailed, "full"), new(FindingCode.NoNodes, "gone")];
+
+        await RunAsync(2);
+        Board.View.Summary.Should().Be("clients are served; risks: disk_failed");
+        await RunAsync(1);
+
+        ApiAnswer status = await _api.GetAsync("status");
+        ApiAnswer health = status with { Json = status.Json.GetProperty("health") };
+        (health["state"], health["summary"]).Should().Be(("outage", "clients fail: no_nodes"));
+        health.Column("findings", "message").Should().Equal("gone", "full", "none. galectl certs creates some.");
+        status["findings"].Should().Be("[]");
+        Board.Report!.Findings.Should().BeEmpty("0.2.0 reads that field");
+        (await _api.GetMetricsAsync()).Should().Contain("galelb_health_findings{severity=\"risk\",code=\"disk_failed\"")
+            .And.NotContain("galelb_findings");
+        _api.State.Events.Select(FindingKey.Of).OfType<FindingKey>().Select(key => key.Code).Should().Equal("no_nodes");
+    }
+
+    [Theory]
+    [InlineData(true, "ok", "clients are served")]
+    [InlineData(false, "unknown", "*cannot tell*")]
+    public async Task Status_OnlyNotes_IsFineWithALeader(bool hasLeader, string state, string summary)
+    {
+        (_own, _api.Replica.HasLeaderContact) = ([new(FindingCode.NoCertificates, "")], hasLeader);
+
+        await RunAsync(1);
+
+        (await _api.GetAsync("status")).Json.GetProperty("health").GetProperty("state").GetString().Should().Be(state);
+        Board.View.Summary.Should().Match(summary);
+        _api.Time.Advance(TimeSpan.FromSeconds(15));
+        Board.View.Summary.Should().Contain("too far behind");
+    }
+
+    [Fact]
+    public async Task Round_OfAFollower_ShowsItsOwnViewOfServicesOnlyWithoutTheLeaders()
+    {
+        (_own, _api.Replica.Role) = ([new(FindingCode.NoNodes, "own")], RaftRole.Follower);
+        Rpc.V1.FindingReport leader = Report(2, [new(FindingCode.NodeFailed, "") { Severity = Severity.Note }], []).Fitness.Findings;
+        leader.Leads = true;
+        await RunAsync(3);
+        Board.View.Visible.Select(f => (f.Key.Code, f.Severity)).Should().Equal(("node_failed", Severity.Note));
+
+        leader.Leads = false;
+        await RunAsync(1);
+
+        Board.View.Visible[0].Message.Should().Be("own");
+        Board.Report!.Others.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Round_TooManyRisks_DisplaceNoOutage()
+    {
+        _own =
+        [
+            Silent, .. Enumerable.Range(0, 150).Select(n => new Finding(FindingCode.CapacityLow, "") { Subject = $"{n}" }),
+            .. Enumerable.Range(0, 90).Select(n => new Finding(FindingCode.NotForwarding, "") { Subject = $"{n}" }),
+        ];
+
+        await RunAsync(1);
+
+        Board.View.Visible.CountBy(f => f.Severity).Select(count => count.Value).Should().Equal(91, 10);
+        (await _api.GetAsync("status")).Json.GetProperty("health").GetProperty("findings_omitted").GetInt32().Should().Be(140);
+    }
+
+    [Fact]
+    public async Task Round_CauseChanges_IsShownAtOnceAndLoggedAfterAMinute()
+    {
+        _own = [new(FindingCode.InterfaceFault, "first")];
+        await RunAsync(1);
+        _own = [new(FindingCode.InterfaceFault, "second")];
+        await RunAsync(59);
+        (Board.View.Visible.Single().Message, _log.Lines.Count).Should().Be(("second", 1));
+
+        await RunAsync(1);
+        _own = [.. _own, new(FindingCode.InterfaceFault, "third")];
+        await RunAsync(1);
+        _own = _own[1..];
+        await RunAsync(2);
+
+        _log.Lines.Select(line => line.Split(' ')[^1]).Should().Equal("first", "second", "third", "second");
+        _log.Lines.Last().Should().StartWith("No longer found");
     }
 
     [Fact]
@@ -102,6 +189,7 @@ public sealed class FindingBoardTests : IAsyncLifetime
 
         (await _api.GetAsync("events?node=node-1&service=default")).Column("events", "kind").Should().Equal("finding_raised");
         _log.Lines.Should().ContainMatch("*A source of findings failed*");
+        Board.View.Visible.Select(finding => finding.Key.Code).Should().Contain("findings_incomplete");
     }
 
     [Fact]

@@ -57,7 +57,7 @@ public sealed class AddressModuleTests : IAsyncLifetime
     {
         Create(failover, copies, isWitness);
 
-        IEnumerable<PeriodicWork> needed = _module.Parts.Where(part => part is not (FitnessMonitor or AddressWarnings or WithdrawalLeader));
+        IEnumerable<PeriodicWork> needed = _module.Parts.Where(part => part is not (FitnessMonitor or WithdrawalLeader));
         string.Join(' ', needed.Select(part => part.GetType().Name)).Should().Be(parts);
     }
 
@@ -128,6 +128,8 @@ public sealed class AddressModuleTests : IAsyncLifetime
         await RunAsync<AddressAnnouncer>();
 
         Task handOver = _module.HandOverAsync(TimeSpan.Zero);
+        // The other replicas are told first, on another thread.
+        await (copies ? _side.Time.UntilDueAsync(RoutedAddresses.Withdrawal) : handOver);
 
         IsRouted.Should().Be(staysRouted);
         _side.Time.Advance(RoutedAddresses.Withdrawal);

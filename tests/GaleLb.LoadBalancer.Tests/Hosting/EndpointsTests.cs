@@ -4,6 +4,7 @@ using GaleLb.Configuration.Options;
 using GaleLb.LoadBalancer.Hosting;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Runtime;
+using GaleLb.LoadBalancer.Tests.Support;
 
 namespace GaleLb.LoadBalancer.Tests.Hosting;
 
@@ -36,7 +37,7 @@ public sealed class EndpointsTests
         Endpoints endpoints = Endpoints.Of(options, PrivateSide, new IPEndPoint(ReplicaOne, 9090));
 
         endpoints.Api.Should().Equal(new IPEndPoint(IPAddress.Loopback, 5555));
-        endpoints.Warnings.Should().Contain(w => w.Contains("api_token_file", StringComparison.Ordinal));
+        endpoints.Findings.Texts().Should().Contain(w => w.Contains("api_token_file", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -47,7 +48,7 @@ public sealed class EndpointsTests
         Endpoints endpoints = Endpoints.Of(options, PrivateSide, new IPEndPoint(ReplicaOne, 8081));
 
         endpoints.Peer.Should().Equal(new IPEndPoint(ReplicaOne, 9090), new IPEndPoint(ReplicaOne, 8081));
-        endpoints.Warnings.Should().Contain(
+        endpoints.Findings.Texts().Should().Contain(
             w => w.Contains("8081", StringComparison.Ordinal) && w.Contains("9090", StringComparison.Ordinal));
     }
 
@@ -101,7 +102,7 @@ public sealed class EndpointsTests
         Endpoints endpoints = Endpoints.Of(options, PrivateSide, new IPEndPoint(ReplicaOne, 9090));
 
         endpoints.Api.Should().Contain(new IPEndPoint(ReplicaOne, 5555));
-        endpoints.Warnings.Should().HaveCount(warnings);
+        endpoints.Findings.Texts().Should().HaveCount(warnings);
     }
 
     [Fact]

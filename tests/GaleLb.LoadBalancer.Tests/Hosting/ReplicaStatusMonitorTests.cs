@@ -79,22 +79,6 @@ public sealed class ReplicaStatusMonitorTests : IAsyncDisposable
             "Waiting: 1 of 3 replicas run", $"Follows {_side.Replica.Follows} (address not known yet) in term 1", "Leads in term 1");
     }
 
-    [Fact]
-    public async Task Round_WithoutALeader_LogsEachAdviceOnceAndAtMostEveryFiveSeconds()
-    {
-        (_side.Replica.Role, _side.Replica.HasLeaderContact) = (RaftRole.Follower, false);
-        await RunAsync(4);
-        _side.Replica.Membership = Membership.Empty;
-        await RunAsync(4);
-        _log.Lines.Should().ContainSingle().Which.Should().EndWith("hears no leader");
-
-        await RunAsync(20);
-        _side.Replica.HasLeaderContact = true;
-        await RunAsync(10);
-
-        _log.Lines.Skip(1).Should().ContainSingle().Which.Should().EndWith("no member of a cluster");
-    }
-
     private async Task RunAsync(int seconds)
     {
         for (int second = 0; second < seconds; second++)

@@ -3,7 +3,9 @@ using System.Net.Sockets;
 using System.Text;
 using GaleLb.Consensus;
 using GaleLb.Executable;
+using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
@@ -17,6 +19,7 @@ public sealed class SystemdStatusReporterTests : IDisposable
     private readonly SystemdNotifier _notifier;
     private readonly ToldLogger<SystemdStatusReporter> _log = new();
     private ReplicaStatus _status = Status(RaftRole.Follower, leaderContact: false);
+    private FindingsView _findings = FindingsView.Empty;
     private long _turns;
 
     public SystemdStatusReporterTests()
@@ -29,6 +32,17 @@ public sealed class SystemdStatusReporterTests : IDisposable
     {
         _notifier.Dispose();
         _systemd.Dispose();
+    }
+
+    [Fact]
+    public async Task Round_WithAnOutage_NamesIt()
+    {
+        await using SystemdStatusReporter watch = Watch();
+        _findings = _findings with { Visible = [VisibleFinding.Of(new(FindingCode.AddressUnserved, ""), "a")] };
+
+        watch.Round();
+
+        Received().Should().ContainMatch("*STATUS=No leader; clients fail*: address_unserved*");
     }
 
     [Fact]
@@ -67,7 +81,7 @@ public sealed class SystemdStatusReporterTests : IDisposable
         watch.Round();
 
         Received().Where(d => d.StartsWith("STATUS=", StringComparison.Ordinal)).Should().Equal(
-            "STATUS=No leader; forwards with the last table", "STATUS=Leads in term 4; 2 of 3 nodes routable");
+            "STATUS=No leader", "STATUS=Leads in term 4; 2 of 3 nodes routable");
     }
 
     [Theory]
@@ -105,8 +119,8 @@ public sealed class SystemdStatusReporterTests : IDisposable
     }
 
     private SystemdStatusReporter Watch(SystemdNotifier? notifier = null) => new(
-        notifier ?? _notifier, () => _turns, () => _status, () => new NodeTally(3, 1, 2, 0, 0, 0, 0, 2), new ManualTime(),
-        _log);
+        notifier ?? _notifier, () => _turns, () => _status, () => new NodeTally(3, 1, 2, 0, 0, 0, 0, 2), () => _findings,
+        new ManualTime(), _log);
 
     private static ReplicaStatus Status(RaftRole role, bool leaderContact) => new(
         new MemberId(1), role, new Term(4), MemberId.None, default, default, default, default, default, Membership.Empty,

@@ -26,16 +26,14 @@ public sealed class DisagreementWarningsTests
                 + "nodes admit all replicas.");
 
     [Fact]
-    public void Take_SameWarningsAgain_LogsThemOnceAndShowsThemWhileALeaderRepeatsThem()
+    public void Take_SameWarningsAgain_ShowsThemWhileALeaderRepeatsThem()
     {
         ManualTime time = new();
-        ToldLogger<DisagreementWarnings> log = new();
-        DisagreementWarnings warnings = new(time, log);
+        DisagreementWarnings warnings = new(time);
 
         warnings.Take(["one"]);
         warnings.Take(["one", "two"]);
 
-        log.Lines.Should().HaveCount(2);
         warnings.Warnings.Should().Equal("one", "two");
         time.Advance(TimeSpan.FromSeconds(15));
         warnings.Warnings.Should().BeEmpty();

@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Findings;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State.Commands;
 using static GaleLb.LoadBalancer.Tests.Support.Databases;

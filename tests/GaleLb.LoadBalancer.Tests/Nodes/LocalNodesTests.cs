@@ -105,7 +105,7 @@ public sealed class LocalNodesTests
 
         string?[] refusals =
         [
-            .. cluster.Api.Sources.Warnings,
+            .. cluster.Api.Sources.Findings.Texts(),
             .. await cluster.PutAsync("plain", Node("a", Balancer)),
             .. await cluster.PutAsync("operator", $$"""{"services":[],"nodes":[{"name":"b","address":"{{Balancer}}"}]}"""),
             cluster.Api.LocalNodes.FindObstacle(cluster.State, "c", Heartbeat()),
@@ -192,7 +192,7 @@ public sealed class LocalNodesTests
 
         await cluster.FollowAsync();
 
-        cluster.Api.Sources.Warnings.Should().ContainSingle().Which.Should().Contain(cause);
+        cluster.Api.Sources.Findings.Texts().Should().ContainSingle().Which.Should().Contain(cause);
         cluster.Api.LocalNodes.FindObstacle(cluster.State, "c", Heartbeat()).Should().Contain(cause);
     }
 

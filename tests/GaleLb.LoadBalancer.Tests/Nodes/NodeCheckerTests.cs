@@ -94,13 +94,13 @@ public sealed class NodeCheckerTests : IDisposable
         side.Replica.Apply(new DefineNode(new NodeDefinition("a", IPAddress.Loopback, 0, 100, ["db", "log"]))).IsOk.Should().BeTrue();
         await side.Checker.RunOnceAsync(CancellationToken.None);
 
-        side.Checker.Warnings.Should().SatisfyRespectively(
+        side.Checker.Findings.Texts().Should().SatisfyRespectively(
             first => first.Should().StartWith("This replica cannot check service db: password_file /nonexistent/db is missing"),
             second => second.Should().StartWith("The UDP service log has no check"));
 
         side.Replica.Apply(new ReplaceService(udp with { HealthCheck = new ServiceCheck { Type = CheckType.Udp } })).IsOk.Should().BeTrue();
         await side.Checker.RunOnceAsync(CancellationToken.None);
-        side.Checker.Warnings.Should().ContainSingle();
+        side.Checker.Findings.Texts().Should().ContainSingle();
     }
 
     [Fact]

@@ -51,12 +51,12 @@ public sealed class NodeConfigTests
     [InlineData("mysql", false, 0)]
     public void Warnings_NodeThatKnowsExtendedChecks_ConcernOnlyPostgreSql(string type, bool checksPostgreSql, int warnings)
     {
-        EarlierNodeWarnings earlier = new(new ToldLogger<EarlierNodeWarnings>());
+        EarlierNodeWarnings earlier = new();
         GetConfigResponse config = new() { Services = { new ServiceConfig { Name = "db", ExtendedCheck = new() { Type = type } } } };
 
         earlier.Take(new() { Node = "n1", ChecksIndex = 1, ChecksPostgresql = checksPostgreSql }, config);
 
-        earlier.Warnings.Should().HaveCount(warnings);
+        earlier.Findings.Texts().Should().HaveCount(warnings);
     }
 
     [Fact]
@@ -98,15 +98,14 @@ public sealed class NodeConfigTests
     [Theory]
     [InlineData("db", 1)]
     [InlineData("web", 0)]
-    public void Warnings_EarlierNodeThatListsItsServices_ConcernOnlyThoseAndAreLoggedOnce(string service, int warnings)
+    public void Warnings_EarlierNodeThatListsItsServices_ConcernOnlyThose(string service, int warnings)
     {
-        ToldLogger<EarlierNodeWarnings> log = new();
-        EarlierNodeWarnings earlier = new(log);
+        EarlierNodeWarnings earlier = new();
         GetConfigResponse config = new() { Services = { new ServiceConfig { Name = "db", ExtendedCheck = new() } } };
 
         earlier.Take(new() { Node = "n1", Services = { service } }, config);
         earlier.Take(new() { Node = "n1", Services = { service } }, config);
 
-        log.Lines.Should().HaveCount(warnings).And.Equal(earlier.Warnings);
+        earlier.Findings.Should().HaveCount(warnings);
     }
 }

@@ -123,16 +123,16 @@ public sealed class NodeServiceTests : IAsyncDisposable
         Action<HeartbeatRequest>? release = isEarlier ? null : beat => beat.ChecksIndex = 0;
         _side.Replica.Apply(new RaiseStateVersion(StateVersions.ExtendedChecks)).IsOk.Should().BeTrue();
         await BeatAsync(Beat(1, release));
-        _side.Service.Warnings.Should().BeEmpty();
+        _side.Service.Findings.Texts().Should().BeEmpty();
 
         ServiceDefinition service = _side.State.Services["default"].Definition with { HealthCheck = new() { Type = CheckType.Tls } };
         _side.Replica.Apply(new ReplaceService(service)).IsOk.Should().BeTrue();
         await BeatAsync(Beat(2, release));
 
-        _side.Service.Warnings.Should().HaveCount(warnings);
+        _side.Service.Findings.Texts().Should().HaveCount(warnings);
         _requests.Complete();
         await stream.WaitAsync(Patience);
-        _side.Service.Warnings.Should().BeEmpty();
+        _side.Service.Findings.Texts().Should().BeEmpty();
     }
 
     [Fact]

@@ -193,8 +193,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
 
         _network.IsAvailableBothWays(_directory.Find(Other)).Should().Be(!isNamed);
         string[] expected = isNamed ? [$"{Other} runs, but accepts no connections from 127.0.0.1"] : [];
-        _network.Warnings.Should().Equal(expected, (warning, text) => warning.Contains(text, StringComparison.Ordinal));
-        _told.Lines.Should().Equal(expected, (line, text) => line.Contains(text, StringComparison.Ordinal));
+        _network.Findings.Texts().Should().Equal(expected, (warning, text) => warning.Contains(text, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -239,7 +238,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
 
         _network.Diagnosed(Other, new Status(StatusCode.DeadlineExceeded, ""));
 
-        _network.Warnings.Should().BeEmpty();
+        _network.Findings.Texts().Should().BeEmpty();
         _network.FindObstacle(_directory.Find(Other)).Should().Contain("does not answer");
     }
 

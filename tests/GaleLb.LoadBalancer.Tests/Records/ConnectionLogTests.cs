@@ -52,6 +52,7 @@ public sealed class ConnectionLogTests : IDisposable
         _recent.Add(SampleRecords.Numbered(3, Capacity + 7));
         _announcer.Update(default);
         _writer.Counts.Should().Be(new OutputCounts(Written: 1, Waiting: Capacity + 2, Lost: 7));
+        _announcer.Warnings.Should().Contain("the connection log cannot write to the sink: disk full");
 
         _sink.Room = int.MaxValue;
         _writer.Flush();
@@ -59,9 +60,8 @@ public sealed class ConnectionLogTests : IDisposable
 
         _sink.Numbers.Should().Equal([0, 1, 2, .. Enumerable.Range(10, Capacity)]);
         _writer.Counts.Should().Be(new OutputCounts(Written: Capacity + 3, Waiting: 0, Lost: 7));
-        _messages.Lines.Should().Equal(
-            "the connection log cannot write to the sink: disk full",
-            "the connection log has lost records; in all, 7 that the sink did not take", "the connection log writes to the sink again");
+        _announcer.Warnings.Should().NotContainMatch("*cannot write*");
+        _messages.Lines.Should().Equal("the connection log has lost records; in all, 7 that the sink did not take");
     }
 
     [Fact]
@@ -75,7 +75,7 @@ public sealed class ConnectionLogTests : IDisposable
             _recent.Add(SampleRecords.Numbered(0, 1));
         }
 
-        _messages.Lines.Should().BeEmpty();
+        _announcer.Warnings.Should().BeEmpty();
     }
 
     [Fact]

@@ -6,6 +6,7 @@ using GaleLb.DataPlane;
 using GaleLb.DataPlane.Tracing;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.Security;
 using GaleLb.State;
@@ -47,6 +48,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         "galelb_pool_addresses_assigned gauge pool,family", "galelb_pool_addresses_free gauge pool,family",
         "galelb_nodes_failing gauge", "galelb_flow_table_slots gauge", "galelb_source_ports gauge node",
         "galelb_source_ports_used gauge node", "galelb_raft_disk_failed gauge", "galelb_services_unreached gauge",
+        "galelb_health_findings gauge severity,code,service,subject,replica",
         "galelb_findings gauge code,service,node,replica", "galelb_handshakes_total counter service,address,node,step",
         "galelb_certificate_expiration_timestamp_seconds gauge", "galelb_certificate_accepted gauge",
         "galelb_build_info gauge version,revision", "process_cpu_seconds_total counter", "process_resident_memory_bytes gauge",
@@ -82,7 +84,8 @@ public sealed partial class MetricsTests : IAsyncLifetime
         _api.Open(("default", "node-1", 5));
         _api.Findings = _api.Findings with
         {
-            Visible = [.. Enumerable.Range(1, 2).Select(n => new VisibleFinding(new("source_blocked", "vip", "db-1", $"::{n}", "a"), ""))],
+            Visible = [.. Enumerable.Range(1, 2).Select(
+                n => new VisibleFinding(new("source_blocked", "vip", "db-1", $"::{n}", "a"), "", Severity.Outage, IsBeyondChecks: true))],
         };
         _api.Capacity.Measure(_api.DataPlane.ReadCounters() with { Sweeper = new SweeperCounters { Flows = 5 } });
         _api.Certificate = new CertificateHealth(DateTimeOffset.UnixEpoch, IsAccepted: true, []);

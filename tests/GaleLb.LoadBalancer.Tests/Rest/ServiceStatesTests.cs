@@ -1,4 +1,6 @@
 using GaleLb.Api;
+using GaleLb.LoadBalancer.Findings;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Rest;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
@@ -13,6 +15,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     private const string First = """ "scheduler":"first","nodes":["node-1","node-2","node-3"] """;
     private const string Answered = "http://10.98.2.102/primary answered 503";
 
+    private readonly ServiceFaults _faults = new(new ServiceStates((_, _) => Answered), new ManualTime());
     private ApiHarness _api = null!;
 
     public async Task InitializeAsync()
@@ -77,10 +80,14 @@ public sealed class ServiceStatesTests : IAsyncLifetime
         foreach (NodeRecord node in _api.State.Nodes.Values)
             Apply(new NodeServiceHealth(node.Name, node.LastChange, [node.Name == "node-1" ? "read" : "write"]));
         Read(Answered).Services.Select(one => (one.State, one.Active, one.Standby)).Should().Equal(("healthy", 2, 1), ("healthy", 1, 2));
+        Find().Should().HaveCount(3).And.OnlyContain(found => found.StartsWith("Note node_in_other_role", StringComparison.Ordinal));
+        _api.Findings = _api.Findings with { Visible = [.. _faults.Find(_api.State).Select(found => VisibleFinding.Of(found, "a"))] };
+        (await _api.GetAsync("status"))["nodes"].Should().Match("*failing_by_role\":3*down_by_role\":0*");
 
         Apply(new NodeDown("node-2", _api.State.Nodes["node-2"].LastChange, DownReason.NotServing));
 
         Read(Answered).Services.Select(one => one.State).Should().Equal("degraded", "degraded");
+        Find().Should().HaveCount(3).And.EndWith("Risk node_failed node-2");
     }
 
     [Fact]
@@ -93,6 +100,75 @@ public sealed class ServiceStatesTests : IAsyncLifetime
         Read(Answered).Services.Select(one => (one.Name, one.State)).Should().Equal(("web", "degraded"), ("db", "healthy"));
     }
 
+    [Theory]
+    [InlineData(DownReason.NotServing, "Risk", "Outage no_nodes a")]
+    [InlineData(DownReason.Leaving, "Note", "Note service_empty a")]
+    public async Task Find_LastNodeIsForgotten_StaysAnOutageIfItHadFailed(DownReason reason, string severity, string afterwards)
+    {
+        await AddAsync("a", """ "nodes":["node-1*"] """);
+        Apply(new NodeDown("node-1", _api.State.Nodes["node-1"].LastChange, reason));
+        Find().Should().Equal("Outage no_nodes a", $"{severity} node_failed node-1");
+        _faults.Find(_api.State)[1].Message.Should().EndWith($"gale-node. The check says: {Answered}");
+
+        _api.Time.Advance(TimeSpan.FromDays(1));
+        Apply(new NodeForget("node-1", _api.State.Nodes["node-1"].LastChange));
+
+        Find().Should().Equal(afterwards);
+    }
+
+    [Theory]
+    [InlineData(""" "nodes":["none*"] """, "Note service_empty a")]
+    [InlineData(""" "nodes":["node-1"] """, "Note service_empty a")]
+    [InlineData(""" "nodes":["gone"] """, "Risk nodes_absent a", "Outage no_nodes a")]
+    [InlineData(""" "nodes":["node-1","node-2"],"backup_nodes":["node-2"] """, "Risk service_on_backup a")]
+    [InlineData(""" "proxy_protocol":true """, "Note check_weak a")]
+    [InlineData(""" "proxy_protocol":true, """ + Http)]
+    public async Task Find_FirstNodeIsDrained_NamesWhatTheServiceLacks(string keys, params string[] expected)
+    {
+        await AddAsync("a", keys);
+        Apply(new DrainNode("node-1", Force: true));
+
+        Find().Should().Equal(expected);
+    }
+
+    [Fact]
+    public async Task Find_LastNodeStopsAfterADrain_HasOnlyNotes()
+    {
+        await AddAsync("a", """ "nodes":["node-1"] """);
+        Apply(new DrainNode("node-1", Force: true));
+        Apply(new NodeDown("node-1", _api.State.Nodes["node-1"].LastChange, DownReason.NotServing));
+
+        Find().Should().Equal("Note service_empty a", "Note node_failed node-1");
+    }
+
+    [Theory]
+    [InlineData("l2", 8080, true)]
+    [InlineData("l2", 80, false)]
+    [InlineData("l4", 8080, false)]
+    public async Task Find_PortOfANode_IsNamedIfNoServiceUsesIt(string forwarding, ushort port, bool isNamed)
+    {
+        await AddAsync("a", $""" "forwarding":"{forwarding}","addresses":["192.0.2.1"] """);
+        (await _api.SendAsync("PUT", "nodes/own", $$"""{"address":"10.98.2.9","port":{{port}}}""")).Being(200);
+
+        Find().Should().Equal(isNamed ? ["Note node_port_ignored a"] : []);
+    }
+
+    [Theory]
+    [InlineData(First, true, true)]
+    [InlineData(First, false, false)]
+    [InlineData(Http, true, false)]
+    public async Task Put_ProxyProtocol_WarnsIfItChangesUnderACheckThatOnlyConnects(string keys, bool isOn, bool warns)
+    {
+        await AddAsync("a", keys);
+
+        ApiAnswer answer = await _api.SendAsync(
+            "PUT", "services/a?dry_run=true", $$"""{"port":80,{{keys}},"proxy_protocol":{{(isOn ? "true" : "false")}}}""");
+
+        answer.Being(200).Json.GetRawText().Contains("only connects", StringComparison.Ordinal).Should().Be(warns);
+    }
+
+    private IEnumerable<string> Find() => _faults.Find(_api.State).Select(f => $"{f.Severity} {f.Code} {f.Service}{f.Node}");
+
     private ServiceStatesDocument Read(string failure, params string[] findings) =>
         new ServiceStates((_, _) => failure).Of(_api.State, findings);
 
@@ -102,6 +178,8 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     {
         (await _api.SendAsync("POST", "services", $$"""{"name":"{{name}}","port":{{80 + _api.State.Services.Count}},{{keys}} }"""))
             .Being(200);
+        if (_api.State.Services[name].Pending is null)
+            return;
         Apply(new ServiceChecked(name, _api.State.Services[name].CheckChange, [.. _api.State.Nodes.Values
             .Where(_api.State.Services[name].Includes).Select(node => node.Place!.Index)]));
     }

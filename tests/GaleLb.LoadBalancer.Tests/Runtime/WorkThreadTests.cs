@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Findings;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.LoadBalancer.Tests.Support;
 
@@ -54,13 +55,14 @@ public sealed class WorkThreadTests
     [Fact]
     public void Findings_WorkStaysBehind_NameIt()
     {
-        OverloadFindings findings = new([new WorkThread("tables"), _thread], _time);
+        OverloadFindings findings = new([new WorkThread("tables"), _thread]);
+        LastingFindings lasting = new(_time);
         _thread.Delay.Begin(WorkThread.Now - 1000);
-        findings.Read().Should().BeEmpty();
+        lasting.Of(findings.Read()).Should().BeEmpty();
 
         _time.Advance(TimeSpan.FromSeconds(10));
 
-        findings.Read().Should().ContainSingle().Which.Should().Match<Finding>(
+        lasting.Of(findings.Read()).Should().ContainSingle().Which.Should().Match<Finding>(
             found => found.Code == "overloaded" && found.Subject == "checks" && found.Message.Contains("lengthen the intervals"));
     }
 }

@@ -137,6 +137,8 @@ internal sealed class ApiHarness : IAsyncDisposable
     /// <summary>A network that opens no connections. Tests use it to simulate handshakes of other replicas.</summary>
     public PeerNetwork Network => _cluster.Network;
 
+    public FindingSources FindingSources => _rest.Findings;
+
     public ReplicaParts Parts => _rest.Parts;
 
     /// <summary>A data plane that returns the answers that a test sets, instead of those of a kernel.</summary>

@@ -115,17 +115,17 @@ public sealed class CapacityMonitorTests : IAsyncLifetime
         IEnumerable<PortUse> uses = Enumerable.Range(1, nodes).Select(
             n => new PortUse(new NodeRow(default, default, $"n{n}", IPAddress.Loopback, 0, NodeFlows.Keep), Protocol.Tcp, 80, 9, 9, 9));
 
-        new Capacity(0, 0, [.. uses]) { LacksPorts = true }.Warnings.Should().ContainSingle().Which.Should().Contain($"towards {names}.");
+        new Capacity(0, 0, [.. uses]) { LacksPorts = true }.Findings.Texts().Should().ContainSingle()
+            .Which.Should().Contain($"towards {names}.");
     }
 
     [Theory]
     [InlineData("drop_ports")]
     [InlineData("drop_table_full")]
-    public void Measure_RefusalsBeginAndEnd_AreLoggedOnceAndShownToOtherReplicas(string reason)
+    public void Measure_RefusalsBeginAndEnd_AreShownToOtherReplicas(string reason)
     {
-        ToldLogger<CapacityMonitor> log = new();
         DataPlaneOptions options = new() { MemberId = "m", PublicInterface = "pub", PrivateInterface = "priv" };
-        CapacityMonitor monitor = new(_api.DataPlane, options, () => _api.Tables.View.Table, _api.Time, log);
+        CapacityMonitor monitor = new(_api.DataPlane, options, () => _api.Tables.View.Table, _api.Time);
         List<bool> refuses = [];
 
         foreach (ulong dropped in new ulong[] { 0, 1, 1, 1, 1 })
@@ -136,7 +136,6 @@ public sealed class CapacityMonitorTests : IAsyncLifetime
         }
 
         refuses.Should().Equal(false, true, true, false, false);
-        log.Lines.Should().SatisfyRespectively(first => first.Should().Contain("refused"), last => last.Should().EndWith("room again"));
     }
 
     [Fact]

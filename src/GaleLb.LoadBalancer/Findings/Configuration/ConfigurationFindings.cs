@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 
@@ -12,11 +13,8 @@ namespace GaleLb.LoadBalancer.Findings.Configuration;
 /// <param name="unused">Returns the addresses that the file wants to move, but gives to no service.</param>
 internal sealed class ConfigurationFindings(
     DataPlaneOptions options, Func<ClusterState> state, Func<MachineView> machine, Func<IEnumerable<Introduction>> members,
-    Func<ImmutableArray<IPAddress>> unused, TimeProvider time)
+    Func<ImmutableArray<IPAddress>> unused)
 {
-    public static readonly TimeSpan Delay = TimeSpan.FromSeconds(15);
-
-    private readonly LastingFindings _lasting = new(Delay, time);
     private readonly FamilyFindings _families = new(options);
     private (object Services, MachineView Machine, ImmutableArray<IPAddress> Unused)? _seen;
     private Finding[] _ofServices = [];
@@ -38,7 +36,7 @@ internal sealed class ConfigurationFindings(
             (_seen, _nodes) = (input, now.Nodes);
         }
 
-        return _lasting.Of(_ofServices.Concat(SourceAddressFindings.Find(options, now, input.Machine, members())))
+        return _ofServices.Concat(SourceAddressFindings.Find(options, now, input.Machine, members()))
             .Concat(WithdrawalFindings.Find(options, now));
     }
 }

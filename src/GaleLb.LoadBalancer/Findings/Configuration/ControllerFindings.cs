@@ -1,22 +1,21 @@
 using GaleLb.LoadBalancer.Cluster;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 
 namespace GaleLb.LoadBalancer.Findings.Configuration;
 
 /// <summary>Finds groups whose controller has reported before, and of which no instance works now. Not thread-safe.</summary>
 /// <param name="withoutLeader">Returns for how long this replica has had no leader.</param>
-internal sealed class ControllerFindings(ControllerReports reports, Func<TimeSpan> withoutLeader, TimeProvider time)
+internal sealed class ControllerFindings(ControllerReports reports, Func<TimeSpan> withoutLeader)
 {
-    public static readonly TimeSpan Delay = TimeSpan.FromSeconds(10);
-
-    private readonly LastingFindings _lasting = new(Delay, time);
+    public static readonly TimeSpan Delay = FindingCode.KindOf(FindingCode.ControllerSilent).After;
 
     public IEnumerable<Finding> Read()
     {
         Dictionary<string, ControllerReport> groups = reports.Survey();
         // A replica that is cut off does not hear of the instances beside the others.
         bool hearsAll = reports.AreTakenByAll && withoutLeader() < Delay / 2;
-        return _lasting.Of(hearsAll ? groups.Where(g => !g.Value.Follows).Select(g => Describe(g.Key, g.Value.Problem)) : []);
+        return hearsAll ? groups.Where(g => !g.Value.Follows).Select(g => Describe(g.Key, g.Value.Problem)) : [];
     }
 
     private static Finding Describe(string group, string problem)

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
@@ -39,7 +40,11 @@ internal sealed class FamilyFindings(DataPlaneOptions options)
                 NodeRecord[] avoided =
                     [.. failing[(service.Name, address.AddressFamily)].Where(n => service.HasInRing(n) && (n.IsDefined || !hasOwnNodes))];
                 if (avoided.Length > 0)
-                    findings.Add(Failing(address, avoided) with { Service = service.Name, Subject = address.ToString() });
+                {
+                    bool hasOthers = hasOwnNodes || seconds[address.AddressFamily].Count(service.HasInRing) > avoided.Length;
+                    Severity severity = hasOthers ? Severity.Risk : Severity.Outage;
+                    findings.Add(Failing(address, avoided) with { Service = service.Name, Subject = $"{address}", Severity = severity });
+                }
                 if (!hasOwnNodes && !seconds[address.AddressFamily].Any(service.HasInRing))
                     findings.Add(WithoutNode(address) with { Service = service.Name, Subject = address.ToString() });
                 else if (options.SourceNat && !Sources(machine).Any(source => source.AddressFamily == address.AddressFamily))

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 using GaleLb.State.Services;
@@ -24,7 +25,15 @@ internal static class ServiceAddressFindings
             foreach (IPAddress address in service.Definition.Addresses.Where(a => !served.Any(subnet => subnet.Contains(a))))
             {
                 if (networks.FirstOrDefault(network => network.Subnet.Contains(address)) is not { Name: not null } other)
+                {
+                    yield return new Finding(
+                        FindingCode.AddressOutsideSubnets,
+                        $"The address is in no subnet of {publicInterface}. Unless a router sends its clients here, correct it.")
+                    {
+                        Subject = address.ToString(),
+                    };
                     continue;
+                }
                 yield return new Finding(
                     FindingCode.AddressOnOtherInterface,
                     $"{address} is in the network {other.Subnet} of {other.Name}, but only packets that arrive on {publicInterface} are "

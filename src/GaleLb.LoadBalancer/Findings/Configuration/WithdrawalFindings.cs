@@ -1,4 +1,5 @@
 using GaleLb.DataPlane;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Services;
 

@@ -12,16 +12,16 @@ internal sealed class OwnerlessNodes
 {
     private const int ShownMax = 10;
 
-    private volatile Finding? _last;
+    private volatile Result? _last;
 
-    private sealed record Finding(ClusterState State, string[] Warnings);
+    private sealed record Result(ClusterState State, string[] Warnings);
 
     /// <summary>Returns one warning for all such nodes, or none. Each status asks, and 10,000 nodes take milliseconds.</summary>
     public IEnumerable<string> Warnings(ClusterState state)
     {
-        Finding? last = _last;
+        Result? last = _last;
         if (last is null || !ReferenceEquals(last.State.Nodes, state.Nodes) || !ReferenceEquals(last.State.Baseline, state.Baseline))
-            _last = last = new Finding(state, [.. Find(state)]);
+            _last = last = new Result(state, [.. Find(state)]);
         return last.Warnings;
     }
 

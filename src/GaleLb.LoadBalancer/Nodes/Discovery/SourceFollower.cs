@@ -2,6 +2,7 @@ using GaleLb.Consensus;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -33,9 +34,10 @@ internal sealed class SourceFollower(
     private volatile Task[] _running = [];
 
     /// <summary>What is wrong with the sources, and which nodes have lost their source. A follower knows only about host names.</summary>
-    public IEnumerable<string> Warnings => machine.State.OwnedSources
+    public IEnumerable<Finding> Findings => machine.State.OwnedSources
         .Select(owned => (owned.Source.Name, Problem: FindWarning(owned.Group, owned.Source)))
-        .Where(source => !string.IsNullOrEmpty(source.Problem)).Select(Describe).Concat(_ownerless.Warnings(machine.State));
+        .Where(source => !string.IsNullOrEmpty(source.Problem)).Select(Describe)
+        .Concat(Finding.Each(FindingCode.NodesOwnerless, _ownerless.Warnings(machine.State)));
 
     /// <summary>Each source with what is wrong with it, if this replica leads.</summary>
     public IEnumerable<(string Name, string? Problem)> Problems => _followed.Select(followed => (followed.Source.Name, followed.Problem));
@@ -104,7 +106,6 @@ internal sealed class SourceFollower(
 
     private async Task FollowAsync(FollowedSource followed, CancellationToken stop)
     {
-        string? before = followed.Warning;
         try
         {
             ClusterState state = machine.State;
@@ -121,10 +122,6 @@ internal sealed class SourceFollower(
             Log.LogError(error, "Following the source {Source} failed; retrying", followed.Source.Name);
             followed.Fail("an unexpected error occurred; the leader's log has it", Now);
         }
-        if (followed.Warning is { } problem && problem != before)
-            Log.LogWarning("{Problem}", Describe((followed.Source.Name, problem)));
-        else if (followed.Warning is null && before is not null)
-            Log.LogInformation("nodes {Source}: the source works again", followed.Source.Name);
     }
 
     private async Task ReadAsync(FollowedSource followed, CancellationToken stop)
@@ -184,5 +181,6 @@ internal sealed class SourceFollower(
         return result.Answer?.Items.FirstOrDefault() ?? result.Answer;
     }
 
-    private static string Describe((string Name, string? Problem) source) => $"nodes {source.Name}: {source.Problem}";
+    private static Finding Describe((string Name, string? Problem) source) =>
+        new(FindingCode.NodeSourceFailing, $"nodes {source.Name}: {source.Problem}") { Subject = source.Name };
 }

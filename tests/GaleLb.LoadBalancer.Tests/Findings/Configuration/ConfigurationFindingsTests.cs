@@ -4,6 +4,7 @@ using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Findings.Configuration;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -24,6 +25,7 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
     private MachineView _machine = MachineView.None;
     private ImmutableArray<IPAddress> _unused = [];
     private ConfigurationFindings? _findings;
+    private LastingFindings? _lasting;
 
     public ConfigurationFindingsTests()
     {
@@ -35,7 +37,7 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
     }
 
     private ConfigurationFindings Source =>
-        _findings ??= new(_options, () => _side.State, () => _machine, () => _members, () => _unused, _side.Time);
+        _findings ??= new(_options, () => _side.State, () => _machine, () => _members, () => _unused);
 
     public ValueTask DisposeAsync() => _side.DisposeAsync();
 
@@ -48,7 +50,7 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
         Report();
         Lasting().Should().BeEmpty();
         Report("web");
-        Lasting().Should().ContainSingle().Which.Code.Should().Be(FindingCode.SecondAddressFailing);
+        Lasting().Select(f => (f.Code, f.Severity)).Should().Equal((FindingCode.SecondAddressFailing, Severity.Outage));
         AddNode("c", "fd98:2::13", "web");
         Lasting().Should().BeEmpty();
 
@@ -60,16 +62,16 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
     public void Read_AddressOfAVersionThatNoNodeHas_IsNamedAfterTheDelayUntilOneServes()
     {
         AddService("fd98:1::50");
-        Source.Read().Should().BeEmpty();
+        Read().Should().BeEmpty();
         Lasting().Should().ContainSingle().Which.Should().BeEquivalentTo(
             new { Code = FindingCode.FamilyWithoutNode, Service = "web", Subject = "fd98:1::50", IsOfCluster = true });
 
         AddNode("other", "fd98:2::12", "default");
         AddNode("b", "10.98.2.12", "web");
-        Source.Read().Should().ContainSingle();
+        Read().Should().ContainSingle();
 
         AddNode("c", "fd98:2::13", "web");
-        Source.Read().Should().BeEmpty();
+        Read().Should().BeEmpty();
     }
 
     [Theory]
@@ -104,21 +106,21 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("10.98.3.50", "eth2", "10.98.3.1/24", true)]
-    [InlineData("10.98.2.50", "priv", "10.98.2.1/24", true)]
-    [InlineData("10.98.1.50", "eth2", "10.0.0.1/8", false)]
-    [InlineData("198.51.100.10", "eth2", "10.98.3.1/24", false)]
-    [InlineData("198.51.100.10", "lo", "198.51.100.1/24", false)]
-    [InlineData("198.51.100.10", "kube-ipvs0", "198.51.100.10/32", false)]
-    public void Read_AddressOnlyInTheNetworkOfAnotherInterface_IsNamed(string address, string name, string own, bool isNamed)
+    [InlineData("10.98.3.50", "eth2", "10.98.3.1/24", "address_on_other_interface")]
+    [InlineData("10.98.2.50", "priv", "10.98.2.1/24", "address_on_other_interface")]
+    [InlineData("10.98.1.50", "eth2", "10.0.0.1/8")]
+    [InlineData("198.51.100.10", "eth2", "10.98.3.1/24", "address_outside_subnets")]
+    [InlineData("198.51.100.10", "lo", "198.51.100.1/24", "address_outside_subnets")]
+    [InlineData("198.51.100.10", "kube-ipvs0", "198.51.100.10/32", "address_outside_subnets")]
+    public void Read_AddressOutsideThePublicNetwork_IsNamed(string address, string name, string own, params string[] codes)
     {
         AddService(address);
         SetInterface(name, own);
-        Codes().Should().Equal(isNamed ? [FindingCode.AddressOnOtherInterface] : []);
+        Codes().Should().Equal(codes);
 
-        SetInterface("pub", own);
+        SetInterface("pub", $"{address}/24");
         SetInterface(name, "192.0.2.1/24");
-        Source.Read().Should().BeEmpty();
+        Read().Should().BeEmpty();
     }
 
     [Fact]
@@ -128,15 +130,15 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
         Codes().Should().Equal(FindingCode.AddressWithoutService, FindingCode.AddressWithoutService);
 
         AddService("10.98.1.50");
-        Source.Read().Select(finding => finding.Subject).Should().Equal("10.98.1.51");
+        Read().Select(finding => finding.Subject).Should().Equal("10.98.1.51");
 
         _unused = [];
-        Source.Read().Should().BeEmpty();
+        Read().Should().BeEmpty();
     }
 
     [Theory]
-    [InlineData("10.98.2.201", "10.98.2.201", true, false, FindingCode.SourceAddressShared)]
-    [InlineData("10.98.2.201", "10.98.3.202", true, false, FindingCode.SourceAddressCannotMove)]
+    [InlineData("10.98.2.201", "10.98.2.201", true, false, "source_address_shared")]
+    [InlineData("10.98.2.201", "10.98.3.202", true, false, "source_address_cannot_move")]
     [InlineData("10.98.2.201", "10.98.2.202", true, false, null)]
     [InlineData("10.98.2.201", "10.98.2.201", true, true, null)]
     [InlineData("10.98.2.201", "10.98.3.202", false, false, null)]
@@ -151,7 +153,7 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
         Codes().Should().Equal(code is null ? [] : [code]);
 
         _members.Clear();
-        Source.Read().Should().BeEmpty();
+        Read().Should().BeEmpty();
     }
 
     [Theory]
@@ -176,9 +178,9 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
 
     private Finding[] Lasting()
     {
-        _ = Source.Read();
-        _side.Time.Advance(ConfigurationFindings.Delay);
-        return [.. Source.Read()];
+        _ = Read();
+        _side.Time.Advance(TimeSpan.FromSeconds(15));
+        return [.. Read()];
     }
 
     private IEnumerable<string> Codes() => Lasting().Select(finding => finding.Code);
@@ -198,4 +200,6 @@ public sealed class ConfigurationFindingsTests : IAsyncDisposable
             name, [.. addresses.Select(a => new LocalAddress(IPAddress.Parse(a.Split('/')[0]), IPNetwork.Parse(a).PrefixLength))]);
         _machine = _machine with { Interfaces = [.. _machine.Interfaces.Where(i => i.Name != name), changed] };
     }
+
+    private List<Finding> Read() => (_lasting ??= new(_side.Time)).Of(Source.Read());
 }

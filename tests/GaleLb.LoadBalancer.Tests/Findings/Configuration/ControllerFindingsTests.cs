@@ -1,4 +1,5 @@
 using GaleLb.LoadBalancer.Findings.Configuration;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -12,6 +13,7 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
 
     private TenantCluster _cluster = null!;
     private ControllerFindings _findings = null!;
+    private LastingFindings _lasting = null!;
     private TimeSpan _withoutLeader;
     private Controllers? _ofPeer = new();
 
@@ -20,7 +22,8 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _cluster = await TenantCluster.StartAsync();
-        _findings = new ControllerFindings(Api.Controllers, () => _withoutLeader, Api.Time);
+        _findings = new ControllerFindings(Api.Controllers, () => _withoutLeader);
+        _lasting = new LastingFindings(Api.Time);
         await ChangeGroupAsync(80);
     }
 
@@ -126,7 +129,7 @@ public sealed class ControllerFindingsTests : IAsyncLifetime
             Api.Meet(new Introduction { Address = "10.98.2.2:9090", Controllers = _ofPeer });
             foreach (string report in reports)
                 (await _cluster.SendAsync("plain", "PUT", Route, report)).Being(200);
-            messages = [.. _findings.Read().Select(finding => finding.Message)];
+            messages = [.. _lasting.Of(_findings.Read()).Select(finding => finding.Message)];
         }
 
         return messages;

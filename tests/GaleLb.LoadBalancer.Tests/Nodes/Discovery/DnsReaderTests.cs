@@ -46,7 +46,7 @@ public sealed class DnsReaderTests : IDisposable
         _second.Set(Name, "10.98.2.12");
         await using NodeSide side = await FollowAsync(Both(Name));
         side.State.Nodes.Keys.Should().Equal("db-10.98.2.12");
-        side.Sources.Warnings.Should().BeEmpty();
+        side.Sources.Findings.Texts().Should().BeEmpty();
 
         _first.Fault = DnsFault.None;
         await side.ReadSourceAsync();
@@ -60,7 +60,8 @@ public sealed class DnsReaderTests : IDisposable
         _first.Fault = _second.Fault = DnsFault.Silent;
         await using NodeSide side = await FollowAsync(Both(Name), side => side.Sources.DnsTimeout = TimeSpan.FromMilliseconds(10));
 
-        side.Sources.Warnings.Should().Equal($"nodes db: {Name} (A): {_first.Address} does not answer, {_second.Address} does not answer");
+        side.Sources.Findings.Texts()
+            .Should().Equal($"nodes db: {Name} (A): {_first.Address} does not answer, {_second.Address} does not answer");
     }
 
     [Fact]
@@ -71,7 +72,7 @@ public sealed class DnsReaderTests : IDisposable
         await using NodeSide side = await FollowAsync(First(Name));
 
         side.State.Nodes.Keys.Should().Equal("db-10.98.2.11");
-        side.Sources.Warnings.Should().BeEmpty();
+        side.Sources.Findings.Texts().Should().BeEmpty();
     }
 
     [Theory]
@@ -91,7 +92,7 @@ public sealed class DnsReaderTests : IDisposable
         await side.ReadSourceAsync();
 
         side.Weighted().Should().Equal("db-10.98.2.12", "db-fd00--11");
-        side.Sources.Warnings.Should().Equal($"nodes db: {Name} (AAAA): {_first.Address} refuses the query");
+        side.Sources.Findings.Texts().Should().Equal($"nodes db: {Name} (AAAA): {_first.Address} refuses the query");
     }
 
     [Theory]
@@ -113,7 +114,7 @@ public sealed class DnsReaderTests : IDisposable
         _first.Set("a.example", "10.98.2.11");
         _first.Set("b.example", "10.98.2.12");
         await using NodeSide side = await FollowAsync(First(Services));
-        side.Sources.Warnings.Should().Equal("nodes db: unknown.example has no address");
+        side.Sources.Findings.Texts().Should().Equal("nodes db: unknown.example has no address");
         side.Route("db-10.98.2.12_80");
 
         _first.Set("a.example", "10.98.2.13");
@@ -121,7 +122,7 @@ public sealed class DnsReaderTests : IDisposable
         await side.ReadSourceAsync();
 
         side.Weighted().Should().Equal("db-10.98.2.12_80", "db-10.98.2.13_80");
-        side.Sources.Warnings.Should().Equal($"nodes db: b.example (A): {_first.Address} refuses the query");
+        side.Sources.Findings.Texts().Should().Equal($"nodes db: b.example (A): {_first.Address} refuses the query");
     }
 
     [Theory]
@@ -134,7 +135,7 @@ public sealed class DnsReaderTests : IDisposable
         await using NodeSide side = await FollowAsync(First(Name));
 
         side.State.Nodes.Should().HaveCount(80);
-        side.Sources.Warnings.Should().BeEmpty();
+        side.Sources.Findings.Texts().Should().BeEmpty();
     }
 
     [Fact]
@@ -176,7 +177,7 @@ public sealed class DnsReaderTests : IDisposable
     {
         await using NodeSide side = await FollowAsync($"dns = '{Name}'");
 
-        side.Sources.Warnings.Should().Equal($"nodes db: {side.Sources.ResolverFile}: No such file or directory");
+        side.Sources.Findings.Texts().Should().Equal($"nodes db: {side.Sources.ResolverFile}: No such file or directory");
     }
 
     [Fact]
@@ -209,7 +210,7 @@ public sealed class DnsReaderTests : IDisposable
         await using NodeSide side = await FollowAsync($"{First(Services)}\nfamily = 'ipv4'");
 
         side.State.Nodes.Keys.Should().Equal("db-10.98.2.11_80");
-        side.Sources.Warnings.Should().BeEmpty();
+        side.Sources.Findings.Texts().Should().BeEmpty();
     }
 
     [Fact]

@@ -53,7 +53,7 @@ public sealed class GroupSourceTests
             await cluster.FollowAsync();
 
         cluster.State.Nodes.Values.Where(node => node.Group.Length == 0).Should().Equal(before);
-        cluster.Api.Sources.Warnings.Should().Equal("nodes db: node 'db-10.98.5.9' exists outside of groups");
+        cluster.Api.Sources.Findings.Texts().Should().Equal("nodes db: node 'db-10.98.5.9' exists outside of groups");
     }
 
     [Theory]
@@ -80,7 +80,7 @@ public sealed class GroupSourceTests
         await cluster.FollowAsync();
 
         cluster.State.Nodes.Should().ContainKey($"db-{Ordinary}").And.HaveCount(reason is null ? 2 : 1);
-        cluster.Api.Sources.Warnings.Should().HaveCount(reason is null ? 0 : 1).And.NotContain(text => !text.Contains(reason!));
+        cluster.Api.Sources.Findings.Texts().Should().HaveCount(reason is null ? 0 : 1).And.NotContain(text => !text.Contains(reason!));
     }
 
     [Theory]
@@ -131,7 +131,7 @@ public sealed class GroupSourceTests
         await cluster.PutAsync("strict", cluster.Source("db"));
         await cluster.FollowAsync();
 
-        cluster.Api.Sources.Warnings.Should().BeEmpty();
+        cluster.Api.Sources.Findings.Texts().Should().BeEmpty();
     }
 
     [Theory]
@@ -144,6 +144,6 @@ public sealed class GroupSourceTests
 
         cluster.Api.Replica.Apply(new CommandEnvelope(define) { Origin = origin }).IsOk.Should().BeTrue();
 
-        cluster.Api.Sources.Warnings.Should().HaveCount(warnings).And.NotContain(text => !text.Contains(define.Node));
+        cluster.Api.Sources.Findings.Texts().Should().HaveCount(warnings).And.NotContain(text => !text.Contains(define.Node));
     }
 }

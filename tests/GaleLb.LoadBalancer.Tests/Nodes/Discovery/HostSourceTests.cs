@@ -58,7 +58,7 @@ public sealed class HostSourceTests : IAsyncLifetime
         await ResolveAsync(here, there);
 
         Addresses.Should().Equal(Old, New);
-        _side.Sources.Warnings.Should().BeEmpty();
+        _side.Sources.Findings.Texts().Should().BeEmpty();
     }
 
     [Theory]
@@ -70,7 +70,7 @@ public sealed class HostSourceTests : IAsyncLifetime
         await ResolveAsync(here, there);
 
         Addresses.Should().Equal(Old, New);
-        _side.Sources.Warnings.Should().ContainMatch("nodes db: db1 is 127.0.1.1* at *; loopback addresses are left out*");
+        _side.Sources.Findings.Texts().Should().ContainMatch("nodes db: db1 is 127.0.1.1* at *; loopback addresses are left out*");
         _side.Sources.Problems.Should().Equal(("db", null));
     }
 
@@ -89,7 +89,7 @@ public sealed class HostSourceTests : IAsyncLifetime
         await ResolveAsync(here, there);
 
         Addresses.Should().Equal(Old);
-        _side.Sources.Warnings.Should().ContainMatch(warning);
+        _side.Sources.Findings.Texts().Should().ContainMatch(warning);
         _side.Sources.Problems.Single().Problem.Should().NotBeNull();
     }
 
@@ -107,7 +107,7 @@ public sealed class HostSourceTests : IAsyncLifetime
         await ResolveAsync(New, Down);
 
         Addresses.Should().Equal(Old);
-        _side.Sources.Warnings.Should().ContainMatch($"*stay until {_peer.Address} answers again*");
+        _side.Sources.Findings.Texts().Should().ContainMatch($"*stay until {_peer.Address} answers again*");
         _side.Replica.Membership = new Membership([.. _side.Replica.Membership.Members.Where(member => member.Id != _peer.Id)]);
         await ResolveAsync(New, Down);
         Addresses.Should().Equal(Old, New);
@@ -142,13 +142,13 @@ public sealed class HostSourceTests : IAsyncLifetime
     {
         await ResolveAsync(New, Old);
         await ResolveAsync(New, Old);
-        _side.Sources.Warnings.Should().Equal($"nodes db: {_asked.Warning}");
+        _side.Sources.Findings.Texts().Should().Equal($"nodes db: {_asked.Warning}");
 
         await FollowAsync();
 
-        _side.Sources.Warnings.Should().Equal($"nodes db: {_asked.Warning}");
+        _side.Sources.Findings.Texts().Should().Equal($"nodes db: {_asked.Warning}");
         await _side.Nodes.Hosts.AnswerAsync(new HostQuery(_asked) { Warning = "" }, CancellationToken.None);
-        _side.Sources.Warnings.Should().BeEmpty();
+        _side.Sources.Findings.Texts().Should().BeEmpty();
     }
 
     [Fact]

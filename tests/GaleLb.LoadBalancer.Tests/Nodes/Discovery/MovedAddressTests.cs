@@ -17,7 +17,7 @@ public sealed class MovedAddressTests : IDisposable
         await MoveAsync(side, ["10.98.2.12"], ["10.98.2.11"]);
 
         side.State.Nodes.Keys.Should().Equal("db-10.98.2.12", "spare-10.98.2.11");
-        side.Sources.Warnings.Should().BeEmpty();
+        side.Sources.Findings.Texts().Should().BeEmpty();
     }
 
     [Theory]
@@ -33,7 +33,8 @@ public sealed class MovedAddressTests : IDisposable
         await MoveAsync(side, db.Split(' '), spare.Split(' ', StringSplitOptions.RemoveEmptyEntries));
 
         side.Weighted().Should().Contain("db-10.98.2.11").And.Contain("spare-10.98.2.12");
-        side.Sources.Warnings.Should().ContainMatch("nodes db: 10.98.2.12 still belongs to node 'spare-10.98.2.12' *remove that source*");
+        side.Sources.Findings.Texts()
+            .Should().ContainMatch("nodes db: 10.98.2.12 still belongs to node 'spare-10.98.2.12' *remove that source*");
     }
 
     private async Task<NodeSide> StartAsync(string hold = "0s")

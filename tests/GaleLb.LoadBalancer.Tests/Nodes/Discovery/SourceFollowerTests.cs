@@ -61,12 +61,12 @@ public sealed class SourceFollowerTests : IDisposable
 
         _dns.Fault = fault;
         await side.ReadSourceAsync();
-        side.Sources.Warnings.Should().ContainSingle().Which.Should().StartWith($"nodes db: db.example (A): {_dns.Address} ");
+        side.Sources.Findings.Texts().Should().ContainSingle().Which.Should().StartWith($"nodes db: db.example (A): {_dns.Address} ");
         _dns.Fault = DnsFault.None;
         _dns.Set(Name);
         await side.ReadSourceAsync();
 
-        side.Sources.Warnings.Should().Equal("nodes db: db.example has no address");
+        side.Sources.Findings.Texts().Should().Equal("nodes db: db.example has no address");
         side.State.Nodes.Should().BeSameAs(before);
     }
 
@@ -102,7 +102,7 @@ public sealed class SourceFollowerTests : IDisposable
         await using NodeSide side = await FollowAsync(Dns(Name), side => side.Access.Allowed = [IPNetwork.Parse("10.98.0.0/16")]);
 
         side.State.Nodes.Keys.Should().Equal("db-10.98.2.11");
-        side.Sources.Warnings.Should().ContainSingle().Which.Should().Be(
+        side.Sources.Findings.Texts().Should().ContainSingle().Which.Should().Be(
             "nodes db: 10.99.0.1 is in none of the allowed networks (10.98.0.0/16); [security] allowed_nodes names them");
     }
 
@@ -114,7 +114,7 @@ public sealed class SourceFollowerTests : IDisposable
         await using NodeSide side = await FollowAsync(Dns(Name));
 
         side.State.Nodes.Should().BeEmpty();
-        side.Sources.Warnings.Should().Equal("nodes db: db.example has 257 addresses; at most 256 are possible");
+        side.Sources.Findings.Texts().Should().Equal("nodes db: db.example has 257 addresses; at most 256 are possible");
     }
 
     [Fact]
@@ -127,7 +127,7 @@ public sealed class SourceFollowerTests : IDisposable
 
         await side.ReadSourceAsync();
 
-        side.Sources.Warnings.Should().ContainSingle().Which
+        side.Sources.Findings.Texts().Should().ContainSingle().Which
             .Should().StartWith("nodes db: nodes 'mine' and 'db-10.98.2.11' would both serve 'default'");
         side.Machine.AppliedIndex.Should().Be(index, "each attempt is an entry of the log");
     }
@@ -148,7 +148,8 @@ public sealed class SourceFollowerTests : IDisposable
         await side.ReadSourceAsync();
         await side.ReadSourceAsync();
 
-        side.Sources.Warnings.Should().ContainSingle().Which.Should().StartWith($"nodes db: {_file}:2: expected an address such as ");
+        side.Sources.Findings.Texts().Should().ContainSingle()
+            .Which.Should().StartWith($"nodes db: {_file}:2: expected an address such as ");
         side.State.Nodes.Values.Select(n => n.Definition).Should().Equal(expected);
     }
 
@@ -182,7 +183,7 @@ public sealed class SourceFollowerTests : IDisposable
         await using NodeSide side = await FollowAsync($"file = '{link.FullName}'");
         link.Delete();
 
-        side.Sources.Warnings.Should().Equal($"nodes db: {link.FullName} {problem}");
+        side.Sources.Findings.Texts().Should().Equal($"nodes db: {link.FullName} {problem}");
     }
 
     [Theory]
@@ -198,7 +199,7 @@ public sealed class SourceFollowerTests : IDisposable
 
         await side.ReadSourceAsync();
 
-        side.Sources.Warnings.Should().ContainSingle().Which.Should().StartWith($"nodes db: {_file}{problem}");
+        side.Sources.Findings.Texts().Should().ContainSingle().Which.Should().StartWith($"nodes db: {_file}{problem}");
         side.State.Nodes.Should().BeEmpty();
     }
 
@@ -227,7 +228,7 @@ public sealed class SourceFollowerTests : IDisposable
         await side.ReadSourceAsync();
 
         side.State.Nodes.Values.Where(n => n.EffectiveWeight > 0).Select(n => n.Name).Should().Equal("db-10.98.2.12", "dbadmin");
-        side.Sources.Warnings.Should().BeEmpty();
+        side.Sources.Findings.Texts().Should().BeEmpty();
     }
 
     [Theory]
@@ -288,7 +289,7 @@ public sealed class SourceFollowerTests : IDisposable
 
         side.Replica.Apply(new CommandEnvelope(new DefineNode(Node("db-10.98.2.12", 0) with { Name = name })) { Origin = origin });
 
-        side.Sources.Warnings.Should().HaveCount(warnings);
+        side.Sources.Findings.Texts().Should().HaveCount(warnings);
     }
 
     [Fact]
@@ -310,7 +311,7 @@ public sealed class SourceFollowerTests : IDisposable
     {
         await using NodeSide side = await FollowAsync(Dns("db1"));
 
-        side.Sources.Warnings.Should().ContainMatch("*db1 has no address; *host = \"db1\" does");
+        side.Sources.Findings.Texts().Should().ContainMatch("*db1 has no address; *host = \"db1\" does");
     }
 
     private string Dns(string name) => $"dns = '{name}'\nname_servers = ['{_dns.Address}']";

@@ -1,0 +1,55 @@
+using System.Collections.Immutable;
+using GaleLb.Configuration;
+using GaleLb.DataPlane.Addresses;
+using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State;
+using GaleLb.State.Addresses;
+
+namespace GaleLb.LoadBalancer.Addresses;
+
+/// <summary>Finds why clients of a service address may get no answer here.</summary>
+internal static class AddressFindings
+{
+    private const int NamesMax = 5;
+
+    /// <param name="configured">That of this replica's file; null if it asks for no leases.</param>
+    public static IEnumerable<Finding> Find(
+        FitnessView fitness, ClusterState state, IEnumerable<AddressConflict> conflicts, FailoverTime? configured) =>
+    [
+        .. Finding.Each(FindingCode.NodesUnreached, Unreached(fitness))
+            .Select(finding => finding with { Service = fitness.Unreached is [var only] ? only : "" }),
+        .. Finding.Each(FindingCode.SettingsDiffer, OtherTime(state, configured))
+            .Select(finding => finding with { Subject = "failover_time", IsOfCluster = false, After = TimeSpan.FromSeconds(5) }),
+        .. Finding.Each(FindingCode.InterfaceFault, NetworkWarnings.Of(fitness, state)),
+        .. conflicts.GroupBy(c => (c.Mac, c.Interface)).Select(machine => new Finding(
+            FindingCode.AddressConflict,
+            $"another machine, {machine.Key.Mac} on {machine.Key.Interface}, also answers for "
+            + $"{List(machine.Select(c => c.Address.ToString()).Order(StringComparer.Ordinal))}; remove the address there, or "
+            + "stop the program that adds it, such as keepalived")
+        {
+            Subject = $"{machine.Key.Mac}",
+        }),
+    ];
+
+    internal static string List(IEnumerable<string> names) => Finding.Some(names, NamesMax);
+
+    private static string? Unreached(FitnessView fitness)
+    {
+        if (fitness.Unreached is not { IsEmpty: false } services)
+            return null;
+        string noun = services.Length == 1 ? "service" : "services";
+        return $"this replica reaches no node of {noun} {List(services)}; check routes and firewalls between it and the nodes";
+    }
+
+    private static string? OtherTime(ClusterState state, FailoverTime? configured)
+    {
+        FailoverTime granted = state.FailoverTimes.Granted;
+        if (configured is not { } own || own == granted || !state.IsBootstrapped)
+            return null;
+        string advice = state.StateVersion < StateVersions.FailoverTimes
+            ? $"it needs state version {StateVersions.FailoverTimes}, so finish the upgrade or remove the key"
+            : "the longest one of all ready replicas applies, so give all of them the same value and restart them";
+        return $"failover_time is {DurationText.Format(own.Wait)} here, but {DurationText.Format(granted.Wait)} in the cluster; {advice}";
+    }
+}

@@ -1,0 +1,28 @@
+using System.Net;
+using GaleLb.LoadBalancer.Problems;
+using GaleLb.State;
+using GaleLb.State.Log;
+using GaleLb.State.Services;
+
+namespace GaleLb.LoadBalancer.Findings;
+
+/// <summary>Lowers an outage to a risk while no clients take the broken path.</summary>
+/// <param name="served">The addresses that this replica holds or announces; null without failover.</param>
+internal sealed class ClientImpact(ClusterState state, MemberId self, bool forwards, IReadOnlySet<IPAddress>? served)
+{
+    public Finding Weigh(Finding finding) =>
+        finding.Severity == Severity.Outage && !HitsClients(finding) ? finding with { Severity = Severity.Risk } : finding;
+
+    private bool HitsClients(Finding finding)
+    {
+        if (state.FindService(finding.Service) is not { } service)
+            return finding.IsOfCluster || state.Services.Values.Any(GetsClients);
+        bool isUnused = state.FindNode(finding.Node) is { } node && !service.HasInRing(node);
+        return !isUnused && (finding.IsOfCluster || GetsClients(service));
+    }
+
+    /// <summary>Without failover, and at its own address, only a drain says that no clients are sent to a replica.</summary>
+    private bool GetsClients(ServiceRecord service) => served is null || service.Definition.Addresses.IsEmpty
+        ? forwards && !state.DrainedMembers.Contains(self)
+        : service.Definition.Addresses.Any(served.Contains);
+}

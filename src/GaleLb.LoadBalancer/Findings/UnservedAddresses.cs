@@ -1,0 +1,26 @@
+using System.Net;
+using GaleLb.LoadBalancer.Problems;
+using GaleLb.State;
+using GaleLb.State.Addresses;
+
+namespace GaleLb.LoadBalancer.Findings;
+
+/// <summary>Finds the service addresses that no replica reports as held or announced. The log only says who should have them.</summary>
+internal static class UnservedAddresses
+{
+    /// <param name="hasLog">Whether this replica has been in a cluster.</param>
+    public static IEnumerable<Finding> Find(ClusterState state, FindingsView view, bool hasLog)
+    {
+        if (view.ForwardingMembers == 0 || view.Reports.Any(report => report is { Forwards: true, Served: null }))
+            return [];
+        HashSet<IPAddress> served = [.. view.Reports.SelectMany(report => report.Served ?? Enumerable.Empty<IPAddress>())];
+        // After a start, only a leader can say which entries of the log count.
+        if (!state.IsBootstrapped && hasLog && served.Count == 0)
+            return [new(FindingCode.AddressUnserved, "No replica within reach holds or announces any address. Restore the quorum.")];
+        string message = view.HasLeader
+            ? "No replica holds or announces the address. Check /readyz and the public link of each replica."
+            : "No replica within reach holds or announces the address, because there is no leader. Restore the quorum.";
+        return ServiceAddresses.Of(state).Values.Except(served.Concat(state.WithdrawnAddresses))
+            .Select(address => new Finding(FindingCode.AddressUnserved, message) { Subject = address.ToString() });
+    }
+}

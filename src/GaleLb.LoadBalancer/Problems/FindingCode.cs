@@ -1,0 +1,212 @@
+using static GaleLb.LoadBalancer.Problems.FindingScope;
+using static GaleLb.LoadBalancer.Problems.Severity;
+
+namespace GaleLb.LoadBalancer.Problems;
+
+/// <summary>The stable codes of findings, and their kinds. The table of docs/reference/findings.md is generated from this one.</summary>
+internal static class FindingCode
+{
+    private static readonly OrderedDictionary<string, FindingKind> Known = new(StringComparer.Ordinal);
+
+    // Services, nodes and addresses.
+    public static readonly string NoNodes = Define("no_nodes", Outage, Leader, "no node takes the connections of a service", seconds: 2);
+    public static readonly string ServiceEmpty = Define(
+        "service_empty", Note, Leader, "a service has no nodes, or only drained ones", "Unless you want that, add a node or end a drain",
+        seconds: 2);
+    public static readonly string ServiceOnBackup = Define(
+        "service_on_backup", Risk, Leader, "backup nodes are in use", "Repair the other nodes, or end a drain or a ban", seconds: 2);
+    public static readonly string NodeFailed = Define(
+        "node_failed", Risk, Leader, "a node has failed; a note if it was stopped, drained or banned", seconds: 2);
+    public static readonly string NodeInOtherRole = Define(
+        "node_in_other_role", Note, Leader, "a node answers a check with a refusal, as the standby of a database does");
+    public static readonly string NodesSuspect = Define(
+        "nodes_suspect", Outage, Leader, "too many nodes have failed at once, so they keep their clients",
+        "Check the network between replicas and nodes first", seconds: 2);
+    public static readonly string NodesAbsent = Define(
+        "nodes_absent", Risk, Leader, "a service lists nodes that it does not have", "Add them, or correct the list", seconds: 15);
+    public static readonly string NodesUnresolved = Define(
+        "nodes_unresolved", Risk, Replica, "a replica finds no route or MAC address for healthy nodes", "Check the private network",
+        seconds: 15);
+    public static readonly string NodesUnreached = Define(
+        "nodes_unreached", Outage, Replica, "a replica [reaches no node](../operations/failover.md#a-degraded-holder) of a service");
+    public static readonly string L2Unreached = Define(
+        "l2_unreached", Risk, Replica, "L2 cannot reach a node; an outage if it reaches none",
+        "Put the node on the replicas' segment, or use L4 or L3", seconds: 3);
+    public static readonly string AddressUnserved = Define(
+        "address_unserved", Outage, Leader, "no replica holds or announces a service address", seconds: 5);
+    public static readonly string AddressConflict = Define(
+        "address_conflict", Outage, Replica,
+        "[another machine](../operations/failover.md#address-conflicts) answers for a service address");
+
+    // Checks and sources of nodes.
+    public static readonly string ChangePending = Define(
+        "change_pending", Risk, Leader, "no node passes a changed check or port", "Correct the change, or the nodes");
+    public static readonly string CheckUnusable = Define(
+        "check_unusable", Risk, Replica, "a replica cannot use a file of a check", "Repair that file");
+    public static readonly string CheckDisagreement = Define(
+        "check_disagreement", Risk, Leader, "the checks of one replica differ from those of the majority");
+    public static readonly string NodeOutdated = Define(
+        "node_outdated", Risk, FindingScope.Cluster, "a `gale-node` is too old for a check");
+    public static readonly string NodeSourceFailing = Define(
+        "node_source_failing", Risk, Leader, "a [name or file](../operations/discovery.md#when-a-source-fails) cannot be used in full",
+        "Correct the source");
+    public static readonly string NodesOwnerless = Define("nodes_ownerless", Risk, Leader, "a removed source has left nodes behind");
+
+    // Replicas.
+    public static readonly string NoQuorum = Define(
+        "no_quorum", Risk, Replica, "a replica reaches too few voters; `address_unserved` says whether clients fail");
+    public static readonly string NoLeader = Define(
+        "no_leader", Risk, Replica, "a replica hears no leader for another reason", "galectl cluster on the other replicas says more");
+    public static readonly string ReplicaWaiting = Define(
+        "replica_waiting", Risk, Replica, "a replica is in no working cluster yet", seconds: 3);
+    public static readonly string ReplicaUnreachable = Define(
+        "replica_unreachable", Risk, Replica, "a replica cannot call another one", seconds: 3);
+    public static readonly string ReplicaPortBlocked = Define(
+        "replica_port_blocked", Risk, Replica, "only one of two replicas can call the other");
+    public static readonly string ReplicaRefused = Define(
+        "replica_refused", Risk, FindingScope.Cluster, "a replica is refused", "Correct its configuration, or stop it", seconds: 3);
+    public static readonly string ReplicaNotMember = Define("replica_not_member", Note, Leader, "a replica waits to be added", seconds: 3);
+    public static readonly string ReplicaDrained = Define("replica_drained", Note, Leader, "an operator has drained a replica");
+    public static readonly string DrainOverridden = Define(
+        "drain_overridden", Risk, Replica, "a drained replica serves as the last resort", "Repair the others before you stop it");
+    public static readonly string UncleanStop = Define(
+        "unclean_stop", Risk, Replica,
+        "the last process [did not stop in order](../operations/troubleshooting.md#a-crash); a note after 10 minutes, for a day");
+    public static readonly string DiskFailed = Define("disk_failed", Risk, Replica, "a replica cannot write its log");
+    public static readonly string LogIncomplete = Define(
+        "log_incomplete", Risk, Replica, "a replica has a [damaged log](../operations/recovery.md#a-damaged-disk)",
+        "Keep the other replicas running, and check the disk");
+    public static readonly string TablesDiffer = Define(
+        "tables_differ", Risk, Replica, "replicas have computed different tables from the same log");
+    public static readonly string Overloaded = Define(
+        "overloaded", Risk, Replica, "a replica stays [behind with one kind of work](../operations/sizing.md#overload)", seconds: 10);
+    public static readonly string FindingsIncomplete = Define(
+        "findings_incomplete", Risk, Replica, "a source of findings has failed", "Report the error in the replica's log");
+    public static readonly string StateVersionWaits = Define(
+        "state_version_waits", Note, Leader, "an [upgrade](../operations/upgrade.md) is not finished");
+
+    // Forwarding.
+    public static readonly string NotForwarding = Define(
+        "not_forwarding", Outage, Replica, "the packet programs are not attached, or their packets cannot leave");
+    public static readonly string ClientsRefused = Define(
+        "clients_refused", Outage, Replica, "a replica refuses new connections, because of `dead_man` or its file");
+    public static readonly string TableNotApplied = Define(
+        "table_not_applied", Risk, Replica, "the kernel has an old table", "Restart gale-lb if this lasts", seconds: 3);
+    public static readonly string ServiceLeftOut = Define(
+        "service_left_out", Risk, Replica, "a replica does not serve a part of a service");
+    public static readonly string InterfaceFault = Define(
+        "interface_fault", Risk, Replica, "an interface is down, or has a harmful setting");
+    public static readonly string InterfaceUnfit = Define(
+        "interface_unfit", Risk, Replica, "an interface had a harmful offload or driver at the start", "Then restart gale-lb");
+    public static readonly string DataPlaneFault = Define(
+        "data_plane_fault", Risk, Replica, "the kernel refuses a step of the data plane",
+        "If this lasts, remove the cause or restart gale-lb");
+    public static readonly string DataPlaneRemark = Define(
+        "data_plane_remark", Note, Replica, "the data plane is off, or reports something that has ended");
+    public static readonly string CapacityExhausted = Define(
+        "capacity_exhausted", Outage, Replica,
+        "source ports or the flow table are [used up](../operations/troubleshooting.md#many-clients-are-refused)");
+    public static readonly string CapacityLow = Define("capacity_low", Risk, Replica, "source ports or the flow table are 80 % full");
+    public static readonly string IdleResetsPaused = Define(
+        "idle_resets_paused", Note, Replica, "idle connections [get no reset](network.md#resets-of-idle-connections)");
+    public static readonly string RecordsLost = Define(
+        "records_lost", Risk, Replica, "the connection log loses records", "Check the reader of that log, or log fewer services");
+
+    // Files and settings.
+    public static readonly string FileInvalid = Define(
+        "file_invalid", Risk, Replica, "the configuration file has errors, or its reload has failed", "Correct the file");
+    public static readonly string FileNotApplied = Define(
+        "file_not_applied", Risk, Replica, "the file has changes that need a reload or a restart");
+    public static readonly string FileOutdated = Define("file_outdated", Note, Replica, "the cluster has changed since it read the file");
+    public static readonly string SettingsDiffer = Define(
+        "settings_differ", Risk, FindingScope.Cluster, "replicas have different settings", seconds: 15);
+    public static readonly string AddressOfMachine = Define(
+        "address_of_machine", Risk, FindingScope.Cluster, "a service has the address of a machine", "Give the service an unused address");
+    public static readonly string AddressOutsideSubnets = Define(
+        "address_outside_subnets", Note, Replica, "a service address is in no subnet of an interface", seconds: 15);
+    public static readonly string PoolHasMachine = Define(
+        "pool_has_machine", Note, FindingScope.Cluster, "a pool contains the address of a machine", "Take that address out of the pool");
+    public static readonly string LocalNodeConflict = Define(
+        "local_node_conflict", Risk, FindingScope.Cluster,
+        "a node does not fit the [replica's machine](../operations/shared-machines.md) that it is on");
+    public static readonly string LocalStandby = Define("local_standby", Note, Leader, "with L2, clients on a standby's machine reach it");
+    public static readonly string NodePortIgnored = Define(
+        "node_port_ignored", Note, Leader, "`target_port`, L2 or L3 overrides the port of a node",
+        "Its server must listen at the service's port");
+    public static readonly string LoadUnknown = Define("load_unknown", Note, Leader, "`least_load` has nodes that report no load");
+    public static readonly string CheckWeak = Define(
+        "check_weak", Note, Leader, "a UDP service has no check, or a check cannot notice a refused PROXY header");
+
+    // Access.
+    public static readonly string CertificateFault = Define(
+        "certificate_fault", Risk, Replica, "a certificate is rejected, or expires soon");
+    public static readonly string FileExposed = Define(
+        "file_exposed", Note, Replica, "other accounts can read or change a key, token or certificate");
+    public static readonly string NoCertificates = Define(
+        "no_certificates", Note, Replica, "the cluster has [no TLS](../operations/security.md)", "galectl certs creates some");
+    public static readonly string ListenerRemark = Define(
+        "listener_remark", Note, Replica, "the REST API is on loopback only, or replicas are served at two ports");
+    public static readonly string ListenerFailed = Define(
+        "listener_failed", Risk, Replica, "a replica cannot listen at a new address", "Free that port");
+
+    // Faults beyond the checks, from the packets of clients, probes, gale-node and the configuration. Their sources set the scope.
+    public static readonly string NodeSilent = Beyond("node_silent", Outage, "the node does not answer clients (L4)");
+    public static readonly string NoRouteToClient = Beyond(
+        "no_route_to_client", Outage,
+        "the replica lacks a [route to clients](../operations/network-interfaces.md#the-route-to-clients) (L4)");
+    public static readonly string ClientSilent = Beyond("client_silent", Outage, "clients complete no handshake");
+    public static readonly string SourceBlocked = Beyond(
+        "source_blocked", Outage, "the node answers the replica's own address, but not a source address");
+    public static readonly string NodeUnreached = Beyond("node_unreached", Outage, "the node does not answer probes at the service's port");
+    public static readonly string PortClosed = Beyond("port_closed", Outage, "the node refuses probes or clients");
+    public static readonly string ServiceAddressSilent = Beyond(
+        "service_address_silent", Outage, "the node does not answer for the service address (L2)");
+    public static readonly string TunnelSilent = Beyond("tunnel_silent", Outage, "the node does not answer through the tunnel (L3)");
+    public static readonly string MtuTooSmall = Beyond(
+        "mtu_too_small", Outage, "[large packets](../operations/network-interfaces.md#path-mtu) do not reach the node");
+    public static readonly string ServerFull = Beyond(
+        "server_full", Outage, "a database has [too many connections](../operations/checks.md#full-databases-and-refused-logins)");
+    public static readonly string LoginRefused = Beyond(
+        "login_refused", Risk, "a database does not accept the check's user or password, or a file of the check is unusable");
+    public static readonly string NodeUnprepared = Beyond(
+        "node_unprepared", Outage, "the node [lacks the service address or tunnel](direct-server-return.md#unprepared-nodes)");
+    public static readonly string WrongAnswerAddress = Beyond(
+        "wrong_answer_address", Outage,
+        "a [UDP server](../operations/direct-server-return.md#udp-servers) answers from the node's own address");
+    public static readonly string FamilyWithoutNode = Beyond(
+        "family_without_node", Outage, "an L4 service address has no node or source address of its IP version", seconds: 15);
+    public static readonly string SecondAddressFailing = Beyond(
+        "second_address_failing", Risk, "the check fails at a node's second address; an outage if no node is left", seconds: 15);
+    public static readonly string AddressOnOtherInterface = Beyond(
+        "address_on_other_interface", Outage, "a service address is in another interface's network", seconds: 15);
+    public static readonly string AddressWithoutService = Beyond(
+        "address_without_service", Risk, "no service has an address that should move", seconds: 15);
+    public static readonly string SourceAddressShared = Beyond(
+        "source_address_shared", Risk, "two replicas have the same source address", seconds: 15);
+    public static readonly string SourceAddressCannotMove = Beyond(
+        "source_address_cannot_move", Risk, "the replicas are in [different networks](../operations/bgp.md#replicas-in-several-racks)",
+        seconds: 15);
+    public static readonly string AddressWithdrawn = Beyond(
+        "address_withdrawn", Risk, "an address had no healthy node, and is [not announced](../operations/bgp.md#several-sites)");
+    public static readonly string WithdrawalWithoutBgp = Beyond("withdrawal_without_bgp", Risk, "`withdraw_after` has no effect");
+    public static readonly string ControllerSilent = Beyond(
+        "controller_silent", Risk, "no `gale-kube` of a group follows its cluster", seconds: 10);
+
+    public static IEnumerable<FindingKind> Kinds => Known.Values;
+
+    /// <summary>A later release can report further codes.</summary>
+    public static FindingKind KindOf(string code) =>
+        Known.GetValueOrDefault(code) ?? new(code, Outage, Replica, "") { IsBeyondChecks = true };
+
+    private static string Define(string code, Severity severity, FindingScope scope, string meaning, string remedy = "", int seconds = 0) =>
+        Add(new(code, severity, scope, meaning) { Remedy = remedy, After = TimeSpan.FromSeconds(seconds) });
+
+    private static string Beyond(string code, Severity severity, string meaning, int seconds = 0) =>
+        Add(new(code, severity, Replica, meaning) { IsBeyondChecks = true, After = TimeSpan.FromSeconds(seconds) });
+
+    private static string Add(FindingKind kind)
+    {
+        Known.Add(kind.Code, kind);
+        return kind.Code;
+    }
+}

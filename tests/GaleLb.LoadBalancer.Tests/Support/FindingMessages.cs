@@ -1,0 +1,8 @@
+using GaleLb.LoadBalancer.Problems;
+
+namespace GaleLb.LoadBalancer.Tests.Support;
+
+internal static class FindingMessages
+{
+    public static string[] Texts(this IEnumerable<Finding> findings) => [.. findings.Select(finding => finding.Message)];
+}
