@@ -19,9 +19,12 @@ internal static class Galectl
             Error = environment.Error,
             EnableDefaultExceptionHandler = false,
         };
+        // For a monitor, the usual codes would mean a risk and an outage.
+        bool isPlugin = Invocation(parsed) == $"galectl {HealthCommand.Name}";
+        (int failed, int badUsage) = isPlugin ? (HealthCommand.Unknown, HealthCommand.Unknown) : (ExitCode.Failed, ExitCode.BadUsage);
         if (ProgramCommandLine.ReportErrors(parsed, Invocation(parsed), message => Write(environment, message)))
         {
-            return ExitCode.BadUsage;
+            return badUsage;
         }
 
         try
@@ -30,24 +33,24 @@ internal static class Galectl
         }
         catch (OutputException e)
         {
-            return Report(environment, e, ExitCode.Fine);
+            return Report(environment, e, isPlugin ? failed : ExitCode.Fine);
         }
         catch (UsageException e)
         {
             WriteError(environment, e.Message);
-            return ExitCode.BadUsage;
+            return badUsage;
         }
         catch (ApiException e)
         {
             // Print received data before the error message.
-            int code = await FlushAsync(environment, ExitCode.Failed);
+            int code = await FlushAsync(environment, failed);
             WriteError(environment, LocalRead.Reword(e.Message, parsed.CommandResult.Command));
             return code;
         }
         catch (OperationCanceledException)
         {
             WriteError(environment, "interrupted");
-            return ExitCode.Failed;
+            return failed;
         }
     }
 

@@ -22,6 +22,7 @@ internal static class CommandTree
         AddAll(
             root,
             [
+                HealthCommand.Create(globals),
                 StatusCommand.Create(globals), NodesCommand.Create(globals, completions), cluster, BlacklistCommand.Create(globals),
                 services, ApplyCommand.Create(globals), GroupsCommand.Create(globals), PoolsCommand.Create(globals, completions),
                 ConfigCommand.Create(globals), RingCommand.Create(globals, completions),

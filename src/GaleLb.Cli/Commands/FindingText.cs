@@ -1,4 +1,5 @@
 using GaleLb.Api;
+using GaleLb.Cli.Output;
 
 namespace GaleLb.Cli.Commands;
 
@@ -7,11 +8,32 @@ internal static class FindingText
 {
     private const int NamesMax = 5;
 
+    public static Tone ToneOf(string severity) => severity switch
+    {
+        "ok" => Tone.Good,
+        "note" => Tone.Plain,
+        "outage" => Tone.Bad,
+        _ => Tone.Attention,
+    };
+
+    /// <summary>Labels each line as a warning or a note. Releases before 0.3.0 have no severities.</summary>
+    public static IEnumerable<(string Label, string Text, Tone Tone)> Lines(StatusDocument status) => status.Health is { } health
+        ? Lines(health).Select(line => line.Severity == "note"
+            ? ("note", line.Text, Tone.Plain)
+            : ("warning", $"{line.Severity}: {line.Text}", ToneOf(line.Severity)))
+        : status.Warnings.Concat(Lines(status.Findings)).Concat(Rest(status.FindingsOmitted)).Select(t => ("warning", t, Tone.Attention));
+
+    public static IEnumerable<(string Severity, string Text)> Lines(HealthDocument health) => health.Findings
+        .GroupBy(finding => finding.Severity).SelectMany(Lines, (same, line) => (same.Key, line))
+        .Concat(Rest(health.FindingsOmitted).Select(line => ("note", line)));
+
     /// <summary>Each replica of a line has the finding for each of its nodes.</summary>
     public static IEnumerable<string> Lines(IEnumerable<FindingDocument> findings) => findings
         .GroupBy(finding => finding with { Replica = null }, finding => finding.Replica)
         .GroupBy(replicas => (Finding: replicas.Key with { Node = null }, Replicas: Names("replica", replicas)), same => same.Key.Node)
         .Select(nodes => Line(nodes.Key.Finding, Names("node", nodes), nodes.Key.Replicas));
+
+    private static string[] Rest(int omitted) => omitted > 0 ? [$"further findings that are not shown: {omitted}"] : [];
 
     private static string Line(FindingDocument finding, string? nodes, string? replicas)
     {

@@ -18,6 +18,11 @@ internal static class StatusCommand
         RaftDocument raft = status.Raft;
         DataPlaneDocument plane = status.DataPlane;
         TextOutput output = call.Output;
+        if (status.Health is { } health)
+        {
+            Line(output, "health", health.Summary, FindingText.ToneOf(health.State));
+        }
+
         Line(output, "replica", $"{Quantity.OrDash(status.Replica.Address)}, member {Quantity.OrDash(status.Replica.Id)}, "
             + $"version {Quantity.OrDash(status.Replica.Version)}, up {Quantity.Milliseconds(status.Replica.UptimeMs)}");
         Line(output, "cluster", Quantity.OrDash(status.Replica.ClusterId));
@@ -80,14 +85,9 @@ internal static class StatusCommand
             Line(output, "waiting", waiting, Tone.Attention);
         }
 
-        foreach (string warning in status.Warnings.Concat(FindingText.Lines(status.Findings)))
+        foreach ((string label, string text, Tone tone) in FindingText.Lines(status))
         {
-            Line(output, "warning", warning, Tone.Attention);
-        }
-
-        if (status.FindingsOmitted > 0)
-        {
-            Line(output, "warning", $"further findings that are not shown: {status.FindingsOmitted}", Tone.Attention);
+            Line(output, label, text, tone);
         }
     }
 
@@ -113,7 +113,8 @@ internal static class StatusCommand
         (int Count, string Name)[] others =
         [
             (nodes.Probing, "probing"), (nodes.Draining, "draining"), (nodes.Blacklisted, "blacklisted"),
-            (nodes.Down, "down"), (nodes.Suspect, "suspect"), (nodes.Failing, "failing a check"),
+            (nodes.Down - nodes.DownByRole, "down"), (nodes.DownByRole, "on standby"), (nodes.Suspect, "suspect"),
+            (nodes.Failing - nodes.FailingByRole, "failing a check"),
         ];
         return string.Concat(
             others.Where(o => o.Count > 0).Select(o => $", {o.Count} {o.Name}").Prepend($"{nodes.Routable} of {nodes.Total} routable"));

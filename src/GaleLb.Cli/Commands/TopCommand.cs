@@ -12,6 +12,9 @@ internal static class TopCommand
 {
     private const string ClearScreen = "\e[H\e[2J";
 
+    /// <summary>More would push the tables off the screen. galectl health has all.</summary>
+    private const int WarningsMax = 10;
+
     public static Command Create(GlobalOptions globals)
     {
         Option<string> interval = new("--interval", "-i")
@@ -94,9 +97,14 @@ internal static class TopCommand
         NodeCountsDocument counts = status.Nodes;
         output.WriteLine($"{status.Replica.Address}  {status.Raft.Role}, term {status.Raft.Term}, index {status.Raft.AppliedIndex}  "
             + $"{counts.Routable} of {counts.Total} nodes routable  table {Quantity.Digest(status.DataPlane.TableDigest)}");
-        foreach (string warning in status.Warnings)
+        if (status.Health is { } health)
         {
-            output.WriteLines($"warning: {warning}", indent: 0, Tone.Attention);
+            output.WriteLine(health.Summary, FindingText.ToneOf(health.State));
+        }
+
+        foreach ((_, string warning, Tone tone) in FindingText.Lines(status).Where(line => line.Label != "note").Take(WarningsMax))
+        {
+            output.WriteLines($"warning: {warning}", indent: 0, tone);
         }
 
         output.WriteLine();

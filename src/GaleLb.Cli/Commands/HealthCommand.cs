@@ -1,0 +1,86 @@
+using System.CommandLine;
+using System.Text;
+using System.Text.Json;
+using GaleLb.Api;
+using GaleLb.Cli.Api;
+
+namespace GaleLb.Cli.Commands;
+
+/// <summary><c>galectl health</c>: shows the findings of the cluster, with the first line and exit code of a monitoring plugin.</summary>
+internal static class HealthCommand
+{
+    public const string Name = "health";
+    public const int Unknown = 3;
+
+    public static Command Create(GlobalOptions globals) => globals.Handle(
+        new Command(Name, "Show what is wrong in the cluster, worst first. Exit codes: 0 fine, 1 risk, 2 outage, 3 unknown"),
+        async (call, _, cancellation) =>
+        {
+            try
+            {
+                return Write(await ReadAsync(call.Api, cancellation), call);
+            }
+            catch (ApiException error) when (!call.IsJson)
+            {
+                // Monitors show only the standard output.
+                call.Output.WriteLine(Plain($"UNKNOWN: {error.Message}"));
+                return Unknown;
+            }
+        });
+
+    /// <summary>Prefers a replica with a leader: one that is cut off does not know that the others serve the clients.</summary>
+    private static async Task<byte[]> ReadAsync(ApiClient api, CancellationToken cancellation)
+    {
+        byte[]? best = null;
+        List<string> failures = [];
+        foreach (Uri address in api.Addresses)
+        {
+            try
+            {
+                byte[] body = await api.SendAsync(new ApiRequest(HttpMethod.Get, "status") { Address = address }, cancellation);
+                StatusDocument status = ApiClient.Parse(body, CliJson.Default.StatusDocument);
+                if (status.Health is null)
+                    failures.Add($"{address.Authority} runs a release before 0.3.0; use galectl status there");
+                else if (status.Raft.LeaderContact)
+                    return body;
+                else
+                    best ??= body;
+            }
+            catch (ApiException error)
+            {
+                failures.Add($"{address.Authority}: {error.Message}");
+            }
+        }
+
+        return best ?? throw new ApiException(string.Join("; ", failures));
+    }
+
+    private static int Write(byte[] status, ApiCall call)
+    {
+        HealthDocument health = ApiClient.Parse(status, CliJson.Default.StatusDocument).Health!;
+        (string word, int code) = health.State switch
+        {
+            "ok" => ("OK", 0),
+            "risk" => ("WARNING", 1),
+            "outage" => ("CRITICAL", 2),
+            _ => ("UNKNOWN", Unknown),
+        };
+        if (call.IsJson)
+        {
+            using JsonDocument whole = JsonDocument.Parse(status);
+            call.WriteJson(Encoding.UTF8.GetBytes(whole.RootElement.GetProperty(Name).GetRawText()));
+            return code;
+        }
+
+        call.Output.WriteLine(Plain($"{word}: {health.Summary}"), FindingText.ToneOf(health.State));
+        foreach ((string severity, string line) in FindingText.Lines(health))
+        {
+            call.Output.WriteLine(Plain($"{severity,-7} {line}"), FindingText.ToneOf(severity));
+        }
+
+        return code;
+    }
+
+    /// <summary>Monitors take the text after a bar for performance data.</summary>
+    private static string Plain(string text) => text.ReplaceLineEndings(" ").Replace('|', '/');
+}
