@@ -41,7 +41,7 @@ public sealed class DashboardPictureTests
     {
         await using var browser = await Browser.StartAsync();
         await using var light = await browser.OpenAsync(dashboard, height: 1200);
-        await light.SeesAsync("Node down: node-2.", ".findings");
+        await light.SeesAsync("node_failed, node node-2", ".findings");
         await light.SeesAsync("through all 3 replicas", "h2");
         await light.PictureAsync(Picture("overview"), Repository.Version, "table");
 

@@ -165,7 +165,7 @@ public sealed class DashboardTests(DashboardFixture fixture) : ClusterTests(fixt
 
         await BrowseOnAsync(Cluster.AllReplicas, async page =>
         {
-            await page.SeesAsync($"Node blacklisted: {HostileName}.", ".findings");
+            await page.SeesAsync($"node_failed, node {HostileName}", ".findings");
             await page.ClickAsync("degraded", ".states a");
             await page.SeesAsync("blacklisted for ", "td");
             await page.GoAsync("Nodes");

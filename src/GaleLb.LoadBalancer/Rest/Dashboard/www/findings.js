@@ -1,13 +1,18 @@
-/** The findings of the status: why clients fail although the checks pass. */
+/** Draws the findings of the status. The replica decides what is wrong, and sends the worst first. */
 import { h } from "./dom.js";
 import { count, sentence } from "./format.js";
 import { compare, live } from "./live.js";
-import { firstOf, serviceLink } from "./parts.js";
+import { badge, firstOf, serviceLink } from "./parts.js";
 
 /** @typedef {import("./live.js").Schemas["Finding"]} Finding */
 
-/** A replica of an earlier release has none. */
-export const allFindings = () => live.status?.findings ?? [];
+/** @type {Record<string, string>} */
+const tones = { ok: "good", note: "lead", outage: "bad" };
+
+/** @param {string} severity */
+export const toneOf = (severity) => tones[severity] ?? "warn";
+
+export const allFindings = () => live.status?.health?.findings ?? [];
 
 /** One line for all replicas that have found the same. @param {Finding[]} findings @param {number} [omitted] */
 export function findingList(findings, omitted = 0) {
@@ -21,18 +26,20 @@ export function findingList(findings, omitted = 0) {
     "div.findings",
     { key: "findings" },
     firstOf(4, [...groups.values()].map(line)),
-    omitted > 0 && h("p.finding.bad", null, `Further findings that the replicas do not list: ${count(omitted)}.`),
+    omitted > 0 && h("p.finding.lead", null, `Further findings that the replicas do not list: ${count(omitted)}.`),
   );
 }
 
 /** @param {Finding[]} same */
 function line(same) {
-  const [{ code, service, node, subject, message }] = same;
+  const [{ code, severity, service, node, subject, message }] = same;
   const replicas = same.flatMap(({ replica }) => replica ?? []).sort(compare);
   const about = [service && ["service ", serviceLink(service)], node && `node ${node}`, subject].filter(Boolean);
   return h(
-    "p.finding.bad",
+    `p.finding.${toneOf(severity)}`,
     null,
+    badge(severity, toneOf(severity)),
+    " ",
     h("strong", null, code, about.map((part) => [", ", part]), ": "),
     sentence(message),
     replicas.length > 0 && h("small", null, ` Found by ${replicas.join(", ")}.`),

@@ -5,7 +5,7 @@ import { endConnections } from "./connections.js";
 import { h, render } from "./dom.js";
 import { allFindings, findingList } from "./findings.js";
 import { clock, count, duration, rate, words } from "./format.js";
-import { readLocal, sleep } from "./live.js";
+import { live, readLocal, sleep } from "./live.js";
 import { badge, missingReplicas, serviceLink } from "./parts.js";
 
 /** @typedef {import("gale-api").components["schemas"]["Node"]} Node */
@@ -31,7 +31,7 @@ export const openConnections = ({ cluster_open_connections: open }) => (typeof o
 export const stateBadges = (node) => [
   isFailing(node) ? badge("routable, failing", "warn") : badge(node.state, tones.get(node.state) ?? "warn"),
   node.suspect && badge("suspect", "warn"),
-  findingsOf(node).length > 0 && badge("finding", "bad"),
+  live.status?.findings.some((one) => one.node === node.id) && badge("finding", "bad"),
 ];
 
 /** The reason of a ban is free text and is shown unchanged. @param {Node} node */

@@ -1,10 +1,9 @@
 /** The first view: what is wrong, the state of all services, the traffic, replicas, addresses and blocks. */
 import { act } from "./actions.js";
 import { addressSection } from "./addresses.js";
-import { findings, lagMax, readFindings } from "./advice.js";
 import { h } from "./dom.js";
-import { allFindings, findingList } from "./findings.js";
-import { count, duration, percent } from "./format.js";
+import { allFindings, findingList, toneOf } from "./findings.js";
+import { count, duration, percent, sentence } from "./format.js";
 import { compare, live } from "./live.js";
 import { Pages } from "./pages.js";
 import { badge, table } from "./parts.js";
@@ -13,6 +12,9 @@ import { statesSection } from "./states.js";
 import { traffic, trafficSection } from "./traffic.js";
 
 /** @typedef {import("./live.js").Schemas} Schemas */
+
+/** How many log entries a replica may be behind, as in the alert rules. */
+const lagMax = 100;
 
 /** From this share on, a limit is near, as in the alert rules. */
 const nearlyFull = 0.8;
@@ -24,7 +26,7 @@ const blockPages = new Pages(10);
 let blocked = null;
 
 export async function readOverview() {
-  const [answer] = await Promise.all([blockPages.read("blocks"), serviceList.read().then(readFindings)]);
+  const [answer] = await Promise.all([blockPages.read("blocks"), serviceList.read()]);
   blocked = answer.blocks;
 }
 
@@ -32,8 +34,8 @@ export function overview() {
   const { status, cluster } = live;
   if (!status || !cluster || !blocked) return h("p.empty", null, "Waiting for the replica…");
   return [
-    findingList(allFindings(), status.findings_omitted),
-    warnings(),
+    status.health && h(`p.finding.${toneOf(status.health.state)}`, { role: "status" }, sentence(status.health.summary)),
+    findingList(allFindings(), status.health?.findings_omitted),
     statesSection(),
     trafficSection(),
     replicas(cluster),
@@ -41,27 +43,6 @@ export function overview() {
     services(),
     blocks(blocked),
   ];
-}
-
-function warnings() {
-  const found = findings();
-  if (found.length + allFindings().length === 0) {
-    return h("p.finding.good", { role: "status" }, "No problems found.");
-  }
-  return h(
-    "ul.findings",
-    { "aria-label": "Warnings" },
-    found.map(({ bad, what, todo, link }) =>
-      h(
-        bad ? "li.finding.bad" : "li.finding.warn",
-        { key: what + todo },
-        todo ? h("strong", null, what) : what,
-        " ",
-        todo,
-        link && [" ", h("a", { href: link }, "Show")],
-      ),
-    ),
-  );
 }
 
 /** @param {Schemas["Cluster"]} cluster */

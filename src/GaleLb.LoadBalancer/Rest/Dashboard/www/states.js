@@ -14,13 +14,13 @@ const tones = { down: "bad", failing: "bad", degraded: "warn", draining: "warn",
 /** With more services, the healthy ones show only their names. */
 const detailedMax = 20;
 
-/** @type {Pick<Schemas["ServiceStates"], "services" | "standbys">} */
-export let states = { services: [], standbys: [] };
+/** @type {Pick<Schemas["ServiceStates"], "services">} */
+export let states = { services: [] };
 
 export async function readStates() {
   states = await readLocal("service-states").catch((error) => {
     // During an upgrade, the address of this page may lead to a replica of an earlier release.
-    if (error instanceof ApiError && error.status === 404) return { services: [], standbys: [] };
+    if (error instanceof ApiError && error.status === 404) return { services: [] };
     throw error;
   });
 }
