@@ -45,7 +45,7 @@ tests:
       - { series: 'galelb_service_on_backup{instance="a",service="web"}', values: 0x40 }
       - { series: 'galelb_refused_callers_total{instance="a",port="api",reason="token"}', values: 2x40 }
       - { series: 'galelb_api_watchers_dropped_total{instance="a"}', values: 0x40 }
-      - { series: 'galelb_work_delay_seconds{instance="a",work="checks"}', values: 0.1x40 }
+      - { series: 'galelb_health_findings{instance="a",severity="note",code="service_empty"}', values: 1x40 }
       - { series: 'galelb_certificate_expiration_timestamp_seconds{instance="a"}', values: 9000000x40 }
       - { series: 'galelb_certificate_accepted{instance="a"}', values: 1x40 }
       - { series: 'galelb_service_address_held{instance="a",address="203.0.113.10"}', values: 1x40 }
@@ -122,7 +122,7 @@ tests:
       - { series: 'galelb_service_on_backup{instance="a",service="web"}', values: 1x40 }
       - { series: 'galelb_refused_callers_total{instance="a",port="api",reason="token"}', values: 0+1x40 }
       - { series: 'galelb_api_watchers_dropped_total{instance="a"}', values: 0+1x40 }
-      - { series: 'galelb_work_delay_seconds{instance="a",work="checks"}', values: 3x40 }
+      - { series: 'galelb_health_findings{instance="a",severity="risk",code="overloaded"}', values: 3x40 }
       - { series: 'galelb_certificate_expiration_timestamp_seconds{instance="a"}', values: 100000x40 }
       - { series: 'galelb_certificate_accepted{instance="a"}', values: 0x40 }
       - { series: 'galelb_service_address_held{instance="a",address="203.0.113.10"}', values: 0x40 }
@@ -159,9 +159,24 @@ tests:
           - { labels: '{alertname="GaleLbServiceOnBackup"}', value: 1 }
           - { labels: '{alertname="GaleLbServicesUnreached"}', value: 1 }
           - { labels: '{alertname="GaleLbSlowWatchers"}', value: 1 }
-          - { labels: '{alertname="GaleLbOverloaded"}', value: 1 }
+          - { labels: '{alertname="GaleLbRisk"}', value: 1 }
+          - { labels: '{alertname="GaleLbAllDown"}', value: 1 }
           - { labels: '{alertname="GaleLbSuspectNodes"}', value: 1 }
           - { labels: '{alertname="GaleLbSynFlood"}', value: 1 }
           - { labels: '{alertname="GaleLbTableNotInKernel"}', value: 1 }
           - { labels: '{alertname="GaleLbTablesDiffer"}', value: 1 }
           - { labels: '{alertname="GaleLbUnresolvedNodes"}', value: 1 }
+
+  - name: only an outage is critical, and a replica without a leader counts only while there is none
+    interval: 61s
+    input_series:
+      - { series: 'galelb_raft_is_leader{instance="a"}', values: 1x10 0x10 }
+      - { series: 'galelb_raft_leader_contact{instance="b"}', values: 0x20 }
+      - { series: 'galelb_health_findings{instance="a",severity="risk",code="source_blocked"}', values: 1x20 }
+      - { series: 'galelb_findings{instance="a",code="source_blocked"}', values: 1x20 }
+      - { series: 'galelb_health_findings{instance="b",severity="outage",code="address_unserved"}', values: 1x20 }
+    promql_expr_test:
+      - { expr: 'ALERTS{severity="critical"}', eval_time: 9m, exp_samples: [] }
+      - expr: count by (code) (ALERTS{severity="critical",alertstate="firing"})
+        eval_time: 19m
+        exp_samples: [{ labels: '{code="address_unserved"}', value: 1 }]

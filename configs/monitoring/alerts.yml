@@ -9,8 +9,37 @@
 # The rules work with scrape and evaluation intervals of up to one minute, Prometheus' default. "for: 90s" ignores a single bad
 # sample. With an interval of 15 s, "for: 30s" does that too.
 #
-# With several clusters, add a label for the cluster to the targets and to the aggregations here: sum by (cluster) (...).
+# With several clusters, add a label for the cluster to the targets and to the aggregations here: sum by (cluster) (...), on (cluster).
 groups:
+  - name: gale-lb-findings
+    rules:
+      - alert: GaleLbFinding
+        # A replica that is cut off from a working cluster does not count. Replicas of 0.2.0 have only the second metric.
+        expr: |
+          max by (code, service) (
+            (galelb_health_findings{severity="outage"}
+              unless on (instance) (galelb_raft_leader_contact == 0 and on () galelb_raft_is_leader == 1))
+            or (galelb_findings unless on (instance) galelb_health_findings)) > 0
+        for: 90s
+        labels: { severity: critical }
+        annotations:
+          summary: "Clients{{ with $labels.service }} of {{ . }}{{ end }} fail: {{ $labels.code }}"
+          description: "galectl health names the cause and the remedy."
+      - alert: GaleLbRisk
+        expr: max by (code, service, subject) (galelb_health_findings{severity="risk"}) > 0
+        for: 90s
+        labels: { severity: warning }
+        annotations:
+          summary: "GaleLB needs attention: {{ $labels.code }} {{ $labels.service }} {{ $labels.subject }}"
+          description: "galectl health names the cause and the remedy."
+      - alert: GaleLbAllDown
+        expr: max(up{job="gale-lb"}) == 0
+        for: 90s
+        labels: { severity: critical }
+        annotations:
+          summary: "No replica serves metrics, so none can report an outage"
+          description: "Check their machines, and gale-lb there."
+
   - name: gale-lb-replicas
     rules:
       - alert: GaleLbDown
@@ -23,7 +52,7 @@ groups:
       - alert: GaleLbNotReady
         expr: galelb_ready == 0
         for: 90s
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "Send no clients to {{ $labels.instance }}"
           description: "GET /readyz on it says why."
@@ -52,17 +81,17 @@ groups:
       - alert: GaleLbNoLeader
         expr: sum(galelb_raft_is_leader) != 1
         for: 90s
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "The cluster has no quorum"
-          description: "Traffic continues with the last table. Start the replicas that are missing."
+          description: "Start the replicas that are missing. galectl health says whether clients fail."
       - alert: GaleLbNoLeaderContact
         expr: galelb_raft_leader_contact == 0
         for: 90s
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} hears no leader"
-          description: "It forwards with its last table. Check the private network."
+          description: "Check the private network."
       - alert: GaleLbLogIncomplete
         expr: galelb_raft_log_incomplete == 1
         for: 90s
@@ -73,13 +102,13 @@ groups:
       - alert: GaleLbDiskFailed
         expr: galelb_raft_disk_failed == 1
         for: 90s
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot write its log"
           description: "Free space on the disk of its data directory. galectl status says why the writes fail."
       - alert: GaleLbTablesDiffer
         expr: galelb_cluster_digests_agree == 0
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "Replicas have different forwarding tables"
           description: "Compare them with galectl cluster, and replace the one that differs."
@@ -97,49 +126,35 @@ groups:
       - alert: GaleLbServiceAddress
         expr: sum by (address) (galelb_service_address_held) != 1
         for: 90s
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "{{ $value }} replicas use the service address {{ $labels.address }}"
           description: "One should. Without a quorum nobody does, or with without_quorum = \"keep\" perhaps several. See galectl addresses."
       - alert: GaleLbAddressConflict
         expr: max by (address) (galelb_service_address_conflict) == 1
         for: 90s
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "Another machine answers for {{ $labels.address }}"
           description: "galectl status on its holder names that machine's MAC address. Does keepalived still run there?"
       - alert: GaleLbServicesUnreached
         expr: galelb_services_unreached > 0
         for: 90s
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} reaches no node of {{ $value }} services"
           description: "galectl status names them. Check routes and firewalls between this replica and the nodes."
-      - alert: GaleLbFinding
-        expr: max by (code, service) (galelb_findings{code!="overloaded"}) > 0
-        for: 90s
-        labels: { severity: critical }
-        annotations:
-          summary: "Clients{{ with $labels.service }} of {{ . }}{{ end }} fail, or would fail: {{ $labels.code }}"
-          description: "galectl status names the node, the replica, the likely cause and the remedy."
-      - alert: GaleLbOverloaded
-        expr: galelb_work_delay_seconds > 1
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.instance }} is behind with its work: {{ $labels.work }}"
-          description: "galectl status names the remedy."
       - alert: GaleLbNotAttached
         expr: galelb_data_plane_attached == 0
         for: 90s
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} forwards nothing"
           description: "Its packet programs are not attached. galectl status says why."
       - alert: GaleLbTableNotInKernel
         expr: galelb_table_in_kernel == 0
         for: 90s
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "The kernel of {{ $labels.instance }} does not use the current table"
           description: "galectl status says why."
@@ -236,7 +251,7 @@ groups:
           description: "galectl nodes shows why the others are out."
       - alert: GaleLbSuspectNodes
         expr: max(galelb_nodes_suspect) > 0
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "{{ $value }} nodes fell silent at once and keep their traffic"
           description: "Check the network between replicas and nodes first."
@@ -263,7 +278,7 @@ groups:
           description: "Replace the file. No restart is needed."
       - alert: GaleLbCertificateRejected
         expr: galelb_certificate_accepted == 0
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "Others reject the certificate of {{ $labels.instance }}"
           description: "galectl status says why."
