@@ -130,6 +130,12 @@ class Gale(Balancer):
         check = self.service(port)["check"]
         return max(seconds(check["interval"]), seconds(check["timeout"])) * int(check["fall"]) + seconds(check["timeout"]) + 1
 
+    def wait_until_healthy(self) -> None:
+        """Findings about nodes appear after 2 s, so their absence says nothing before that."""
+        time.sleep(4)
+        wait("the cluster has only notes", lambda: str(self.get("status")["health"]["state"]) == "ok")
+        wait("the status counts no node as failing", lambda: "failing a check" not in self.galectl("status"))
+
     def wait_for_finding(self, code: str, server: str) -> None:
         """Returns when the finding has lasted for longer than a failed check would need to take the server out."""
         self.expected_findings.add(code)

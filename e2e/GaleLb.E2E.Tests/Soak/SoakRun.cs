@@ -182,6 +182,9 @@ internal sealed class SoakRun : IDisposable
         _site.Processes.Should().OnlyContain(process => process.IsWithinLimits);
         await _site.Cluster.WaitForSameTableAsync(_site.Balancers);
         await Eventually.HoldsAsync("the healthy cluster has no finding", async () => await _site.Cluster.Api(1).FindingsAsync() is []);
+        await Eventually.HoldsAsync("the healthy cluster reports no outage", async () =>
+            !(await _site.Cluster.Api(1).ProblemsAsync()).Exists(problem => problem.StartsWith("outage", StringComparison.Ordinal)));
+        (await _site.Cluster.Api(1).ProblemsAsync()).ForEach(Tell);
         _clients.Dispose();
         // Where addresses move, a former holder need not see the end of a connection.
         foreach (var replica in _site.Balancers.Where(_ => _plan.SetUp.Failover == Failover.None))

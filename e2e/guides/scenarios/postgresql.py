@@ -106,6 +106,7 @@ def run(lab: Lab, gale: Gale, report: Report) -> None:
             balancer.wait_for(READ, *(node(n) for n in alive - {primary}))
 
     wait_for_balancers()
+    gale.wait_until_healthy()
     writers = [Clients(balancer, write) for balancer in (gale, haproxy)]
     readers = [Clients(balancer, read, count=6, pause=0.2) for balancer in (gale, haproxy)]
     for clients in writers:
