@@ -39,7 +39,7 @@ class LabReader(Reader):
     def has_no_other_warning(self) -> bool:
         for n in REPLICAS:
             status = self.run(n, "galectl status")
-            if any(line.startswith("warning") and "[security]" not in line for line in status.splitlines()):
+            if any(line.startswith("warning") and "unclean_stop, replica 10.98.2.3:" not in line for line in status.splitlines()):
                 raise OSError(status)
         return True
 
