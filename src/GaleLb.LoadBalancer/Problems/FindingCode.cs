@@ -21,7 +21,7 @@ internal static class FindingCode
         "node_in_other_role", Note, Leader, "a node answers a check with a refusal, as the standby of a database does");
     public static readonly string NodesSuspect = Define(
         "nodes_suspect", Outage, Leader, "too many nodes have failed at once, so they keep their clients",
-        "Check the network between replicas and nodes first", seconds: 2);
+        "Check their servers, and the network to them", seconds: 2);
     public static readonly string NodesAbsent = Define(
         "nodes_absent", Risk, Leader, "a service lists nodes that it does not have", "Add them, or correct the list", seconds: 15);
     public static readonly string NodesUnresolved = Define(

@@ -84,7 +84,8 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
                 ? new(FindingCode.ReplicaUnreachable, "A new replica has taken the member's address. See galectl cluster replace --help")
                 : new(FindingCode.ReplicaNotMember, $"The replica waits to be added: galectl cluster add {address}");
         }
-        return Finding.Some(peer.Differences.Select(difference => difference.Key)) is [_, ..] keys
+        // Each replica compares its own file with the cluster, from which all files differ after galectl apply.
+        return !peer.FromTheCluster && Finding.Some(peer.Differences.Select(difference => difference.Key)) is [_, ..] keys
             ? new(FindingCode.SettingsDiffer, $"The replica's file differs in {keys}. Make the files equal; galectl cluster has the values")
             : null;
     }

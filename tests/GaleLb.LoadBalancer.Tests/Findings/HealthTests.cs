@@ -46,6 +46,18 @@ public sealed class HealthTests : IAsyncLifetime
         Codes.Should().Equal(codes);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false, "settings_differ")]
+    public void Sources_FileOfAnotherReplicaDiffers_LeaveTheComparisonWithTheClusterToIt(bool fromTheCluster, params string[] codes)
+    {
+        AddMember();
+        _api.Meet(new() { Address = Other, MemberId = 0x22 });
+        _api.Directory.Update(Other, peer => peer with { FromTheCluster = fromTheCluster, Differences = [new("key", "1", "2")] });
+
+        Codes.Should().Equal(codes);
+    }
+
     [Fact]
     public void Sources_WithoutAMajority_NameTheQuorum()
     {
