@@ -59,6 +59,14 @@ public sealed class HealthTests : IAsyncLifetime
     }
 
     [Fact]
+    public void Sources_DrainedReplicaStillServes_NameIt()
+    {
+        _api.Fitness = _api.Fitness with { IsLastResort = true };
+
+        Codes.Should().Equal("drain_overridden");
+    }
+
+    [Fact]
     public void Sources_WithoutAMajority_NameTheQuorum()
     {
         AddMember();
@@ -111,6 +119,7 @@ public sealed class HealthTests : IAsyncLifetime
 
         impact.Weigh(finding).Severity.Should().Be(staysOutage ? Severity.Outage : Severity.Risk);
         impact.Weigh(finding with { Node = "", IsOfCluster = true }).Severity.Should().Be(Severity.Outage);
+        new ClientImpact(_api.State, SoleReplica.Id, forwards: false, served: null).Weigh(finding).Severity.Should().Be(Severity.Risk);
     }
 
     [Fact]

@@ -88,6 +88,8 @@ public sealed class ServiceStatesTests : IAsyncLifetime
 
         Read(Answered).Services.Select(one => one.State).Should().Equal("degraded", "degraded");
         Find().Should().HaveCount(3).And.EndWith("Risk node_failed node-2");
+        _api.Findings = _api.Findings with { Visible = [.. _faults.Find(_api.State).Select(found => VisibleFinding.Of(found, "a"))] };
+        (await _api.GetAsync("status"))["nodes"].Should().Match("*failing_by_role\":2*down_by_role\":0*");
     }
 
     [Fact]
@@ -132,6 +134,15 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Find_OperatorBansANode_IsANote()
+    {
+        await AddAsync("a", Http);
+        (await _api.SendAsync("POST", "blacklist", """{"node":"node-1","duration":"1h"}""")).Being(200);
+
+        Find().Should().Equal("Note node_failed node-1");
+    }
+
+    [Fact]
     public async Task Find_LastNodeStopsAfterADrain_HasOnlyNotes()
     {
         await AddAsync("a", """ "nodes":["node-1"] """);
@@ -148,6 +159,7 @@ public sealed class ServiceStatesTests : IAsyncLifetime
     public async Task Find_PortOfANode_IsNamedIfNoServiceUsesIt(string forwarding, ushort port, bool isNamed)
     {
         await AddAsync("a", $""" "forwarding":"{forwarding}","addresses":["192.0.2.1"] """);
+        await AddAsync("b", """ "forwarding":"l2","addresses":["192.0.2.1"],"nodes":["node-1"] """);
         (await _api.SendAsync("PUT", "nodes/own", $$"""{"address":"10.98.2.9","port":{{port}}}""")).Being(200);
 
         Find().Should().Equal(isNamed ? ["Note node_port_ignored a"] : []);
