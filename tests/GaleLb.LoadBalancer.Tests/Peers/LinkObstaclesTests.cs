@@ -96,12 +96,17 @@ public sealed class LinkObstaclesTests : IDisposable
         await link.ExamineAsync();
         _told.Lines.Should().BeEmpty("a replica that starts is no fault");
 
-        _time.Advance(TimeSpan.FromSeconds(2));
+        // The link repeats its call on another thread, so the clock moves only while it waits.
+        for (int delayMs = 100; delayMs < 1000; delayMs *= 2)
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(delayMs));
+            await _time.UntilDueAsync(TimeSpan.FromMilliseconds(Math.Min(2 * delayMs, 1000)));
+        }
+        _time.Advance(TimeSpan.FromMilliseconds(500));
         await link.ExamineAsync();
         await link.ExamineAsync();
 
         _told.Lines.Should().Equal($"Replica {peer.Address} runs, but answers Unavailable: starting");
-        await _time.UntilDueAsync(TimeSpan.FromMilliseconds(200));
         peer.Introduced = () => { };
         await link.ExamineAsync();
         network.Directory.Find(peer.Address)!.Obstacle.Should().BeNull();
