@@ -15,7 +15,9 @@ internal sealed class ReplicaStatusMonitor(
     private (RaftRole Role, Term Term, MemberId Leader) _lastLogged;
     private string? _waiting;
     private Task<ReadResult>? _catchingUp;
-    private bool _caughtUp;
+    private volatile bool _caughtUp;
+
+    public bool HasCaughtUp => _caughtUp;
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {

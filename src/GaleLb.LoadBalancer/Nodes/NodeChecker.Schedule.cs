@@ -32,6 +32,8 @@ internal sealed partial class NodeChecker
     protected override async ValueTask RoundAsync(CancellationToken stop)
     {
         heartbeats.NoteRoundOfChecks();
+        if (!HasCaughtUp())
+            return;
         List<CheckedNode> visited;
         lock (_gate)
         {

@@ -57,6 +57,12 @@ internal sealed partial class NodeChecker(
     /// <summary>Whether this replica is a witness, or has no packet programs.</summary>
     public bool ForwardsNothing { get; init; }
 
+    /// <summary>
+    /// Whether the log is applied as far as it was committed at the start. Checks begin with the verdicts of the log, and would report
+    /// those of a former outage while it is replayed.
+    /// </summary>
+    public Func<bool> HasCaughtUp { get; set; } = static () => true;
+
     /// <summary>Runs one check.</summary>
     internal Func<ProbeTarget, CancellationToken, Task<CheckResult>> Probe { get; set; } = probe.RunAsync;
 

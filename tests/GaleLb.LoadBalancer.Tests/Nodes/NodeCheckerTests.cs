@@ -49,6 +49,24 @@ public sealed class NodeCheckerTests : IDisposable
             Get, Service("web", 443) with { ProxyProtocol = true, HealthCheck = new ServiceCheck { Type = CheckType.Http, Port = Port } });
 
     [Fact]
+    public async Task Round_WhileTheLogIsReplayed_HasNoResult()
+    {
+        await using NodeSide side = new();
+        side.Apply(new RaiseStateVersion(StateVersions.DefinedNodes));
+        side.Apply(new AddService(Service("web", Port)));
+        side.Apply(new DefineNode(new NodeDefinition("db", IPAddress.Loopback, 0, 100, ["web"])));
+        side.Checker.Probe = (_, _) => Task.FromResult(CheckResult.Passed);
+
+        side.Checker.HasCaughtUp = () => false;
+        await side.Checker.RunOnceAsync(CancellationToken.None);
+        side.Checker.FindLastResult("db", "web").Should().BeNull();
+
+        side.Checker.HasCaughtUp = () => true;
+        await side.Checker.RunOnceAsync(CancellationToken.None);
+        side.Checker.FindLastResult("db", "web").Should().Be(CheckResult.Passed);
+    }
+
+    [Fact]
     public async Task Round_EqualChecksOfManyServices_RunOnceForAllOfThem()
     {
         await using NodeSide side = new();
