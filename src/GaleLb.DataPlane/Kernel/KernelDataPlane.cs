@@ -245,7 +245,8 @@ public sealed partial class KernelDataPlane : IDataPlane
                 .. Each(WarningKind.Failure, _traceFailure, _routedSources?.Failure, _clientRoutes.Failure, _records.Failure),
                 .. Each(WarningKind.Failure, _machineWarnings),
                 .. Each(WarningKind.Interface, [.. _moving?.SubnetWarnings ?? [], .. LinkWarnings(interfaces)]),
-                .. Each(obstacle is null ? WarningKind.Interface : WarningKind.Obstacle, obstacle ?? _redirectErrors?.Warning),
+                // Lost frames count since the start, so their cause may be gone.
+                .. Each(obstacle is null ? WarningKind.Remark : WarningKind.Obstacle, obstacle ?? _redirectErrors?.Warning),
             ];
             DataPlaneStatus status;
             ForwardingTable? table;

@@ -226,7 +226,13 @@ internal sealed class FileReloader(
             found.Add(new(FindingCode.FileInvalid, $"the last reload of {path} failed: {_failure}"));
         }
         if (OwnSections.Differences(running.Started, _file.Options) is { IsEmpty: false } own)
-            found.Add(new(FindingCode.FileNotApplied, $"{path} has changes that need a restart (systemctl restart gale-lb): {List(own)}"));
+        {
+            found.Add(new(FindingCode.FileNotApplied, $"{path} has changes that need a restart (systemctl restart gale-lb): {List(own)}")
+            {
+                // The log has the members, so a list that follows an added replica can wait.
+                Severity = own is ["load_balancer_quorum.addresses"] ? Severity.Note : Severity.Risk,
+            });
+        }
         // The log may still be on its way to this replica.
         if (!replica.Status.LeaderContact)
             _compared = null;

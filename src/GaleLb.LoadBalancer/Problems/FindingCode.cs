@@ -102,7 +102,7 @@ internal static class FindingCode
         "data_plane_fault", Risk, Replica, "the kernel refuses a step of the data plane",
         "If this lasts, remove the cause or restart gale-lb");
     public static readonly string DataPlaneRemark = Define(
-        "data_plane_remark", Note, Replica, "the data plane is off, or reports something that has ended");
+        "data_plane_remark", Note, Replica, "the data plane is off, or reports something that may have ended");
     public static readonly string CapacityExhausted = Define(
         "capacity_exhausted", Outage, Replica,
         "source ports or the flow table are [used up](../operations/troubleshooting.md#many-clients-are-refused)");

@@ -3,6 +3,7 @@ using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -171,6 +172,7 @@ public sealed class FileReloaderTests : IAsyncLifetime
         (await ReloadAsync()).Lines.Should().Equal(
             "removed service web, port 80", "added service db, port 5432",
             $"{_path} has changes that need a restart (systemctl restart gale-lb): load_balancer_quorum.lease_reads");
+        _reloader.Findings.Single().Severity.Should().Be(Severity.Risk);
     }
 
     [Theory]
