@@ -1,8 +1,6 @@
-using System.Collections.Immutable;
 using GaleLb.Configuration;
 using GaleLb.DataPlane.Addresses;
 using GaleLb.LoadBalancer.Problems;
-using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Addresses;
 

@@ -11,7 +11,9 @@ internal static class UnservedAddresses
     /// <param name="hasLog">Whether this replica has been in a cluster.</param>
     public static IEnumerable<Finding> Find(ClusterState state, FindingsView view, bool hasLog)
     {
-        if (view.ForwardingMembers == 0 || view.Reports.Any(report => report is { Forwards: true, Served: null }))
+        // The file of a witness need not say that addresses move.
+        bool isKnownToMove = view.Reports.Any(report => report.Served is not null);
+        if (!isKnownToMove || view.ForwardingMembers == 0 || view.Reports.Any(report => report is { Forwards: true, Served: null }))
             return [];
         HashSet<IPAddress> served = [.. view.Reports.SelectMany(report => report.Served ?? Enumerable.Empty<IPAddress>())];
         // After a start, only a leader can say which entries of the log count.

@@ -22,8 +22,7 @@ internal sealed class FindingsModule : IAsyncDisposable
         {
             Served = () => hasFailover ? plane.DataPlane.HeldAddresses.ToHashSet() : null,
         };
-        if (hasFailover)
-            Board.Add(() => UnservedAddresses.Find(cluster.Machine.State, Board.View, hasLog: !cluster.Replica.Status.DirectoryEmpty));
+        Board.Add(() => UnservedAddresses.Find(cluster.Machine.State, Board.View, hasLog: !cluster.Replica.Status.DirectoryEmpty));
         _leader = new FindingLeader(
             () => Board.View, cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<FindingLeader>());
         cluster.PeerHandshake.Findings = () => Board.Report;

@@ -1,5 +1,4 @@
 using GaleLb.Consensus;
-using GaleLb.LoadBalancer.Problems;
 using GaleLb.State;
 using GaleLb.State.Log;
 
