@@ -20,17 +20,21 @@ internal static class DamagedLog
 
     public static void SetAside(IDisk disk, StoreOptions options, MemberId self)
     {
-        IReadOnlyList<string> files = disk.List();
-        List<DiskOperation> operations =
-        [
-            .. files.Where(f => f.StartsWith(Prefix, StringComparison.Ordinal)).Select(DiskOperation.Delete),
-        ];
+        foreach (string earlier in disk.List().Where(f => f.StartsWith(Prefix, StringComparison.Ordinal)))
+            disk.Execute(DiskOperation.Delete(earlier));
+        Replace(disk, options, self, file => DiskOperation.Rename(file, $"{Prefix}1-{file}"));
+    }
+
+    /// <param name="remove">Returns the operation that takes a segment or snapshot out of use.</param>
+    public static void Replace(IDisk disk, StoreOptions options, MemberId self, Func<string, DiskOperation> remove)
+    {
+        List<DiskOperation> operations = [];
         IncompleteFile.Create(LogLoss.Certain, operations);
         operations.Add(DiskOperation.Delete(DurableWatermark.Name));
-        foreach (string file in files)
+        foreach (string file in disk.List())
         {
             if (WalFormat.TryParseSegmentName(file, out _) || SnapshotFile.IsSnapshot(file))
-                operations.Add(DiskOperation.Rename(file, $"{Prefix}1-{file}"));
+                operations.Add(remove(file));
         }
 
         operations.Add(DiskOperation.SyncDirectory());

@@ -10,7 +10,7 @@ namespace GaleLb.Storage;
 /// <param name="Entries">The entries after the snapshot.</param>
 internal sealed record RecoveredFiles(
     MemberId Self, HardStateFile HardState, List<string> Snapshots, Snapshot? Snapshot, WalReader Wal, bool Matches,
-    ImmutableArray<Entry> Entries)
+    ImmutableArray<Entry> Entries, LogMark Committed)
 {
     /// <exception cref="StorageException">A file is damaged, missing or of a newer format, or two files contradict each other.</exception>
     public static RecoveredFiles Read(IDisk disk, MemberId self)
@@ -20,7 +20,7 @@ internal sealed record RecoveredFiles(
         Snapshot? snapshot = snapshots.Count == 0 ? null : SnapshotFile.Read(disk, snapshots[^1], self);
         WalReader wal = new(disk, self);
         wal.Read();
-        DurableWatermark.Check(disk, self, wal.Tail);
+        LogMark committed = DurableWatermark.Check(disk, self, wal.Tail);
         bool matches = LogRecovery.TryContinue(disk, wal, snapshot?.Metadata, out ImmutableArray<Entry> entries);
         if (!entries.IsEmpty && entries[^1].Term > hardState.State.Term)
         {
@@ -28,6 +28,6 @@ internal sealed record RecoveredFiles(
                 disk, HardStateFile.Name, 0, $"its term {hardState.State.Term} is below the log's, {entries[^1].Term}");
         }
 
-        return new RecoveredFiles(self, hardState, snapshots, snapshot, wal, matches, entries);
+        return new RecoveredFiles(self, hardState, snapshots, snapshot, wal, matches, entries, committed);
     }
 }

@@ -89,6 +89,9 @@ public sealed class ReplicaStore
     /// <summary>Whether the next WAL segment should be allocated in advance.</summary>
     public bool NeedsSpare => _wal.NeedsSpare;
 
+    /// <summary>The last entry that <see cref="WriteCommitted"/> has recorded. It may be outdated, or no longer in the log.</summary>
+    public LogMark Committed => _wal.Committed;
+
     /// <summary>Opens a data directory. Creates its files if it is empty.</summary>
     /// <param name="newId">Creates the random id of a new directory. Called at most once.</param>
     /// <exception cref="StorageException">The directory cannot be used. The message states the reason and what to do.</exception>
@@ -149,6 +152,11 @@ public sealed class ReplicaStore
         Assign(to, log.Self, engine);
     }
 
+    /// <summary>Deletes log and snapshots of a stopped replica. It then gets them from the others, as after damage.</summary>
+    /// <exception cref="StorageException">The directory cannot be written.</exception>
+    public static void DiscardLog(IDisk disk, StoreOptions options) =>
+        DamagedLog.Replace(disk, options, IdentityFile.Read(disk).Self, DiskOperation.Delete);
+
     /// <summary>Whether a file is part of the state, other than the identity.</summary>
     private static bool IsKept(string file) =>
         file is HardStateFile.Name or DurableWatermark.Name or IncompleteFile.Name || WalFormat.TryParseSegmentName(file, out _)
@@ -185,7 +193,10 @@ public sealed class ReplicaStore
         reader.Settle(operations);
         foreach (string partial in disk.List().Where(SnapshotFile.IsPartial))
             operations.Add(DiskOperation.Delete(partial));
-        WalWriter wal = new(self, options.SegmentBytes, reader.Segments, reader.Tail, reader.Capacity, reader.SpareBytes);
+        WalWriter wal = new(self, options.SegmentBytes, reader.Segments, reader.Tail, reader.Capacity, reader.SpareBytes)
+        {
+            Committed = files.Committed,
+        };
         if (!files.Matches)
         {
             wal.AddReset(files.Snapshot!.Metadata.Index, files.Snapshot.Metadata.Term);
@@ -241,6 +252,13 @@ public sealed class ReplicaStore
         foreach (ImmutableArray<Entry> appended in entries)
             Append(appended);
         Flush(operations);
+    }
+
+    /// <summary>Appends the operation that records a committed entry, without a sync. It follows those of <see cref="Write"/>.</summary>
+    public void WriteCommitted(LogMark committed, List<DiskOperation> operations)
+    {
+        _wal.Committed = committed;
+        _wal.MarkDurable(operations);
     }
 
     /// <summary>Appends the operations that write a snapshot of this replica. Older snapshots stay.</summary>

@@ -58,6 +58,7 @@ internal static class SnapshotFile
         BinaryPrimitives.WriteInt64LittleEndian(header.AsSpan(40), snapshot.State.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(48), Crc32C.Compute(membership));
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(52), Crc32C.Compute(snapshot.State.Span));
+        BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(56), snapshot.Metadata.Digest);
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(60), Crc32C.Compute(header.AsSpan(0, 60)));
         membership.CopyTo(header.AsSpan(HeaderBytes));
 
@@ -105,7 +106,7 @@ internal static class SnapshotFile
         SnapshotMetadata metadata = new(
             new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(24))),
             new Term(BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(32))),
-            MembershipCodec.Decode(membership));
+            MembershipCodec.Decode(membership), BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(56)));
         return NameOf(metadata) == name
             ? new Snapshot(metadata, state)
             : throw StorageException.Damaged(disk, name, 24, $"it holds the snapshot at {metadata.Index} of term {metadata.Term}");

@@ -63,6 +63,9 @@ internal sealed class WalWriter
     /// </summary>
     public bool NeedsSpare => _spareAsked <= _tail.Segment;
 
+    /// <summary>The last entry that is known to be committed. <see cref="MarkDurable"/> records it.</summary>
+    public LogMark Committed { get; set; }
+
     public void Add(Entry entry) => _items.Add(new Item(entry, entry.Index, entry.Term));
 
     public void AddReset(LogIndex index, Term term) => _items.Add(new Item(null, index, term));
@@ -105,7 +108,7 @@ internal sealed class WalWriter
     }
 
     /// <summary>Appends the operation that records, without a sync, that everything before the tail is durable.</summary>
-    public void MarkDurable(List<DiskOperation> operations) => operations.Add(_mark.Write(_tail));
+    public void MarkDurable(List<DiskOperation> operations) => operations.Add(_mark.Write(_tail, Committed));
 
     /// <summary>Appends the operations that allocate the next segment.</summary>
     public void AllocateSpare(List<DiskOperation> operations)

@@ -20,7 +20,11 @@ public sealed record Entry(LogIndex Index, Term Term, EntryKind Kind, ReadOnlyMe
 public readonly record struct HardState(Term Term, MemberId Vote);
 
 /// <summary>Identifies a snapshot by the last entry that it covers, with the membership at that entry.</summary>
-public sealed record SnapshotMetadata(LogIndex Index, Term Term, Membership Membership);
+/// <param name="Digest">See <see cref="LogMark"/>.</param>
+public sealed record SnapshotMetadata(LogIndex Index, Term Term, Membership Membership, uint Digest = 0)
+{
+    public LogMark Mark => new(Index, Term, Digest);
+}
 
 /// <summary>A snapshot of the state machine. The engine does not interpret <paramref name="State"/>.</summary>
 public sealed record Snapshot(SnapshotMetadata Metadata, ReadOnlyMemory<byte> State);
