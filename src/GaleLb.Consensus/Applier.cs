@@ -330,7 +330,8 @@ internal sealed class Applier : IDisposable
         if (!_options.Snapshots.IsDue(_entriesSinceSnapshot, _bytesSinceSnapshot) || !_saving.IsCompleted)
             return;
         (_entriesSinceSnapshot, _bytesSinceSnapshot) = (0, 0);
-        SnapshotMetadata metadata = new(Applied, _log.TermOf(Applied)!.Value, _vacantMembers.Applied);
+        LogMark last = _log.MarkAt(Applied)!.Value;
+        SnapshotMetadata metadata = new(last.Index, last.Term, _vacantMembers.Applied, last.Digest);
         IStateCapture capture = _machine.Capture();
         // A large state and a slow disk would occupy a thread of the pool, which heartbeats need.
         _saving = Task.Factory.StartNew(

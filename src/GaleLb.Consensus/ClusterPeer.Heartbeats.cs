@@ -53,16 +53,15 @@ internal sealed partial class ClusterPeer
         if (_matchTerm != leading || Member.Vacant)
             return null;
         ForgetEnded();
-        LogIndex match = Match;
-        (LogIndex previous, Term previousTerm) = _replica.Log.TermOf(match) is { } term ? (match, term) : default;
+        (LogIndex previous, Term previousTerm, uint digest) = _replica.Log.MarkAt(Match).GetValueOrDefault();
         // As in ReplicateAsync, compare the term after reading the log.
         if (_replica.Term != leading)
             return null;
         Heartbeat heartbeat = new(Leaving(leading), commit);
         heartbeat.Call = _replica.Calls.Ask(
-            new AppendRequest(_replica.Self, Member.Id, leading, previous, previousTerm, [], commit), answer =>
+            new AppendRequest(_replica.Self, Member.Id, leading, previous, previousTerm, [], commit, digest), answer =>
             {
-                if (answer is not AppendResponse { Accepted: true })
+                if (!Counts(answer, leading) || answer is not AppendResponse { Accepted: true })
                     return;
                 AnsweredAt = _replica.Now;
                 heartbeat.IsAccepted = true;
@@ -71,6 +70,13 @@ internal sealed partial class ClusterPeer
         lock (_gate)
             _unanswered.Enqueue(heartbeat);
         return heartbeat;
+    }
+
+    /// <summary>Notes the state of the member's disk. A member with another history confirms nothing, as if it were absent.</summary>
+    private bool Counts(Message answer, Term leading)
+    {
+        IsDiskFull = answer.Sender is { IsDiskFull: true };
+        return _replica.Counts(answer, leading);
     }
 
     /// <summary>Stops waiting for answers that have come or are overdue.</summary>

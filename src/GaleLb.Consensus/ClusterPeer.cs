@@ -62,6 +62,9 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
 
     public bool IsReceivingSnapshot { get; private set; }
 
+    /// <summary>As of its last answer to this replica as the leader.</summary>
+    public bool IsDiskFull { get; private set; }
+
     /// <summary>It is no member any more.</summary>
     public bool IsRemoved { get; private set; }
 
@@ -105,7 +108,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
     {
         if (!await _replica.AwaitSilenceAsync(token).ConfigureAwait(false))
             return new Result<PreVoteResult> { Term = term, Value = PreVoteResult.RejectedByLeader };
-        if (!IsRemote && _replica is { MayCampaign: false } or { IsYielding: true })
+        if (!IsRemote && (_replica is { MayCampaign: false } or { IsYielding: true } || AwaitsNewerLog(term)))
         {
             // A single RejectedByLeader cancels the election. The others need not wait for more votes.
             _replica.BallotOf(term, preVote: true, Member.Id).Cancel();
@@ -171,6 +174,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
         {
             (Term PreviousTerm, ImmutableArray<Entry> Entries)? missing = _replica.Log.ReadAfter(
                 previous, end, _replica.Limits.AppendBytesMax);
+            uint digest = _replica.Log.MarkAt(previous).GetValueOrDefault().Digest;
             // The term changes before another leader's entries are appended, so the entries that were read belong to this leadership.
             if (_replica.Term != leading)
                 return Replicated(_replica.Term, HeartbeatResult.Rejected, previous);
@@ -187,7 +191,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
                 continue;
             }
 
-            AppendRequest request = new(_replica.Self, Member.Id, leading, previous, portion.PreviousTerm, portion.Entries, commit);
+            AppendRequest request = new(_replica.Self, Member.Id, leading, previous, portion.PreviousTerm, portion.Entries, commit, digest);
             isBulk |= portion.Entries.Sum(entry => entry.Payload.Length) > SmallBytesMax;
             Confirmation sent = Leaving(leading);
             if (!portion.Entries.IsEmpty && _storingSince < 0)
@@ -242,9 +246,12 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
     /// <summary>Asks the leader for the index that this replica must have applied before it answers a read.</summary>
     public async Task<LogIndex?> ReadIndexAsync(ulong purpose, CancellationToken token)
     {
-        ReadIndexRequest request = new(_replica.Self, Member.Id, _replica.Term, purpose);
+        ReadIndexRequest request = new(_replica.Self, Member.Id, _replica.Term, purpose) { Sender = _replica.OwnState };
         return (await CallAsync<ReadIndexResponse>(request, _replica.RequestTimeout, token).ConfigureAwait(false)).Index;
     }
+
+    private bool AwaitsNewerLog(long term) =>
+        !_replica.IsSuccessorIn(new Term((ulong)term), preVote: true) && _replica.AwaitsNewerLogThan(_replica.Status.End);
 
     /// <summary>Returns false if the member was not storing entries.</summary>
     private bool EndStoring()
@@ -337,6 +344,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
                 vote = answer switch
                 {
                     { Granted: false } => Ballot.Vote.Refused,
+                    _ when !_replica.Counts(answer) => Ballot.Vote.Refused,
                     { InDoubt: true } => Ballot.Vote.InDoubt,
                     _ => Ballot.Vote.Granted,
                 };
@@ -365,6 +373,13 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
             // DotNext empties its queue of requests after a leadership has ended.
             ended.Token.ThrowIfCancellationRequested();
             T answer = await _replica.Calls.CallAsync<T>(request, timeout, ended.Token, isBulk).ConfigureAwait(false);
+            if (request is AppendRequest or SnapshotChunk && !Counts(answer, request.Term))
+            {
+                Match = LogIndex.Zero;
+                await Task.Delay(IsCatchingUp ? timeout : TimeSpan.Zero, _replica.Time, ended.Token).ConfigureAwait(false);
+                throw new InvalidDataException($"Member {Member.Id} has another history.");
+            }
+
             _silent = false;
             AnsweredAt = _replica.Now;
             return answer;

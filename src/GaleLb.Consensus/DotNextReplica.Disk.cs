@@ -10,29 +10,49 @@ namespace GaleLb.Consensus;
 /// </content>
 public sealed partial class DotNextReplica
 {
+    private const int FullDiskBeats = 4;
+
     private bool _isStalled;
 
+    /// <summary>Since when the disk is full, by <see cref="Now"/>; null if it is not.</summary>
+    private long? _fullSince;
+
     /// <summary>How long the disk has been working on the current operation. The log writer reports a full disk itself.</summary>
-    private TimeSpan DiskBusy => _log.DiskFull ? TimeSpan.Zero : _log.DiskBusy;
+    private TimeSpan DiskBusy => _log.DiskBlocked ? TimeSpan.Zero : _log.DiskBusy;
 
-    private string? DiskFailure => _log.DiskFailure
-        ?? (DiskBusy >= _options.DiskStallMax ? $"The disk has not responded for {_options.DiskStallMax.TotalSeconds:0.###} s." : null);
-
-    /// <summary>Whether this replica may begin to lead: it can write to its disk, and has all entries that it acknowledged.</summary>
-    private bool MayLead => !_log.DiskFull && DiskBusy < _options.ElectionTimeoutMax && Loss != LogLoss.Certain;
+    /// <summary>Whether this replica may begin to lead: it can write to its log, and has all entries that it acknowledged.</summary>
+    private bool MayLead => !_log.DiskBlocked && DiskBusy < _options.ElectionTimeoutMax && Loss != LogLoss.Certain;
 
     /// <summary>Whether this leader must give up its leadership for the sake of writes.</summary>
-    private bool MustMakeWay => _log.DiskFull || Loss == LogLoss.Certain || IsDiskBehind(DiskBusy - _options.ElectionTimeoutMax);
+    private bool MustMakeWay => IsFullAlone || Loss == LogLoss.Certain || IsDiskBehind(DiskBusy - _options.ElectionTimeoutMax);
+
+    /// <summary>Equal disks are full after the same entry, so the others get some heartbeats to report that.</summary>
+    private bool IsFullAlone => Now - _fullSince >= FullDiskBeats * _options.Raft.HeartbeatTicks * _options.Tick.TotalMilliseconds
+        && Writers.Count() >= _inForce.Quorum;
+
+    /// <summary>Whether the next entry would take space that a full disk needs for elections and addresses.</summary>
+    private bool NeedsFullDisk =>
+        _log.DiskFull || _cluster.Members.Count(p => p.IsDiskFull) > Math.Max(0, _inForce.Voters.Length - _inForce.Quorum);
+
+    /// <summary>The other voters that answer and have space.</summary>
+    private IEnumerable<ClusterPeer> Writers => _cluster.Members.Where(p => p.IsRemote && IsFresh(p.AnsweredAt) && !p.IsDiskFull);
+
+    /// <param name="hasLeader">Without one, even a short stall matters, because each vote needs the disk.</param>
+    private string? FindDiskFailure(bool hasLeader)
+    {
+        TimeSpan limit = hasLeader || DiskBusy >= _options.DiskStallMax ? _options.DiskStallMax : _options.ElectionTimeoutMax;
+        return _log.DiskFailure ?? (DiskBusy >= limit ? $"The disk has not responded for {limit.TotalSeconds:0.###} s." : null);
+    }
 
     /// <summary>Whether the other voters are a quorum by themselves, and each of that quorum stores entries in half of this time.</summary>
     private bool IsDiskBehind(TimeSpan overdue) => overdue >= TimeSpan.Zero && CountFaster(overdue / 2) >= _inForce.Quorum;
 
-    private int CountFaster(TimeSpan than) => _cluster.Members.Count(p => p.IsRemote && IsFresh(p.AnsweredAt) && p.StoreTime <= than);
+    private int CountFaster(TimeSpan than) => Writers.Count(p => p.StoreTime <= than);
 
     /// <summary>Steps down, and asks the member with the longest log to campaign at once, so that leases are renewed in time.</summary>
     private async Task MakeWayAsync(Term term)
     {
-        ClusterPeer? successor = _cluster.Members.Where(p => p.IsRemote && IsFresh(p.AnsweredAt)).MaxBy(p => p.Match);
+        ClusterPeer? successor = Writers.MaxBy(p => p.Match);
         if (await _cluster.StepDownAsync(_stop.Token) && successor is not null)
             Calls.Notify(new TimeoutNow(Self, successor.Member.Id, term));
     }

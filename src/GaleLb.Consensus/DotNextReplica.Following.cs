@@ -48,7 +48,7 @@ public sealed partial class DotNextReplica
         // A member without a vote holds no pre-vote: it forgets its leader when the timer ends.
         if (_cluster.Standby && !IsRecent(last))
             return false;
-        Calls.Answer(call, last.Answer);
+        Answer(call, last.Answer);
         return true;
     }
 
@@ -59,7 +59,9 @@ public sealed partial class DotNextReplica
         // This replica has heard its leader even if the answer must wait.
         if (Volatile.Read(ref _storing) == 0 || !TryConfirm(term) || !_log.IsOnDisk(term, previous, heartbeat.PreviousTerm))
             return false;
-        Calls.Answer(call, new AppendResponse(
+        if (_log.Lacks(heartbeat.Previous))
+            return false;
+        Answer(call, new AppendResponse(
             Self, heartbeat.From, term, Accepted: true, previous, LogIndex.Zero, heartbeat.PreviousTerm == term ? term : Term.Zero));
         return true;
     }

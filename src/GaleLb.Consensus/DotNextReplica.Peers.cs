@@ -18,7 +18,7 @@ public sealed partial class DotNextReplica
     private (Term Term, LogIndex Index) _matched;
 
     /// <summary>When a leader was last heard, by <see cref="Now"/>.</summary>
-    private long _heardAt = long.MinValue / 2;
+    private long _heardAt = Never;
 
     /// <summary>When this replica last confirmed leaders.</summary>
     private LeaderContacts _contacts;
@@ -41,6 +41,8 @@ public sealed partial class DotNextReplica
             calls.Answered(call);
         else if (call.Body is TimeoutNow request)
             _ = SucceedAsync(request);
+        else if (call.Body is Contradiction verdict)
+            Take(verdict);
         // DotNext ends a campaign when it hears a leader, also the one that has asked for this campaign.
         else if (call.Body is not AppendRequest append || (!IsSuccessorIn(append.Term, preVote: true) && !TryAnswerAtOnce(call, append)))
             _ = ServeAsync(call);
@@ -65,7 +67,7 @@ public sealed partial class DotNextReplica
             await _log.HardStateDurableAsync().WaitAsync(timeout);
             if (call.Body is AppendRequest { Entries.IsEmpty: true } heartbeat && answer is AppendResponse { Accepted: true } accepted)
                 Interlocked.CompareExchange(ref _repeated, new RepeatedHeartbeat(heartbeat, accepted, begunAt), null);
-            Calls.Answer(call, answer);
+            Answer(call, answer);
         }
         catch (Exception e) when (IsTransient(e))
         {
@@ -88,7 +90,8 @@ public sealed partial class DotNextReplica
         // Only the leader of the present term can release this replica from its promise.
         if (request.Transfer && request.Term == (request.PreVote ? Term : Term.Next()))
             _cluster.ForgetLeader();
-        if (Loss == LogLoss.Certain || isBound)
+        bool waits = request is { PreVote: true, Transfer: false } && AwaitsNewerLogThan(new LogEnd(request.LastIndex, request.LastTerm));
+        if (Loss == LogLoss.Certain || isBound || waits)
             return new VoteResponse(Self, request.From, Term, request.PreVote, Granted: false);
         (LogIndex lastIndex, Term lastTerm) = _log.LastEntry;
         LogEnd own = new(lastIndex, lastTerm);
@@ -115,8 +118,11 @@ public sealed partial class DotNextReplica
     private async Task<AppendResponse> AppendAsync(AppendRequest request, CancellationToken token)
     {
         Result<ReplicationStatus> result;
-        using (request.Entries.IsEmpty ? null : new Storing(this))
-            result = await _cluster.AppendedAsync(WithoutCommitted(request), token);
+        bool differs = IsOfOtherHistory(request);
+        // DotNext still has to learn the term and its leader.
+        AppendRequest passed = differs ? new(request.From, Self, request.Term, LogIndex.Zero, Term.Zero, [], LogIndex.Zero) : request;
+        using (passed.Entries.IsEmpty ? null : new Storing(this))
+            result = await _cluster.AppendedAsync(WithoutCommitted(passed), token);
         if (result.Term <= (long)request.Term.Value)
         {
             Volatile.Write(ref _heardAt, Now);
@@ -124,7 +130,10 @@ public sealed partial class DotNextReplica
             EndRepetition(mayCampaign: false);
         }
 
-        bool accepted = result.Value.Result is HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm;
+        // A leader of 0.2.0 repeats a rejected request without a pause.
+        if (differs && request.PreviousDigest == 0)
+            await Task.Delay(_options.Tick, _time, token);
+        bool accepted = !differs && result.Value.Result is HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm;
         LogIndex last = new(request.PreviousIndex.Value + (ulong)request.Entries.Length);
         // Wait even if the request has no entries: earlier entries count as replicated, but may not be on disk yet.
         if (accepted)
@@ -132,10 +141,12 @@ public sealed partial class DotNextReplica
         Term term = Confirm(request.Term);
         if (!accepted || term > request.Term)
         {
-            (LogIndex hint, Term hintTerm) = _log.LastCommonWith(request.PreviousIndex, request.PreviousTerm);
+            (LogIndex hint, Term hintTerm) =
+                _log.LastCommonWith(differs ? _log.Committed.Index : request.PreviousIndex, request.PreviousTerm);
             return new AppendResponse(Self, request.From, term, Accepted: false, request.PreviousIndex, hint, hintTerm);
         }
 
+        LeaderHas(last);
         lock (_gate)
         {
             // A heartbeat can name an earlier entry than the request before it.
@@ -166,8 +177,7 @@ public sealed partial class DotNextReplica
     }
 
     /// <summary>
-    /// Removes the entries that are committed here. Every leader has the same ones, but they may be compacted, so that DotNext could not
-    /// compare them.
+    /// Removes the entries that are committed here. They may be compacted, so that DotNext could not compare them.
     /// </summary>
     private AppendRequest WithoutCommitted(AppendRequest request)
     {
@@ -175,9 +185,6 @@ public sealed partial class DotNextReplica
         if (request.Term < Term || request.PreviousIndex >= committed || _log.TermOf(committed) is not { } term)
             return request;
         int known = (int)Math.Min((ulong)request.Entries.Length, committed.Value - request.PreviousIndex.Value);
-        Entry? last = known > 0 ? request.Entries[known - 1] : null;
-        if (last is not null && last.Index == committed && last.Term != term)
-            throw new InvalidDataException($"Entry {committed} of term {last.Term} contradicts the committed entry of term {term}.");
         return request with { PreviousIndex = committed, PreviousTerm = term, Entries = request.Entries[known..] };
     }
 

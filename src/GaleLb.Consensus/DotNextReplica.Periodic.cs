@@ -25,14 +25,18 @@ public sealed partial class DotNextReplica
             Membership membership = _log.Members.Membership;
             (LogIndex last, Term lastTerm) = _log.LastEntry;
             bool isEmpty = last == LogIndex.Zero && Loss == LogLoss.None;
+            bool hasLeader = HasLeaderContact(leads, membership);
             return new ReplicaStatus(
                 Self, leads ? RaftRole.Leader : RaftRole.Follower, Term, leads ? Self : _cluster.Followed?.Member.Id ?? MemberId.None,
                 _log.FirstIndex, last, _applier.Committed, _applier.Applied, _log.Snapshot?.Metadata.Index ?? LogIndex.Zero,
                 isEmpty ? Membership.Empty : membership,
-                leads ? Progress(last) : [], HasLeaderContact(leads, membership), isEmpty,
+                leads ? Progress(last) : [], hasLeader, isEmpty,
                 new BootstrapStatus(isEmpty, isEmpty ? _bootstrapReason : ""), Loss)
             {
-                DiskFailure = DiskFailure,
+                DiskFailure = FindDiskFailure(hasLeader),
+                Committed = _log.Committed,
+                History = History,
+                UsesReserve = _log.DiskFull && !_log.DiskBlocked,
                 LastTerm = lastTerm,
             };
         }
@@ -55,7 +59,7 @@ public sealed partial class DotNextReplica
 
     private bool HasLeaderContact(bool leads, Membership membership) => leads
         ? _cluster.Members.Count(p => !p.IsRemote || IsFresh(p.AnsweredAt)) >= membership.Quorum
-        : _cluster.Followed is not null && IsFresh(Volatile.Read(ref _heardAt));
+        : _cluster.Followed is not null && IsFresh(Volatile.Read(ref _heardAt)) && !_isContradicted;
 
     /// <summary>
     /// No majority has answered for an election timeout, so that another replica may lead. DotNext does not notice that, because
@@ -86,6 +90,10 @@ public sealed partial class DotNextReplica
             }
 
             NoteStall();
+            _log.RecordCommitted();
+            _fullSince = _log.DiskFull ? _fullSince ?? Now : null;
+            if (_cluster.IsLeading)
+                LeaderHas(_log.LastIndex);
             // Read the term last. If it is that of a later leadership, the token ends this replication.
             CancellationToken leadership = _cluster.LeadershipToken;
             Term term = Term;

@@ -37,7 +37,7 @@ public sealed partial class DotNextReplica
             if (_cluster.Followed is not { } leader || await leader.ReadIndexAsync(ReadToken, timeout.Token) is not { } index)
                 return new ReadResult(null);
             await _applier.AppliedAsync(index, timeout.Token);
-            return new ReadResult(index);
+            return new ReadResult(_isContradicted ? null : index);
         }
         catch (Exception e) when (IsTransient(e))
         {
@@ -141,6 +141,8 @@ public sealed partial class DotNextReplica
 
     private async Task<ReadIndexResponse> ConfirmAsync(ReadIndexRequest request, CancellationToken token)
     {
+        if (HasOtherHistory(request))
+            return new ReadIndexResponse(Self, request.From, Term, request.Token, Index: null);
         LogIndex? index = request.Token == ReadToken ? LeasedIndex() : null;
         if (index is null && _cluster.IsLeading)
         {

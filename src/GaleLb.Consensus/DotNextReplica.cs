@@ -166,6 +166,7 @@ public sealed partial class DotNextReplica : IReplica
     public void Start(IPeerTransport transport, IReplicaObserver observer)
     {
         _observer.Follow(observer);
+        _awaitsLogsUntil = Now + (long)_options.NewerLogWait.TotalMilliseconds;
         _calls = new PeerCalls(transport, _time);
         foreach (string note in Recovery.Notes(Loss))
             observer.Noted(note);
@@ -174,13 +175,18 @@ public sealed partial class DotNextReplica : IReplica
         StartTicks();
     }
 
-    public async Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation)
+    public Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
+        _cluster.IsLeading && NeedsFullDisk
+            ? Task.FromResult(Unsuccessful(ProposalOutcome.Busy))
+            : ProposeReservedAsync(command, cancellation);
+
+    public async Task<ProposalResult> ProposeReservedAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation)
     {
         // Read the term before checking for leadership. If the term changes in the meantime, the log rejects the entry.
         long term = (long)Term.Value;
         if (!_cluster.IsLeading)
             return Unsuccessful(ProposalOutcome.NotLeader);
-        if (_log.DiskFull || Volatile.Read(ref _proposedBytes) >= ProposedBytesMax)
+        if (_log.DiskBlocked || Volatile.Read(ref _proposedBytes) >= ProposedBytesMax)
             return Unsuccessful(ProposalOutcome.Busy);
         ProposedEntry entry = new(term, command);
         if (!TryAccept(entry))
@@ -215,6 +221,7 @@ public sealed partial class DotNextReplica : IReplica
 
     public void Introduced(PeerIntroduction peer)
     {
+        _introduced[peer.Address] = peer;
         lock (_bootstrapping)
             _bootstrapping.Introduced(peer);
         lock (_vacantMembers)
@@ -246,7 +253,15 @@ public sealed partial class DotNextReplica : IReplica
             _applier.Dispose();
             _log.Dispose();
         });
-        await _consensusLog.DisposeAsync();
+        try
+        {
+            await _consensusLog.DisposeAsync();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _observer.Noted($"The files in {_disk.Location}/dotnext, which hold no state, could not be closed: {e.Message}");
+        }
+
         _disk.Dispose();
         _stop.Dispose();
     }
@@ -273,6 +288,8 @@ public sealed partial class DotNextReplica : IReplica
                     int timeout = (int)_options.ElectionTimeoutMin.TotalMilliseconds;
                     // DotNext's timer has not seen every heartbeat.
                     campaignAt = Math.Max(campaignAt, Volatile.Read(ref _heardAt) + timeout) + _jitter.Next(timeout);
+                    // Replicas that can write come first.
+                    campaignAt += _log.DiskFull ? timeout : 0;
                 }
 
                 _ballot = new Ballot(term, preVote, _inForce, preVote || _ballot is not { IsPreVote: true } ? null : _ballot, campaignAt);

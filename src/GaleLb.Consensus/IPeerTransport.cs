@@ -10,5 +10,14 @@ public interface IPeerTransport
     void Send(Message message);
 }
 
-/// <summary>What another replica reports about itself, as needed for the bootstrap of a cluster.</summary>
-public sealed record PeerIntroduction(MemberId Id, string Address, bool Empty, ImmutableArray<string> Peers);
+/// <summary>What another replica reports about itself.</summary>
+public sealed record PeerIntroduction(MemberId Id, string Address, bool Empty, ImmutableArray<string> Peers)
+{
+    public LogEnd End { get; init; }
+
+    /// <summary>Whether it has had a leader since its start, so that its log is not that of an old image.</summary>
+    public bool HasHadLeader { get; init; }
+
+    /// <summary>Whether it names a cluster, and the receiver's log names no other.</summary>
+    public bool IsOfSameCluster { get; init; }
+}

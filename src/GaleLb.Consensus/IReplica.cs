@@ -63,6 +63,13 @@ public interface IReplica : IAsyncDisposable
     /// <summary>Proposes a command and completes once it is applied here. Only the leader accepts one.</summary>
     Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation);
 
+    /// <summary>As <see cref="ProposeAsync"/>, but may use the space that full disks have left in their logs.</summary>
+    Task<ProposalResult> ProposeReservedAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
+        ProposeAsync(command, cancellation);
+
+    /// <summary>Whether this replica's log ends before an entry, or has another one at its index.</summary>
+    bool Lacks(LogMark entry) => false;
+
     /// <summary>Completes once this replica has applied everything that was committed when the call was made (ReadIndex).</summary>
     Task<ReadResult> ReadBarrierAsync(CancellationToken cancellation);
 

@@ -65,6 +65,9 @@ public sealed record ReplicaOptions
     /// <summary>After how long a disk that does not respond counts as failed (<see cref="ReplicaStatus.DiskFailure"/>).</summary>
     public TimeSpan DiskStallMax { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>For how long after its start a replica without a leader waits for voters that are silent or have a newer log.</summary>
+    public TimeSpan NewerLogWait { get; init; }
+
     /// <summary>How long a member that hears no leader waits at least before it starts an election or votes for another member.</summary>
     public TimeSpan ElectionTimeoutMin => Tick * Raft.ElectionTicks;
 

@@ -19,10 +19,37 @@ public sealed record ReplicaStatus(
     /// </summary>
     public string? DiskFailure { get; init; }
 
+    /// <summary>Whether the disk is full, but the log still has room for elections and addresses.</summary>
+    public bool UsesReserve { get; init; }
+
     /// <summary>The term of the entry at <see cref="LastIndex"/>.</summary>
     public Term LastTerm { get; init; }
 
     public LogEnd End => new(LastIndex, LastTerm);
+
+    /// <summary>The last entry that this or an earlier process has seen committed.</summary>
+    public LogMark Committed { get; init; }
+
+    public LogHistory History { get; init; }
+
+    /// <summary>Whether this replica's state is not the cluster's.</summary>
+    public bool IsContradicted => History is LogHistory.Contradicted or LogHistory.MustBeSetAside;
+}
+
+/// <summary>How the committed entries of a replica relate to those of others. They differ only after disks went back in time.</summary>
+public enum LogHistory : byte
+{
+    /// <summary>No difference is known.</summary>
+    Common,
+
+    /// <summary>There is no leader, and a voter has committed entries that this replica lacks, although its log is not newer.</summary>
+    Disputed,
+
+    /// <summary>The last leader lacks entries that are committed here.</summary>
+    Contradicted,
+
+    /// <summary>That leader has just ordered the repair: the owner stops the engine, and opens it again without the log.</summary>
+    MustBeSetAside,
 }
 
 /// <summary>The last entry of a log.</summary>

@@ -224,9 +224,31 @@ public sealed class ReplicationRuleTests
 
         (await member.AppendAsync(Second, term: 1, previous: (1, 1), commit: 0, Command(2, 1, "b"))).Accepted.Should().BeFalse();
 
+        member.Replica.Status.History.Should().Be(LogHistory.Common);
+
         AppendRequest later = new(Second, member.Replica.Self, new Term(3), new LogIndex(1), new Term(1), [Command(2, 3, "b")], default);
         member.Replica.Receive(new CalledMessage(later.From, later.To, later.Term, 0, IsAnswer: false, later));
-        member.Node.Observer.Notes.Should().ContainMatch("*Entry 2 of term 3 contradicts the committed entry of term 2.");
+        (member.Replica.Status.History, member.Replica.Status.LastTerm).Should().Be((LogHistory.Contradicted, new Term(2)));
+
+        await member.AppendAsync(Third, term: 4, previous: (1, 1));
+        member.Replica.Status.History.Should().Be(LogHistory.Contradicted);
+        await member.AppendAsync(Third, term: 4, previous: (2, 2));
+        member.Replica.Status.History.Should().Be(LogHistory.Common, "this leader has the entry");
+    }
+
+    [Fact]
+    public async Task Append_OtherUncommittedEntryWithEqualIndexAndTerm_IsReplacedWithoutAContradiction()
+    {
+        await using ScriptedMember member = await StartAsync();
+        await member.AppendAsync(Third, term: 2, previous: (1, 1), commit: 1, Command(2, 2, "a"));
+        LogMark other = default(LogMark).Next(Command(2, 2, "b"));
+
+        AppendResponse answer = await member.CallAsync<AppendResponse>(
+            new AppendRequest(Second, member.Replica.Self, other.Term, other.Index, other.Term, [], other.Index, other.Digest));
+        (answer.Accepted, answer.HintIndex.Value).Should().Be((false, 1UL));
+        await member.AppendAsync(Second, term: 2, previous: (1, 1), commit: 2, Command(2, 2, "b"));
+
+        (member.Replica.Status.History, member.Replica.Status.Committed).Should().Be((LogHistory.Common, other));
     }
 
     [Theory]

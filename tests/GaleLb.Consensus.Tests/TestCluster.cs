@@ -266,8 +266,13 @@ internal sealed partial class TestCluster(int count, SnapshotPolicy? snapshots =
             return _cut.Contains(number);
     }
 
-    private PeerIntroduction Introduction(Node node) =>
-        new(node.Replica.Self, Addresses[node.Number], node.Replica.Status.DirectoryEmpty, Addresses[..count]);
+    public PeerIntroduction Introduction(Node node) =>
+        new(node.Replica.Self, Addresses[node.Number], node.Replica.Status.DirectoryEmpty, Addresses[..count])
+        {
+            End = node.Replica.Status.End,
+            HasHadLeader = node.Replica.Status.CommitIndex > node.Replica.Status.SnapshotIndex,
+            IsOfSameCluster = true,
+        };
 
     private sealed class Wire(TestCluster cluster, Node from) : IPeerTransport
     {
@@ -283,7 +288,7 @@ internal sealed partial class TestCluster(int count, SnapshotPolicy? snapshots =
                 cluster.Carry(from.Number, to.Number, sent, () =>
                 {
                     if (cluster.Arrives(from, to, sent))
-                        to.Replica.Receive(MessageCodec.Decode(MessageCodec.Encode(sent)));
+                        to.Replica.Receive(MessageCodec.Decode(MessageCodec.Encode(sent), MessageCodec.EncodeExtension(sent)));
                 });
             }
         }

@@ -122,10 +122,10 @@ internal sealed class ConsensusLog : WriteAheadLog, IPersistentState, IAuditTrai
     {
         if (entry is not StoredEntry { Snapshot: { } snapshot })
             throw new NotSupportedException("Only snapshots are appended at an index.");
-        if (_log.TermOf(snapshot.Metadata.Index) == snapshot.Metadata.Term)
+        if (_log.Has(snapshot.Metadata.Mark))
         {
             await _log.DurableAsync(snapshot.Metadata.Index).WaitAsync(token).ConfigureAwait(false);
-            _applier.Commit(snapshot.Metadata.Index);
+            _applier.Commit(_log.Agree(snapshot.Metadata.Index));
             return;
         }
 

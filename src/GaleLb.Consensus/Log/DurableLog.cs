@@ -8,7 +8,7 @@ namespace GaleLb.Consensus.Log;
 /// The log, term and vote of one member, in memory and in its data directory. Appended entries can be read at once, and are durable when
 /// the returned task completes. <see cref="LogWriter"/> writes them on one thread. Thread-safe.
 /// </summary>
-internal sealed class DurableLog : IDisposable
+internal sealed partial class DurableLog : IDisposable
 {
     private const int EntryOverheadBytes = 32;
 
@@ -36,10 +36,11 @@ internal sealed class DurableLog : IDisposable
         _posted = (_hardState, Task.CompletedTask);
         _snapshot = store.Snapshot;
         SnapshotMetadata covered = _snapshot?.Metadata ?? new SnapshotMetadata(LogIndex.Zero, Term.Zero, Membership.Empty);
-        _log = new RaftLog(covered.Index, covered.Term, []);
+        _log = new RaftLog(covered.Index, covered.Term, [], covered.Digest);
         _memberships = new MembershipHistory(covered.Index, covered.Membership);
         Add(store.Recovery.Entries);
         _log.AdvanceStable(_log.LastIndex);
+        _committed = _recorded = _log.Has(store.Committed) ? store.Committed.Index : LogIndex.Zero;
         store.ForgetRecovery();
         _writer = new LogWriter(store, disk, time, options.DiskRetry, Written, note, fail);
     }
@@ -55,6 +56,9 @@ internal sealed class DurableLog : IDisposable
     public string? DiskFailure => _writer.Failure;
 
     public bool DiskFull => DiskFailure is not null;
+
+    /// <inheritdoc cref="LogWriter.IsBlocked"/>
+    public bool DiskBlocked => _writer.IsBlocked;
 
     /// <summary>How long the disk has been working on the current operation.</summary>
     public TimeSpan DiskBusy => _writer.Busy;
@@ -207,16 +211,13 @@ internal sealed class DurableLog : IDisposable
         lock (_gate)
         {
             int known = 0;
-            while (known < entries.Length
-                && (entries[known].Index <= _log.BaseIndex || _log.Matches(entries[known].Index, entries[known].Term)))
-            {
+            while (known < entries.Length && IsKnown(entries[known]))
                 known++;
-            }
 
             if (known == entries.Length)
                 return DurableUnlocked(entries.IsEmpty ? LogIndex.Zero : entries[^1].Index);
             LogIndex first = entries[known].Index;
-            if (first <= committed)
+            if (first <= committed || first <= _committed)
             {
                 throw new InvalidDataException(
                     $"Entry {first} of term {entries[known].Term} contradicts the committed entry of term {TermOf(first)}.");
@@ -239,9 +240,10 @@ internal sealed class DurableLog : IDisposable
         lock (_gate)
         {
             SnapshotMetadata metadata = snapshot.Metadata;
-            if (_log.Matches(metadata.Index, metadata.Term))
+            if (_log.Has(metadata.Mark))
                 return DurableUnlocked(metadata.Index);
-            _log.Restore(metadata.Index, metadata.Term);
+            _log.Restore(metadata.Index, metadata.Term, metadata.Digest);
+            _committed = LogIndex.Zero;
             _memberships.Reset(metadata.Index, metadata.Membership);
             _snapshot = snapshot;
             _ = HardStateDurableUnlocked();
@@ -374,7 +376,10 @@ internal sealed class DurableLog : IDisposable
     {
         if (!_log.Matches(_agreed.Index, _agreed.Term))
             return LogIndex.Zero;
-        return _agreed.Index < _log.Stable ? _agreed.Index : _log.Stable;
+        LogIndex committable = _agreed.Index < _log.Stable ? _agreed.Index : _log.Stable;
+        if (committable > _committed)
+            _committed = committable;
+        return committable;
     }
 
     private Task AppendUnlocked(ImmutableArray<Entry> entries)

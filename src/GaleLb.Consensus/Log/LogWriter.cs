@@ -26,6 +26,7 @@ internal sealed class LogWriter : IDisposable
     private long _spareAsked;
     private bool _spareRefused;
     private volatile string? _failure;
+    private volatile bool _isBlocked;
 
     /// <param name="written">Called on the writer's thread after each batch, before its task completes.</param>
     public LogWriter(
@@ -44,6 +45,9 @@ internal sealed class LogWriter : IDisposable
 
     /// <summary>Why the log cannot grow, while the writer retries; otherwise null.</summary>
     public string? Failure => _failure;
+
+    /// <summary>Whether a write waits for space. Otherwise, a full disk still takes what fits into the current segment.</summary>
+    public bool IsBlocked => _isBlocked;
 
     /// <summary>How long the current operation has taken so far.</summary>
     public TimeSpan Busy
@@ -166,11 +170,13 @@ internal sealed class LogWriter : IDisposable
         while (_batch.Execute(_disk, BeginOperation) is { } failure)
         {
             Refused(failure);
+            _isBlocked = true;
             WaitForRetry(endsWithChanges: false);
             if (_isStopping)
                 return;
         }
 
+        _isBlocked = false;
         _written(work);
         lock (_gate)
             _writing = null;
@@ -209,6 +215,8 @@ internal sealed class LogWriter : IDisposable
     {
         List<DiskOperation> operations = Clear();
         _store.Write(work.HardState, work.Received, work.Entries, operations);
+        if (work.Committed is { } committed)
+            _store.WriteCommitted(committed, operations);
         if (work.Covered is { } covered)
             _store.RemoveCovered(covered, operations);
         if (work.Recovered)
@@ -247,7 +255,7 @@ internal sealed class LogWriter : IDisposable
         if (_failure is not null)
             return;
         _failure = $"The disk is full: {failure.Message}";
-        _note($"The disk is full: this replica does not lead and accepts no write requests until there is space. {failure.Message}");
+        _note($"The disk is full: until there is space, this replica leads only if the others are no quorum. {failure.Message}");
     }
 
     private void Accepted()

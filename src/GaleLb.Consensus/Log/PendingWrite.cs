@@ -21,6 +21,9 @@ internal sealed class PendingWrite
     /// <summary>The log is complete again. The file that marks it as incomplete is removed.</summary>
     public bool Recovered { get; set; }
 
+    /// <summary>The last entry that is known to be committed; null if it has not changed.</summary>
+    public LogMark? Committed { get; set; }
+
     public IReadOnlyList<ImmutableArray<Entry>> Entries => _entries;
 
     /// <summary>The last entry that is durable after this batch; zero if there is none.</summary>
@@ -28,7 +31,7 @@ internal sealed class PendingWrite
 
     public bool IsEmpty => HardState is null && !ChangesLog && !RemovesFiles;
 
-    private bool ChangesLog => Received is not null || _entries.Count > 0;
+    private bool ChangesLog => Received is not null || _entries.Count > 0 || Committed is not null;
 
     private bool RemovesFiles => Covered is not null || Recovered;
 

@@ -10,14 +10,18 @@ namespace GaleLb.Consensus.Log;
 /// </summary>
 internal sealed class RaftLog
 {
-    private readonly List<Entry> _entries;
+    private readonly List<Entry> _entries = [];
+
+    /// <summary>The digests of the base and of each entry.</summary>
+    private readonly List<uint> _digests;
     private ImmutableArray<Entry> _sliceCached = [];
 
-    public RaftLog(LogIndex baseIndex, Term baseTerm, List<Entry> entries)
+    public RaftLog(LogIndex baseIndex, Term baseTerm, List<Entry> entries, uint baseDigest = 0)
     {
         BaseIndex = baseIndex;
         BaseTerm = baseTerm;
-        _entries = entries;
+        _digests = [baseDigest];
+        entries.ForEach(Append);
         Stable = LastIndex;
     }
 
@@ -46,6 +50,14 @@ internal sealed class RaftLog
 
     public bool Matches(LogIndex index, Term term) => TryTermAt(index, out Term own) && own == term;
 
+    /// <summary>Returns null if the entry is compacted or does not exist yet.</summary>
+    public LogMark? MarkAt(LogIndex index) =>
+        TryTermAt(index, out Term term) ? new LogMark(index, term, _digests[(int)(index.Value - BaseIndex.Value)]) : null;
+
+    public bool Has(LogMark mark) => MarkAt(mark.Index)?.DiffersFrom(mark) == false;
+
+    public bool HasAnotherThan(LogMark mark) => MarkAt(mark.Index)?.DiffersFrom(mark) == true;
+
     /// <summary>
     /// The last index up to <paramref name="index"/> whose term is at most <paramref name="term"/>. At this entry, two logs may still
     /// match.
@@ -66,7 +78,11 @@ internal sealed class RaftLog
         return new LogIndex(BaseIndex.Value + (ulong)low);
     }
 
-    public void Append(Entry entry) => _entries.Add(entry);
+    public void Append(Entry entry)
+    {
+        _digests.Add(new LogMark(LastIndex, LastTerm, _digests[^1]).Next(entry).Digest);
+        _entries.Add(entry);
+    }
 
     /// <summary>
     /// Removes the entries after <paramref name="last"/>. Committed entries are never removed: that would violate an invariant.
@@ -74,6 +90,7 @@ internal sealed class RaftLog
     public void TruncateAfter(LogIndex last)
     {
         int keep = (int)(last.Value - BaseIndex.Value);
+        _digests.RemoveRange(keep + 1, _entries.Count - keep);
         _entries.RemoveRange(keep, _entries.Count - keep);
         _sliceCached = [];
         Stable = Min(Stable, last);
@@ -106,15 +123,18 @@ internal sealed class RaftLog
         if (index <= BaseIndex)
             return;
         BaseTerm = this[index].Term;
+        _digests.RemoveRange(0, (int)(index.Value - BaseIndex.Value));
         _entries.RemoveRange(0, (int)(index.Value - BaseIndex.Value));
         _sliceCached = [];
         BaseIndex = index;
     }
 
     /// <summary>Replaces the whole log with a received snapshot, which is not durable yet.</summary>
-    public void Restore(LogIndex index, Term term)
+    public void Restore(LogIndex index, Term term, uint digest = 0)
     {
         _entries.Clear();
+        _digests.Clear();
+        _digests.Add(digest);
         _sliceCached = [];
         BaseIndex = index;
         BaseTerm = term;

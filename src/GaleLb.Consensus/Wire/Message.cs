@@ -7,7 +7,16 @@ namespace GaleLb.Consensus.Wire;
 /// A message between members. The types are named after the RPCs of the thesis. Requests and responses are separate messages, and any of
 /// them can be lost. <paramref name="Term"/> is the sender's term; in a pre-vote, it is the term of the planned election.
 /// </summary>
-public abstract record Message(MemberId From, MemberId To, Term Term);
+public abstract record Message(MemberId From, MemberId To, Term Term)
+{
+    /// <summary>Part of responses and of <see cref="ReadIndexRequest"/>; null in those of 0.2.0.</summary>
+    public SenderState? Sender { get; init; }
+}
+
+/// <summary>What a leader or candidate needs to know of another member's data directory.</summary>
+/// <param name="Committed">The last entry that it knows to be committed.</param>
+/// <param name="IsIncomplete">Whether it has lost entries, or may have.</param>
+public readonly record struct SenderState(LogMark Committed, bool IsIncomplete, bool IsDiskFull);
 
 /// <summary>
 /// Requests a vote (thesis §3.4) or a pre-vote (§9.6). With <paramref name="Transfer"/>, the leader itself requested the election
@@ -28,8 +37,11 @@ public sealed record VoteResponse(MemberId From, MemberId To, Term Term, bool Pr
 /// <paramref name="Entries"/>. Without entries, the message checks whether the logs match, or advances <paramref name="Commit"/>.
 /// </summary>
 public sealed record AppendRequest(
-    MemberId From, MemberId To, Term Term, LogIndex PreviousIndex, Term PreviousTerm, ImmutableArray<Entry> Entries, LogIndex Commit)
-    : Message(From, To, Term);
+    MemberId From, MemberId To, Term Term, LogIndex PreviousIndex, Term PreviousTerm, ImmutableArray<Entry> Entries, LogIndex Commit,
+    uint PreviousDigest = 0) : Message(From, To, Term)
+{
+    public LogMark Previous => new(PreviousIndex, PreviousTerm, PreviousDigest);
+}
 
 /// <summary>
 /// The response to an <see cref="AppendRequest"/>. If accepted, <paramref name="Index"/> is the last index that is known to match and is
@@ -80,6 +92,10 @@ public sealed record ReadIndexResponse(MemberId From, MemberId To, Term Term, ul
 
 /// <summary>Asks a member with a complete log to start an election at once (thesis §3.10).</summary>
 public sealed record TimeoutNow(MemberId From, MemberId To, Term Term) : Message(From, To, Term);
+
+/// <summary>Tells a member that the leader's log lacks the entry that the member has reported as committed.</summary>
+/// <param name="SetAside">Whether the member is to give up its log now.</param>
+public sealed record Contradiction(MemberId From, MemberId To, Term Term, LogMark Committed, bool SetAside) : Message(From, To, Term);
 
 /// <summary>
 /// Wraps every message between members. A request and its response have the same <paramref name="Call"/>, so that a late response is not

@@ -8,7 +8,7 @@ namespace GaleLb.Consensus.Wire;
 /// Encodes Raft messages for the wire. The encoding is versioned and canonical: each message has exactly one.
 /// docs/internals/wire-format.md describes it.
 /// </summary>
-public static class MessageCodec
+public static partial class MessageCodec
 {
     public const byte Version = 1;
 
@@ -29,6 +29,7 @@ public static class MessageCodec
         ReadIndexResponse = 10,
         TimeoutNow = 11,
         CalledMessage = 12,
+        Contradiction = 13,
     }
 
     public static byte[] Encode(Message message)
@@ -98,6 +99,10 @@ public static class MessageCodec
                 if (m.Index is { } index)
                     writer.Variable(index.Value);
                 break;
+            case Contradiction m:
+                WriteMark(m.Committed, writer);
+                writer.Flag(m.SetAside);
+                break;
             case CalledMessage m:
                 writer.Fixed(m.Call);
                 writer.Flag(m.IsAnswer);
@@ -141,6 +146,7 @@ public static class MessageCodec
         ReadIndexResponse => Kind.ReadIndexResponse,
         TimeoutNow => Kind.TimeoutNow,
         CalledMessage => Kind.CalledMessage,
+        Contradiction => Kind.Contradiction,
         _ => throw new ArgumentException($"{message.GetType().Name} has no encoding.", nameof(message)),
     };
 
@@ -184,8 +190,10 @@ public static class MessageCodec
                 return new TimeoutNow(from, to, term);
             case Kind.CalledMessage:
                 return ReadCalled(from, to, term, ref reader);
+            case Kind.Contradiction:
+                return new Contradiction(from, to, term, ReadMark(ref reader), reader.Flag("set aside"));
             default:
-                throw reader.Bad("kind", $"1 to {(byte)Kind.CalledMessage} expected, found {(byte)kind}");
+                throw reader.Bad("kind", $"1 to {(byte)Kind.Contradiction} expected, found {(byte)kind}");
         }
     }
 

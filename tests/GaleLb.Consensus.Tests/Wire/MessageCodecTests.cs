@@ -42,11 +42,31 @@ public sealed class MessageCodecTests
         ("read answer", new ReadIndexResponse(One, Two, Five, 1, new LogIndex(8))),
         ("read refused", new ReadIndexResponse(One, Two, Five, 2, null)),
         ("timeout now", new TimeoutNow(One, Two, Five)),
+        ("contradiction", new Contradiction(One, Two, Five, new LogMark(new LogIndex(8), Five, uint.MaxValue), SetAside: true)),
         ("call", new CalledMessage(One, Two, Five, 0x1122334455667788, IsAnswer: false, new TimeoutNow(One, Two, Five))),
         ("answer", new CalledMessage(One, Two, Five, 1, IsAnswer: true, new ReadIndexResponse(One, Two, Five, 2, null))),
     ];
 
     public static TheoryData<string> Names => new(Messages.Select(m => m.Name));
+
+    [Fact]
+    public void Extension_WithFieldsOfALaterRelease_CarriesWhatTheMessageLeavesOut()
+    {
+        SnapshotChunk chunk = (SnapshotChunk)Find("snapshot chunk");
+        SenderState sender = new(new LogMark(new LogIndex(8), Five, uint.MaxValue), IsIncomplete: true, IsDiskFull: false);
+
+        Carry((AppendRequest)Find("probe") with { PreviousDigest = 7 }).PreviousDigest.Should().Be(7);
+        Carry(chunk with { Metadata = chunk.Metadata with { Digest = 7 } }).Metadata.Digest.Should().Be(7);
+        Carry(Find("accepted") with { Sender = sender }).Sender.Should().Be(sender);
+
+        static T Carry<T>(T body)
+            where T : Message
+        {
+            CalledMessage call = new(One, Two, Five, 1, IsAnswer: false, body);
+            byte[] extension = [.. MessageCodec.EncodeExtension(call).Span, 99];
+            return (T)((CalledMessage)MessageCodec.Decode(MessageCodec.Encode(call), extension)).Body;
+        }
+    }
 
     [Fact]
     public void Messages_CoverEveryKind() =>
@@ -137,7 +157,7 @@ public sealed class MessageCodecTests
     [InlineData("00", "version")]
     [InlineData("02", "version")]
     [InlineData("0100" + "0000000000000000" + "0000000000000000" + "00", "kind")]
-    [InlineData("010d" + "0000000000000000" + "0000000000000000" + "00", "kind")]
+    [InlineData("010e" + "0000000000000000" + "0000000000000000" + "00", "kind")]
     [InlineData("010b" + "0000000000000000" + "0000000000000000" + "8000", "shortest form")]
     [InlineData("010b" + "0000000000000000" + "0000000000000000" + "ffffffffffffffffff02", "beyond 64 bits")]
     [InlineData("0103" + "0000000000000000" + "0000000000000000" + "01" + "000000" + "ffffffff0f", "entries")]
