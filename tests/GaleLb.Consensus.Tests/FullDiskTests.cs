@@ -1,4 +1,5 @@
 using GaleLb.Storage;
+using GaleLb.Testing;
 
 namespace GaleLb.Consensus.Tests;
 
@@ -34,5 +35,59 @@ public sealed class FullDiskTests
 
         Volatile.Write(ref full, -1);
         await cluster.EventuallyAsync("the follower writes again", () => follower.Replica.Status.DiskFailure is null ? "" : null);
+    }
+
+    [Theory]
+    [InlineData(0, 1, 2)]
+    [InlineData(0, 1)]
+    [InlineData(1, 2)]
+    public async Task Leader_WithoutAQuorumThatHasSpace_StaysAndKeepsTheRestOfTheLog(params int[] full)
+    {
+        await using TestCluster cluster = await StartWithoutSparesAsync(full);
+        IReplica leader = (await cluster.LeaderAsync()).Replica;
+
+        await cluster.BeatAsync(20);
+
+        (await leader.ProposeAsync("change"u8.ToArray(), default)).Outcome.Should().Be(ProposalOutcome.Busy);
+        (await leader.ProposeReservedAsync("address"u8.ToArray(), default)).Outcome.Should().Be(ProposalOutcome.Committed);
+        leader.Status.UsesReserve.Should().Be(full.Contains(0));
+        await cluster.SettleAsync();
+        await cluster.KillAsync(0);
+        (await cluster.ElectAsync(1)).Replica.Status.DiskFailure.Should().StartWith("The disk is full");
+    }
+
+    [Fact]
+    public async Task Leader_WithTheOnlyFullDisk_MakesWay()
+    {
+        await using TestCluster cluster = await StartWithoutSparesAsync([0]);
+
+        await cluster.BeatUntilAsync("the leader steps down", () => !cluster.Running.First().Replica.IsLeading);
+        await cluster.WriteAsync("change");
+
+        (await cluster.LeaderAsync()).Number.Should().NotBe(0);
+    }
+
+    private static async Task<TestCluster> StartWithoutSparesAsync(int[] full)
+    {
+        TestCluster cluster = new(3, time: new ManualTime());
+        foreach (int number in Enumerable.Range(0, 3))
+        {
+            cluster.Start(number, disk => new HookedDisk(disk)
+            {
+                Before = operation =>
+                {
+                    if (full.Contains(number) && operation is { Kind: DiskOperationKind.Allocate, File: "wal-0000000000000002" })
+                        throw new StorageException(StorageFault.Full, "no space left");
+                },
+            });
+        }
+
+        DotNextReplica leader = (await cluster.ElectAsync(0)).Engine;
+        await cluster.UntilAsync("the leader knows the disks", () =>
+        {
+            leader.Cluster.Members.Where(peer => peer.IsRemote).ToList().ForEach(peer => peer.AskForConfirmation(leader.Term, default));
+            return leader.Cluster.Members.Count(peer => peer.IsRemote ? peer.IsDiskFull : leader.Log.DiskFull) == full.Length;
+        });
+        return cluster;
     }
 }

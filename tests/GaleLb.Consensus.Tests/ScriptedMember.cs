@@ -24,7 +24,7 @@ internal sealed class ScriptedMember : IAsyncDisposable
     {
         _cluster = new TestCluster(3, time: _time)
         {
-            Configure = options => options with { Raft = raft },
+            Configure = options => options with { Raft = raft, NewerLogWait = NewerLogWait },
             Send = message =>
             {
                 _sent.Enqueue((CalledMessage)message);
@@ -33,6 +33,9 @@ internal sealed class ScriptedMember : IAsyncDisposable
         };
         Node = _cluster.Start(0, Disk.Wrap);
     }
+
+    /// <summary>Applies from the next restart on.</summary>
+    public TimeSpan NewerLogWait { get; set; }
 
     public HeldSyncs Disk { get; } = new();
 

@@ -147,4 +147,40 @@ public sealed class VoteRuleTests
 
         (await member.RequestAsync<VoteRequest>(vote => !vote.PreVote)).Term.Should().Be(new Term(8));
     }
+
+    /// <param name="third">The length of the third voter's log; 0 if it is silent. The candidate has 5 entries.</param>
+    [Theory]
+    [InlineData(0, false, false)]
+    [InlineData(0, true, true)]
+    [InlineData(5, false, true)]
+    [InlineData(6, true, false)]
+    public async Task PreVote_AfterAStart_WaitsForVotersThatMayHaveANewerLog(uint third, bool candidateKeptRunning, bool isGranted)
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        member.NewerLogWait = TimeSpan.FromHours(1);
+        await member.RestartAsync();
+        member.Replica.Introduced(Of(ScriptedMember.Second, 1, 5) with { HasHadLeader = candidateKeptRunning });
+        if (third > 0)
+            member.Replica.Introduced(Of(ScriptedMember.Third, 2, third));
+
+        (await member.VoteAsync(ScriptedMember.Second, 1, (5, 1), preVote: true, transfer: false)).Granted.Should().Be(isGranted);
+
+        await member.AppendAsync(ScriptedMember.Second, term: 1, previous: (1, 1));
+        member.Node.Engine.AwaitsNewerLogThan(member.Replica.Status.End).Should().BeFalse("it has heard a leader");
+
+        static PeerIntroduction Of(MemberId id, int number, uint last) =>
+            new(id, TestCluster.AddressOf(number), Empty: false, []) { End = new(new LogIndex(last), new Term(1)) };
+    }
+
+    [Fact]
+    public async Task PreVote_WhenTheWaitForSilentVotersIsOver_IsGranted()
+    {
+        await using ScriptedMember member = await ScriptedMember.StartAsync();
+        member.NewerLogWait = TestCluster.Heartbeat;
+        await member.RestartAsync();
+
+        member.Beat();
+
+        (await member.VoteAsync(ScriptedMember.Second, 1, (5, 1), preVote: true, transfer: false)).Granted.Should().BeTrue();
+    }
 }

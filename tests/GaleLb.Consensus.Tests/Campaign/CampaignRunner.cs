@@ -20,6 +20,8 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
     private long _taken;
     private long _compared;
     private int _missedChanges;
+    private int _rollbacks;
+    private int _repairs;
 
     /// <summary>Returns the number of seeds that failed.</summary>
     public async Task<int> RunAsync(CancellationToken cancellation = default)
@@ -45,6 +47,7 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
         print(
             $"{Summary} {_runs} seeds, {_failed} failed{unfinished}, {_acknowledged:N0} writes acknowledged, {_leaders:N0} leaders "
             + $"elected, {_taken:N0} addresses taken, {_compared:N0} digests compared, {_missedChanges} changes of members missed, "
+            + $"{_rollbacks} rollbacks with {_repairs} logs set aside, "
             + $"{seconds:F0} s, {Environment.CpuUsage.TotalTime.TotalSeconds / _runs:F2} s of processor time per seed");
         return _failed;
     }
@@ -107,6 +110,8 @@ internal sealed class CampaignRunner(CampaignOptions options, Action<string> pri
             _taken += result.Taken;
             _compared += result.Compared;
             _missedChanges += result.HasMissedChange ? 1 : 0;
+            _rollbacks += result.Repairs is null ? 0 : 1;
+            _repairs += result.Repairs ?? 0;
             if (result.Unfinished.Length > 0)
                 _unfinished[result.Unfinished] = _unfinished.GetValueOrDefault(result.Unfinished) + 1;
             if (result.Violations.Count == 0)

@@ -93,6 +93,23 @@ internal sealed class MemoryDisk(string location, Func<DiskOperation, DiskOperat
         }
     }
 
+    /// <summary>Returns a copy of this moment, as a hypervisor makes it.</summary>
+    public MemoryDisk TakeImage()
+    {
+        MemoryDisk image = new(location, static operation => operation);
+        lock (_gate)
+        {
+            foreach (string file in _disk.List())
+            {
+                byte[] bytes = new byte[_disk.Length(file)];
+                _disk.Read(file, 0, bytes);
+                image.Execute(DiskOperation.Write(file, 0, bytes));
+            }
+        }
+
+        return image;
+    }
+
     /// <summary>Adds three to the term of a stopped replica.</summary>
     public void RaiseTerm()
     {

@@ -50,6 +50,9 @@ internal sealed class SafetyOracle
                 (Term, LogIndex) stored = (accepted.Term, accepted.Index);
                 _acknowledged.AddOrUpdate(message.From, stored, (_, before) => before.CompareTo(stored) > 0 ? before : stored);
                 break;
+            case Contradiction verdict when _leaders.Keys.Max() == verdict.Term:
+                _violations.Enqueue($"one history: the leader of term {verdict.Term} lacks {verdict.Committed} of {verdict.To}");
+                break;
             case SnapshotChunk:
                 Led(message);
                 break;

@@ -14,9 +14,10 @@ namespace GaleLb.Consensus.Tests.Campaign;
 /// <param name="Taken">How often a machine began to use an address.</param>
 /// <param name="Compared">How often a state or a forwarding table was compared with another one.</param>
 /// <param name="HasMissedChange">Whether the plan's <see cref="Absence"/> took place.</param>
+/// <param name="Repairs">The logs that were set aside after a <see cref="Rollback"/>; null if the run had none.</param>
 internal sealed record StormResult(
     StormPlan Plan, IReadOnlyList<string> Violations, IReadOnlyList<string> Members, string Unfinished, int Acknowledged, int Leaders,
-    int Taken, int Compared, bool HasMissedChange);
+    int Taken, int Compared, bool HasMissedChange, int? Repairs);
 
 /// <summary>
 /// Runs one seed: replicas with the real engine suffer the faults of a <see cref="StormPlan"/> while clients write and read. Then a
@@ -61,6 +62,7 @@ internal sealed class Storm : IAsyncDisposable
     private string _state = "";
     private int _disks;
     private bool _hasMissedChange;
+    private Rollback? _rollback;
 
     private Storm(StormPlan plan, PlantedBug bug, PunctualClock clock, Action<string>? trace, CancellationToken cancellation)
     {
@@ -79,6 +81,9 @@ internal sealed class Storm : IAsyncDisposable
                 // The production state is larger than the list.
                 Raft = plan.HasState ? Raft with { SnapshotChunkBytes = 4000 } : Raft,
                 LeaseReads = plan.LeaseReads,
+                NewerLogWait = 2 * ElectionTimeout,
+                // A leader cannot compare what it has compacted. In production, that takes thousands of entries.
+                Snapshots = _rollback is null ? options.Snapshots : options.Snapshots with { TrailingEntries = 100 },
                 // A replica that is blocked until a read ends must not recover before the rules are checked.
                 ReadTimeout = PatienceMax,
                 Bootstrap = new BootstrapOptions { Grace = TimeSpan.FromMilliseconds(100) },
@@ -163,9 +168,15 @@ internal sealed class Storm : IAsyncDisposable
         violations.AddRange(_workload?.Violations ?? []);
         violations.AddRange(_safety.Violations);
         violations.AddRange(_injector.Failures);
+        if (_plan.HasRollback && violations.Count == 0 && unfinished.Length == 0)
+        {
+            _rollback = new Rollback(_cluster, _machines, new Random(_plan.Seed), _clock, Trace);
+            violations.AddRange(await _rollback.RunAsync());
+        }
+
         return new StormResult(
             _plan, violations, violations.Count > 0 ? [.. _cluster.Running.Select(Describe)] : [], unfinished, _clients.Acknowledged,
-            _safety.Leaders, _workload?.Taken ?? 0, _safety.Compared, _hasMissedChange);
+            _safety.Leaders, _workload?.Taken ?? 0, _safety.Compared, _hasMissedChange, _rollback?.Repairs);
     }
 
     private string Lacking() => _workload is not null && AreUpToDate() ? "an address has no holder" : "a replica is not up to date";

@@ -48,6 +48,9 @@ internal sealed record StormPlan
     /// <summary>The change of members that one replica misses before the faults begin.</summary>
     public MissedChange Missed { get; init; }
 
+    /// <summary>Whether the run ends with a <see cref="Rollback"/>.</summary>
+    public bool HasRollback => !HasState;
+
     public bool Has(FaultKind kind) => Faults.Any(fault => fault.Kind == kind);
 
     public static StormPlan Draw(int seed)
