@@ -55,6 +55,9 @@ public sealed record ClusterState
 
     public LogIndex MemberFilesLastChange { get; init; }
 
+    /// <summary>See <see cref="Settings.FormerFiles"/>. Oldest first.</summary>
+    internal ImmutableArray<ulong> FormerFiles { get; init; } = [];
+
     public ImmutableSortedDictionary<string, GroupRecord> Groups { get; init; } =
         ImmutableSortedDictionary.Create<string, GroupRecord>(StringComparer.Ordinal);
 

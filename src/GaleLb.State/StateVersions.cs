@@ -140,6 +140,12 @@ public static class StateVersions
     /// <summary>A service with the scheduler first and without a usable node waits for the first checks of its new nodes.</summary>
     public const uint FirstChoices = 9;
 
+    /// <summary>An assignment of an address names the machine of its holder, so that a copy of that machine gets no lease.</summary>
+    public const uint HolderMachines = 9;
+
+    /// <summary>The state has digests of the files that members had before.</summary>
+    public const uint FormerFiles = 9;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [

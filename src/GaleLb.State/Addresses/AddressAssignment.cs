@@ -1,4 +1,5 @@
 using System.Net;
+using GaleLb.State.Formats;
 using GaleLb.State.Log;
 
 namespace GaleLb.State.Addresses;
@@ -33,4 +34,11 @@ public sealed record AddressAssignment(
     MemberId Home = default)
 {
     public bool IsSource => !Home.IsNone;
+
+    /// <summary>The only <see cref="LeaseRequest.Machine"/> that gets leases in this epoch; zero for any.</summary>
+    public ulong Machine { get; init; }
+
+    /// <summary>A flag says whether the field is present, so it is never zero.</summary>
+    internal static ulong MachineField(scoped ref FieldCodec codec, ulong? value) =>
+        codec.U64(value) is > 0 and var machine ? machine : throw codec.Bad("the token of a machine must not be zero");
 }

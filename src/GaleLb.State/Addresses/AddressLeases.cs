@@ -26,7 +26,7 @@ public sealed partial class AddressLeases
     private static readonly TimeSpan GatheringMax = TimeSpan.FromSeconds(3);
 
     private readonly SortedDictionary<MemberId, (TimeSpan At, bool Takes, bool OnlySources)> _asked = [];
-    private readonly Dictionary<IpKey, (MemberId To, ulong Instance, TimeSpan At)> _granted = [];
+    private readonly Dictionary<IpKey, Grant> _granted = [];
 
     /// <summary>
     /// Epochs in which nothing is granted any more, because their holder returned the address or another one is to get it.
@@ -76,6 +76,7 @@ public sealed partial class AddressLeases
     {
         _asked.Clear();
         _configured.Clear();
+        _machines.Clear();
         _granted.Clear();
         _closed.Clear();
         _earlierLeaderAt.Clear();
@@ -103,12 +104,13 @@ public sealed partial class AddressLeases
             return null;
         _asked[request.From] = (now, request.TakesAddresses, request.OnlySources);
         _configured[request.From] = request.FailoverTime ?? FailoverTime.Default;
+        _machines[request.From] = request.Machine;
         FollowNetworks(request, now);
         if (now > _answeredAt + Silence)
             _answersSince = now;
         if (now > _answeredAt)
             _answeredAt = now;
-        if (request.Term == term && request.SinceEarlierLeader is { } since)
+        if (request.Term == term && request.SinceEarlierLeader is { } since && !MayBeCopy(state, request))
             _earlierLeaderAt[request.From] = now - new TimeSpan(since.Ticks * 10 / 11);
         foreach (AddressEpoch returned in request.Returned)
             Return(state, request, returned);
@@ -124,9 +126,11 @@ public sealed partial class AddressLeases
             bool acceptsAddress = (assigned.IsSource || !request.OnlySources) && !WouldOverrun(request);
             if (assigned.Holder != request.From || IsClosed(key, assigned.Epoch) || !acceptsAddress)
                 continue;
+            if (IsOfAnotherMachine(key, assigned, request, now))
+                continue;
             AddressEpoch held = new(assigned.Address, assigned.Epoch);
             granted.Add(held);
-            _granted[key] = (request.From, request.Instance, now);
+            _granted[key] = new Grant(request.From, request.Instance, request.Machine, now);
             if (_inTransit.Remove(key, out (MemberId From, bool IsGranted) transit) && !transit.IsGranted)
                 _inTransit[key] = transit with { IsGranted = true };
             bool leavesAsSource = assigned.Home == request.From ? ownSourcesLeave : sourcesLeave;
@@ -149,7 +153,7 @@ public sealed partial class AddressLeases
             return [];
         Follow(state, now);
         if (AreAllGranted(now))
-            return [];
+            return NameMachines(state, term);
         Membership membership = members();
         FollowEarlierLeaders(membership);
         ImmutableArray<AssignAddress>.Builder decided = ImmutableArray.CreateBuilder<AssignAddress>();
@@ -167,7 +171,7 @@ public sealed partial class AddressLeases
             if (present is not null)
                 _closed[key] = (present.Epoch, reason);
             load[to] = load.GetValueOrDefault(to) + 1;
-            decided.Add(new AssignAddress(address, present?.Epoch ?? LogIndex.Zero, to, reason, term));
+            decided.Add(new AssignAddress(address, present?.Epoch ?? LogIndex.Zero, to, reason, term, MachineOf(to, state)));
         }
 
         return decided.ToImmutable();
@@ -236,6 +240,8 @@ public sealed partial class AddressLeases
             return present.Next;
         if (present.Holder.IsNone)
             return MemberId.None; // A new source address, which no connection has yet.
+        if (HasBooted(present, now))
+            return present.Holder;
         if (Fittest(Takers(except: present.Holder, present.IsSource, now, present.Address), key, present, load) is { } successor)
             return successor;
         return CanHold(present.Holder, present.IsSource, now) ? present.Holder : MemberId.None;
@@ -248,7 +254,7 @@ public sealed partial class AddressLeases
     {
         IpKey key = IpKey.Of(returned.Address);
         if (state.Addresses.GetValueOrDefault(key) is not { } assigned
-            || !_granted.TryGetValue(key, out (MemberId To, ulong Instance, TimeSpan At) last))
+            || !_granted.TryGetValue(key, out Grant last))
         {
             return;
         }
@@ -301,7 +307,7 @@ public sealed partial class AddressLeases
     /// Whether no replica can have a lease for the address. A grant in this term was given to the only holder since the term began, so a
     /// returned address needs no wait for earlier leaders.
     /// </summary>
-    private bool IsFree(IpKey key, TimeSpan now) => _granted.TryGetValue(key, out (MemberId To, ulong Instance, TimeSpan At) last)
+    private bool IsFree(IpKey key, TimeSpan now) => _granted.TryGetValue(key, out Grant last)
         ? last.At == TimeSpan.MinValue || now > last.At + _times.InForce.Wait
         : now > _earlierGrantsAt + _earlierWait;
 
@@ -404,4 +410,6 @@ public sealed partial class AddressLeases
     /// <summary>The number of addresses of each replica.</summary>
     private static Dictionary<MemberId, int> Load(ClusterState state) =>
         state.Addresses.Values.CountBy(a => a.Holder).ToDictionary();
+
+    private readonly record struct Grant(MemberId To, ulong Instance, ulong Machine, TimeSpan At);
 }

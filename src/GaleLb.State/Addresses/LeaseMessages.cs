@@ -22,6 +22,9 @@ public sealed record LeaseRequest(
     MemberId From, ulong Instance, bool TakesAddresses, ImmutableArray<AddressEpoch> Returned, Term Term, TimeSpan? SinceEarlierLeader,
     bool OnlySources = false)
 {
+    /// <summary>Differs between a machine and its copy, and changes with each boot. Zero if the release does not send it.</summary>
+    public ulong Machine { get; init; }
+
     /// <summary>The requester's public interfaces; null unless it knows that some replica has several.</summary>
     public PublicNetworks? Networks { get; init; }
 

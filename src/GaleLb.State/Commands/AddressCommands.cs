@@ -14,7 +14,11 @@ namespace GaleLb.State.Commands;
 /// The term in which the leader decided this. An entry of another term has no effect, since what the leader knew of leases may be out of
 /// date.
 /// </param>
-public sealed record AssignAddress(IPAddress Address, LogIndex Epoch, MemberId To, AssignmentReason Reason, Term Term)
+/// <param name="Machine">
+/// See <see cref="AddressAssignment.Machine"/>. With the present holder and <see cref="AssignmentReason.First"/>, the command only gives a
+/// machine to an assignment that has none. From state version <see cref="StateVersions.HolderMachines"/> on.
+/// </param>
+public sealed record AssignAddress(IPAddress Address, LogIndex Epoch, MemberId To, AssignmentReason Reason, Term Term, ulong Machine = 0)
     : Command(CommandKind.AssignAddress);
 
 /// <summary>

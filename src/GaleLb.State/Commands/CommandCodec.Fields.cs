@@ -173,10 +173,19 @@ public static partial class CommandCodec
     private static BlockClients Fields(scoped ref FieldCodec codec, BlockClients? value) =>
         new(codec.Prefix(value?.Prefix), codec.OptionalI64(value?.DurationMs), codec.Text(value?.Reason));
 
-    private static AssignAddress Fields(scoped ref FieldCodec codec, AssignAddress? value) => new(
-        codec.Address(value?.Address), codec.Index(value?.Epoch), codec.Member(value?.To),
-        (AssignmentReason)codec.Choice((byte?)value?.Reason, (byte)AssignmentReason.Moved, TextCode.Reason),
-        new Term(codec.U64(value?.Term.Value)));
+    private static AssignAddress Fields(scoped ref FieldCodec codec, AssignAddress? value)
+    {
+        const byte MachineFlag = 4;
+        AssignAddress read = new(codec.Address(value?.Address), codec.Index(value?.Epoch), codec.Member(value?.To), default, default);
+        int last = (byte)AssignmentReason.Moved | (codec.StateVersion >= StateVersions.HolderMachines ? MachineFlag : 0);
+        int reason = codec.Choice((byte?)((byte?)value?.Reason | (value?.Machine > 0 ? MachineFlag : 0)), (byte)last, TextCode.Reason);
+        return read with
+        {
+            Reason = (AssignmentReason)(reason & ~MachineFlag),
+            Term = new Term(codec.U64(value?.Term.Value)),
+            Machine = reason >= MachineFlag ? AddressAssignment.MachineField(ref codec, value?.Machine) : 0,
+        };
+    }
 
     private static MoveAddress Fields(scoped ref FieldCodec codec, MoveAddress? value) =>
         new(codec.Address(value?.Address), codec.Member(value?.To));

@@ -17,6 +17,13 @@ public static class ChangeOutcome
         .Where(address => !address.HasNode(after) && AnycastAddress.Find(before, address.Address)?.HasNode(before) == true)
         .Select(address => $"{address.Address} loses its last node; with BGP, withdraw_after then ends its route and open connections");
 
+    /// <summary>Returns a line for each drain, weight, ban and block that a restore would add or remove.</summary>
+    public static IEnumerable<string> DescribeOrders(ClusterState before, ClusterState after) =>
+    [
+        .. OrdersIn(before).Except(OrdersIn(after)).Select(order => $"{order} would end"),
+        .. OrdersIn(after).Except(OrdersIn(before)).Select(order => $"{order} would return"),
+    ];
+
     /// <summary>Returns lines about renames, withdrawals, the weights that apply, and new choices of the scheduler first.</summary>
     public static IEnumerable<string> Describe(ClusterState before, ClusterState after, bool isDryRun)
     {
@@ -98,4 +105,13 @@ public static class ChangeOutcome
         bool HasNewListedWeight(ServiceRecord service) => service.Definition.Nodes.WeightOf(node.Name) is > 0 and var weight
             && weight != before.FindService(service.Name)?.Definition.Nodes.WeightOf(old.Name);
     }
+
+    /// <summary>Returns the drains, weights, bans and blocks that operators have ordered.</summary>
+    private static IEnumerable<string> OrdersIn(ClusterState state) =>
+    [
+        .. state.Nodes.Values.Where(node => node.Draining).Select(node => $"the drain of node {node.Name}"),
+        .. state.Nodes.Values.Where(n => n.WeightOverride is not null).Select(n => $"the weight {n.WeightOverride} of node {n.Name}"),
+        .. state.Blacklist.Values.Where(entry => entry.Ordered).Select(entry => $"the ban of node {entry.Node}"),
+        .. state.Blocks.Keys.Select(prefix => $"the block of {prefix}"),
+    ];
 }

@@ -44,9 +44,16 @@ internal static class AddressRules
             return t.Invalid("to", "the id of a replica expected");
         if (present is not { IsSource: true } && !ServiceAddresses.Has(t.State, command.Address))
             return t.NotFound($"no service has the address {command.Address}");
+        if (command is { Reason: AssignmentReason.First, Machine: > 0 } && present?.Holder == command.To)
+        {
+            if (present.Machine == 0)
+                t.State = t.State with { Addresses = t.State.Addresses.SetItem(key, present with { Machine = command.Machine }) };
+            return t.Ok();
+        }
+
         AddressAssignment next = new(
             command.Address, t.Index, command.To, MemberId.None, command.Reason, t.Index, present?.Home ?? MemberId.None);
-        t.State = t.State with { Addresses = t.State.Addresses.SetItem(key, next) };
+        t.State = t.State with { Addresses = t.State.Addresses.SetItem(key, next with { Machine = command.Machine }) };
         t.Record(
             EventKind.AddressAssigned, command.Address.ToString(),
             new(TextCode.AssignedTo, $"{command.To}", Describe(command.Reason, present?.Holder ?? MemberId.None)));

@@ -97,7 +97,10 @@ internal static class BaselineRules
         {
             MemberFile file = t.State.MemberFiles.GetValueOrDefault(member) ?? new MemberFile(member, "", old);
             if (command is ReloadSettings reload && reload.Member == member)
+            {
+                t.State = FormerFiles.Add(t.State, file.Taken);
                 file = file with { Taken = reload.File };
+            }
             files = files.SetItem(member, digest.Length > 0 ? file with { Running = digest } : file);
         }
 

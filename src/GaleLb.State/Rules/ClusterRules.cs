@@ -123,7 +123,7 @@ internal static class ClusterRules
     {
         ClusterSettings old = t.State.Baseline;
         t.Record(EventKind.SettingsChanged, "baseline", DescribeDifference(old, settings));
-        t.State = t.State with
+        t.State = FormerFiles.Add(t.State, old) with
         {
             Baseline = settings,
             Pools = t.State.Pools with { Defined = PoolRules.After(t.State, settings) },

@@ -14,7 +14,7 @@ public static class SettingsEquality
     public static bool Describes(this ServiceDefinition written, ServiceDefinition service) =>
         written.Equals(service) || (service.HealthCheck == ServiceCheck.Default && written.Equals(service with { HealthCheck = null }));
 
-    private static byte[] Encode(ClusterSettings settings)
+    internal static byte[] Encode(ClusterSettings settings)
     {
         CanonicalWriter writer = new();
         FieldCodec codec = new(writer, ClusterState.StateVersionMax);

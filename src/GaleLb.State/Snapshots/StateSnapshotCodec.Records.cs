@@ -16,6 +16,9 @@ public static partial class StateSnapshotCodec
     /// <summary>In the byte of the reason: a NAT source address, whose replica follows at the end.</summary>
     private const byte SourceFlag = 0x80;
 
+    /// <summary>In the same byte: the machine of the holder follows at the end. From state version 9 on.</summary>
+    private const byte MachineFlag = 0x40;
+
     /// <summary>In the byte of the phase: an operator defined the node. From state version 6 on.</summary>
     private const byte DefinedFlag = 0x80;
 
@@ -158,15 +161,17 @@ public static partial class StateSnapshotCodec
         AddressAssignment assigned = new(
             codec.Address(value?.Address), codec.Index(value?.Epoch), codec.Member(value?.Holder), codec.Member(value?.Next),
             default, default);
-        int mark = value is { IsSource: true } ? SourceFlag : 0;
+        int mark = (value is { IsSource: true } ? SourceFlag : 0) | (value?.Machine > 0 ? MachineFlag : 0);
+        int flags = SourceFlag | (codec.StateVersion >= StateVersions.HolderMachines ? MachineFlag : 0);
         byte reason = codec.U8((byte?)((byte?)value?.Reason | mark));
-        if ((reason & ~SourceFlag) > (byte)AssignmentReason.Moved)
-            throw codec.Bad($"no reason for an assignment has the number {reason & ~SourceFlag}");
+        if ((reason & ~flags) > (byte)AssignmentReason.Moved)
+            throw codec.Bad($"no reason for an assignment has the number {reason & ~flags}");
         return assigned with
         {
-            Reason = (AssignmentReason)(reason & ~SourceFlag),
+            Reason = (AssignmentReason)(reason & ~flags),
             LastChange = codec.Index(value?.LastChange),
             Home = (reason & SourceFlag) != 0 ? codec.Member(value?.Home) : MemberId.None,
+            Machine = (reason & MachineFlag) != 0 ? AddressAssignment.MachineField(ref codec, value?.Machine) : 0,
         };
     }
 

@@ -21,6 +21,9 @@ public static partial class StateSnapshotCodec
 
     private static readonly ListKind<ServiceId> ServiceIds = new(new(FreeServiceId), ServiceId.Max);
 
+    private static readonly ListKind<ulong> FileDigests =
+        new(new(static (scoped ref codec, digest) => codec.U64(digest)), Settings.FormerFiles.CountMax);
+
     private static readonly KeyTable<NodeRecord> NodeFields = new KeyTable<NodeRecord>(
             new() { Name = "", Instance = 0, Place = null, Phase = default, PhaseSince = default, RegisteredIndex = default })
         .Field(tag: 1, ServiceNames, n => n.Bypassed, (n, v) => n with { Bypassed = v })
@@ -38,7 +41,8 @@ public static partial class StateSnapshotCodec
         .Field(tag: 3, Settings.GroupBinding.ByGroup, s => s.Bindings, (s, v) => s with { Bindings = v })
         .Field(tag: 6, AddressList, s => s.WithdrawnAddresses, (s, v) => s with { WithdrawnAddresses = v })
         .Field(tag: 7, new KeyKind<FailoverTimes>(FailoverTimes.Fields), s => s.FailoverTimes, (s, v) => s with { FailoverTimes = v })
-        .Field(tag: 8, ServiceIds, s => s.ServiceIdsFree, (s, v) => s with { ServiceIdsFree = v });
+        .Field(tag: 8, ServiceIds, s => s.ServiceIdsFree, (s, v) => s with { ServiceIdsFree = v })
+        .Field(tag: 9, FileDigests, s => s.FormerFiles, (s, v) => s with { FormerFiles = v });
 
     private static ushort? FormerPort(scoped ref FieldCodec codec, ushort? port) => codec.U16(port);
 

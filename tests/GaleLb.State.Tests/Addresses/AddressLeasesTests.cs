@@ -4,6 +4,7 @@ using GaleLb.State.Addresses;
 using GaleLb.State.Commands;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
+using GaleLb.State.Snapshots;
 
 namespace GaleLb.State.Tests.Addresses;
 
@@ -20,6 +21,7 @@ public sealed class AddressLeasesTests
     private readonly AddressLeases _leases = new();
     private readonly Dictionary<MemberId, HeldAddresses> _replicas = Voters.ToDictionary(v => v, v => new HeldAddresses(v, v.Value));
     private TimeSpan _now = TimeSpan.FromSeconds(100);
+    private ulong _machine;
 
     public AddressLeasesTests() => _leases.BecomeLeader(Term, _now);
 
@@ -206,6 +208,57 @@ public sealed class AddressLeasesTests
         IsHeldBy(holder, Vip).Should().BeTrue();
     }
 
+    [Theory]
+    [InlineData(7UL, false, true)]
+    [InlineData(7UL, true, true)]
+    [InlineData(0UL, true, true)]
+    [InlineData(8UL, false, false)]
+    [InlineData(8UL, true, false)]
+    public void Answer_NewProcessOfTheHolder_IsRenewedAtOnceOnlyOnTheSameMachine(ulong machine, bool hasNewLeader, bool isRenewed)
+    {
+        _machine = 7;
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+        MemberId holder = HolderOf(Vip);
+        if (hasNewLeader)
+            _leases.BecomeLeader(Term, _now);
+
+        (_machine, _replicas[holder]) = (machine, new HeldAddresses(holder, instance: 99));
+        Ask(holder, since: TimeSpan.FromMinutes(1));
+        IsHeldBy(holder, Vip).Should().Be(isRenewed);
+        Ask(Voters.First(v => _cluster.State.Addresses.Values.All(a => a.Holder != v)), since: TimeSpan.FromMinutes(1));
+        Run(FailoverTime.Default.Lease, One, Two, Three);
+        IsHeldBy(holder, Vip).Should().Be(isRenewed);
+
+        Run(FailoverTime.Default.Lease, One, Two, Three);
+        IsHeldBy(holder, Vip).Should().BeTrue("the lease of the first machine has ended");
+    }
+
+    [Fact]
+    public void Decide_AssignmentFromBeforeAnUpgrade_GetsItsMachineAndKeepsItsEpoch()
+    {
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+        AddressAssignment before = _cluster.State.Addresses[IpKey.Of(Vip)];
+
+        _machine = 7;
+        Ask(before.Holder);
+
+        StateSnapshotCodec.Decode(StateSnapshotCodec.Encode(_cluster.State)).Addresses[IpKey.Of(Vip)]
+            .Should().Be(before with { Machine = 7 });
+    }
+
+    [Fact]
+    public void Answer_BeforeStateVersion9_FencesACopyByTheLeadersOwnGrants()
+    {
+        Run(TimeSpan.FromSeconds(1), One, Two, Three);
+        ClusterState held = _cluster.State with { StateVersion = 8 };
+        LeaseRequest original = _replicas[HolderOf(Vip)].Ask(takesAddresses: true, Term, null) with { Machine = 7 };
+
+        _leases.Answer(Term, held, original, _now)!.Granted.Should().ContainSingle();
+        _leases.Decide(held, () => Members, _now).Should().BeEmpty();
+        _leases.Answer(Term, held, original with { Machine = 8 }, _now + FailoverTime.Default.Wait)!.Granted.Should().BeEmpty();
+        _leases.Answer(Term, held, original with { Machine = 8 }, _now + TimeSpan.FromSeconds(1))!.Granted.Should().ContainSingle();
+    }
+
     private MemberId HolderOf(IPAddress address) => _cluster.State.Addresses[IpKey.Of(address)].Holder;
 
     private bool IsHeldBy(MemberId member, IPAddress address) =>
@@ -223,7 +276,7 @@ public sealed class AddressLeasesTests
 
     private void Ask(MemberId member, bool takes = true, TimeSpan? since = null)
     {
-        LeaseRequest request = _replicas[member].Ask(takes, Term, since);
+        LeaseRequest request = _replicas[member].Ask(takes, Term, since) with { Machine = _machine };
         _replicas[member].Answered(request, _leases.Answer(_leases.Term!.Value, _cluster.State, request, _now)!, _now);
         foreach (AssignAddress decided in _leases.Decide(_cluster.State, () => Members, _now))
             _cluster.Apply(decided with { Term = Term });
