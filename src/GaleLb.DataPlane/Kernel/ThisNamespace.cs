@@ -1,7 +1,7 @@
 namespace GaleLb.DataPlane.Kernel;
 
 /// <summary>The network namespace of this thread.</summary>
-internal static class ThisNamespace
+public static class ThisNamespace
 {
     /// <summary>Reads the number of the namespace, which the kernel shows as net:[4026531840].</summary>
     public static uint ReadNumber()

@@ -73,6 +73,9 @@ internal sealed class AddressHolder(
     /// <summary>Renews leases while nothing changes. Without it, this replica calls the leader each time.</summary>
     public LeaseHeartbeats? Heartbeats { get; init; }
 
+    /// <inheritdoc cref="LeaseRequest.Machine"/>
+    public ulong MachineToken { get; init; }
+
     /// <summary>Copies the connections of this replica to the others.</summary>
     public Func<Task>? Flush { get; init; }
 
@@ -131,6 +134,7 @@ internal sealed class AddressHolder(
         LeaseRequest request = _held.Ask(takes, status.Term, replica.SinceLeaderBefore(status.Term)) with
         {
             OnlySources = OnlySources,
+            Machine = MachineToken,
             Networks = networks,
             FailoverTime = configured ?? FailoverTime.Default,
         };

@@ -16,6 +16,7 @@ internal static class LeaseCodec
         AddressLeaseRequest message = new()
         {
             Instance = request.Instance,
+            Machine = request.Machine,
             TakesAddresses = request.TakesAddresses,
             Term = request.Term.Value,
             OnlySources = request.OnlySources,
@@ -34,6 +35,7 @@ internal static class LeaseCodec
         from, message.Instance, message.TakesAddresses, Read(message.Returned), new Term(message.Term),
         message.HasSinceEarlierLeaderMs ? TimeSpan.FromMilliseconds(message.SinceEarlierLeaderMs) : null, message.OnlySources)
     {
+        Machine = message.Machine,
         Networks = NetworksCodec.Read(message.PublicLinks),
         FailoverTime = new FailoverTime(message.FailoverTimeMs) is { IsValid: true } time ? time : null,
     };

@@ -47,6 +47,7 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
         {
             frame.LeaseAnswer = LeaseCodec.Write(answer);
             frame.LeaseAnswer.AskedAt = waiting.AskedAt;
+            frame.LeaseAnswer.Instance = waiting.Request.Instance;
         }
     }
 
@@ -68,7 +69,8 @@ internal sealed class LeaseHeartbeats(AddressLeader leader, Func<TimeSpan> clock
             _waiting[from] = (LeaseCodec.Read(from, request), request.AskedAt, leader.Now);
         if (frame.LeaseAnswer is not { } answer || _standing is not { } standing || standing.Leader != from)
             return;
-        if (answer.AskedAt > (ulong)Math.Max(0, Volatile.Read(ref _askedAt)))
+        bool isForAnother = answer.Instance != 0 && answer.Instance != standing.Request.Instance;
+        if (isForAnother || answer.AskedAt > (ulong)Math.Max(0, Volatile.Read(ref _askedAt)))
             return; // not an answer to this process
         Volatile.Write(ref _renewal, new Renewal(standing.Request, LeaseCodec.Read(answer), new TimeSpan((long)answer.AskedAt)));
         Renewed();

@@ -22,6 +22,9 @@ internal readonly record struct CommandResult(CommandAnswer? Answer, string? Fai
 /// <summary>Brings write requests to the leader, which may be this replica or a peer.</summary>
 internal sealed class CommandProposer(IReplica replica, PeerNetwork network, ClusterMachine machine, TimeProvider time)
 {
+    /// <summary>More than a batch of assignments. A busy leader does not decode larger commands.</summary>
+    private const int ReservedBytesMax = 128 << 10;
+
     private static readonly TimeSpan NoLeaderRetry = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Encodes a command so that all members can read it.</summary>
@@ -63,7 +66,7 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Clu
                     return new CommandResult(
                         null, "leadership changed during the request; it may or may not have been carried out", Unknown: true);
                 case ProposalOutcome.Busy or ProposalOutcome.MembershipChangePending:
-                    failure = "the leader is busy: too many requests wait to be committed";
+                    failure = "the leader is busy: too many requests wait to be committed, or disks are full (see galectl health)";
                     break;
                 case ProposalOutcome.NotLeader:
                     failure = "the replica that was the leader is no longer the leader";
@@ -82,13 +85,21 @@ internal sealed class CommandProposer(IReplica replica, PeerNetwork network, Clu
         byte[] stamped = CommandCodec.Stamp(command.Span, new LogTime(machine.Clock.NowMs), time.GetUtcNow().ToUnixTimeMilliseconds());
         try
         {
-            return await replica.ProposeAsync(stamped, cancellation);
+            ProposalResult result = await replica.ProposeAsync(stamped, cancellation);
+            bool mayUseReserve = result.Outcome == ProposalOutcome.Busy && stamped.Length <= ReservedBytesMax;
+            return mayUseReserve && KeepsAddressesUp(CommandCodec.Decode(stamped).Command)
+                ? await replica.ProposeReservedAsync(stamped, cancellation)
+                : result;
         }
         catch (OperationCanceledException)
         {
             return new ProposalResult(ProposalOutcome.Unknown, LogIndex.Zero, MemberId.None, default);
         }
     }
+
+    private static bool KeepsAddressesUp(Command command) => command is Batch batch
+        ? batch.Commands.All(KeepsAddressesUp)
+        : command is AssignAddress or MoveAddress or SetSourceAddresses or SetFailoverTime;
 
     private async Task<ProposalResult> SendAsync(
         PeerLink leader, Func<PeerServiceClient, CallOptions, AsyncUnaryCall<ProposeResponse>> there, CancellationToken cancellation)

@@ -77,7 +77,7 @@ internal sealed class ConfigurationDriftMonitor(
         return $"this replica's configuration file differs from the cluster's in {Differences(agreed, heard)}; it accepts no new "
             + "connections. Restart it with the cluster's settings (on another replica: galectl config export --local). To keep this "
             + "file, run galectl apply FILE or galectl config stage FILE on a replica that has a leader. If none has, start a majority "
-            + "of the replicas with this file, then: systemctl reload gale-lb";
+            + "of the replicas with this file, then: systemctl reload gale-lb (this removes the services and nodes that the file lacks)";
     }
 
     /// <summary>

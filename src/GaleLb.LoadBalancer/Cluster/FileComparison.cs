@@ -50,6 +50,14 @@ internal sealed class FileComparison
     /// <summary>Whether the log knows the file as this replica's.</summary>
     public bool IsTaken { get; }
 
+    /// <summary>Whether the edits only lead back to a file that the members had before.</summary>
+    public bool IsFormer => FormerFiles.Contains(_state, File);
+
+    /// <summary>Returns the services, nodes, sources and pools in effect that a reload would remove.</summary>
+    public IEnumerable<string> FindRemovals() => Edits.Where(edit => edit.After is null)
+        .IntersectBy(SettingsEntries.Of(SettingsInEffect.Of(_state)).Select(entry => entry.Path), edit => edit.Entry.Path)
+        .Select(edit => $"{edit.Kind} {edit.Entry.Name}");
+
     /// <summary>Returns the keys in which the file differs from what is in effect. What commands have added is no difference.</summary>
     public string[] FindDifferences()
     {

@@ -34,6 +34,8 @@ internal sealed class FileReloader(
     /// <summary>The other replicas often reload at the same time, and one change wins in each attempt.</summary>
     private const int AttemptsMax = 10;
     private const int KeysShownMax = 12;
+    private const int RemovalsShownMax = 5;
+    private const string Update = "To update the file: copy the one that you applied, or save the output of galectl config export";
 
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(4);
 
@@ -274,17 +276,21 @@ internal sealed class FileReloader(
         bool canApply = state.StateVersion >= StateVersions.AppliedFiles;
         if (keys[true].Any())
         {
-            yield return new(
-                FindingCode.FileNotApplied, $"{path} has changes that are not in effect: {List(keys[true])}. To apply them: "
-                + (canApply ? "systemctl reload gale-lb" : $"galectl config stage {path}"));
+            string apply = canApply ? "systemctl reload gale-lb" : $"galectl config stage {path}";
+            if (Finding.Some(file.FindRemovals(), RemovalsShownMax) is [_, ..] removed)
+                apply += $" (this removes {removed} from the whole cluster)";
+            string former = $"{path} is an earlier file, as after a rollback of this machine. {Update}. Only if you want the earlier "
+                + $"settings back: {apply}. It differs in {List(keys[true])}";
+            yield return file.IsFormer
+                ? new(FindingCode.FileOutdated, former) { Severity = Severity.Risk }
+                : new(FindingCode.FileNotApplied, $"{path} has changes that are not in effect: {List(keys[true])}. To apply them: {apply}");
         }
 
         if (keys[false].Any())
         {
             yield return new(
                 FindingCode.FileOutdated,
-                $"the cluster has changed since it read {path}, and differs from it in {List(keys[false])}. To update the file: "
-                + "copy the one that you applied, or save the output of galectl config export"
+                $"the cluster has changed since it read {path}, and differs from it in {List(keys[false])}. {Update}"
                 + (canApply ? $". To undo the changes: galectl apply {path}" : ""));
         }
     }

@@ -10,6 +10,12 @@ namespace GaleLb.LoadBalancer.Cluster;
 /// <param name="IsAlone">Whether no other replica of its cluster seems to run. Only then may the text advise a recovery.</param>
 internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAlone)
 {
+    private const string Contradicted = "this replica has another history than the leader, as after replicas were restored from images. "
+        + "It sets its log aside and follows when a leader with a quorum orders that, which one of 0.2.0 does not";
+
+    private const string Disputed = "they have different histories, as after restores from images. Start all replicas. If no majority "
+        + "has one history, stop all but the replica whose state you want, which then says how to go on";
+
     /// <summary>Longer than an election, and than the first introductions after a start.</summary>
     public static readonly TimeSpan After = TimeSpan.FromSeconds(3);
 
@@ -26,7 +32,11 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
     /// <summary>Returns null if this replica has a leader, had one a moment ago, or has no cluster yet.</summary>
     public static QuorumLossAdvice? Of(ReplicaStatus status, PeerNetwork network, LeaderContact contact)
     {
-        if (status.LeaderContact || status.DirectoryEmpty || contact.Age < After)
+        if (status.LeaderContact || status.DirectoryEmpty)
+            return null;
+        if (FindOwnCause(status, network) is { } own)
+            return new($"no leader: {own}", LacksQuorum: false, IsAlone: false);
+        if (contact.Age < After)
             return null;
         RunningReplica[] running = RunningReplicas.Find(status, network);
         string obstacles = RunningReplicas.Obstacles(running);
@@ -36,6 +46,8 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
             return new($"no leader: by its log, this replica is no member of a cluster{obstacles}", LacksQuorum: false, isAlone);
         int reached = members.Voters.Count(voter => voter == status.Self || Answers(voter, network));
         string reaches = $"{self.Address} reaches {reached} of {members.Voters.Length} voters";
+        if (status.History == LogHistory.Disputed)
+            return new($"no leader: {reaches}, but {Disputed}", LacksQuorum: false, isAlone);
         if (reached >= members.Quorum)
         {
             string cause = obstacles.Length > 0 ? obstacles : ExplainSilentLeader(self, network);
@@ -45,6 +57,19 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
             ? obstacles
             : $". Start the others; if they or their data are lost for good, {LastStep(isAlone)}";
         return new($"no quorum: {reaches}, and {members.Quorum} are needed{remedy}", LacksQuorum: true, isAlone);
+    }
+
+    /// <summary>Returns a cause on this machine, for which a recovery would only do harm; null if there is none.</summary>
+    public static string? FindOwnCause(ReplicaStatus status, PeerNetwork network)
+    {
+        if (status.IsContradicted)
+            return Contradicted;
+        if (status is { DiskFailure: { } disk, UsesReserve: false })
+            return $"an election needs the disks, so repair or thaw this one. {disk.TrimEnd('.')}";
+        return network.HasOwnAddress()
+            ? null
+            : $"this machine no longer has the IP address of {status.Membership.Find(status.Self)?.Address ?? "this replica"}, as after a "
+                + "lost DHCP lease. Give it that address again, and make it static";
     }
 
     private static string ExplainSilentLeader(Member self, PeerNetwork network) =>

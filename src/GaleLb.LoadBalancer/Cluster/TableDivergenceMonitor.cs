@@ -24,6 +24,9 @@ internal sealed class TableDivergenceMonitor(
     /// <summary>Names the replicas whose tables differ, and the index; null if there are none.</summary>
     public string? Alarm => _alarm;
 
+    /// <summary>As <see cref="IReplica.Lacks"/>. The tables of different histories are not compared.</summary>
+    public Func<LogMark, bool> Lacks { get; init; } = static _ => false;
+
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         Follow();
@@ -58,7 +61,7 @@ internal sealed class TableDivergenceMonitor(
 
     private void Compare(TableView own, PeerRecord peer)
     {
-        if (peer.Introduction!.AppliedIndex != own.Index.Value)
+        if (peer.Introduction!.AppliedIndex != own.Index.Value || Lacks(peer.Introduction.Committed()))
             return;
         if (peer.Introduction.TableDigest == own.Digest)
         {

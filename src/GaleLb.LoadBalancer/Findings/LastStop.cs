@@ -1,3 +1,4 @@
+using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Problems;
 
 namespace GaleLb.LoadBalancer.Findings;
@@ -13,7 +14,7 @@ internal sealed class LastStop(string directory, TimeProvider time, ILogger log)
     private string? _message;
 
     /// <summary>Called once the start can no longer fail, and before <see cref="Read"/>.</summary>
-    public void NoteStart(string bootIdFile = "/proc/sys/kernel/random/boot_id") => Try(() =>
+    public void NoteStart(string bootIdFile = MachineIdentity.BootIdFile) => Try(() =>
     {
         string boot = File.ReadAllText(bootIdFile);
         if (File.Exists(_path))

@@ -1,4 +1,5 @@
 using GaleLb.Configuration.Options;
+using GaleLb.Consensus;
 using GaleLb.DataPlane.Copies;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
@@ -121,6 +122,7 @@ internal sealed class AddressModule : IAsyncDisposable
             OnlySources = options.Failover == AddressFailover.Bgp,
             IsWitness = plane.Options.IsWitness,
             Heartbeats = Heartbeats,
+            MachineToken = cluster.PeerHandshake.Machine?.Token ?? 0,
             Fitness = () => Fitness,
         };
         Heartbeats.Renewed = _holder.RunNow;
@@ -221,8 +223,12 @@ internal sealed class AddressModule : IAsyncDisposable
     private bool TakesClients() =>
         !_isStopping && !_plane.Options.IsWitness && (_announcer?.IsOffering ?? (_holder is null ? Forwards() : IsReady()));
 
-    private bool Forwards() =>
-        _cluster.Settings.Refusal is null && _plane.DataPlane.TakesNewFlows && _plane.Missing(_cluster.Replica.Status.Bootstrap) is null;
+    private bool Forwards()
+    {
+        ReplicaStatus status = _cluster.Replica.Status;
+        bool isAccepted = _cluster.Settings.Refusal is null && !status.IsContradicted;
+        return isAccepted && _plane.DataPlane.TakesNewFlows && _plane.Missing(status.Bootstrap) is null;
+    }
 
     /// <summary>As /readyz, but it needs a link to clients and no vote. Leases are renewed more often than that changes.</summary>
     private bool IsReady()

@@ -40,7 +40,11 @@ internal sealed class FindingSources
             () => Each(FindingCode.NodePortIgnored, states.ConflictsIn(Now()).Warnings),
             () => Each(FindingCode.RecordsLost, parts.Records.Warnings),
         ];
-        _further = [replica.OfForwarding, replica.OfConsensus, replica.OfReplicas, () => services.Find(Now())];
+        _further =
+        [
+            replica.OfForwarding, replica.OfConsensus, replica.OfReplicas, () => services.Find(Now()),
+            () => cluster.Network.Duplicates.Findings,
+        ];
     }
 
     /// <summary>The sources that each status also asks for its field warnings. They must be thread-safe. Add before the start.</summary>

@@ -73,7 +73,7 @@ internal sealed class PeerService(
             Message message;
             try
             {
-                message = MessageCodec.Decode(frame.Message.Memory);
+                message = MessageCodec.Decode(frame.Message.Memory, frame.Extension.Memory);
             }
             catch (InvalidDataException error)
             {
@@ -87,6 +87,7 @@ internal sealed class PeerService(
             if (peer is not { Refusal: null })
                 throw new RpcException(new Status(StatusCode.FailedPrecondition, peer?.Refusal ?? "introduce yourself first"));
             received++;
+            network.Duplicates.Heard(caller);
             Take(caller, message, frame);
         }
         return new ExchangeSummary { Received = received };

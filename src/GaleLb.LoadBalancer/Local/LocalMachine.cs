@@ -27,8 +27,17 @@ internal sealed class LocalMachine(DataPlaneOptions options, IDataPlane dataPlan
     private const int AddressesMax = 256;
 
     private volatile MachineView _view = MachineView.None;
+    private volatile Reading? _last;
 
     public MachineView View => _view;
+
+    /// <summary>Asks the kernel whether an interface has an address. A recent answer is used again.</summary>
+    public bool Has(IPAddress address)
+    {
+        if (_last is not { } last || Time.GetElapsedTime(last.At) >= TimeSpan.FromSeconds(1))
+            _last = last = new Reading(LocalInterface.ReadNetwork(), Time.GetTimestamp());
+        return IPAddress.IsLoopback(address) || last.Network.Addresses.Any(own => own.Address.Equals(address));
+    }
 
     // The kernel can take longer than the thread of the rounds may wait.
     protected override ValueTask RoundAsync(CancellationToken stop)
@@ -60,4 +69,6 @@ internal sealed class LocalMachine(DataPlaneOptions options, IDataPlane dataPlan
             ],
         };
     }
+
+    private sealed record Reading(NetworkSnapshot Network, long At);
 }

@@ -25,7 +25,8 @@ internal sealed class PeerSurvey(IReplica replica, PeerNetwork network, TimeProv
     /// <summary>Returns what each member has last reported, without asking it.</summary>
     public Dictionary<MemberId, ReplicaProgress> ReadProgress(ReplicaProgress own) =>
         replica.Status.Membership.Members.Where(member => !member.Vacant).Select(member => member.Id).ToDictionary(
-            id => id, id => id == replica.Self ? own : new ReplicaProgress(network.KernelIndexOf(id), network.Directory.IsWitness(id)));
+            id => id,
+            id => id == replica.Self ? own : new ReplicaProgress(network.KernelIndexOf(id, replica), network.Directory.IsWitness(id)));
 
     /// <param name="here">Returns the answer of this replica.</param>
     public Task<ReplicaAnswer<T>[]> AskAsync<T>(Func<Task<T>> here, Call<T> there, TimeSpan timeout, CancellationToken cancellation)

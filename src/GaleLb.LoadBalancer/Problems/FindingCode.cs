@@ -72,6 +72,17 @@ internal static class FindingCode
     public static readonly string UncleanStop = Define(
         "unclean_stop", Risk, Replica,
         "the last process [did not stop in order](../operations/troubleshooting.md#a-crash); a note after 10 minutes, for a day");
+    public static readonly string ReplicaDuplicate = Define(
+        "replica_duplicate", Risk, FindingScope.Cluster,
+        "a [copy of a machine](../operations/virtual-machines.md#clones) ran beside it; a note after 10 minutes, for a day",
+        "Switch the copy off, if it still runs");
+    public static readonly string HistoryDiffers = Define(
+        "history_differs", Risk, Replica, "a replica has other committed changes than the leader, or than another voter");
+    public static readonly string ChangesLost = Define(
+        "changes_lost", Risk, Replica, "a replica keeps [changes that the cluster lost](../operations/virtual-machines.md#lost-changes)");
+    public static readonly string DiskLow = Define(
+        "disk_low", Risk, Replica, "the disk of the data directory has less than 256 MiB and a quarter free, or less than 32 MiB",
+        "Make room: a cluster with full disks accepts no changes");
     public static readonly string DiskFailed = Define("disk_failed", Risk, Replica, "a replica cannot write its log");
     public static readonly string LogIncomplete = Define(
         "log_incomplete", Risk, Replica, "a replica has a [damaged log](../operations/recovery.md#a-damaged-disk)",
@@ -117,7 +128,8 @@ internal static class FindingCode
         "file_invalid", Risk, Replica, "the configuration file has errors, or its reload has failed", "Correct the file");
     public static readonly string FileNotApplied = Define(
         "file_not_applied", Risk, Replica, "the file has changes that need a reload or a restart");
-    public static readonly string FileOutdated = Define("file_outdated", Note, Replica, "the cluster has changed since it read the file");
+    public static readonly string FileOutdated = Define(
+        "file_outdated", Note, Replica, "the cluster has changed since it read the file; a risk if an earlier file has returned");
     public static readonly string SettingsDiffer = Define(
         "settings_differ", Risk, FindingScope.Cluster, "replicas have different settings", seconds: 15);
     public static readonly string AddressOfMachine = Define(

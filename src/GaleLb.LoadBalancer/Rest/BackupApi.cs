@@ -80,7 +80,7 @@ internal sealed class BackupApi(ReplicaParts parts, Recovery? recovery, CommandR
         if (state.StateVersion < StateVersions.Restore)
             return Problem.TooNew("body");
         RequestOptions options = RequestOptions.Read(request);
-        ChangeReport? report = options.DryRun ? new(parts, OfAllOwners) : null;
+        ChangeReport? report = options.DryRun ? new(parts, OfAllOwners) { IsOfRestore = true } : null;
         return await runner.CarryOutAsync(request, options, _ => restore with { Force = options.Force }, report);
     }
 

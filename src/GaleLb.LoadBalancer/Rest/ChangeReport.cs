@@ -24,6 +24,8 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
 
     public IReadOnlyList<string> NeedsRestart { get; init; } = [];
 
+    public bool IsOfRestore { get; init; }
+
     /// <summary>What this replica has left out of the command.</summary>
     public IReadOnlyList<RejectionDocument> Rejected { get; init; } = [];
 
@@ -35,7 +37,8 @@ internal sealed class ChangeReport(ReplicaParts parts, Func<ClusterState, Cluste
     {
         EndingConnections ending = new(before, after) { Timeouts = parts.Options.Timeouts };
         ChangesDocument report = Of(answer, before, after, isDryRun: true);
-        return report with { Ending = Count(ending), Notes = [.. report.Notes, .. DescribeTimeouts(ending)] };
+        IEnumerable<string> orders = IsOfRestore ? ChangeOutcome.DescribeOrders(before, after) : [];
+        return report with { Ending = Count(ending), Notes = [.. report.Notes, .. orders, .. DescribeTimeouts(ending)] };
     }
 
     /// <summary>Returns only what clients would lose; null if they would lose nothing.</summary>

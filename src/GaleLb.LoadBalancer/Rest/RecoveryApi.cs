@@ -44,6 +44,8 @@ internal sealed class RecoveryApi(ReplicaParts parts, Recovery? recovery, SlowRe
         ReplicaStatus status = parts.Replica.Status;
         if (status.LeaderContact)
             return Refuse("the cluster has a leader, so it needs no recovery. To replace a lost member: galectl cluster replace ID");
+        if (!parts.Network.HasOwnAddress())
+            return Refuse($"this replica cannot tell whether the others run: {QuorumLossAdvice.FindOwnCause(status, parts.Network)}");
         RunningReplica[] running = RunningReplicas.Find(status, parts.Network);
         if (running.Length > 0 && !ignoresRunning)
         {

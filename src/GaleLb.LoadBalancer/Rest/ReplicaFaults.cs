@@ -44,7 +44,10 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
     public IEnumerable<Finding> OfConsensus()
     {
         if (parts.Advice is { } advice)
-            yield return new(advice.LacksQuorum ? FindingCode.NoQuorum : FindingCode.NoLeader, advice.Text);
+        {
+            string code = advice.LacksQuorum ? FindingCode.NoQuorum : FindingCode.NoLeader;
+            yield return new(parts.Replica.Status.History == LogHistory.Common ? code : FindingCode.HistoryDiffers, advice.Text);
+        }
         if (WaitingReason.Of(parts) is { Waiting: true, Reason: var reason })
             yield return new(FindingCode.ReplicaWaiting, reason);
         if (parts.Replica.Status.Loss != LogLoss.None)

@@ -62,6 +62,17 @@ public sealed class LeaseHeartbeatsTests : IAsyncLifetime
         Exchange().LeaseRequest.Should().NotBeNull();
     }
 
+    [Fact]
+    public void Received_AnswerToACopyOfThisMachine_IsIgnored()
+    {
+        Exchange();
+        _follower.Ask(SoleReplica.Id, new LeaseRequest(Follower, Instance: 2, TakesAddresses: true, [], new Term(1), null));
+
+        Answer().LeaseAnswer.Should().NotBeNull();
+
+        _follower.Take().Should().BeNull();
+    }
+
     /// <summary>Its clock may not have been this process's.</summary>
     [Fact]
     public void Received_AnswerToALaterTime_IsIgnored()

@@ -53,6 +53,19 @@ public sealed class CommandProposerTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _network.DisposeAsync();
 
     [Fact]
+    public async Task Propose_WithFullDisks_CommitsOnlyWhatAddressesNeed()
+    {
+        (_replica.Role, _replica.UsesReserve) = (RaftRole.Leader, true);
+        Command move = new MoveAddress(IPAddress.Loopback, Two), other = new RemoveService("web");
+        Command[] commands = [move, new Batch([move]), other, new Batch([move, other])];
+
+        ProposalResult[] results =
+            await Task.WhenAll(commands.Select(command => _proposer.ProposeHereAsync(CommandCodec.Encode(new(command), 9), default)));
+
+        results.Select(result => result.Outcome == ProposalOutcome.Committed).Should().Equal(true, true, false, false);
+    }
+
+    [Fact]
     public async Task Submit_NoLeaderAndAPeerNeverMet_WaitsForALeader()
     {
         _directory.Update(_gone, record => record);

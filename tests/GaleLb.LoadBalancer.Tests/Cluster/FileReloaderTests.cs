@@ -83,6 +83,29 @@ public sealed class FileReloaderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Restart_WithAnEarlierFile_AdvisesToUpdateItAndStillReloadsIt()
+    {
+        Apply(Web + Db);
+        await EditAsync(Web + Db);
+
+        await StartAsync(Web);
+
+        _reloader.Findings.Texts().Should().ContainSingle().Which.Should()
+            .Match("*is an earlier file*To update the file*(this removes service db from the whole cluster)*").And.NotContain("To apply");
+        await ReloadAsync();
+        Services.Should().Equal("web");
+    }
+
+    [Fact]
+    public async Task Round_AnEditThatRemovesAService_SaysThatInItsAdvice()
+    {
+        await EditAsync(Db);
+
+        _reloader.Findings.Texts().Should().ContainSingle().Which.Should()
+            .EndWith("To apply them: systemctl reload gale-lb (this removes service web from the whole cluster)");
+    }
+
+    [Fact]
     public async Task Reload_OneKeyChanged_KeepsLaterChangesOfTheOthers()
     {
         Apply(Web + "hash = 'source'\n" + Db);

@@ -97,6 +97,28 @@ public sealed class QuorumLossAdviceTests : IAsyncDisposable
         Advice().Text.Should().EndWith("galectl cluster recover");
     }
 
+    [Theory]
+    [InlineData("The disk has not responded.", false, true, "no leader: an election needs the disks*The disk has not responded")]
+    [InlineData(null, false, false, "no leader: this machine no longer has the IP address of 127.0.0.1:9090*")]
+    [InlineData("The disk is full.", true, false, "*no longer has the IP address*")]
+    public void Of_CauseOnThisMachine_IsNamedAtOnceWithoutARecovery(string? disk, bool usesReserve, bool hasAddress, string expected)
+    {
+        _side.AddMember(Second, Other);
+        (_side.Replica.DiskFailure, _side.Replica.UsesReserve, _side.Network.HasOwnAddress) = (disk, usesReserve, () => hasAddress);
+
+        QuorumLossAdvice.Of(_side.Replica.Status with { LeaderContact = false }, _side.Network, _side.Cluster.Contact)!.Text
+            .Should().Match(expected);
+        Advice().Text.Should().Match(expected).And.NotContain("recover");
+    }
+
+    [Fact]
+    public void Of_VotersWithDifferentHistories_SaysSo()
+    {
+        _side.Replica.History = LogHistory.Disputed;
+
+        Advice().Text.Should().Contain("they have different histories");
+    }
+
     private QuorumLossAdvice Advice()
     {
         _side.Time.Advance(QuorumLossAdvice.After);

@@ -103,6 +103,25 @@ public sealed class HealthTests : IAsyncLifetime
         UnservedAddresses.Find(ClusterState.Empty, view, hasLog: false).Should().BeEmpty();
     }
 
+    [Fact]
+    public void Address_SeenByAWitness_IsUnservedOnlyIfABalancerSaysThatAddressesMove()
+    {
+        ReplicaFindings witness = new("a", Forwards: false, [], 0, []), balancer = witness with { Forwards = true, Served = Served(false) };
+
+        UnservedAddresses.Find(_api.State, new([], [witness, balancer], 2), hasLog: true).Should().ContainSingle();
+        UnservedAddresses.Find(_api.State, new([], [witness], 2), hasLog: true).Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(255, 10_000, true)]
+    [InlineData(256, 10_000, false)]
+    [InlineData(100, 400, false)]
+    [InlineData(31, 80, true)]
+    [InlineData(0, 0, false)]
+    public void Disk_ByItsFreeAndTotalMegabytes_IsLow(long free, long total, bool isLow) =>
+        DiskSpace.Find("/data", free << 20, total << 20).Select(f => f.Message)
+            .Should().Equal(isLow ? [$"The disk of /data has only {free} MiB of free space"] : []);
+
     [Theory]
     [InlineData("web", "node-1", true, false, true)]
     [InlineData("web", "node-2", true, false, false)]

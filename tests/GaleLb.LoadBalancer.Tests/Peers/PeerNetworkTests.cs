@@ -3,6 +3,7 @@ using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Forwarding;
 using GaleLb.LoadBalancer.Local;
 using GaleLb.LoadBalancer.Peers;
+using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
@@ -20,6 +21,7 @@ public sealed class PeerNetworkTests : IAsyncDisposable
     private readonly PeerDirectory _directory = new();
     private readonly ManualTime _time = new();
     private readonly PeerNetwork _network;
+    private readonly SoleReplica _replica;
     private readonly List<PeerIntroduction> _introduced = [];
 
     public PeerNetworkTests()
@@ -28,11 +30,11 @@ public sealed class PeerNetworkTests : IAsyncDisposable
         ReplicaIdentity identity = new(IPEndPoint.Parse(Own), [Own], "10.98.2.1:5555", "1.0");
         _network = new PeerNetwork(identity, _directory, tls: null, _time, _told) { ConnectionTimeout = TimeSpan.FromMinutes(2) };
         ClusterMachine machine = new(new LogClock(new ManualTime()));
-        SoleReplica replica = new(machine) { Membership = Membership.Empty };
+        _replica = new(machine) { Membership = Membership.Empty };
         _network.Start(
             SoleReplica.Id,
             new PeerHandshake(
-                identity, new FileSettings(SampleOptions.Of(enforce: true)), () => replica.Status, machine,
+                identity, new FileSettings(SampleOptions.Of(enforce: true)), () => _replica.Status, machine,
                 () => new TableView(ForwardingTableBuilder.Derive(ClusterState.Empty), InKernel: false, Error: null)),
             _introduced.Add);
     }
@@ -158,9 +160,54 @@ public sealed class PeerNetworkTests : IAsyncDisposable
 
         _time.Advance(TimeSpan.FromSeconds(secondsAgo));
 
-        (_network.KernelIndexOf(id) == new LogIndex(7)).Should().Be(counts);
+        (_network.KernelIndexOf(id, _replica) == new LogIndex(7)).Should().Be(counts);
         (_network.ConfigDigestOf(id) is not null).Should().Be(counts);
         _network.TakesFlows(_directory.Find(id)!).Should().Be(counts);
+    }
+
+    [Fact]
+    public void KernelIndex_OfAPeerWithEntriesThatThisReplicaLacks_CountsOnlyIfItLeads()
+    {
+        MemberId id = new(0x22);
+        _network.ProcessHandshake(new(With(SampleOptions.Of())) { KernelIndex = 7, CommittedIndex = 7 }, Other);
+        _network.KernelIndexOf(id, _replica).Should().Be(LogIndex.Zero);
+
+        (_replica.Role, _replica.Follows) = (RaftRole.Follower, id);
+        _network.KernelIndexOf(id, _replica).Should().Be(new LogIndex(7));
+    }
+
+    [Theory]
+    [InlineData(0UL)]
+    [InlineData(1UL)]
+    public void Met_APeer_TellsTheEngineOfItsLogAndCluster(ulong known)
+    {
+        _network.ProcessHandshake(new(With(SampleOptions.Of())) { KernelIndex = known, LoggedClusterId = known, LastIndex = 9 }, Other);
+
+        _introduced.Select(peer => (peer.HasHadLeader, peer.IsOfSameCluster, peer.End.Index.Value))
+            .Should().Equal((known > 0, known > 0, 9UL));
+    }
+
+    /// <summary>The machine has booted 30 s ago, and its replica started 1 s ago. The token 2 is of a container on the same host.</summary>
+    [Theory]
+    [InlineData(1UL, 0, false)]
+    [InlineData(1UL << 32, 29, true)]
+    [InlineData(1UL << 32, 30, false)]
+    [InlineData(2UL, 0, true)]
+    [InlineData(2UL, 1, false)]
+    public void Met_AnotherMachineOfAMember_IsADuplicateIfItRanWhileTheFirstWasHeard(ulong token, int silence, bool isDuplicate)
+    {
+        _network.ProcessHandshake(new(With(SampleOptions.Of())) { Machine = new() { Token = 1, Mac = "first" } }, Other);
+        _time.Advance(TimeSpan.FromSeconds(silence));
+
+        RunningMachine next = new() { Token = token, Mac = "second", BootAgeMs = 30_000, StartAgeMs = 1000 };
+        _network.ProcessHandshake(new(With(SampleOptions.Of())) { Machine = next }, Other);
+
+        _network.Duplicates.Findings.Select(f => (f.Subject, f.Severity, f.Message.Split("address ")[^1]))
+            .Should().Equal(isDuplicate ? [(Other, Severity.Risk, "second took the place of first")] : []);
+        _time.Advance(TimeSpan.FromMinutes(10));
+        _network.Duplicates.Findings.Select(f => f.Severity).Should().Equal(isDuplicate ? [Severity.Note] : []);
+        _time.Advance(TimeSpan.FromDays(1));
+        _network.Duplicates.Findings.Should().BeEmpty();
     }
 
     [Fact]

@@ -66,6 +66,21 @@ public sealed class ReadyTests : IAsyncLifetime
         (await _api.GetMetricsAsync()).Should().Contain("\ngalelb_raft_disk_failed 1\n").And.Contain("\ngalelb_services_unreached 1\n");
     }
 
+    [Theory]
+    [InlineData(LogHistory.Contradicted)]
+    [InlineData(LogHistory.MustBeSetAside)]
+    public async Task Ready_WithAnotherHistory_IsNot(LogHistory history)
+    {
+        _api.Readiness.CaughtUp(LogIndex.Zero);
+        _api.Tables.Release();
+        _api.Tables.Reconcile().Should().BeTrue();
+
+        (_api.Replica.History, _api.Replica.HasLeaderContact) = (history, false);
+
+        (await AskAsync()).Should().Be((HttpStatusCode.ServiceUnavailable, "0"));
+        (await _api.GetAsync("cluster"))["no_leader"].Should().Contain("has another history than the leader");
+    }
+
     /// <summary>Three machines from one image have the same member id. To add them to a cluster would not help.</summary>
     [Fact]
     public async Task Ready_OnACopiedMachine_SaysWhichDirectoryToEmpty()

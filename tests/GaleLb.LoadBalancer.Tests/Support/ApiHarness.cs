@@ -77,7 +77,8 @@ internal sealed class ApiHarness : IAsyncDisposable
             identity, new FileSettings(file), Machine, Replica, network, _plane, Time, NullLoggerFactory.Instance)
         {
             Applied = new AppliedWait(
-                () => Replica.Membership, member => member.Id == SoleReplica.Id ? Machine.AppliedIndex : network.KernelIndexOf(member.Id),
+                () => Replica.Membership,
+                member => member.Id == SoleReplica.Id ? Machine.AppliedIndex : network.KernelIndexOf(member.Id, Replica),
                 (_, _) =>
                 {
                     Time.Advance(TimeSpan.FromSeconds(1));

@@ -64,7 +64,7 @@ internal sealed class NodeSide : IAsyncDisposable
         {
             Applied = new AppliedWait(
                 () => Replica.Membership,
-                member => member.Id == SoleReplica.Id ? KernelIndex ?? Machine.AppliedIndex : network.KernelIndexOf(member.Id),
+                member => member.Id == SoleReplica.Id ? KernelIndex ?? Machine.AppliedIndex : network.KernelIndexOf(member.Id, Replica),
                 (_, _) => Task.CompletedTask, Time),
         };
         _nodes = new NodesModule(

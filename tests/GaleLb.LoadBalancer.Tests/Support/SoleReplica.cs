@@ -66,6 +66,11 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
 
     public string? DiskFailure { get; set; }
 
+    public LogHistory History { get; set; }
+
+    /// <summary>Whether only <see cref="ProposeReservedAsync"/> commits.</summary>
+    public bool UsesReserve { get; set; }
+
     /// <summary>Whether the target of a transfer becomes leader in time.</summary>
     public bool HandsOver { get; set; } = true;
 
@@ -74,6 +79,8 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
         LogIndex.Zero, Membership, [.. Progress], HasLeaderContact, DirectoryEmpty, Bootstrap, Loss)
     {
         DiskFailure = DiskFailure,
+        History = History,
+        UsesReserve = UsesReserve,
     };
 
     /// <summary>After a transfer, the status names the successor. The role stays, so that a test can go on.</summary>
@@ -119,7 +126,13 @@ internal sealed class SoleReplica(ClusterMachine machine) : IReplica
         return CommandAnswerCodec.Decode(answer.Span);
     }
 
-    public Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
+    public bool Lacks(LogMark entry) => entry.Index > machine.AppliedIndex;
+
+    public Task<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) => UsesReserve
+        ? Task.FromResult(new ProposalResult(ProposalOutcome.Busy, LogIndex.Zero, Id, default))
+        : ProposeReservedAsync(command, cancellation);
+
+    public Task<ProposalResult> ProposeReservedAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
         (Delays(CommandCodec.Decode(command.Span)) ? ProposalOutcome.Unknown : Refuses) is { } outcome
         ? Task.FromResult(new ProposalResult(outcome, LogIndex.Zero, MemberId.None, default))
         : Role == RaftRole.Leader
