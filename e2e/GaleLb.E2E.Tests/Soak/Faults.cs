@@ -6,7 +6,12 @@ namespace GaleLb.E2E.Tests.Soak;
 /// <summary>Begins and heals the faults of replicas, networks and servers.</summary>
 internal sealed class Faults(Site site, Promises promises, Action<string> tell)
 {
-    private sealed record Fault(Damage Damage, Func<Task> Begin, Func<Task> End);
+    private sealed record Fault(Damage Damage, Func<Task> Begin, Func<Task> End)
+    {
+        public Func<Task> Check { get; init; } = () => Task.CompletedTask;
+    }
+
+    private int _writes;
 
     private Cluster Cluster => site.Cluster;
 
@@ -14,7 +19,7 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
     {
         ServerFault fault => Allows(fault, step.Server),
         ClusterFault.UnplugMajority or ClusterFault.CutOff or ClusterFault.CutInbound or ClusterFault.CutOutbound or ClusterFault.CutLink
-            or ClusterFault.CutAll => site.Members.Length > 1,
+            or ClusterFault.CutAll or ClusterFault.RollBackMajority => site.Members.Length > 1,
         _ => true,
     };
 
@@ -22,7 +27,17 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
     {
         var leader = await Cluster.WaitForLeaderAsync(site.Members);
         var replica = step.Replica == 0 ? leader : site.Members[(step.Replica - 1) % site.Members.Length];
-        List<Fault> faults = [step.Kind is ClusterFault kind ? Of(kind, replica) : Of((ServerFault)step.Kind, step.Server)];
+        List<Fault> faults =
+        [
+            step.Kind switch
+            {
+                ClusterFault.RollBackOne => await RollBackAsync([replica], isLate: false),
+                ClusterFault.RollBackMajority => await RollBackAsync(site.Members.Remove(replica), step.Variant),
+                ClusterFault.RollBackAll => await RollBackAsync(site.Members, isLate: false),
+                ClusterFault kind => Of(kind, replica),
+                _ => Of((ServerFault)step.Kind, step.Server),
+            },
+        ];
         var damage = faults[0].Damage;
         if (step.Also is { } also && Allows(also, step.Server) && !damage.Servers.ContainsKey(step.Server))
         {
@@ -39,6 +54,7 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
         await Task.WhenAll(faults.Select(fault => fault.End()));
         promises.Heal(damage, began);
         tell("healed");
+        await faults[0].Check();
     }
 
     /// <summary>Switches ports in one call, so that they change within milliseconds.</summary>
@@ -121,6 +137,55 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
         return Unplug(
             damage with { Servers = servers.ToImmutableDictionary(server => server, _ => ServerFault.ServerUnplugged) },
             replicas.Select(n => $"lb-{n}"), Topology.PrivateSwitch, Topology.PublicSwitch);
+    }
+
+    /// <summary>The machines are restored from images, each of which lacks a later write.</summary>
+    /// <param name="isLate">Whether they elect a leader before they reach the others.</param>
+    private async Task<Fault> RollBackAsync(ImmutableArray<int> replicas, bool isLate)
+    {
+        var (images, others, power) = (new List<DiskImage>(), site.Members.RemoveRange(replicas), CutPower(replicas));
+        List<string> written = [];
+        foreach (var replica in replicas)
+        {
+            images.Add(new(Cluster, replica));
+            written.Add($"198.51.{++_writes}.0/24");
+            await site.GalectlAsync(1, "block", written[^1], "--wait");
+        }
+
+        return power with { End = RestoreAsync, Check = CheckAsync };
+
+        async Task RestoreAsync()
+        {
+            images.ForEach(image => image.Restore());
+            foreach (var (one, other) in from a in replicas from b in others where isLate select (a, b))
+            {
+                await Task.WhenAll(Partition.CutPeersAsync(one, other), Partition.CutPeersAsync(other, one));
+            }
+
+            await power.End();
+            await (isLate ? Cluster.WaitForLeaderAsync(replicas) : Task.CompletedTask);
+            await Partition.HealAsync();
+        }
+
+        async Task CheckAsync()
+        {
+            await Eventually.HoldsAsync("all replicas have the same blocks", async () =>
+                (await Task.WhenAll(site.Members.Select(BlocksAsync))).Distinct().Count() == 1);
+            var blocks = await BlocksAsync(1);
+            if (written.SkipLast(others.IsEmpty ? 1 : 0).Any(prefix => !blocks.Contains(prefix, StringComparison.Ordinal)))
+            {
+                tell("writes are lost");
+                await Cluster.Api(1).WaitForProblemAsync("risk changes_lost");
+            }
+
+            site.Members.SelectMany(n => Directory.GetDirectories(DiskImage.DirectoryOf(Cluster, n), "lost-changes-*")).ToList()
+                .ForEach(kept => Directory.Delete(kept, recursive: true));
+        }
+
+        async Task<string> BlocksAsync(int replica) => string.Join(
+            ' ',
+            (await Cluster.Api(replica).GetAsync("/api/v1/blocks")).GetProperty("blocks").EnumerateArray()
+                .Select(block => block.GetProperty("cidr").GetString()));
     }
 
     /// <summary>The machines lose their network, their processes and what GaleLB has put into their kernels.</summary>

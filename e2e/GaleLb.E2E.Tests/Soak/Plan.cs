@@ -44,6 +44,9 @@ internal enum ClusterFault
     CutOutbound,
     CutLink,
     CutAll,
+    RollBackOne,
+    RollBackMajority,
+    RollBackAll,
 }
 
 internal enum ServerFault
@@ -59,7 +62,9 @@ internal enum ServerFault
 /// <param name="Kind">A <see cref="ChangeKind"/>, <see cref="ClusterFault"/> or <see cref="ServerFault"/>.</param>
 /// <param name="Replica">Gets the requests or the fault; 0 for the leader. The count wraps around at the last member.</param>
 /// <param name="Value">A weight, or the seed of new keys.</param>
-/// <param name="Variant">An edited file is reloaded instead of applied, and new replicas have join_only.</param>
+/// <param name="Variant">
+/// An edited file is reloaded instead of applied, new replicas have join_only, and a restored majority reaches the others late.
+/// </param>
 /// <param name="Also">Hits the server during a fault of the cluster.</param>
 internal sealed record Step(
     Enum Kind, int Server = 1, int Service = 0, int Replica = 1, int Value = 100, bool Variant = false, int Seconds = 0,

@@ -1,0 +1,24 @@
+namespace GaleLb.E2E.Tests.Harness;
+
+/// <summary>The data directory of a running replica, as the snapshot of its machine has it.</summary>
+public sealed class DiskImage(Cluster cluster, int replica)
+{
+    private readonly List<(string Path, byte[] Bytes)> _files =
+        [.. FilesOf(cluster, replica).Select(path => (path, File.ReadAllBytes(path)))];
+
+    public static string DirectoryOf(Cluster cluster, int replica) => Path.Combine(cluster.Directory, $"lb-{replica}", "data");
+
+    /// <summary>The replica must not run.</summary>
+    public void Restore()
+    {
+        FilesOf(cluster, replica).ForEach(File.Delete);
+        _files.ForEach(file => File.WriteAllBytes(file.Path, file.Bytes));
+    }
+
+    /// <summary>In this order, the copies fit together although the log grows meanwhile.</summary>
+    private static List<string> FilesOf(Cluster cluster, int replica) =>
+    [
+        .. new[] { "durable", "snapshot-*", "wal-*", "hard-state" }
+            .SelectMany(pattern => Directory.GetFiles(DirectoryOf(cluster, replica), pattern)),
+    ];
+}
