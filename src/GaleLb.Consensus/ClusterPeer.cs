@@ -62,7 +62,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
 
     public bool IsReceivingSnapshot { get; private set; }
 
-    /// <summary>As of its last answer to this replica as the leader.</summary>
+    /// <summary>As of its last answer to this replica as the leader or a candidate.</summary>
     public bool IsDiskFull { get; private set; }
 
     /// <summary>It is no member any more.</summary>
@@ -340,6 +340,7 @@ internal sealed partial class ClusterPeer : IRaftClusterMember, IDisposable
                 VoteResponse answer = await CallAsync<VoteResponse>(
                     request, ballot.IsPreVote ? _replica.PreVoteTimeout : _replica.VoteTimeout, token).ConfigureAwait(false);
                 newest = answer.Term;
+                IsDiskFull = answer.Sender is { IsDiskFull: true };
                 _replica.Heard(newest);
                 vote = answer switch
                 {

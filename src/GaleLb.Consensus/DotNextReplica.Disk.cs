@@ -14,7 +14,7 @@ public sealed partial class DotNextReplica
 
     private bool _isStalled;
 
-    /// <summary>Since when the disk is full, by <see cref="Now"/>; null if it is not.</summary>
+    /// <summary>Since when this replica leads with a full disk, by <see cref="Now"/>; null if it does not.</summary>
     private long? _fullSince;
 
     /// <summary>How long the disk has been working on the current operation. The log writer reports a full disk itself.</summary>
@@ -28,14 +28,16 @@ public sealed partial class DotNextReplica
 
     /// <summary>Equal disks are full after the same entry, so the others get some heartbeats to report that.</summary>
     private bool IsFullAlone => Now - _fullSince >= FullDiskBeats * _options.Raft.HeartbeatTicks * _options.Tick.TotalMilliseconds
-        && Writers.Count() >= _inForce.Quorum;
+        && Answering.Count(WritesBetter) >= _inForce.Quorum;
 
     /// <summary>Whether the next entry would take space that a full disk needs for elections and addresses.</summary>
     private bool NeedsFullDisk =>
-        _log.DiskFull || _cluster.Members.Count(p => p.IsDiskFull) > Math.Max(0, _inForce.Voters.Length - _inForce.Quorum);
+        _log.DiskFull || (_cluster.Members.Any(p => p.IsDiskFull) && 1 + Answering.Count(p => !p.IsDiskFull) < _inForce.Quorum);
 
-    /// <summary>The other voters that answer and have space.</summary>
-    private IEnumerable<ClusterPeer> Writers => _cluster.Members.Where(p => p.IsRemote && IsFresh(p.AnsweredAt) && !p.IsDiskFull);
+    private IEnumerable<ClusterPeer> Answering => _cluster.Members.Where(p => p.IsRemote && IsFresh(p.AnsweredAt));
+
+    /// <summary>Whether a voter has space, or has at least stored what this full disk has not.</summary>
+    private bool WritesBetter(ClusterPeer voter) => !voter.IsDiskFull || (_log.DiskBlocked && voter.Match > _applier.Committed);
 
     /// <param name="hasLeader">Without one, even a short stall matters, because each vote needs the disk.</param>
     private string? FindDiskFailure(bool hasLeader)
@@ -47,12 +49,12 @@ public sealed partial class DotNextReplica
     /// <summary>Whether the other voters are a quorum by themselves, and each of that quorum stores entries in half of this time.</summary>
     private bool IsDiskBehind(TimeSpan overdue) => overdue >= TimeSpan.Zero && CountFaster(overdue / 2) >= _inForce.Quorum;
 
-    private int CountFaster(TimeSpan than) => Writers.Count(p => p.StoreTime <= than);
+    private int CountFaster(TimeSpan than) => Answering.Count(p => p.StoreTime <= than);
 
     /// <summary>Steps down, and asks the member with the longest log to campaign at once, so that leases are renewed in time.</summary>
     private async Task MakeWayAsync(Term term)
     {
-        ClusterPeer? successor = Writers.MaxBy(p => p.Match);
+        ClusterPeer? successor = Answering.MaxBy(p => (p.Match, !p.IsDiskFull));
         if (await _cluster.StepDownAsync(_stop.Token) && successor is not null)
             Calls.Notify(new TimeoutNow(Self, successor.Member.Id, term));
     }

@@ -91,7 +91,7 @@ public sealed partial class DotNextReplica
 
             NoteStall();
             _log.RecordCommitted();
-            _fullSince = _log.DiskFull ? _fullSince ?? Now : null;
+            _fullSince = _log.DiskFull && _cluster.IsElected ? _fullSince ?? Now : null;
             if (_cluster.IsLeading)
                 LeaderHas(_log.LastIndex);
             // Read the term last. If it is that of a later leadership, the token ends this replication.

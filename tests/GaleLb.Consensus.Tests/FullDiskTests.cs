@@ -57,6 +57,18 @@ public sealed class FullDiskTests
     }
 
     [Fact]
+    public async Task Leader_WithOneFullFollower_KeepsItsLogOnceTheOtherHasGone()
+    {
+        await using TestCluster cluster = await StartWithoutSparesAsync([2]);
+        await cluster.WriteAsync("change");
+
+        await cluster.KillAsync(1);
+        await cluster.BeatAsync(20);
+
+        (await (await cluster.LeaderAsync()).Replica.ProposeAsync("next"u8.ToArray(), default)).Outcome.Should().Be(ProposalOutcome.Busy);
+    }
+
+    [Fact]
     public async Task Leader_WithTheOnlyFullDisk_MakesWay()
     {
         await using TestCluster cluster = await StartWithoutSparesAsync([0]);

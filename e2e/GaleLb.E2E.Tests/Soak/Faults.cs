@@ -150,6 +150,8 @@ internal sealed class Faults(Site site, Promises promises, Action<string> tell)
             images.Add(new(Cluster, replica));
             written.Add($"198.51.{++_writes}.0/24");
             await site.GalectlAsync(1, "block", written[^1], "--wait");
+            // The disks learn a moment later that it is committed.
+            await Task.Delay(TimeSpan.FromSeconds(0.5));
         }
 
         return power with { End = RestoreAsync, Check = CheckAsync };

@@ -46,7 +46,7 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
             return new($"no leader: by its log, this replica is no member of a cluster{obstacles}", LacksQuorum: false, isAlone);
         int reached = members.Voters.Count(voter => voter == status.Self || Answers(voter, network));
         string reaches = $"{self.Address} reaches {reached} of {members.Voters.Length} voters";
-        if (status.History == LogHistory.Disputed)
+        if (status.History != LogHistory.Common && reached >= members.Quorum)
             return new($"no leader: {reaches}, but {Disputed}", LacksQuorum: false, isAlone);
         if (reached >= members.Quorum)
         {
@@ -62,7 +62,7 @@ internal sealed record QuorumLossAdvice(string Text, bool LacksQuorum, bool IsAl
     /// <summary>Returns a cause on this machine, for which a recovery would only do harm; null if there is none.</summary>
     public static string? FindOwnCause(ReplicaStatus status, PeerNetwork network)
     {
-        if (status.IsContradicted)
+        if (status.IsContradicted && network.Accepted.Any(theirs => theirs.LeaderId == theirs.MemberId))
             return Contradicted;
         if (status is { DiskFailure: { } disk, UsesReserve: false })
             return $"an election needs the disks, so repair or thaw this one. {disk.TrimEnd('.')}";

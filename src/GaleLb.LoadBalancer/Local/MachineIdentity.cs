@@ -10,6 +10,7 @@ internal sealed class MachineIdentity(ulong token, string mac, TimeProvider time
     public const string BootIdFile = "/proc/sys/kernel/random/boot_id";
 
     private readonly long _startedAt = time.GetTimestamp();
+    private readonly bool _isContainer = File.Exists("/run/systemd/container");
 
     public ulong Token => token;
 
@@ -27,7 +28,7 @@ internal sealed class MachineIdentity(ulong token, string mac, TimeProvider time
         Token = token,
         Mac = mac,
         // On Linux, timestamps count from the boot.
-        BootAgeMs = (ulong)time.GetElapsedTime(0).TotalMilliseconds,
+        BootAgeMs = (ulong)time.GetElapsedTime(_isContainer ? _startedAt : 0).TotalMilliseconds,
         StartAgeMs = (ulong)time.GetElapsedTime(_startedAt).TotalMilliseconds,
     };
 }

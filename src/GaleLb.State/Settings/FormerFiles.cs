@@ -20,5 +20,5 @@ public static class FormerFiles
         return state with { FormerFiles = all[Math.Max(0, all.Length - CountMax)..] };
     }
 
-    private static ulong DigestOf(ClusterSettings file) => XxHash64.HashToUInt64(SettingsEquality.Encode(file));
+    private static ulong DigestOf(ClusterSettings file) => XxHash64.HashToUInt64(SettingsEquality.Encode(file, StateVersions.FormerFiles));
 }

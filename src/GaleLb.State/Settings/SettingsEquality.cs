@@ -14,10 +14,10 @@ public static class SettingsEquality
     public static bool Describes(this ServiceDefinition written, ServiceDefinition service) =>
         written.Equals(service) || (service.HealthCheck == ServiceCheck.Default && written.Equals(service with { HealthCheck = null }));
 
-    internal static byte[] Encode(ClusterSettings settings)
+    internal static byte[] Encode(ClusterSettings settings, uint stateVersion = ClusterState.StateVersionMax)
     {
         CanonicalWriter writer = new();
-        FieldCodec codec = new(writer, ClusterState.StateVersionMax);
+        FieldCodec codec = new(writer, stateVersion);
         codec.Settings(settings with
         {
             Services = [.. settings.Services.OrderBy(service => service.Name, StringComparer.Ordinal)],

@@ -112,6 +112,18 @@ public sealed class QuorumLossAdviceTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Of_AnotherHistory_WaitsForTheLeaderOnlyWhileThatRuns()
+    {
+        _side.Replica.History = LogHistory.Contradicted;
+        _side.AddMember(Second, Other);
+        _side.Meet(new Introduction { MemberId = Second.Value, Address = Other, LeaderId = Second.Value });
+        Advice().Text.Should().Contain("has another history than the leader");
+
+        _side.Network.Lost(Other, Status.DefaultCancelled);
+        Advice().Text.Should().EndWith("galectl cluster recover");
+    }
+
+    [Fact]
     public void Of_VotersWithDifferentHistories_SaysSo()
     {
         _side.Replica.History = LogHistory.Disputed;

@@ -78,7 +78,6 @@ public sealed class ReadyTests : IAsyncLifetime
         (_api.Replica.History, _api.Replica.HasLeaderContact) = (history, false);
 
         (await AskAsync()).Should().Be((HttpStatusCode.ServiceUnavailable, "0"));
-        (await _api.GetAsync("cluster"))["no_leader"].Should().Contain("has another history than the leader");
     }
 
     /// <summary>Three machines from one image have the same member id. To add them to a cluster would not help.</summary>
