@@ -144,6 +144,13 @@ public sealed partial record ServiceRequest
     /// <summary>Writes a record of each connection (docs/operations/connection-log.md). Default: false.</summary>
     [KeyField("log_connections"), JsonPropertyOrder(24), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? LogConnections { get; set; }
+
+    /// <summary>
+    /// Whether replicas send the nodes SYNs beside the checks. Without them, only checks and heartbeats find a dead node, and no address
+    /// leaves a replica that cannot reach the nodes. Default: true.
+    /// </summary>
+    [KeyField("probes"), JsonPropertyOrder(25), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Probes { get; set; }
 }
 
 public sealed partial record CheckFields
@@ -409,6 +416,13 @@ public sealed partial record ServiceDocument
     /// <summary>Writes a record of each connection (docs/operations/connection-log.md). Default: false.</summary>
     [KeyField("log_connections"), JsonPropertyOrder(24)]
     public bool LogConnections { get; set; }
+
+    /// <summary>
+    /// Whether replicas send the nodes SYNs beside the checks. Without them, only checks and heartbeats find a dead node, and no address
+    /// leaves a replica that cannot reach the nodes. Default: true.
+    /// </summary>
+    [KeyField("probes"), JsonPropertyOrder(25)]
+    public bool Probes { get; set; } = true;
 }
 
 public sealed partial record ServiceStateDocument
@@ -430,6 +444,13 @@ public sealed partial record ServiceStateDocument
     /// <summary>Writes a record of each connection (docs/operations/connection-log.md). Default: false.</summary>
     [KeyField("log_connections"), JsonPropertyOrder(24)]
     public bool LogConnections { get; set; }
+
+    /// <summary>
+    /// Whether replicas send the nodes SYNs beside the checks. Without them, only checks and heartbeats find a dead node, and no address
+    /// leaves a replica that cannot reach the nodes. Default: true.
+    /// </summary>
+    [KeyField("probes"), JsonPropertyOrder(25)]
+    public bool Probes { get; set; } = true;
 }
 
 public sealed partial record NodeDocument

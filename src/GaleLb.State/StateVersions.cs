@@ -146,6 +146,9 @@ public static class StateVersions
     /// <summary>The state has digests of the files that members had before.</summary>
     public const uint FormerFiles = 9;
 
+    /// <summary>The key probes of a service.</summary>
+    public const uint ProbeSwitch = 9;
+
     /// <summary>What operators get with each version, for the status of a cluster that has not reached it.</summary>
     private static readonly (uint Version, string Feature)[] Features =
     [
@@ -172,6 +175,7 @@ public static class StateVersions
         (PublicNetworks, "service addresses that follow the links of several public interfaces"),
         (Withdrawals, "withdraw_after and announce_after of services"),
         (ConnectionLog, "log_connections of services"),
+        (ProbeSwitch, "probes = false"),
         (SecondAddresses, "nodes with an address of each IP version"),
         (HostNames, "host of nodes"),
         (ReservedPools, "auto_assign and namespaces of pools"),

@@ -66,6 +66,7 @@ public sealed class SettingsWriterTests
         withdraw_after = "10s"
         announce_after = "1m"
         log_connections = true
+        probes = false
         client_limits = { connections = 10, per_second = 5, except = ["10.0.0.0/8"] }
         [services.check]
         type = "https"

@@ -243,6 +243,14 @@ public static class ServiceKeys
         Since = StateVersions.ConnectionLog,
     });
 
+    public static readonly Key<ServiceDefinition> Probes = All.Add<bool>(new(
+        tag: 25, "probes", KeyKinds.Flag, s => s.Probes, (s, v) => s with { Probes = v })
+    {
+        Help = "Whether replicas send the nodes SYNs beside the checks. Without them, only checks and heartbeats find a dead node, and no "
+            + "address leaves a replica that cannot reach the nodes.",
+        Since = StateVersions.ProbeSwitch,
+    });
+
     private static DurationKind RouteHold => new(ServiceDefinition.RouteHoldMsMin, ServiceDefinition.RouteHoldMsMax);
 
     private static ListKind<IPAddress> AddressList =>

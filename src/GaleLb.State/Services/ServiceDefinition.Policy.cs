@@ -52,6 +52,9 @@ public sealed partial record ServiceDefinition
     /// <summary>Whether replicas write a record of each connection.</summary>
     public bool LogConnections { get; init; }
 
+    /// <summary>Whether replicas send its nodes SYNs beside the checks.</summary>
+    public bool Probes { get; init; } = true;
+
     /// <summary>The keys of the policy and of later state versions that differ from their defaults.</summary>
     public IEnumerable<Setting> Policy => ServiceKeys.All.Stored
         .Where(key => key.Since >= StateVersions.ServicePolicy && key.IsSetIn(this)).Select(key => new Setting(key.Name, key.TextIn(this)));

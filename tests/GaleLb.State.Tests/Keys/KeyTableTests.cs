@@ -42,7 +42,8 @@ public sealed class KeyTableTests
         new(21, "client_limits", "", new ClientLimits(1, 2)),
         new(22, "withdraw_after", "0", 10_000L),
         new(23, "announce_after", "30000", 60_000L),
-        new(24, "log_connections", "false", true));
+        new(24, "log_connections", "false", true),
+        new(25, "probes", "true", false));
 
     [Fact]
     public void Check_EachKey_IsPinnedStoredAndCompared() => Verify(
