@@ -90,6 +90,9 @@ static __always_inline void known_note_answer(struct packet *packet, const struc
 	if (packet->key.protocol != IPPROTO_TCP)
 		return;
 	if (state == KNOWN_HALF_OPEN) {
+		/* A node that lacks the service address routes the probes of replicas back to its holder. */
+		if (unlikely(is_probe_port(packet->key.source_port)))
+			return;
 		silence_note_syn_global(current);
 		if (had_syn)
 			count_handshake(service->service_id, known & KNOWN_NODE, STEP_REPEATED);
@@ -98,7 +101,7 @@ static __always_inline void known_note_answer(struct packet *packet, const struc
 	} else if (state == KNOWN_SETTLED && was_half_open && packet->tcp_flags & TCP_ACK) {
 		silence_end(current, service->service_id);
 		if (had_syn)
-			count_handshake(service->service_id, current, STEP_COMPLETED);
+			count_handshake(service->service_id, current, STEP_SETTLED);
 	}
 }
 

@@ -44,12 +44,11 @@ __attribute__((noinline)) int probe_take_answer(struct __sk_buff *skb)
 	return 1;
 }
 
-/* Probes come from control ports, and from ports below those of flows. */
 static __always_inline int is_probe_answer(struct __sk_buff *skb, const struct packet *packet)
 {
 	if (likely(!(packet->tcp_flags & (TCP_SYN | TCP_RST))) || !(packet->tcp_flags & TCP_ACK))
 		return 0;
-	if (bpf_ntohs(packet->key.destination_port) >= GALE_PORT_LOWEST && !is_control_port(IPPROTO_TCP, packet->key.destination_port))
+	if (!is_probe_port(packet->key.destination_port))
 		return 0;
 	return probe_take_answer(skb);
 }

@@ -229,6 +229,7 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 		if (half_open && flow_goes_one_way(packet, flow))
 			return 0;
 		if (is_fenced(packet)) {
+			count_handshake(service->service_id, NODE_FENCED, STEP_BEGUN);
 			*verdict = public_exit(packet, GALE_DROP_DEAD_MAN, PUBLIC_DROP);
 			return -1;
 		}

@@ -139,6 +139,9 @@ public interface IDataPlane : IDisposable
     /// <summary>Refuses new connections or accepts them again. Established ones continue.</summary>
     void RefuseNewFlows(bool on);
 
+    /// <summary>Null if this data plane forwards nothing.</summary>
+    Probes.IPublicObserver? Public => null;
+
     /// <summary>The clock of leases for service addresses. It includes the time while the machine is suspended.</summary>
     TimeSpan LeaseClock { get; }
 

@@ -34,9 +34,8 @@ def time_to_kernels(service: Service, pods: list[Pod]) -> float:
 @case(27, LARGE)
 def many_services(run: Run) -> None:
     """With 200 Services on 20 nodes, changes of pods take a second, and idling writes nothing."""
-    # The kube-proxies with the lowest priority get their rules late. Until then, their nodes refuse node ports, and route the probes
-    # for a service address back to its holder, which takes them for clients.
-    run.expected_findings.update(("port_closed", "client_silent"))
+    # The kube-proxies with the lowest priority get their rules late. Until then, their nodes refuse node ports.
+    run.expected_findings.add("port_closed")
     pods = [worker.pod() for worker in run.prod.workers]
     began = time.monotonic()
     # Every second Service is Local. Each has pods on two nodes.

@@ -56,6 +56,10 @@ internal static class Announcement
         };
     }
 
+    /// <summary>Returns the address to which a frame of <see cref="ReadClaim"/> was sent. Both protocols have it at one offset.</summary>
+    public static IPAddress ReadReceiver(ReadOnlySpan<byte> claim) =>
+        new(claim.Slice(EthernetSize + 24, BinaryPrimitives.ReadUInt16BigEndian(claim[12..]) == ArpType ? 4 : 16));
+
     private static bool IsAdvertisement(ReadOnlySpan<byte> packet)
     {
         if (packet.Length < IPv6Size + TargetEnd)

@@ -15,30 +15,8 @@ internal sealed class ConflictWatch : IDisposable
 {
     private static readonly TimeSpan ReadInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Limits the time for which a flood of frames delays the leases.</summary>
-    private const int FramesMax = 256;
-    private const int FrameSizeMax = 128;
-
-    /// <summary>Passes ARP replies, and requests for the sender's own address.</summary>
-    private static readonly FilterInstruction[] ArpFilter =
-    [
-        new(FilterCode.LoadHalf, Value: 20), new(FilterCode.JumpIfEqual, 4, 0, 2),
-        new(FilterCode.LoadWord, Value: 28), new(FilterCode.CopyToIndex),
-        new(FilterCode.LoadWord, Value: 38), new(FilterCode.JumpIfEqualToIndex, 0, 1),
-        new(FilterCode.Return, Value: FrameSizeMax), new(FilterCode.Return),
-    ];
-
-    /// <summary>Passes neighbour advertisements.</summary>
-    private static readonly FilterInstruction[] AdvertisementFilter =
-    [
-        new(FilterCode.LoadByte, Value: 20), new(FilterCode.JumpIfEqual, 0, 3, Announcement.Icmpv6),
-        new(FilterCode.LoadByte, Value: 54), new(FilterCode.JumpIfEqual, 0, 1, Announcement.AdvertisementType),
-        new(FilterCode.Return, Value: FrameSizeMax), new(FilterCode.Return),
-    ];
-
     private readonly Link _link;
-    private readonly FrameSocket _arp;
-    private readonly FrameSocket _advertisements;
+    private readonly NeighbourSocket _socket;
     private volatile NetworkSnapshot _network;
     private ImmutableArray<AddressConflict> _conflicts = [];
     private TimeSpan _readAt;
@@ -48,16 +26,7 @@ internal sealed class ConflictWatch : IDisposable
     public ConflictWatch(Link link, NetworkSnapshot network)
     {
         (_link, _network) = (link, network);
-        _arp = FrameSocket.Open(link.Ifindex, Announcement.ArpType, ArpFilter);
-        try
-        {
-            _advertisements = FrameSocket.Open(link.Ifindex, Announcement.IPv6Type, AdvertisementFilter);
-        }
-        catch
-        {
-            _arp.Dispose();
-            throw;
-        }
+        _socket = new NeighbourSocket(link.Ifindex);
     }
 
     public ClaimHistory History { get; } = new();
@@ -75,26 +44,20 @@ internal sealed class ConflictWatch : IDisposable
             return;
         _readAt = now;
         NetworkSnapshot network = _network;
-        Read(_arp, network, now);
-        Read(_advertisements, network, now);
+        Read(network, now);
         _conflicts = [.. History.FindConflicts(now).Select(c => new AddressConflict(c.Address, c.By.ToString(), _link.Name))];
         if (History.TakeQuestions(now) is { Count: > 0 } due && network.Find(_link.Ifindex) is { } link)
             Ask(due, link.Mac, network);
     }
 
-    public void Dispose()
-    {
-        _arp.Dispose();
-        _advertisements.Dispose();
-    }
+    public void Dispose() => _socket.Dispose();
 
-    private void Read(FrameSocket socket, NetworkSnapshot network, TimeSpan now)
+    private void Read(NetworkSnapshot network, TimeSpan now)
     {
-        Span<byte> frame = stackalloc byte[FrameSizeMax];
-        for (int i = 0; i < FramesMax && socket.Receive(frame) is > 0 and var length; i++)
+        foreach ((IPAddress address, MacAddress by, _) in _socket.Read())
         {
             // Another interface of this machine may be on the same segment, and Linux answers there too.
-            if (Announcement.ReadClaim(frame[..length]) is not var (address, by) || network.Links.Any(l => l.Mac == by))
+            if (network.Links.Any(l => l.Mac == by))
                 continue;
             if (network.AddressesOf(_link.Ifindex).Any(a => a.Address.Equals(address)))
                 History.NoteProxy(by, now);
@@ -117,7 +80,7 @@ internal sealed class ConflictWatch : IDisposable
                 continue;
             // Only a proxy answers the first question.
             foreach (IPAddress address in own.OrderBy(a => a.IsIPv6LinkLocal).Take(1).Concat(family))
-                _arp.Send(Announcement.Question(address, from, mac));
+                _socket.Sender.Send(Announcement.Question(address, from, mac));
         }
     }
 }

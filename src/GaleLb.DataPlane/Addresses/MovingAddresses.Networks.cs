@@ -53,6 +53,26 @@ internal sealed partial class MovingAddresses
             _routes = AttachedSubnets.Read();
     }
 
+    /// <inheritdoc cref="Probes.IPublicObserver.InterfaceOf"/>
+    public string InterfaceOf(IPAddress service) => SegmentOf(service, isSource: false).Name;
+
+    /// <summary>Whether neighbours may be told that an address is here.</summary>
+    public bool MayClaim(IPAddress address)
+    {
+        GaleAddress key = GaleAddress.From(address);
+        lock (_gate)
+        {
+            return !_written.TryGetValue(key, out GaleLease lease)
+                || (_held.ContainsKey(key) && lease.UntilNs > (ulong)BootClock.Now.Ticks * 100);
+        }
+    }
+
+    public void AnnounceAgain(IPAddress service)
+    {
+        lock (_gate)
+            _held.GetValueOrDefault(GaleAddress.From(service))?.Announcements = new AnnouncementSchedule(BootClock.Now);
+    }
+
     private void UpdateNetworks(TimeSpan now)
     {
         if (_routes is not { } routes || (!_hasNetworkChanged && now < _networksAt + LinkInterval))

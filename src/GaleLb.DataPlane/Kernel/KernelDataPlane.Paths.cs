@@ -143,6 +143,8 @@ public sealed partial class KernelDataPlane : IPathObserver
         lock (_observing)
         {
             _probes?.Dispose();
+            foreach ((NeighbourSocket socket, _) in _neighbourSockets.Values)
+                socket.Dispose();
             _pathRequests.Dispose();
             _clientRoutes.Dispose();
         }

@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using System.Net;
+
+namespace GaleLb.DataPlane.Probes;
+
+/// <summary>Who should answer on a public interface, in one IP version.</summary>
+/// <param name="Own">The sender of this replica's questions.</param>
+/// <param name="Replicas">Addresses of other replicas.</param>
+public sealed record PublicNeighbours(
+    string Interface, IPAddress Own, ImmutableArray<IPNetwork> Subnets, ImmutableArray<IPAddress> Gateways,
+    ImmutableArray<IPAddress> Replicas);
+
+/// <summary>An ARP request or a neighbour solicitation.</summary>
+/// <param name="From">This replica's own address, or a service address for which it has a lease.</param>
+public readonly record struct NeighbourQuestion(string Interface, IPAddress From, IPAddress Target);
+
+/// <summary>Finds out whether clients can reach this replica. For one caller at a time.</summary>
+public interface IPublicObserver
+{
+    ImmutableArray<IPAddress> HeldAddresses { get; }
+
+    ImmutableArray<PublicNeighbours> ReadNeighbours();
+
+    /// <summary>Returns the public interface on which an address moves; null if routers can bring its clients to any.</summary>
+    string? InterfaceOf(IPAddress service);
+
+    /// <summary>Returns the questions that are answered within a second.</summary>
+    Task<IReadOnlySet<NeighbourQuestion>> AskAsync(IReadOnlyCollection<NeighbourQuestion> questions);
+
+    bool HasRoute(IPAddress service, IPAddress client);
+
+    /// <summary>Announces a held address as if it had just arrived.</summary>
+    void AnnounceAgain(IPAddress service);
+
+    ImmutableArray<ServiceCounter> ReadServiceCounters();
+}
