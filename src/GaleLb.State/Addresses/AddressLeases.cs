@@ -354,7 +354,7 @@ public sealed partial class AddressLeases
         (ReplicaFitness holder, ReplicaFitness next) = (FitnessOf(assigned.Holder), FitnessOf(assigned.Next));
         return !CanTake(assigned.Holder, assigned.IsSource, now, assigned.Address) || !(assigned.IsSource
             ? holder.ReplacesSourceOf(next, hasReplaced: true)
-            : holder.Replaces(next, _servicesAt[IpKey.Of(assigned.Address)]));
+            : holder.Replaces(next, _servicesAt[IpKey.Of(assigned.Address)], assigned.Address));
     }
 
     /// <summary>Whether a replica can continue no connection, and another one can.</summary>
@@ -364,7 +364,7 @@ public sealed partial class AddressLeases
 
     private bool IsBetter(MemberId member, MemberId than, IpKey key, bool isSource) => isSource
         ? FitnessOf(member).ReplacesSourceOf(FitnessOf(than)) || FitnessOf(member).Replaces(FitnessOf(than), FitnessOf(than).Services.Keys)
-        : FitnessOf(member).Replaces(FitnessOf(than), _servicesAt[key]);
+        : FitnessOf(member).Replaces(FitnessOf(than), _servicesAt[key], _addresses.GetValueOrDefault(key));
 
     /// <param name="address">The address in question; null if its network does not matter.</param>
     private bool CanTake(MemberId member, bool isSource, TimeSpan now, IPAddress? address = null) =>

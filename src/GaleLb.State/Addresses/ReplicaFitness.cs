@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.State.Log;
 
 namespace GaleLb.State.Addresses;
@@ -7,7 +8,31 @@ namespace GaleLb.State.Addresses;
 /// <param name="Probed">The number of nodes to which it connects periodically.</param>
 /// <param name="Answering">The number of those that have answered each of the last attempts.</param>
 /// <param name="IsUnreached">No node has answered any of the last attempts.</param>
-public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnreached);
+public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnreached)
+{
+    /// <summary>No node has answered on the clients' path for some time, although they may answer the replica's own address.</summary>
+    public bool IsBlocked { get; init; }
+
+    /// <summary>When probes have shown this; null for 0.2.0, which probes all the time.</summary>
+    public ProbeSpan? Span { get; init; }
+
+    public bool IsLost => IsUnreached || IsBlocked;
+
+    /// <summary>Whether probes of this replica have passed while those of another one were failing.</summary>
+    public bool Outdoes(ServiceReach other) => other.IsLost && Answering > 0
+        && (Span ?? ProbeSpan.Always).Overlaps(other.Span ?? ProbeSpan.Always);
+}
+
+/// <summary>How long ago the first and the last of some probes with the same result were sent.</summary>
+public readonly record struct ProbeSpan(TimeSpan Since, TimeSpan Last)
+{
+    /// <summary>The ages in the report of another replica can be too small by this time.</summary>
+    public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(2);
+
+    public static readonly ProbeSpan Empty = new(TimeSpan.Zero, TimeSpan.Zero), Always = new(TimeSpan.MaxValue, TimeSpan.Zero);
+
+    public bool Overlaps(ProbeSpan other) => Last + ReportDelay <= other.Since && other.Last + ReportDelay <= Since;
+}
 
 /// <summary>How well a replica serves clients. An address leaves its holder only for a replica that serves its services better.</summary>
 /// <remarks>
@@ -28,19 +53,23 @@ public sealed record ReplicaFitness(
     /// <inheritdoc cref="LeaseRequest.Networks"/>
     public PublicNetworks? Networks { get; init; }
 
+    /// <summary>The service addresses about which it has something to say.</summary>
+    public ImmutableDictionary<IPAddress, AddressAccess> Addresses { get; init; } = ImmutableDictionary<IPAddress, AddressAccess>.Empty;
+
     /// <summary>Whether it has a fault for which an address may leave it.</summary>
-    public bool IsImpaired => IsOutdated || Services.Values.Any(s => s.IsUnreached);
+    public bool IsImpaired => IsOutdated || Services.Values.Any(s => s.IsLost) || Addresses.Values.Any(address => address.IsImpaired);
 
     /// <summary>Whether it reaches no node of any service.</summary>
     public bool ReachesNothing => !Services.IsEmpty && Services.Values.All(s => s.IsUnreached);
 
     /// <summary>Whether this replica is free of one of the holder's faults, and serves each of these services at least as well.</summary>
-    public bool Replaces(ReplicaFitness holder, IEnumerable<string> services)
+    /// <param name="address">Null for all addresses.</param>
+    public bool Replaces(ReplicaFitness holder, IEnumerable<string> services, IPAddress? address = null)
     {
-        if (!TakesAddresses)
+        if (!TakesAddresses || holder.HasBetterAccess(this, address))
             return false;
         bool isMoreCurrent = holder.IsOutdated && IsCurrent && TableIndex >= holder.TableIndex;
-        bool hasAdvantage = isMoreCurrent || services.Any(s => holder.Of(s).IsUnreached && Reaches(s));
+        bool hasAdvantage = isMoreCurrent || HasBetterAccess(holder, address) || services.Any(s => Of(s).Outdoes(holder.Of(s)));
         return hasAdvantage && services.All(s => HasNoNodes(s) || ReachesAsLargeAShare(Of(s), holder.Of(s)));
     }
 
@@ -48,12 +77,12 @@ public sealed record ReplicaFitness(
     /// Whether a replica that has withdrawn an address for this one should leave it withdrawn. Less is required than by
     /// <see cref="Replaces"/>, so that routes do not flap. Two replicas never meet this condition for each other.
     /// </summary>
-    public bool StillReplaces(ReplicaFitness holder, IEnumerable<string> services)
+    public bool StillReplaces(ReplicaFitness holder, IEnumerable<string> services, IPAddress? address = null)
     {
-        if (!TakesAddresses)
+        if (!TakesAddresses || holder.HasBetterAccess(this, address))
             return false;
-        bool isMoreCurrent = holder.IsOutdated && !IsOutdated;
-        bool hasAdvantage = isMoreCurrent || services.Any(s => holder.Services.ContainsKey(s) && !holder.Reaches(s) && Reaches(s));
+        bool isBetterItself = (holder.IsOutdated && !IsOutdated) || HasBetterAccess(holder, address);
+        bool hasAdvantage = isBetterItself || services.Any(s => holder.Services.ContainsKey(s) && !holder.Reaches(s) && Reaches(s));
         return hasAdvantage && services.All(s => HasNoNodes(s) || Reaches(s) || !holder.Reaches(s));
     }
 
@@ -65,12 +94,17 @@ public sealed record ReplicaFitness(
             return false;
         if (hasReplaced)
             return !holder.Services.IsEmpty && !holder.Services.Keys.Any(holder.Reaches);
-        return holder.ReachesNothing;
+        return holder.ReachesNothing && Services.Any(s => !holder.Services.ContainsKey(s.Key) || s.Value.Outdoes(holder.Of(s.Key)));
     }
 
     public bool Reaches(string service) => Of(service).Answering > 0;
 
-    private ServiceReach Of(string service) => Services.GetValueOrDefault(service);
+    /// <summary>Whether clients of an address, or of any if it is null, can reach this replica and not the other one.</summary>
+    public bool HasBetterAccess(ReplicaFitness other, IPAddress? address) => address is null
+        ? other.Addresses.Keys.Any(each => HasBetterAccess(other, each))
+        : Addresses.GetValueOrDefault(address).Relieves(other.Addresses.GetValueOrDefault(address));
+
+    public ServiceReach Of(string service) => Services.GetValueOrDefault(service);
 
     /// <summary>A holder that still has nodes for such a service has an old table.</summary>
     private bool HasNoNodes(string service) => !IsOutdated && !Services.ContainsKey(service);
