@@ -175,7 +175,7 @@ is_refused() { # ADDRESS : a connection to it, and a datagram, by an error rathe
 # The replica resets the handshake of a probe, once it has seen the answer.
 sees_handshakes() {
 	in_ns lb-1 curl -fsS --max-time 30 http://127.0.0.1:5555/metrics | grep 'step="completed"} [1-9]' &&
-		in_ns node-1 nstat -as TcpExtEmbryonicRsts | grep Embryonic && ! grep 'PathMonitor failed' "$work/lb-1.log"
+		in_ns node-1 nstat -as TcpExtEmbryonicRsts | grep Embryonic && ! grep 'PathWatcher failed' "$work/lb-1.log"
 }
 
 none_routable() { status | jq -e '.nodes.routable == 0 and .data_plane.applied_index >= .raft.applied_index' >/dev/null; }

@@ -34,6 +34,9 @@ public sealed record AddressDocument
     /// <summary>Whether the answering replica uses the address now.</summary>
     public bool IsHere { get; set; }
 
+    /// <summary>How long ago a client last began a connection to it. Absent if none has since the running replicas started.</summary>
+    public long? LastClientAgoMs { get; set; }
+
     /// <summary>The last change; for If-Match.</summary>
     public ulong? Index { get; set; }
 }

@@ -12,11 +12,12 @@ public sealed class RestoredDiskTests : IAsyncLifetime
 {
     private readonly ConcurrentDictionary<int, MemoryDisk> _disks = [];
     private readonly ConcurrentQueue<Contradiction> _verdicts = [];
-    private TestCluster _cluster = null!;
+
+    private TestCluster Cluster { get; set; } = null!;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     /// <param name="hasEqualTerms">Without new writes, the leader's log is then the beginning of the other one.</param>
     [Theory]
@@ -31,33 +32,33 @@ public sealed class RestoredDiskTests : IAsyncLifetime
         await ForkAsync(3, hasEqualTerms);
         string[] written = [.. Enumerable.Range(0, writes).Select(n => $"new {n}")];
         foreach (string command in written)
-            await _cluster.WriteAsync(command);
+            await Cluster.WriteAsync(command);
         LogMark committed = Status(2).Committed;
         if (restarts)
         {
-            await _cluster.BeatUntilAsync("the disk has the commit index", () =>
+            await Cluster.BeatUntilAsync("the disk has the commit index", () =>
                 ReplicaStore.Open(_disks[2].TakeImage(), MemoryLog.Options.Store, () => default).Committed == committed);
-            await _cluster.KillAsync(2);
-            _cluster.Start(2);
+            await Cluster.KillAsync(2);
+            Cluster.Start(2);
         }
 
-        _cluster.Cut(2, isCut: false);
-        await _cluster.BeatUntilAsync("the leader orders the repair", () => Status(2).History == LogHistory.MustBeSetAside);
+        Cluster.Cut(2, isCut: false);
+        await Cluster.BeatUntilAsync("the leader orders the repair", () => Status(2).History == LogHistory.MustBeSetAside);
 
         (Status(2).Committed, Status(2).LastIndex, Status(2).LeaderContact).Should().Be((committed, committed.Index, false));
         (await Node(2).Replica.ReadBarrierAsync(default)).Index.Should().BeNull();
         await RepairAsync(2);
-        (await _cluster.ReadAsync(2)).Should().Equal(["night", .. written]);
+        (await Cluster.ReadAsync(2)).Should().Equal(["night", .. written]);
     }
 
     [Fact]
     public async Task Order_OfALeaderOfAnotherCluster_IsNotFollowed()
     {
         await ForkAsync(3);
-        Node(2).Replica.Introduced(_cluster.Introduction(Node(0)) with { IsOfSameCluster = false });
+        Node(2).Replica.Introduced(Cluster.Introduction(Node(0)) with { IsOfSameCluster = false });
 
-        _cluster.Cut(2, isCut: false);
-        await _cluster.BeatUntilAsync("the leader orders the repair", () => _verdicts.Count(verdict => verdict.SetAside) > 5);
+        Cluster.Cut(2, isCut: false);
+        await Cluster.BeatUntilAsync("the leader orders the repair", () => _verdicts.Count(verdict => verdict.SetAside) > 5);
 
         Status(2).History.Should().Be(LogHistory.Contradicted);
     }
@@ -66,30 +67,30 @@ public sealed class RestoredDiskTests : IAsyncLifetime
     public async Task Leader_WithTwoOtherHistories_OrdersOneRepairAtATime()
     {
         await ForkAsync(5);
-        _cluster.Cut(3, isCut: false);
-        await _cluster.BeatUntilAsync("the first has its turn", () => Status(3).History == LogHistory.MustBeSetAside);
+        Cluster.Cut(3, isCut: false);
+        await Cluster.BeatUntilAsync("the first has its turn", () => Status(3).History == LogHistory.MustBeSetAside);
 
-        _cluster.Cut(4, isCut: false);
-        await _cluster.BeatUntilAsync("the second is told", () => _verdicts.Count(verdict => verdict.To == Status(4).Self) > 5);
+        Cluster.Cut(4, isCut: false);
+        await Cluster.BeatUntilAsync("the second is told", () => _verdicts.Count(verdict => verdict.To == Status(4).Self) > 5);
         Status(4).History.Should().Be(LogHistory.Contradicted);
 
         await RepairAsync(3);
-        await _cluster.BeatUntilAsync("the second has its turn", () => Status(4).History == LogHistory.MustBeSetAside);
+        await Cluster.BeatUntilAsync("the second has its turn", () => Status(4).History == LogHistory.MustBeSetAside);
     }
 
     [Fact]
     public async Task Leader_ThatOnlyAnotherHistoryAnswers_OrdersNothingAndStepsDown()
     {
         await ForkAsync(3);
-        _cluster.Cut(1);
+        Cluster.Cut(1);
         DotNextReplica leader = Node(0).Engine;
-        await _cluster.UntilAsync(
+        await Cluster.UntilAsync(
             "the last confirmation is old", () => leader.SinceConfirmed(leader.Term) > TestCluster.ElectionTimeout, TestCluster.Heartbeat);
 
-        _cluster.Cut(2, isCut: false);
+        Cluster.Cut(2, isCut: false);
         leader.Cluster.Members.Single(peer => peer.Member.Id == Status(2).Self).SendHeartbeat(leader.Term, default, isRegular: true);
-        await _cluster.UntilAsync("the replica is told", () => Status(2).IsContradicted);
-        await _cluster.UntilAsync("the leader steps down", () => !leader.IsLeading, TestCluster.Heartbeat);
+        await Cluster.UntilAsync("the replica is told", () => Status(2).IsContradicted);
+        await Cluster.UntilAsync("the leader steps down", () => !leader.IsLeading, TestCluster.Heartbeat);
 
         _verdicts.Should().OnlyContain(verdict => !verdict.SetAside);
     }
@@ -98,29 +99,29 @@ public sealed class RestoredDiskTests : IAsyncLifetime
     public async Task Candidate_WithALongerLogOfAnotherHistory_IsNotElected()
     {
         await ForkAsync(3, hasEqualTerms: true);
-        await _cluster.WriteAsync("new");
-        await _cluster.SettleAsync();
-        await _cluster.KillAsync(0);
-        await _cluster.DrainAsync();
-        _cluster.Cut(2, isCut: false);
+        await Cluster.WriteAsync("new");
+        await Cluster.SettleAsync();
+        await Cluster.KillAsync(0);
+        await Cluster.DrainAsync();
+        Cluster.Cut(2, isCut: false);
 
         await Node(2).Engine.CampaignAsync();
 
-        await _cluster.UntilAsync("the vote does not count", () => Status(2).History == LogHistory.Disputed);
+        await Cluster.UntilAsync("the vote does not count", () => Status(2).History == LogHistory.Disputed);
         (Status(2).Role, Status(2).Term).Should().Be((RaftRole.Follower, Status(1).Term));
     }
 
-    private TestCluster.Node Node(int number) => _cluster.Running.Single(node => node.Number == number);
+    private TestCluster.Node Node(int number) => Cluster.Running.Single(node => node.Number == number);
 
     private ReplicaStatus Status(int number) => Node(number).Replica.Status;
 
     /// <summary>Ends with replica 0 as the leader of the restored ones. The others are cut off, and have two more writes.</summary>
     private async Task ForkAsync(int count, bool hasEqualTerms = false)
     {
-        _cluster = new TestCluster(count, time: new ManualTime())
+        Cluster = new TestCluster(count, time: new ManualTime())
         {
             Configure = options => options with { Store = MemoryLog.Options.Store },
-            OpenDisk = number => _disks.GetOrAdd(number, n => new MemoryDisk(_cluster.DirectoryOf(n), static operation => operation)),
+            OpenDisk = number => _disks.GetOrAdd(number, n => new MemoryDisk(Cluster.DirectoryOf(n), static operation => operation)),
             Carry = (_, _, message, deliver) =>
             {
                 deliver();
@@ -128,33 +129,33 @@ public sealed class RestoredDiskTests : IAsyncLifetime
                     _verdicts.Enqueue(verdict);
             },
         };
-        await _cluster.StartAllAsync();
-        await _cluster.WriteAsync("night");
-        await _cluster.SettleAsync();
+        await Cluster.StartAllAsync();
+        await Cluster.WriteAsync("night");
+        await Cluster.SettleAsync();
         int[] restored = [.. Enumerable.Range(0, (count / 2) + 1)];
         MemoryDisk[] images = [.. restored.Select(number => _disks[number].TakeImage())];
         if (hasEqualTerms)
-            await _cluster.TransferAsync(Node(1));
-        await _cluster.WriteAsync("morning");
-        await _cluster.WriteAsync("noon");
-        await _cluster.SettleAsync();
-        await _cluster.KillAsync(restored);
-        _cluster.Running.ToList().ForEach(node => _cluster.Cut(node.Number));
+            await Cluster.TransferAsync(Node(1));
+        await Cluster.WriteAsync("morning");
+        await Cluster.WriteAsync("noon");
+        await Cluster.SettleAsync();
+        await Cluster.KillAsync(restored);
+        Cluster.Running.ToList().ForEach(node => Cluster.Cut(node.Number));
         foreach (int number in restored)
         {
             _disks[number] = images[number];
-            _cluster.Start(number);
+            Cluster.Start(number);
         }
 
-        await _cluster.ElectAsync(0);
-        await _cluster.SettleAsync();
+        await Cluster.ElectAsync(0);
+        await Cluster.SettleAsync();
     }
 
     private async Task RepairAsync(int number)
     {
-        await _cluster.StopAsync(number);
+        await Cluster.StopAsync(number);
         ReplicaStore.DiscardLog(_disks[number], MemoryLog.Options.Store);
-        _cluster.Start(number);
-        await _cluster.BeatUntilAsync("the log is complete", () => Status(number) is { Loss: LogLoss.None, History: LogHistory.Common });
+        Cluster.Start(number);
+        await Cluster.BeatUntilAsync("the log is complete", () => Status(number) is { Loss: LogLoss.None, History: LogHistory.Common });
     }
 }

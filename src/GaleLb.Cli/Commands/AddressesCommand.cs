@@ -116,13 +116,14 @@ internal static class AddressesCommand
             return;
         }
 
-        TextTable table = new("ADDRESS", "HOLDER", "REPLICA", "REASON", "#EPOCH", "SERVICES");
+        TextTable table = new("ADDRESS", "HOLDER", "REPLICA", "REASON", "#EPOCH", "LAST CLIENT", "SERVICES");
         foreach (AddressDocument address in document.Addresses)
         {
             table.Add(
                 address.Address, Quantity.OrDash(address.Holder), Quantity.OrDash(address.HolderAddress),
                 address.Next is { } next ? $"moving to {next}" : Quantity.OrDash(address.Reason),
                 address.Epoch?.ToString(CultureInfo.InvariantCulture) ?? "-",
+                address.LastClientAgoMs is { } ago ? $"{Quantity.Milliseconds(ago)} ago" : "-",
                 address.SourceOf is { } home ? $"source of {home}" : string.Join(", ", address.Services));
         }
 

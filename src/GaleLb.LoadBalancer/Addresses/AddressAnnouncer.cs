@@ -139,7 +139,7 @@ internal sealed class AddressAnnouncer(
         if (_yielded.Count == 0 && !fitness.Own.IsImpaired)
             return;
         HashSet<IPAddress> yielded =
-            [.. _addresses.Where(a => fitness.IsReplaced(a.Services, _yielded.Contains(a.Address))).Select(a => a.Address)];
+            [.. _addresses.Where(a => fitness.IsReplaced(a.Services, _yielded.Contains(a.Address), a.Address)).Select(a => a.Address)];
         foreach (IPAddress address in yielded.Except(_yielded))
             Log.LogWarning("Service address {Address} is withdrawn here, because another replica serves it better", address);
         foreach (IPAddress address in _yielded.Except(yielded))

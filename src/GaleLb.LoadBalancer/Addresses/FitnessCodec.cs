@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
+using Google.Protobuf;
 using ServiceReach = GaleLb.State.Addresses.ServiceReach;
 
 namespace GaleLb.LoadBalancer.Addresses;
@@ -15,16 +17,8 @@ internal static class FitnessCodec
         Current = fitness.IsCurrent,
         Outdated = fitness.IsOutdated,
         PublicLinks = { NetworksCodec.Write(fitness.Networks) },
-        Services =
-        {
-            fitness.Services.Select(s => new Rpc.V1.ServiceReach
-            {
-                Service = s.Key,
-                Probed = (uint)s.Value.Probed,
-                Answering = (uint)s.Value.Answering,
-                Unreached = s.Value.IsUnreached,
-            }),
-        },
+        Services = { fitness.Services.Select(Write) },
+        Addresses = { fitness.Addresses.Select(Write) },
     };
 
     public static ReplicaFitness Read(Introduction introduction) => introduction.Fitness is not { } message
@@ -32,9 +26,63 @@ internal static class FitnessCodec
         : new ReplicaFitness(
             message.TakesAddresses, message.Current, message.Outdated,
             message.Services.DistinctBy(s => s.Service, StringComparer.Ordinal).ToImmutableSortedDictionary(
-                s => s.Service, s => new ServiceReach((int)s.Probed, (int)s.Answering, s.Unreached), StringComparer.Ordinal),
+                s => s.Service, Read, StringComparer.Ordinal),
             new LogIndex(introduction.KernelIndex))
         {
             Networks = NetworksCodec.Read(message.PublicLinks),
+            Addresses = message.Addresses.Where(a => Read(a.Address) is not null).DistinctBy(a => a.Address)
+                .ToImmutableDictionary(a => Read(a.Address)!, Read),
         };
+
+    private static Rpc.V1.ServiceReach Write(KeyValuePair<string, ServiceReach> service)
+    {
+        ServiceReach reach = service.Value;
+        Rpc.V1.ServiceReach message = new()
+        {
+            Service = service.Key,
+            Probed = (uint)reach.Probed,
+            Answering = (uint)reach.Answering,
+            Unreached = reach.IsUnreached,
+            Blocked = reach.IsBlocked,
+        };
+        if (reach.Span is { } span)
+            (message.SinceMs, message.LastMs) = ((ulong)span.Since.TotalMilliseconds, (ulong)span.Last.TotalMilliseconds);
+        return message;
+    }
+
+    private static ServiceReach Read(Rpc.V1.ServiceReach reach) => new((int)reach.Probed, (int)reach.Answering, reach.Unreached)
+    {
+        IsBlocked = reach.Blocked,
+        Span = reach.HasSinceMs ? new(TimeSpan.FromMilliseconds(reach.SinceMs), TimeSpan.FromMilliseconds(reach.LastMs)) : null,
+    };
+
+    private static PublicAccess Write(KeyValuePair<IPAddress, AddressAccess> address)
+    {
+        AddressAccess access = address.Value;
+        PublicAccess message = new()
+        {
+            Address = ByteString.CopyFrom(address.Key.GetAddressBytes()),
+            Unrouted = ByteString.CopyFrom(access.Unrouted?.GetAddressBytes() ?? []),
+            Hears = (uint)access.Hears,
+            HasRoutes = access.HasRoutes,
+            Strays = access.HasStrays,
+        };
+        if (access.HearsOnly is { } heard)
+            message.HearsOnly = (uint)heard;
+        if (access.Idle is { } idle)
+            message.IdleSeconds = (uint)idle.TotalSeconds;
+        return message;
+    }
+
+    private static AddressAccess Read(PublicAccess access) => new()
+    {
+        HearsOnly = access.HasHearsOnly ? (Neighbourhood)access.HearsOnly : null,
+        Unrouted = Read(access.Unrouted),
+        Hears = (Neighbourhood)access.Hears,
+        HasRoutes = access.HasRoutes,
+        HasStrays = access.Strays,
+        Idle = access.HasIdleSeconds ? TimeSpan.FromSeconds(access.IdleSeconds) : null,
+    };
+
+    private static IPAddress? Read(ByteString bytes) => bytes.Length is 4 or 16 ? new IPAddress(bytes.Span) : null;
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using System.Runtime.CompilerServices;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Forwarding;
@@ -13,7 +14,7 @@ using ServiceReach = GaleLb.State.Addresses.ServiceReach;
 namespace GaleLb.LoadBalancer.Addresses;
 
 /// <summary>Determines the fitness of this replica, and reads that of the others from their introductions.</summary>
-/// <param name="reach">The results of the <see cref="ReachProbe"/>; null before the first ones.</param>
+/// <param name="reach">The results of the <see cref="Paths.PathWatcher"/>; null before the first ones.</param>
 /// <param name="takesAddresses">Whether this replica is ready for clients, whatever its fitness.</param>
 internal sealed class FitnessMonitor(
     Func<ReplicaStatus> status, Func<TableView> table, PeerNetwork network, Func<ImmutableSortedDictionary<string, ServiceReach>?> reach,
@@ -44,6 +45,9 @@ internal sealed class FitnessMonitor(
     /// <summary>Returns this replica's public interfaces, or null. It is told whether any replica has several.</summary>
     public Func<bool, PublicNetworks?> ReadNetworks { get; init; } = static _ => null;
 
+    /// <inheritdoc cref="ReplicaFitness.Addresses"/>
+    public Func<ImmutableDictionary<IPAddress, AddressAccess>?> ReadAccess { get; init; } = static () => null;
+
     protected override ValueTask RoundAsync(CancellationToken stop)
     {
         ReplicaStatus now = status();
@@ -60,9 +64,14 @@ internal sealed class FitnessMonitor(
             services ?? ReplicaFitness.Unknown.Services, index)
         {
             Networks = ReadNetworks(_view.Networks.AreSeveral),
+            Addresses = ReadAccess() ?? ReplicaFitness.Unknown.Addresses,
         };
         ClusterState state = ReadState();
-        FitnessView view = new(now.Self, own, others) { Unreached = FindUnreached(own, others.Values), Drained = state.DrainedMembers };
+        FitnessView view = new(now.Self, own, others)
+        {
+            Unreached = FindUnreached(own, others.Values, state),
+            Drained = state.DrainedMembers,
+        };
         bool yieldsAll = YieldsAll(view, state, now.Membership);
         view = view with
         {
@@ -102,6 +111,8 @@ internal sealed class FitnessMonitor(
         bool hasYielded = _view.YieldsAll;
         // The leader itself moves the source addresses of a replica that reaches nothing.
         bool hasLostSome = hasYielded ? !own.Services.Keys.All(own.Reaches) : view.Unreached.Any(UsesSources) && !own.ReachesNothing;
+        // The answers for open connections come to its source addresses, and cannot leave here.
+        hasLostSome |= HasLostPublicSide(own, state);
         if (!hasLostSome || ServiceAddresses.NeedSourcesAtHome(state) || !state.Addresses.Values.Any(a => a.Home == view.Self))
             return false;
         // An address that is given up has no holder until a quorum has written the next one.
@@ -111,10 +122,13 @@ internal sealed class FitnessMonitor(
         bool UsesSources(string service) => state.FindService(service)?.Definition.Forwarding == State.Forwarding.ForwardingMode.L4;
     }
 
+    private static bool HasLostPublicSide(ReplicaFitness own, ClusterState state) =>
+        own.Addresses.Values.Count(address => address.IsImpaired) is > 0 and var lost && lost >= ServiceAddresses.Of(state).Count;
+
     private static string? FindUnfitness(FitnessView view, bool wasUnfit)
     {
         if (view.YieldsAll)
-            return "this replica reaches no node of some services, and another one serves all services at least as well";
+            return "this replica reaches no clients or no node of some services, and another one serves all services at least as well";
         ReplicaFitness own = view.Own;
         bool reachesNothing = wasUnfit ? !own.Services.Keys.Any(own.Reaches) : own.ReachesNothing;
         bool isImpaired = own.IsOutdated || reachesNothing;
@@ -133,10 +147,16 @@ internal sealed class FitnessMonitor(
         return _view.Own.IsOutdated ? hasFailed || lasted < DiskRecoveryTime || !hasCaughtUp : hasFailed && lasted >= DiskFailureTime;
     }
 
-    private ImmutableArray<string> FindUnreached(ReplicaFitness own, IEnumerable<ReplicaFitness> others)
+    private ImmutableArray<string> FindUnreached(ReplicaFitness own, IEnumerable<ReplicaFitness> others, ClusterState state)
     {
         _answered.RemoveWhere(service => !own.Services.ContainsKey(service));
-        _answered.UnionWith(own.Services.Keys.Where(service => own.Reaches(service) || others.Any(other => other.Reaches(service))));
-        return [.. _answered.Where(service => own.Services[service].IsUnreached).Order(StringComparer.Ordinal)];
+        _answered.UnionWith(own.Services.Keys.Where(service => others.Append(own).Any(one => HasPassed(one.Of(service)))));
+        return [.. _answered.Where(service => own.Services[service].IsUnreached && IsFault(service)).Order(StringComparer.Ordinal)];
+
+        static bool HasPassed(ServiceReach reach) => reach.Answering > 0 && reach.Span != ProbeSpan.Empty;
+
+        // The nodes of a UDP service may drop all TCP, also from one day to the next.
+        bool IsFault(string service) => state.FindService(service)?.Definition.Protocol != State.Forwarding.Protocol.Udp
+            || others.Any(other => other.Of(service).Outdoes(own.Of(service)));
     }
 }

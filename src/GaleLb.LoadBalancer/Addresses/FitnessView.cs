@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
 
@@ -43,7 +44,8 @@ internal sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableD
     /// <param name="isRouted">With BGP, a drained replica needs time to announce its routes again.</param>
     public bool AwaitsStandIn(bool isRouted)
     {
-        bool Yields(ReplicaFitness other) => other.Services.Any(service => service.Value.IsUnreached && Own.Reaches(service.Key));
+        bool Yields(ReplicaFitness other) =>
+            other.Services.Any(service => service.Value.IsLost && Own.Reaches(service.Key)) || Own.HasBetterAccess(other, address: null);
         bool StandsBack(MemberId other) => Yields(Reported(other)) || (isRouted && Drained.Contains(other));
         return Others.Keys.Any(StandsBack) && Others.Keys.All(other => StandsBack(other) || !Of(other).TakesAddresses);
     }
@@ -57,6 +59,6 @@ internal sealed record FitnessView(MemberId Self, ReplicaFitness Own, ImmutableD
 
     /// <summary>Whether another replica serves these services better than this one.</summary>
     /// <param name="wasReplaced">The last result for these services.</param>
-    public bool IsReplaced(IEnumerable<string> services, bool wasReplaced) =>
-        Others.Keys.Select(Of).Any(other => wasReplaced ? other.StillReplaces(Own, services) : other.Replaces(Own, services));
+    public bool IsReplaced(IEnumerable<string> services, bool wasReplaced, IPAddress? address = null) => Others.Keys.Select(Of)
+        .Any(other => wasReplaced ? other.StillReplaces(Own, services, address) : other.Replaces(Own, services, address));
 }

@@ -9,7 +9,7 @@ namespace GaleLb.LoadBalancer.Cluster;
 
 /// <summary>Sets the log aside when the leader orders that, because it has another history. Reports the logs that are kept.</summary>
 internal sealed class HistoryRepair(string directory, Func<LogHistory> history, TimeProvider time, ILogger<HistoryRepair> log)
-    : PeriodicWork(TimeSpan.FromMilliseconds(500), time, log, Work.Files)
+    : PeriodicWork(TimeSpan.FromMilliseconds(250), time, log, Work.Files)
 {
     private const string Prefix = "lost-changes-";
 

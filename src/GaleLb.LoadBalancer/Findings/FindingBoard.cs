@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
@@ -127,6 +128,8 @@ internal sealed class FindingBoard(
 
         int Rank(PathVerdict verdict)
         {
+            if (verdict.State == PathState.Suspect)
+                return 4;
             bool isBypassed = state.FindNode(verdict.Node)?.Bypassed.Contains(verdict.Service) == true;
             if (verdict.State is PathState.Works or PathState.Refuted)
                 return isBypassed ? 0 : 1;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 using GaleLb.State;

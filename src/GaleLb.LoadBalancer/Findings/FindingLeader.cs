@@ -2,6 +2,7 @@ using GaleLb.Consensus;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -47,7 +48,7 @@ internal sealed class FindingLeader(
                 continue;
             bool isDue = service.Bypasses(node)
                 ? 2 * votes.Count(vote => vote is PathState.Works or PathState.Refuted) >= voters.Length
-                : IsBroken([.. votes], found.ForwardingMembers) && EjectionGuard.AllowsBypass(state, service, node, now);
+                : PathPolicy.IsBroken([.. votes], found.ForwardingMembers) && EjectionGuard.AllowsBypass(state, service, node, now);
             if (!isDue)
                 continue;
             // The guards must count this change when they decide about the next one.
@@ -56,9 +57,6 @@ internal sealed class FindingLeader(
             yield return command;
         }
     }
-
-    private static bool IsBroken(List<PathState> votes, int members) => votes.Contains(PathState.Confirmed)
-        && !votes.Contains(PathState.Refuted) && 2 * votes.Count(vote => vote is PathState.Fails or PathState.Confirmed) > members;
 
     private async Task ProposeAsync(Command command, CancellationToken stop)
     {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Events;
 

@@ -3,6 +3,7 @@ using GaleLb.Consensus;
 using GaleLb.DataPlane.Copies;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Copies;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State.Addresses;
@@ -28,7 +29,6 @@ internal sealed class AddressModule : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly AddressHolder? _holder;
     private readonly AddressAnnouncer? _announcer;
-    private readonly ReachProbe? _reach;
     private readonly FitnessMonitor _fitness;
     private readonly WithdrawalLeader _withdrawals;
     private FlowSender? _sender;
@@ -42,19 +42,14 @@ internal sealed class AddressModule : IAsyncDisposable
         (_cluster, _plane, _time) = (cluster, plane, time);
         plane.DataPlane.FollowReplicas(() => ReplicaMachines.Of(
             cluster.Replica.Status.Membership, cluster.Replica.Self, cluster.Network.Directory, cluster.PeerHandshake.LocalMachine()));
-        if (options.Failover != AddressFailover.None && !plane.Options.IsWitness)
-        {
-            _reach = new ReachProbe(
-                () => plane.Tables.View, (node, timeout) => ReachProbe.ConnectAsync(plane.DataPlane.Paths, node, timeout), time,
-                logging.CreateLogger<ReachProbe>());
-        }
         _fitness = new FitnessMonitor(
             () => cluster.Replica.Status, () => plane.Tables.View, cluster.Network,
-            () => _reach is null ? ReplicaFitness.Unknown.Services : _reach.Services, TakesClients, time,
+            () => Paths is null ? ReplicaFitness.Unknown.Services : Paths.ReadReach(), TakesClients, time,
             logging.CreateLogger<FitnessMonitor>())
         {
             ReadState = () => cluster.Machine.State,
             ReadNetworks = plane.DataPlane.ReadPublicNetworks,
+            ReadAccess = () => Paths?.PublicSide?.Access,
         };
         cluster.PeerHandshake.Fitness = () => FitnessCodec.Write(Fitness.Own);
         Leader = new AddressLeader(
@@ -129,6 +124,9 @@ internal sealed class AddressModule : IAsyncDisposable
         _holder.FollowState();
     }
 
+    /// <summary>Null if this replica watches no paths.</summary>
+    public PathWatcher? Paths { get; init; }
+
     public AddressLeader Leader { get; }
 
     public LeaseHeartbeats Heartbeats { get; }
@@ -146,7 +144,7 @@ internal sealed class AddressModule : IAsyncDisposable
 
     /// <summary>The parts that the configuration needs, in the order of their start.</summary>
     internal IEnumerable<PeriodicWork> Parts =>
-        new PeriodicWork?[] { _reach, _fitness, _withdrawals, _sender, _holder, _announcer, Idle }.OfType<PeriodicWork>();
+        new PeriodicWork?[] { _fitness, _withdrawals, _sender, _holder, _announcer, Idle }.OfType<PeriodicWork>();
 
     public void Start()
     {
@@ -172,8 +170,6 @@ internal sealed class AddressModule : IAsyncDisposable
     {
         await _withdrawals.DisposeAsync();
         await _fitness.DisposeAsync();
-        if (_reach is not null)
-            await _reach.DisposeAsync();
         if (_holder is not null)
             await _holder.DisposeAsync();
         if (_announcer is not null)

@@ -2,8 +2,8 @@ using GaleLb.Configuration.Options;
 using GaleLb.DataPlane;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Findings.Configuration;
-using GaleLb.LoadBalancer.Findings.Paths;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.Rpc.V1;
 
 namespace GaleLb.LoadBalancer.Hosting;
@@ -27,11 +27,19 @@ internal sealed class FindingsModule : IAsyncDisposable
             () => Board.View, cluster.Replica, cluster.Machine, cluster.Proposer, time, logging.CreateLogger<FindingLeader>());
         cluster.PeerHandshake.Findings = () => Board.Report;
         Board.Add(() => LoginFindings.Read(nodes.Observations.BlockedLogins));
-        if (plane.DataPlane.Paths is not { } observer)
+        bool compares = hasFailover && !plane.Options.IsWitness;
+        if (plane.DataPlane.Paths is null && !compares)
             return;
-        Paths = new PathMonitor(
-            () => cluster.Machine.State, () => plane.Tables.View, observer, plane.Options.SourceNat, () => nodes.Service.Faults, time,
-            logging.CreateLogger<PathMonitor>());
+        Paths = new PathWatcher(
+            () => cluster.Machine.State, () => plane.Tables.View, plane.DataPlane.Paths, plane.Options.SourceNat,
+            () => nodes.Service.Faults, time, logging.CreateLogger<PathWatcher>())
+        {
+            Compares = compares,
+            OtherVerdicts = () => Board.View.Reports.Where(r => r.Replica != cluster.Identity.Address).SelectMany(r => r.Verdicts),
+            PublicSide = plane.DataPlane.Public is { } observer
+                ? new PublicSide(observer, cluster.File.Started.PublicInterface.Failover, cluster.Replica.Self)
+                : null,
+        };
         Board.Add(() => Paths.Findings);
         Board.Verdicts = () => Paths.Verdicts;
     }
@@ -39,7 +47,7 @@ internal sealed class FindingsModule : IAsyncDisposable
     public FindingBoard Board { get; }
 
     /// <summary>Null if this replica forwards nothing.</summary>
-    public PathMonitor? Paths { get; }
+    public PathWatcher? Paths { get; }
 
     /// <summary>Adds the findings that follow from the configuration and from controllers.</summary>
     /// <param name="file">Returns the present content of this replica's file.</param>

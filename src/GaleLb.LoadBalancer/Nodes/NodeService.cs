@@ -3,6 +3,7 @@ using System.Net;
 using GaleLb.Executable;
 using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.Rpc.V1;
 using GaleLb.State;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using GaleLb.LoadBalancer.Local;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.Rpc.V1;
 using GaleLb.State;
 using GaleLb.State.Forwarding;

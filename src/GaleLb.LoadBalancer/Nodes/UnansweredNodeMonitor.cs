@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GaleLb.Consensus;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Peers;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.Rpc.Client;
@@ -15,7 +16,7 @@ namespace GaleLb.LoadBalancer.Nodes;
 /// </summary>
 internal sealed class UnansweredNodeMonitor(
     IReplica replica, PeerNetwork network, SynchronizedHealthEvaluator health, Func<TimeSpan, ImmutableArray<string>> readUnanswered,
-    ConnectionProbe probe,
+    LifeDiagnosis probe,
     TimeProvider time, ILogger<UnansweredNodeMonitor> log)
     : PeriodicWork(WorkThread.Interval, time, log, Work.Nodes)
 {

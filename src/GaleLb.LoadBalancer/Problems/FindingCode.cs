@@ -166,6 +166,11 @@ internal static class FindingCode
     public static readonly string NoRouteToClient = Beyond(
         "no_route_to_client", Outage,
         "the replica lacks a [route to clients](../operations/network-interfaces.md#the-route-to-clients) (L4)");
+    public static readonly string PublicSideSilent = Beyond(
+        "public_side_silent", Outage, "the gateway does not answer on a public interface, as after a lost VLAN");
+    public static readonly string AddressFiltered = Beyond(
+        "address_filtered", Outage, "the gateway answers the holder's own address, but not a service address");
+    public static readonly string RouterStale = Beyond("router_stale", Outage, "new clients still arrive at a former holder (L4)");
     public static readonly string ClientSilent = Beyond("client_silent", Outage, "clients complete no handshake");
     public static readonly string SourceBlocked = Beyond(
         "source_blocked", Outage, "the node answers the replica's own address, but not a source address");

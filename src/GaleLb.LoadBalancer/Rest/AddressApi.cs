@@ -34,6 +34,7 @@ internal sealed class AddressApi(
         ClusterState state = states.State;
         Membership members = replica.Status.Membership;
         HashSet<IPAddress> here = [.. dataPlane.HeldAddresses];
+        ReplicaFitness[] all = [fitness().Own, .. fitness().Others.Values];
         ILookup<IpKey, string> services = ServiceAddresses.ServicesAt(state);
         return Results.Json(
             states.Describe(state, new AddressesDocument
@@ -57,6 +58,7 @@ internal sealed class AddressApi(
             Epoch = assigned?.Epoch.Value,
             Reason = assigned is null ? null : Word(assigned.Reason),
             IsHere = here.Contains(address),
+            LastClientAgoMs = (long?)all.Min(one => one.Addresses.GetValueOrDefault(address).Idle)?.TotalMilliseconds,
             Index = assigned?.LastChange.Value,
         };
     }
@@ -90,7 +92,7 @@ internal sealed class AddressApi(
     {
         (ClusterState state, FitnessView view) = (states.State, fitness());
         return state.Addresses.GetValueOrDefault(address) is { IsSource: false } assigned
-            && view.Of(assigned.Holder).Replaces(view.Of(by), ServiceAddresses.ServicesAt(state)[address]);
+            && view.Of(assigned.Holder).Replaces(view.Of(by), ServiceAddresses.ServicesAt(state)[address], assigned.Address);
     }
 
     /// <summary>By its id, its IP:PORT, or its IP if no other replica has that.</summary>

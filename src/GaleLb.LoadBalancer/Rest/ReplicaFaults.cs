@@ -51,7 +51,7 @@ internal sealed class ReplicaFaults(ReplicaParts parts)
         if (WaitingReason.Of(parts) is { Waiting: true, Reason: var reason })
             yield return new(FindingCode.ReplicaWaiting, reason);
         if (parts.Replica.Status.Loss != LogLoss.None)
-            yield return new(FindingCode.LogIncomplete, "The replica has no full vote until the others have restored its damaged log");
+            yield return new(FindingCode.LogIncomplete, "The replica has no full vote until the others have restored its log");
     }
 
     public IEnumerable<Finding> OfReplicas()

@@ -3,7 +3,7 @@ using GaleLb.LoadBalancer.Access;
 using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Cluster;
 using GaleLb.LoadBalancer.Findings;
-using GaleLb.LoadBalancer.Findings.Paths;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Rest.Watching;
 using GaleLb.Rpc.Security;
 using GaleLb.State;
@@ -30,7 +30,7 @@ internal sealed record RestOptions
     /// <summary>The findings of this replica and of those that it reaches.</summary>
     public Func<FindingsView> Findings { get; init; } = () => FindingsView.Empty;
 
-    /// <inheritdoc cref="PathMonitor.Handshakes"/>
+    /// <inheritdoc cref="PathWatcher.Handshakes"/>
     public Func<IReadOnlyList<(ClientPath Path, Handshakes Counts)>> Handshakes { get; init; } = () => [];
 
     /// <summary>The sources of nodes that this replica follows, with what is wrong with them.</summary>

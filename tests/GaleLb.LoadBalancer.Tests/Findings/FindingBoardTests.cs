@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Findings;
 using GaleLb.LoadBalancer.Hosting;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Problems;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;

@@ -48,10 +48,10 @@ public sealed class AddressModuleTests : IAsyncLifetime
 
     [Theory]
     [InlineData(AddressFailover.None, false, false, "")]
-    [InlineData(AddressFailover.Arp, false, false, "ReachProbe AddressHolder")]
-    [InlineData(AddressFailover.Arp, true, false, "ReachProbe FlowSender AddressHolder")]
-    [InlineData(AddressFailover.Bgp, false, false, "ReachProbe AddressAnnouncer")]
-    [InlineData(AddressFailover.Bgp, true, false, "ReachProbe FlowSender AddressHolder AddressAnnouncer")]
+    [InlineData(AddressFailover.Arp, false, false, "AddressHolder")]
+    [InlineData(AddressFailover.Arp, true, false, "FlowSender AddressHolder")]
+    [InlineData(AddressFailover.Bgp, false, false, "AddressAnnouncer")]
+    [InlineData(AddressFailover.Bgp, true, false, "FlowSender AddressHolder AddressAnnouncer")]
     [InlineData(AddressFailover.Bgp, false, true, "AddressHolder")]
     public void Parts_ByConfiguration_AreOnlyThoseThatItNeeds(AddressFailover failover, bool copies, bool isWitness, string parts)
     {
@@ -80,7 +80,6 @@ public sealed class AddressModuleTests : IAsyncLifetime
         if (obstacle == "stopping")
             await _module.HandOverAsync(TimeSpan.Zero);
 
-        await RunAsync<ReachProbe>();
         await RunAsync<FitnessMonitor>();
 
         _module.Fitness.Own.TakesAddresses.Should().Be(takes);

@@ -1,5 +1,6 @@
 using System.Net;
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Commands;

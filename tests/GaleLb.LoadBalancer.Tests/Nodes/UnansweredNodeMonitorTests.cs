@@ -2,6 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using GaleLb.Consensus;
 using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Paths;
+using GaleLb.LoadBalancer.Tests.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Forwarding;
@@ -24,14 +26,14 @@ public sealed class UnansweredNodeMonitorTests
     {
         using TcpListener service = new(IPAddress.Loopback, 0);
         service.Start();
-        ForwardingTable table = ConnectionProbeTests.TableOf((ushort)((IPEndPoint)service.LocalEndpoint).Port, ForwardingMode.L4, Nodes);
+        ForwardingTable table = LifeDiagnosisTests.TableOf((ushort)((IPEndPoint)service.LocalEndpoint).Port, ForwardingMode.L4, Nodes);
         await using NodeSide side = new();
         await side.RunAsync(4, Nodes);
         side.Replica.Membership = new Membership(
             [.. side.Replica.Membership.Members, .. Enumerable.Range(2, voters - 1)
                 .Select(n => new Member(new MemberId((ulong)n), $"10.98.2.{n}:9090", MemberRole.Voter))]);
         await using UnansweredNodeMonitor monitor = new(
-            side.Replica, side.Network, side.Health, _ => [], ConnectionProbeTests.ProbeOf(table), side.Time,
+            side.Replica, side.Network, side.Health, _ => [], LifeDiagnosisTests.ProbeOf(table), side.Time,
             NullLogger<UnansweredNodeMonitor>.Instance);
 
         await monitor.ConsiderAsync(["listening", "refusing"], CancellationToken.None);
@@ -48,7 +50,7 @@ public sealed class UnansweredNodeMonitorTests
     {
         using TcpListener service = new(IPAddress.Loopback, 0);
         service.Start();
-        ForwardingTable table = ConnectionProbeTests.TableOf((ushort)((IPEndPoint)service.LocalEndpoint).Port, ForwardingMode.L4, Nodes);
+        ForwardingTable table = LifeDiagnosisTests.TableOf((ushort)((IPEndPoint)service.LocalEndpoint).Port, ForwardingMode.L4, Nodes);
         await using PeerDouble peer = await PeerDouble.StartAsync(new MemberId(0x22));
         await using NodeSide side = await NodeSide.LinkedToAsync(peer);
         await using UnansweredNodeMonitor monitor = Reporting(side, table);
@@ -89,6 +91,6 @@ public sealed class UnansweredNodeMonitorTests
     }
 
     private static UnansweredNodeMonitor Reporting(NodeSide side, ForwardingTable table) => new(
-        side.Replica, side.Network, side.Health, _ => ["refusing"], ConnectionProbeTests.ProbeOf(table), side.Time,
+        side.Replica, side.Network, side.Health, _ => ["refusing"], LifeDiagnosisTests.ProbeOf(table), side.Time,
         NullLogger<UnansweredNodeMonitor>.Instance);
 }

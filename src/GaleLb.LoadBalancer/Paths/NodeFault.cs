@@ -1,4 +1,4 @@
-namespace GaleLb.LoadBalancer.Nodes;
+namespace GaleLb.LoadBalancer.Paths;
 
 internal enum NodeFaultKind
 {

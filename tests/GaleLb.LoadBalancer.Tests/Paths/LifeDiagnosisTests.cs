@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Tests.Support;
 using GaleLb.State;
 using GaleLb.State.Commands;
@@ -10,14 +10,14 @@ using GaleLb.State.Log;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
-namespace GaleLb.LoadBalancer.Tests.Nodes;
+namespace GaleLb.LoadBalancer.Tests.Paths;
 
 /// <summary>Connects to sockets of this process, on addresses of the loopback interface.</summary>
-public sealed class ConnectionProbeTests : IDisposable
+public sealed class LifeDiagnosisTests : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
 
-    public ConnectionProbeTests() => _listener.Start();
+    public LifeDiagnosisTests() => _listener.Start();
 
     private ushort Port => (ushort)((IPEndPoint)_listener.LocalEndpoint).Port;
 
@@ -29,7 +29,7 @@ public sealed class ConnectionProbeTests : IDisposable
     [InlineData(ForwardingMode.L2, "listening, refusing")]
     public async Task FindAnswering_ByMode_TakesARefusalForAnAnswerWhereTheServiceMayListenElsewhere(ForwardingMode mode, string expected)
     {
-        ConnectionProbe probe = ProbeOf(Table(mode, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2")));
+        LifeDiagnosis probe = ProbeOf(Table(mode, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2")));
 
         IReadOnlySet<string> answering = await probe.FindAnsweringAsync(["listening", "refusing"], CancellationToken.None);
 
@@ -40,7 +40,7 @@ public sealed class ConnectionProbeTests : IDisposable
     public async Task FindAnswering_NodeUnknownOrWithoutTcp_IsGivenTheBenefitOfTheDoubt()
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("node", "127.0.0.2"));
-        ConnectionProbe probe = ProbeOf(table with { Services = [.. table.Services.Select(s => s with { Protocol = Protocol.Udp })] });
+        LifeDiagnosis probe = ProbeOf(table with { Services = [.. table.Services.Select(s => s with { Protocol = Protocol.Udp })] });
 
         (await probe.FindAnsweringAsync(["node", "unknown"], CancellationToken.None)).Should().BeEquivalentTo("node", "unknown");
     }
@@ -49,7 +49,7 @@ public sealed class ConnectionProbeTests : IDisposable
     [Fact]
     public async Task FindAnswering_NoOtherNodeAnswersEither_IsUndecided()
     {
-        ConnectionProbe probe = ProbeOf(Table(ForwardingMode.L4, ("one", "127.0.0.2"), ("two", "127.0.0.3")));
+        LifeDiagnosis probe = ProbeOf(Table(ForwardingMode.L4, ("one", "127.0.0.2"), ("two", "127.0.0.3")));
 
         (await probe.FindAnsweringAsync(["one", "two"], CancellationToken.None)).Should().BeEquivalentTo("one", "two");
     }
@@ -59,7 +59,7 @@ public sealed class ConnectionProbeTests : IDisposable
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
         ServiceRow dns = table.Services[0] with { Id = new ServiceId(2), Name = "dns", Protocol = Protocol.Udp };
-        ConnectionProbe probe = ProbeOf(table with { Services = table.Services.Add(dns) });
+        LifeDiagnosis probe = ProbeOf(table with { Services = table.Services.Add(dns) });
 
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Should().BeEquivalentTo("refusing");
     }
@@ -71,7 +71,7 @@ public sealed class ConnectionProbeTests : IDisposable
     public async Task FindAnswering_ListeningServer_DoesNotSeeTheConnection(bool proxyProtocol)
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"));
-        ConnectionProbe probe = ProbeOf(table with { Services = [table.Services[0] with { ProxyProtocol = proxyProtocol }] });
+        LifeDiagnosis probe = ProbeOf(table with { Services = [table.Services[0] with { ProxyProtocol = proxyProtocol }] });
         int unseen = 0;
 
         for (int n = 0; n < 20; n++)
@@ -96,7 +96,7 @@ public sealed class ConnectionProbeTests : IDisposable
     {
         ForwardingTable table = Table(ForwardingMode.L4, ("listening", "127.0.0.1"), ("refusing", "127.0.0.2"));
         ServiceRow other = table.Services[0] with { LastPort = (ushort)(Port + furtherPorts), Ring = new RingId(areOfTheNode ? 1u : 2u) };
-        ConnectionProbe probe = ProbeOf(table with { Services = [table.Services[0], .. Enumerable.Repeat(other, services - 1)] });
+        LifeDiagnosis probe = ProbeOf(table with { Services = [table.Services[0], .. Enumerable.Repeat(other, services - 1)] });
 
         (await probe.FindAnsweringAsync(["refusing"], CancellationToken.None)).Contains("refusing").Should().Be(answers);
     }
@@ -133,9 +133,9 @@ public sealed class ConnectionProbeTests : IDisposable
         (await ProbeOf(side).FindAnsweringAsync(["active"], CancellationToken.None)).Contains("active").Should().Be(answers);
     }
 
-    internal static ConnectionProbe ProbeOf(ForwardingTable table) => new(() => table, () => ClusterState.Empty, new ManualTime());
+    internal static LifeDiagnosis ProbeOf(ForwardingTable table) => new(() => table, () => ClusterState.Empty, new ManualTime());
 
-    private static ConnectionProbe ProbeOf(NodeSide side) =>
+    private static LifeDiagnosis ProbeOf(NodeSide side) =>
         new(() => ForwardingTableBuilder.Derive(side.State), () => side.State, side.Time);
 
     /// <summary>Returns a cluster whose service uses the node "active" at 127.0.0.2, and has a backup node.</summary>

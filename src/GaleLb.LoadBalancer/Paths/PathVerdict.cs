@@ -1,4 +1,4 @@
-namespace GaleLb.LoadBalancer.Findings;
+namespace GaleLb.LoadBalancer.Paths;
 
 /// <summary>What a replica knows about its path to a node. The values are part of the protocol between replicas.</summary>
 internal enum PathState
@@ -14,6 +14,9 @@ internal enum PathState
 
     /// <summary>The probe fails, but clients succeed on the same path.</summary>
     Refuted = 4,
+
+    /// <summary>A probe has just failed, so the other replicas probe the path too. This is no vote.</summary>
+    Suspect = 5,
 }
 
 /// <summary>A replica reports these for the nodes whose probes fail, and for those that a service bypasses.</summary>

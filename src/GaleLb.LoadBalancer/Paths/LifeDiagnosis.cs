@@ -1,22 +1,17 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using GaleLb.Checks;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Scheduling;
 using GaleLb.State.Services;
 
-namespace GaleLb.LoadBalancer.Nodes;
+namespace GaleLb.LoadBalancer.Paths;
 
-/// <summary>Connects to the TCP services of nodes that have not answered clients, to find out which of them are alive.</summary>
-internal sealed class ConnectionProbe(Func<ForwardingTable> table, Func<ClusterState> state, TimeProvider time)
+/// <summary>Finds out whether nodes that have not answered clients are alive. The leader asks all replicas for that at once.</summary>
+internal sealed class LifeDiagnosis(Func<ForwardingTable> table, Func<ClusterState> state, TimeProvider time)
 {
-    /// <summary>
-    /// Includes the second SYN, which follows after a second. The first one may meet a full queue or a short pause of a healthy node.
-    /// </summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(1200);
+    private static readonly TimeSpan Timeout = PathProber.ConnectTimeout;
 
     /// <summary>When a second attempt begins, so that it follows an interruption of one second.</summary>
     private static readonly TimeSpan Repetition = TimeSpan.FromMilliseconds(1100);
@@ -45,6 +40,9 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, Func<ClusterS
             return true;
         ClusterState cluster = state();
         ServiceRecord[] services = [.. served.Select(row => row.Name).Distinct().Select(cluster.FindService).OfType<ServiceRecord>()];
+        // The node may still work for a service that allows no probes.
+        if (services.Any(service => !service.Definition.Probes))
+            return true;
         // A change of the writer ends all connections. So only the service's check decides about a server that restarts.
         if (services.Any(service => service.Definition.Scheduler == Scheduler.First))
             targets = [.. targets.Select(target => target with { AliveIfRefused = true, RepeatsAfterError = true })];
@@ -90,8 +88,7 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, Func<ClusterS
     /// </summary>
     private static ImmutableArray<Target> TargetsOf(ServiceRow[] served, NodeRow node)
     {
-        bool aliveIfRefused = served.Length > EndpointsMax
-            || served.Any(s => s.Protocol != Protocol.Tcp || s.Forwarding != ForwardingMode.L4 || s.IsRange);
+        bool aliveIfRefused = served.Length > EndpointsMax || served.Any(PathPolicy.MayRefuseAtNode);
         return
         [
             .. served.Where(s => s.Protocol == Protocol.Tcp)
@@ -115,29 +112,8 @@ internal sealed class ConnectionProbe(Func<ForwardingTable> table, Func<ClusterS
         return await AcceptsAsync(target, Task.Delay(Timeout - Repetition, time, stop), stop);
     }
 
-    private static async Task<bool> AcceptsAsync(Target target, Task timeout, CancellationToken stop)
-    {
-        using Socket socket = ProbeSocket.CreateUnseen(target.Endpoint.AddressFamily);
-        Task connecting = socket.ConnectAsync(target.Endpoint, stop).AsTask();
-        await Task.WhenAny(connecting, timeout);
-        // If this process was delayed, the answer may have arrived in time all the same.
-        if (!connecting.IsCompleted && !socket.Poll(0, SelectMode.SelectWrite))
-        {
-            _ = connecting.ContinueWith(
-                static aborted => aborted.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
-                TaskScheduler.Default);
-            return false;
-        }
-        try
-        {
-            await connecting;
-            return true;
-        }
-        catch (SocketException error)
-        {
-            return error.SocketErrorCode == SocketError.ConnectionRefused && target.AliveIfRefused;
-        }
-    }
+    private static async Task<bool> AcceptsAsync(Target target, Task timeout, CancellationToken stop) =>
+        PathPolicy.Passes(await PathProber.ConnectAsync(target.Endpoint, timeout, stop), target.AliveIfRefused);
 
     /// <param name="RepeatsAfterError">Whether a second SYN also follows an error, which a router sends while a link is down.</param>
     private readonly record struct Target(IPEndPoint Endpoint, bool AliveIfRefused, bool RepeatsAfterError = false);

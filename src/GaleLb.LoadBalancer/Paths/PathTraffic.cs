@@ -1,7 +1,7 @@
 using System.Net;
 using GaleLb.DataPlane.Probes;
 
-namespace GaleLb.LoadBalancer.Findings.Paths;
+namespace GaleLb.LoadBalancer.Paths;
 
 /// <summary>
 /// How clients have lately fared on one path, or on all paths of an address. Real clients repeat a SYN that leads nowhere, a few times.
@@ -11,8 +11,8 @@ internal sealed class PathTraffic(bool isUdp)
 {
     private const int ClientsMin = 3, DatagramFlowsMin = 10, RepeatsMax = 16, RoundsMin = 3;
 
-    /// <summary>Of SYNs in a minute that nothing follows. Fewer are the noise of the Internet, and more are a flood.</summary>
-    private const int LoneSynsMin = 10, LoneSynsMax = 6000;
+    /// <summary>Of SYNs that nothing follows. Fewer in 15 s are the noise of the Internet, and more in a minute are a flood.</summary>
+    private const int LoneSynsMin = 12, LoneSynsMax = 6000;
 
     /// <summary>So many packets may pass between the readings of two counters.</summary>
     private const int Skew = 2;
@@ -26,8 +26,9 @@ internal sealed class PathTraffic(bool isUdp)
     /// <summary>Without a further failure, clients count as failing for so long.</summary>
     private static readonly TimeSpan Afterwards = TimeSpan.FromSeconds(30);
 
-    private readonly Queue<(TimeSpan At, Handshakes Counts)> _rounds = [];
+    private readonly Queue<(TimeSpan At, Handshakes Counts, IPAddress? Client)> _rounds = [];
     private TimeSpan? _forgottenUntil;
+    private int _roundsWithoutRefusal;
 
     /// <summary>The number of packets that were no SYNs, the first and last round that have found it, and the SYNs before.</summary>
     private (long Count, TimeSpan Since, TimeSpan Until, long Begun)? _otherPackets;
@@ -52,6 +53,15 @@ internal sealed class PathTraffic(bool isUdp)
     /// <summary>Whether clients keep trying, and none succeeds.</summary>
     public bool IsFailing { get; private set; }
 
+    /// <summary>The only client that is known to have failed since the last success; null if there are none or several.</summary>
+    public IPAddress? LoneClient { get; private set; }
+
+    /// <summary>Whether the last round has had repeated or refused attempts, and no success.</summary>
+    public bool Stumbles { get; private set; }
+
+    /// <summary>Whether refusals are not only from before the last attempts, as while a server restarted.</summary>
+    public bool IsStillRefused => _roundsWithoutRefusal < RoundsMin;
+
     public bool IsIdle => _rounds.Count == 0;
 
     public long Successes(Handshakes counts) => isUdp ? counts.Answered : counts.Completed;
@@ -63,23 +73,31 @@ internal sealed class PathTraffic(bool isUdp)
         Client = client ?? Client;
         Total = Total.Plus(counts);
         if (counts != default)
-            _rounds.Enqueue((now, counts));
+            _rounds.Enqueue((now, counts, client));
         if (Successes(counts) > 0)
             SucceededAt = now;
         while (_rounds.Count > 0 && now - _rounds.Peek().At > Window)
             _rounds.Dequeue();
         (Recent, Failed) = (default, default);
         List<TimeSpan> troubles = [];
-        foreach ((TimeSpan at, Handshakes round) in _rounds)
+        HashSet<IPAddress?> failing = [];
+        foreach ((TimeSpan at, Handshakes round, IPAddress? last) in _rounds)
         {
             Recent = Recent.Plus(round);
             if (at <= SucceededAt || at <= _forgottenUntil)
                 continue;
             Failed = Failed.Plus(round);
             if ((isUdp ? round.Begun : round.Repeated) > 0)
+            {
                 troubles.Add(at);
+                failing.Add(last);
+            }
         }
 
+        LoneClient = failing.Count == 1 ? failing.Single() : null;
+        Stumbles = Successes(counts) == 0 && counts.Repeated + counts.Refused > 0;
+        if (counts != default)
+            _roundsWithoutRefusal = counts.Refused > 0 ? 0 : Math.Min(RoundsMin, _roundsWithoutRefusal + 1);
         bool isRecent = troubles.Count > 0 && now - troubles[^1] < Afterwards;
         bool hasSucceeded = now - SucceededAt < WithoutSuccess;
         HasFailed = isRecent && !hasSucceeded && AreClients(Failed);
@@ -102,7 +120,9 @@ internal sealed class PathTraffic(bool isUdp)
     private bool GetsOnlySyns(TimeSpan now)
     {
         bool lasts = _otherPackets is { } others && others.Until - others.Since >= WithoutSuccess && now - others.Until < Afterwards;
-        bool areLone = Total.Begun - _otherPackets?.Begun >= LoneSynsMin && Failed.Begun is >= LoneSynsMin and <= LoneSynsMax;
+        long latest = _rounds.Where(round => _otherPackets?.Until - round.At < WithoutSuccess).Sum(round => round.Counts.Begun);
+        bool areLone = Math.Min(latest, Total.Begun - _otherPackets?.Begun ?? 0) >= LoneSynsMin
+            && Failed.Begun is >= LoneSynsMin and <= LoneSynsMax;
         return lasts && areLone && Recent.Completed == 0;
     }
 

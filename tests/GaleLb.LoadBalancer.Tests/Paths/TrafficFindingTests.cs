@@ -1,10 +1,10 @@
 using GaleLb.DataPlane.Probes;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
-using static GaleLb.LoadBalancer.Tests.Findings.Paths.WatchedPaths;
+using static GaleLb.LoadBalancer.Tests.Paths.WatchedPaths;
 using static GaleLb.State.Forwarding.ForwardingMode;
 
-namespace GaleLb.LoadBalancer.Tests.Findings.Paths;
+namespace GaleLb.LoadBalancer.Tests.Paths;
 
 public sealed class TrafficFindingTests
 {
@@ -153,5 +153,54 @@ public sealed class TrafficFindingTests
         paths.Obstacle = null;
 
         (await paths.RunAsync()).Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Round_AStraySynEveryTwoSeconds_FindsNothing()
+    {
+        await using WatchedPaths paths = new(nodes: 1) { Clients = _ => new(Begun: 1, Answered: 1), OtherPackets = 0 };
+
+        (await paths.RunAsync(120)).Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Round_OneClientThatNeverSucceeded_IsNoFaultUntilASecondOneFails()
+    {
+        await using WatchedPaths paths = new(L2, nodes: 1) { Clients = _ => Succeeding };
+        await paths.RunAsync(2);
+
+        (paths.Client, paths.Clients) = (Peer, _ => Repeating);
+        (await paths.RunAsync(120)).Should().BeEmpty();
+
+        paths.Client = Gateway;
+        (await paths.RunAsync(2)).Should().Equal("client_silent n1");
+    }
+
+    [Fact]
+    public async Task Round_DatagramsWereRefusedOnlyAtFirst_NamesTheSilence()
+    {
+        await using WatchedPaths paths = new(L4, Udp) { Clients = node => node == 1 ? new(Begun: 8, Refused: 8) : Succeeding };
+        await paths.RunAsync(2);
+
+        paths.Clients = node => node == 1 ? new(Begun: 8) : Succeeding;
+
+        (await paths.RunAsync()).Should().Equal("node_silent n1");
+    }
+
+    [Theory]
+    [InlineData(Protocol.Tcp)]
+    [InlineData(Protocol.Udp)]
+    public async Task Round_AfterTheLastClient_ReportsItsAge(Protocol protocol)
+    {
+        await using WatchedPaths paths = new(L2, web => web with { Protocol = protocol }) { OtherPackets = 0 };
+        await paths.RunAsync(4);
+        paths.Fitness.Addresses.Should().BeEmpty();
+
+        (paths.Clients, paths.OtherPackets) = (_ => protocol == Protocol.Tcp ? Succeeding : default, 1);
+        await paths.RunAsync(2);
+        (paths.Clients, paths.OtherPackets) = (_ => default, 0);
+        await paths.RunAsync(100);
+
+        paths.Fitness.Addresses[Address].Idle.Should().Be(TimeSpan.FromSeconds(100));
     }
 }

@@ -5,7 +5,7 @@ using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 
-namespace GaleLb.LoadBalancer.Findings.Paths;
+namespace GaleLb.LoadBalancer.Paths;
 
 /// <summary>The path from an address of a service through this replica to a node.</summary>
 /// <param name="Address">
@@ -38,6 +38,15 @@ internal readonly record struct ClientPath(string Service, IPAddress? Address, s
         state.FindService(service) is { } serviceRecord && state.FindNode(node) is { } nodeRecord ? Probed(serviceRecord, nodeRecord) : [];
 
     public bool IsProbed(ClusterState state) => Probed(state, Service, Node).Contains(this);
+
+    /// <summary>The paths of the clients for which this probed path stands.</summary>
+    public IEnumerable<ClientPath> OfClients(ClusterState state)
+    {
+        ClientPath probed = this;
+        return Address is null
+            ? state.Services[Service].Endpoints.Select(e => probed with { Address = e.Address }).Where(path => !path.IsToSecond(state))
+            : [probed];
+    }
 
     /// <summary>Whether the path leads to the second address of its node.</summary>
     public bool IsToSecond(ClusterState state) => state.FindService(Service)?.Forwarded.Forwarding == ForwardingMode.L4

@@ -5,55 +5,58 @@ using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Nodes;
 
-namespace GaleLb.LoadBalancer.Findings.Paths;
-
-/// <summary>What the probes of a path show.</summary>
-/// <param name="Code">That of the finding; null if there is none.</param>
-internal sealed record ProbeOutcome(string? Code, string Message = "")
-{
-    public static ProbeOutcome Unknown { get; } = new(Code: null);
-
-    public static ProbeOutcome Passed { get; } = new(Code: null) { HasPassed = true };
-
-    public bool HasPassed { get; private init; }
-
-    /// <summary>Whether no handshake can succeed if the probes are right.</summary>
-    public bool StopsAll { get; init; } = Code is not null;
-
-    /// <summary>Whether a client that connects proves it wrong.</summary>
-    public bool IsRefutable => StopsAll || Code == FindingCode.NodeUnprepared;
-}
+namespace GaleLb.LoadBalancer.Paths;
 
 /// <summary>Probes a node as clients would reach it. A probe with the addresses of a check then tells which difference matters.</summary>
-internal sealed class ProbeDiagnosis(IPathObserver observer, bool hasSourceNat)
+internal sealed class ProbeDiagnosis(PathProber prober, bool hasSourceNat)
 {
     private const ushort SmallMss = 536;
 
     /// <param name="isOfGroup">The service is a controller's.</param>
-    /// <param name="hasFailed">The last probes have, so that both kinds are sent at once.</param>
-    public async Task<ProbeOutcome> RunAsync(ServiceRow service, NodeRecord node, bool isOfGroup, bool hasFailed)
+    /// <param name="isSample">Replicas compare whether they reach this node, so that it needs a probe in any case.</param>
+    /// <param name="mss">See <see cref="ProbeOutcome.Mss"/>. If it is known, a path that works needs only one SYN.</param>
+    public async Task<ProbeOutcome> RunAsync(
+        ServiceRow service, NodeRecord node, bool isOfGroup, bool isSample, ushort? mss, bool hasFailed)
     {
         NodePlace place = node.Place!;
         NodeRow row = new(place.Index, place.Generation, node.Name, place.Address, node.ForwardedPort, NodeFlows.Keep);
         NodeProbe direct = new(row.Index, row.Address, service.PortAt(row, service.Port));
         ImmutableArray<NodeProbe> probes = ProbesOf(service, direct, isOfGroup);
-        if (probes.IsEmpty)
-            return ProbeOutcome.Unknown;
-        bool isUdp = service.Protocol == Protocol.Udp, mayRefuse = isUdp || service.IsRange;
-        Task<ProbeResult>? comparing = hasFailed || isUdp ? observer.ProbeAsync(direct) : null;
-        ProbeResult[] results = await Task.WhenAll(probes.Select(observer.ProbeAsync));
-        if (results.Any(result => result.Answer == ProbeAnswer.Unknown))
-            return ProbeOutcome.Unknown;
+        bool isUdp = service.Protocol == Protocol.Udp;
+        if (mss is { } known && !probes.IsEmpty)
+        {
+            if ((await Task.WhenAll(probes.Select(probe => prober.SendAsync(probe with { PaddedForMss = known })))).All(Passes))
+                return ProbeOutcome.Passed with { Mss = known };
+            hasFailed = true;
+        }
+
+        Task<ProbeResult>? comparing = hasFailed && !probes.IsEmpty ? prober.SendAsync(direct) : null;
+        ProbeResult[] results = await Task.WhenAll(probes.Select(prober.SendAsync));
+        if (results.DefaultIfEmpty().Any(result => result.Answer == ProbeAnswer.Unknown))
+            return isSample ? await WithReachAsync(ProbeOutcome.Unknown) : ProbeOutcome.Unknown;
         int failed = Array.FindIndex(results, result => !Passes(result));
         if (failed < 0)
-            return isUdp ? ProbeOutcome.Passed : await ProbeMtuAsync(probes[0], results[0].Mss);
-        ProbeResult compared = probes[failed] == direct ? results[failed] : await (comparing ?? observer.ProbeAsync(direct));
-        if (results[failed].Answer == ProbeAnswer.Silent && MayDropOnlyProbes(service, compared.Answer))
-            return ProbeOutcome.Unknown;
-        ProbeOutcome outcome = Describe(probes[failed], results[failed].Answer, compared.Answer) with { StopsAll = !results.Any(Passes) };
-        return isUdp ? outcome with { Message = $"{outcome.Message} (the probe uses TCP, and a reset would do)" } : outcome;
+            return await ProbeMtuAsync(probes[0], isUdp ? default : results[0].Mss);
+        comparing = probes[failed] == direct ? Task.FromResult(results[failed]) : comparing ?? prober.SendAsync(direct);
+        ProbeAnswer compared = (await comparing).Answer;
+        if (results[failed].Answer == ProbeAnswer.Silent && MayDropOnlyProbes(service, compared))
+            return await WithReachAsync(ProbeOutcome.Unknown);
+        ProbeOutcome outcome = Describe(probes[failed], results[failed].Answer, compared) with { StopsAll = !results.Any(Passes) };
+        if (isUdp)
+            outcome = outcome with { Message = $"{outcome.Message} (the probe uses TCP, and a reset would do)" };
+        return outcome.StopsAll ? await WithReachAsync(outcome) : outcome with { ReachesNode = true };
 
-        bool Passes(ProbeResult result) => mayRefuse ? result.IsAnswered : result.Answer == ProbeAnswer.Accepted;
+        bool Passes(ProbeResult result) => PathPolicy.Passes(result.Answer, PathPolicy.MayRefuse(service));
+
+        async Task<ProbeOutcome> WithReachAsync(ProbeOutcome found)
+        {
+            ProbeAnswer answer = (await (comparing ?? prober.SendAsync(direct))).Answer;
+            if (answer == ProbeAnswer.Unknown && !isSample)
+                return found;
+            if (isSample && answer is ProbeAnswer.Unknown or ProbeAnswer.Unresolved)
+                answer = await prober.ConnectAsync(direct);
+            return found with { ReachesNode = PathPolicy.Passes(answer, PathPolicy.MayRefuseAtNode(service)) };
+        }
     }
 
     /// <summary>Whether a firewall that is right for the clients explains a silent probe.</summary>
@@ -69,7 +72,7 @@ internal sealed class ProbeDiagnosis(IPathObserver observer, bool hasSourceNat)
     private ImmutableArray<NodeProbe> ProbesOf(ServiceRow service, NodeProbe direct, bool isOfGroup)
     {
         if (service.Forwarding == ForwardingMode.L4)
-            return [.. observer.SourcesFor(direct.Node, direct.Address).Select(source => direct with { Source = source })];
+            return [.. prober.SourcesFor(direct).Select(source => direct with { Source = source })];
         // kube-proxy takes packets for a service address only with the service's protocol, and only from its allowed clients.
         bool isFiltered = isOfGroup && (service.Protocol == Protocol.Udp || !service.Allow.IsEmpty);
         return service.Address is null || isFiltered
@@ -79,14 +82,14 @@ internal sealed class ProbeDiagnosis(IPathObserver observer, bool hasSourceNat)
 
     private async Task<ProbeOutcome> ProbeMtuAsync(NodeProbe probe, ushort mss)
     {
-        if (mss == 0 || await observer.ProbeAsync(probe with { PaddedForMss = mss }) is not { Answer: ProbeAnswer.Silent } large)
-            return ProbeOutcome.Passed;
+        if (mss == 0 || await prober.SendAsync(probe with { PaddedForMss = mss }) is not { Answer: ProbeAnswer.Silent } large)
+            return ProbeOutcome.Passed with { Mss = mss };
         // The size must be the cause, not the padding or a limit of SYNs.
-        if (!(await observer.ProbeAsync(probe with { PaddedForMss = SmallMss })).IsAnswered)
-            return ProbeOutcome.Passed;
+        if (!(await prober.SendAsync(probe with { PaddedForMss = SmallMss })).IsAnswered)
+            return ProbeOutcome.Passed with { Mss = 0 };
         string message = $"small packets reach the node, but those of {large.Length} bytes do not, so uploads hang; "
             + "raise the MTU on the way, or set the smallest one as the mtu of this replica's route to the node";
-        return new ProbeOutcome(FindingCode.MtuTooSmall, message) { StopsAll = false };
+        return new ProbeOutcome(FindingCode.MtuTooSmall, message) { StopsAll = false, ReachesNode = true };
     }
 
     /// <summary>The message lacks the node's address, so that nodes with the same fault share a line of galectl.</summary>

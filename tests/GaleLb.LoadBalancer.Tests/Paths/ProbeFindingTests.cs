@@ -1,16 +1,15 @@
 using System.Net;
 using GaleLb.DataPlane.Probes;
-using GaleLb.LoadBalancer.Findings.Paths;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.LoadBalancer.Runtime;
 using GaleLb.State;
 using GaleLb.State.Blocks;
 using GaleLb.State.Forwarding;
 using static GaleLb.DataPlane.Probes.ProbeAnswer;
-using static GaleLb.LoadBalancer.Tests.Findings.Paths.WatchedPaths;
+using static GaleLb.LoadBalancer.Tests.Paths.WatchedPaths;
 using static GaleLb.State.Forwarding.ForwardingMode;
 
-namespace GaleLb.LoadBalancer.Tests.Findings.Paths;
+namespace GaleLb.LoadBalancer.Tests.Paths;
 
 public sealed class ProbeFindingTests
 {
@@ -70,6 +69,7 @@ public sealed class ProbeFindingTests
         paths.Clients = node => node == 1 ? default : Succeeding;
         await paths.RunAsync(4);
         paths.BreakFirst(Accepted);
+        await paths.RunUntilAsync(probe => probe.Node.Value == 1);
 
         (await paths.RunAsync()).Should().BeEmpty("the failures of clients are from before the repair");
         paths.Verdicts.Should().Equal("Works n1");
@@ -233,6 +233,7 @@ public sealed class ProbeFindingTests
         await paths.RunAsync(10);
 
         paths.Found.Should().Equal("source_blocked n1");
+        await paths.RunAsync(20);
         (await paths.RunAsync()).Should().BeEmpty();
     }
 
@@ -250,9 +251,9 @@ public sealed class ProbeFindingTests
     [Fact]
     public async Task Round_ManyProbesAreRefuted_StillFindsAFault()
     {
-        const int Last = PathMonitor.SuspectsMax + 10;
+        const int Last = PathSchedule.UrgentMax + 10;
         await using WatchedPaths paths = new(nodes: Last) { Clients = n => n == Last ? default : Succeeding, Answers = _ => Silent };
-        await paths.RunAsync(2 * Last / ProbeSchedule.PathsMax);
+        await paths.RunAsync(2 * Last / PathSchedule.InTurnMax);
 
         (await paths.RunAsync()).Should().Equal($"node_unreached n{Last}");
     }
@@ -260,7 +261,7 @@ public sealed class ProbeFindingTests
     [Fact]
     public async Task Round_ManyPathsHaveASmallMtu_StillFindsAWorseFault()
     {
-        const int Last = PathMonitor.SuspectsMax + 10;
+        const int Last = PathSchedule.UrgentMax + 10;
         await using WatchedPaths paths = new(nodes: Last)
         {
             Answers = probe => probe.PaddedForMss == 1460 && probe.Node.Value != Last ? Silent : Accepted,
@@ -278,15 +279,15 @@ public sealed class ProbeFindingTests
         await using WatchedPaths paths = new(nodes: 10_000) { Answers = _ => Silent };
         HashSet<NodeIndex> probed = [];
 
-        for (int round = 0; round * ProbeSchedule.PathsMax < 10_000; round++)
+        for (int round = 0; round * PathSchedule.InTurnMax < 10_000; round++)
         {
             paths.Sent.Clear();
             await paths.RunAsync(2);
-            paths.Sent.Count.Should().BeLessThanOrEqualTo(2 * (ProbeSchedule.PathsMax + PathMonitor.SuspectsMax));
+            paths.Sent.Count.Should().BeLessThanOrEqualTo(2 * (PathSchedule.InTurnMax + PathSchedule.UrgentMax));
             probed.UnionWith(paths.Sent.Select(probe => probe.Node));
         }
 
         probed.Count.Should().Be(10_000);
-        paths.Monitor.Findings.Length.Should().Be(PathMonitor.SuspectsMax);
+        paths.Monitor.Findings.Length.Should().Be(PathSchedule.UrgentMax);
     }
 }

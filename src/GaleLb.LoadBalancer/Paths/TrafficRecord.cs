@@ -4,17 +4,22 @@ using GaleLb.DataPlane.Probes;
 using GaleLb.State;
 using GaleLb.State.Forwarding;
 
-namespace GaleLb.LoadBalancer.Findings.Paths;
+namespace GaleLb.LoadBalancer.Paths;
 
 /// <summary>A path on which real clients fail.</summary>
 /// <param name="OthersSucceed">Most clients of the other nodes succeed. Otherwise no client of the address does.</param>
-internal sealed record FailingPath(PathTraffic Traffic, bool OthersSucceed);
+internal sealed record FailingPath(PathTraffic Traffic, bool OthersSucceed)
+{
+    /// <summary>Whether only one client fails, and only others have ever succeeded. The servers may block it on purpose.</summary>
+    public bool IsStranger { get; init; }
+}
 
 /// <summary>The recent handshakes with all nodes that look healthy. Not thread-safe.</summary>
 internal sealed class TrafficRecord
 {
     private readonly Dictionary<ClientPath, PathTraffic> _nodes = [], _addresses = [];
     private Dictionary<ClientPath, FailingPath> _failing = [];
+    private readonly KnownClients _clients = new();
 
     public IReadOnlyDictionary<ClientPath, PathTraffic> Nodes => _nodes;
 
@@ -22,6 +27,18 @@ internal sealed class TrafficRecord
     public IReadOnlyDictionary<ClientPath, PathTraffic> Addresses => _addresses;
 
     public IReadOnlyDictionary<ClientPath, FailingPath> Failing => _failing;
+
+    /// <summary>The paths on which clients have just tried in vain, however briefly.</summary>
+    public IEnumerable<ClientPath> Stumbling => _nodes.Where(node => node.Value.Stumbles).Select(node => node.Key)
+        .Concat(_failing.Where(path => path.Value.OthersSucceed).Select(path => path.Key));
+
+    /// <summary>Returns when a client last succeeded on a probed path; null if none has within a minute.</summary>
+    public TimeSpan? SucceededAt(ClientPath probed, ClusterState state) =>
+        _nodes.Count == 0 ? null : probed.OfClients(state).Max(path => _nodes.GetValueOrDefault(path)?.SucceededAt);
+
+    public FailingPath? FindFailing(ClientPath probed, ClusterState state) => _failing.Count == 0
+        ? null
+        : probed.OfClients(state).Select(_failing.GetValueOrDefault).OfType<FailingPath>().MaxBy(path => path.OthersSucceed);
 
     public void Add(ImmutableArray<PathHandshakes> round, ClusterState state, ForwardingTable table, TimeSpan now)
     {
@@ -32,6 +49,7 @@ internal sealed class TrafficRecord
             ClientPath path = new(service.Name, service.Address, node);
             if (!IsServed(path))
                 continue;
+            _clients.Add(path.ToAllNodes, handshakes, _addresses.GetValueOrDefault(path.ToAllNodes)?.LoneClient);
             Note(_nodes, path);
             Note(_addresses, path.ToAllNodes);
             // One scan sends a SYN to each port of a range.
@@ -56,7 +74,10 @@ internal sealed class TrafficRecord
 
         Advance(_nodes);
         Advance(_addresses);
-        _failing = _nodes.GroupBy(node => node.Key.ToAllNodes).SelectMany(FindFailing).ToDictionary();
+        _failing = _nodes.GroupBy(node => node.Key.ToAllNodes).SelectMany(FindFailing).ToDictionary(
+            failing => failing.Path,
+            failing => failing.How with { IsStranger = _clients.IsStranger(failing.Path.ToAllNodes, failing.How.Traffic.LoneClient) });
+        _clients.Follow(state);
 
         bool IsServed(ClientPath path) => ClientPath.Probed(state, path.Service, path.Node).Any()
             && state.Services[path.Service].Endpoints.Any(endpoint => Equals(endpoint.Address, path.Address));
@@ -91,7 +112,7 @@ internal sealed class TrafficRecord
     /// A flood spreads over all nodes, and a few real clients may not. So a single node counts only while most clients of the others
     /// succeed.
     /// </summary>
-    private IEnumerable<(ClientPath, FailingPath)> FindFailing(IGrouping<ClientPath, KeyValuePair<ClientPath, PathTraffic>> nodes)
+    private IEnumerable<(ClientPath Path, FailingPath How)> FindFailing(IGrouping<ClientPath, KeyValuePair<ClientPath, PathTraffic>> nodes)
     {
         PathTraffic all = _addresses[nodes.Key];
         if (all.IsFailing)

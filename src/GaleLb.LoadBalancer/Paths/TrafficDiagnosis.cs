@@ -3,7 +3,7 @@ using GaleLb.LoadBalancer.Problems;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Services;
 
-namespace GaleLb.LoadBalancer.Findings.Paths;
+namespace GaleLb.LoadBalancer.Paths;
 
 /// <summary>Says where the packets of failing clients stop, if no probe tells more. Not thread-safe.</summary>
 internal sealed class TrafficDiagnosis(IPathObserver observer, bool hasSourceNat)
@@ -27,7 +27,7 @@ internal sealed class TrafficDiagnosis(IPathObserver observer, bool hasSourceNat
         bool mayBeOneSender = failing.OthersSucceed && service.Hash == HashPolicy.Source;
         if (service.Forwarding != ForwardingMode.L4)
         {
-            return mayBeOneSender ? null : path.Describe(
+            return mayBeOneSender || failing.IsStranger ? null : path.Describe(
                 FindingCode.ClientSilent,
                 "clients send SYNs and complete no handshake; check the node's route to them, "
                 + "its rp_filter, firewall and service address, and gateways that filter by source address or connection state");
@@ -35,7 +35,8 @@ internal sealed class TrafficDiagnosis(IPathObserver observer, bool hasSourceNat
 
         if (counts.Answered > 0)
             return failing.OthersSucceed || _obstacles.ContainsKey(path.ToAllNodes) ? null : DescribeAnswered(path.ToAllNodes);
-        if (2 * counts.Refused >= counts.Begun || (failing.Traffic.IsUdp && counts.Refused >= UnreachablesMin))
+        bool isRefused = 2 * counts.Refused >= counts.Begun || (failing.Traffic.IsUdp && counts.Refused >= UnreachablesMin);
+        if (isRefused && failing.Traffic.IsStillRefused)
         {
             return service.IsRange ? null : path.Describe(
                 FindingCode.PortClosed, "the node refuses all clients; check target_port, and the address on which its server listens");
@@ -77,7 +78,7 @@ internal sealed class TrafficDiagnosis(IPathObserver observer, bool hasSourceNat
     private static bool IsAsked(ServiceDefinition service) => service.EffectiveCheck is { Port: 0 } and
         ({ Type: CheckType.Dns } or { Type: CheckType.Udp, Expect.Length: > 0 } or { Type: CheckType.Udp, Steps.Length: > 1 });
 
-    private static Finding DescribeUnsent(ClientPath address, string obstacle) => address.Describe(
+    public static Finding DescribeUnsent(ClientPath address, string obstacle) => address.Describe(
         FindingCode.NoRouteToClient,
         $"the answers of nodes cannot be sent: {obstacle}; give this replica a working route to the clients");
 

@@ -1,23 +1,27 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
+using GaleLb.Configuration.Options;
+using GaleLb.DataPlane;
 using GaleLb.DataPlane.Probes;
-using GaleLb.LoadBalancer.Findings.Paths;
+using GaleLb.LoadBalancer.Addresses;
 using GaleLb.LoadBalancer.Forwarding;
-using GaleLb.LoadBalancer.Nodes;
+using GaleLb.LoadBalancer.Paths;
 using GaleLb.State;
+using GaleLb.State.Addresses;
 using GaleLb.State.Forwarding;
 using GaleLb.State.Log;
 using GaleLb.State.Nodes;
 using GaleLb.State.Services;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace GaleLb.LoadBalancer.Tests.Findings.Paths;
+namespace GaleLb.LoadBalancer.Tests.Paths;
 
 /// <summary>A monitor of the service "web" with the nodes n1, n2 and so on. The test gives what clients and probes meet.</summary>
-internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
+internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDisposable
 {
     public static readonly IPAddress Address = IPAddress.Parse("203.0.113.10"), Source = IPAddress.Parse("10.9.0.51");
+    public static readonly IPAddress Gateway = IPAddress.Parse("203.0.113.1"), Peer = IPAddress.Parse("203.0.113.3");
     public static readonly Handshakes Succeeding = new(Begun: 4, Answered: 4, Completed: 4), Repeating = new(Begun: 4, Repeated: 4);
 
     private readonly ManualTime _time = new();
@@ -27,21 +31,23 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
 
     public WatchedPaths(
         ForwardingMode mode = ForwardingMode.L4, Func<ServiceDefinition, ServiceDefinition>? change = null, int nodes = 3,
-        bool hasSourceNat = true)
+        bool hasSourceNat = true, AddressFailover failover = AddressFailover.None)
     {
         ServiceDefinition web = new("web", [Address], 80, Protocol.Tcp, mode, HashPolicy.FiveTuple, 8080);
         web = change?.Invoke(web) ?? web;
-        ServiceRow row = new(new ServiceId(1), "web", Address, 80, web.Protocol, mode, web.Hash, 8080, null)
+        ServiceRow row = new(new ServiceId(1), "web", Address, 80, web.Protocol, mode, web.Hash, 8080, new RingId(1))
         {
             LastPort = web.LastPort,
             Allow = web.Allow,
         };
         NodeRow[] rows = [.. Enumerable.Range(1, nodes).Select(n => new NodeRow(
             new NodeIndex((ushort)n), new Generation(1), $"n{n}", IPAddress.Parse($"10.0.{n / 256}.{n % 256}"), 0, NodeFlows.Keep))];
-        _table = new ForwardingTable(LogIndex.Zero, [row], [], [.. rows]) { Digest = "" };
+        RingRow ring = new(new RingId(1), [.. rows.Select(node => node.Index)]);
+        _table = new ForwardingTable(LogIndex.Zero, [row], [ring], [.. rows]) { Digest = "" };
         ServiceRecord service = new() { Definition = web, Endpoints = [new ServiceEndpoint(row.Id, Address)], LastChange = LogIndex.Zero };
         _state = ClusterState.Empty with
         {
+            Addresses = ClusterState.Empty.Addresses.Add(IpKey.Of(Address), new(Address, default, new(2), default, default, default)),
             Services = ClusterState.Empty.Services.Add("web", service),
             Nodes = rows.ToImmutableSortedDictionary(node => node.Name, node => new NodeRecord
             {
@@ -54,12 +60,16 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
                 RegisteredIndex = LogIndex.Zero,
             }),
         };
-        Monitor = new PathMonitor(
+        Monitor = new PathWatcher(
             () => _state, () => new TableView(_table, InKernel: true, null), this, hasSourceNat, () => Faults, _time,
-            NullLogger<PathMonitor>.Instance);
+            NullLogger<PathWatcher>.Instance)
+        {
+            Compares = failover != AddressFailover.None,
+            PublicSide = new PublicSide(this, failover, new MemberId(1)),
+        };
     }
 
-    public PathMonitor Monitor { get; }
+    public PathWatcher Monitor { get; }
 
     /// <summary>The handshakes of each round, by the number of the node.</summary>
     public Func<int, Handshakes> Clients { get; set; } = _ => default;
@@ -73,6 +83,24 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
     /// <summary>The packets of each round that are no SYNs.</summary>
     public int OtherPackets { get; set; } = 10;
 
+    public IPAddress Client { get; set; } = IPAddress.Loopback;
+
+    public int Strays { get; set; }
+
+    public int Announcements { get; private set; }
+
+    public Func<NeighbourQuestion, bool> Hears { get; set; } = _ => true;
+
+    public ImmutableArray<IPAddress> Gateways { get; set; } = [Gateway];
+
+    public ImmutableArray<IPAddress> HeldAddresses { get; set; } = [];
+
+    /// <summary>As another replica receives it.</summary>
+    public ReplicaFitness Fitness => FitnessCodec.Read(new()
+    {
+        Fitness = FitnessCodec.Write(new(true, true, false, Monitor.ReadReach()!, default) { Addresses = Monitor.PublicSide!.Access }),
+    });
+
     public string? Obstacle { get; set; }
 
     public List<NodeFault> Faults { get; } = [];
@@ -81,7 +109,8 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
 
     public IEnumerable<string> Found => Monitor.Findings.Select(finding => $"{finding.Code} {finding.Node}".Trim()).Order();
 
-    public IEnumerable<string> Verdicts => Monitor.Verdicts.Select(verdict => $"{verdict.State} {verdict.Node}").Order();
+    public IEnumerable<string> Verdicts =>
+        Monitor.Verdicts.Where(verdict => verdict.State != PathState.Suspect).Select(verdict => $"{verdict.State} {verdict.Node}").Order();
 
     public static ServiceDefinition Udp(ServiceDefinition service) => service with { Protocol = Protocol.Udp };
 
@@ -101,9 +130,9 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
     public async Task<IReadOnlySet<string>> RunAsync(int seconds = 26)
     {
         HashSet<string> seen = [];
-        for (int round = 0; round < seconds / PathMonitor.Interval.TotalSeconds; round++)
+        for (int round = 0; round < seconds / PathWatcher.Interval.TotalSeconds; round++)
         {
-            _time.Advance(PathMonitor.Interval);
+            _time.Advance(PathWatcher.Interval);
             await Monitor.RunOnceAsync(CancellationToken.None);
             seen.UnionWith(Found);
         }
@@ -111,10 +140,22 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
         return seen;
     }
 
+    /// <summary>Waits for the next such probe, which must come within the longest pause after a failure.</summary>
+    public async Task RunUntilAsync(Func<NodeProbe, bool> isWanted)
+    {
+        Sent.Clear();
+        for (int seconds = 0; seconds < 32 && !Sent.Any(isWanted); seconds += 2)
+            await RunAsync(2);
+        Sent.Should().Contain(probe => isWanted(probe));
+    }
+
     public ImmutableArray<PathHandshakes> TakeHandshakes()
     {
         PathHandshakes[] paths =
-            [.. _table.Nodes.Select(n => new PathHandshakes(new ServiceId(1), n.Index, Clients(n.Index.Value), IPAddress.Loopback))];
+        [
+            .. _table.Nodes.Select(n => new PathHandshakes(new ServiceId(1), n.Index, Clients(n.Index.Value), Client)),
+            new(new ServiceId(1), PathHandshakes.Fenced, new(Strays)),
+        ];
         _packets += (ulong)(OtherPackets + paths.Sum(path => path.Counts.Begun + path.Counts.Repeated));
         return [.. paths.Where(path => path.Counts != default).Select(path => path with { ServicePackets = _packets })];
     }
@@ -129,6 +170,20 @@ internal sealed class WatchedPaths : IPathObserver, IAsyncDisposable
         await BeforeAnswer();
         return new ProbeResult(Answers(probe), Mss: 1460, Length: 1500);
     }
+
+    public ImmutableArray<PublicNeighbours> ReadNeighbours() =>
+        [new("pub", IPAddress.Parse("203.0.113.2"), [new(Address, 24)], Gateways, [Peer])];
+
+    public string? InterfaceOf(IPAddress service) => "pub";
+
+    public Task<IReadOnlySet<NeighbourQuestion>> AskAsync(IReadOnlyCollection<NeighbourQuestion> questions) =>
+        Task.FromResult<IReadOnlySet<NeighbourQuestion>>(questions.Where(Hears).ToHashSet());
+
+    public bool HasRoute(IPAddress service, IPAddress client) => Obstacle is null;
+
+    public void AnnounceAgain(IPAddress service) => Announcements++;
+
+    public ImmutableArray<ServiceCounter> ReadServiceCounters() => [new(new ServiceId(1), "web", new(0, _packets, 0, 0, 0, 0))];
 
     public ValueTask DisposeAsync() => Monitor.DisposeAsync();
 }

@@ -1,0 +1,73 @@
+using System.Net;
+using GaleLb.DataPlane.Probes;
+using GaleLb.State.Addresses;
+
+namespace GaleLb.LoadBalancer.Paths;
+
+/// <summary>
+/// Who has answered on one public interface in one IP version. A fault counts against a holder later than against a candidate, and ends
+/// sooner. So nothing moves when all replicas lose their gateway, or get it back. Not thread-safe.
+/// </summary>
+internal sealed class NeighbourRecord(PublicNeighbours neighbours)
+{
+    private const int RoundsToFail = 4, RoundsToRecover = 2, RoundsToOffer = 5;
+
+    /// <summary>Some networks never answer. After so many rounds in vain, only some rounds ask.</summary>
+    private const int RoundsToBackOff = 30, RoundsPerQuestion = 8;
+
+    /// <summary>The newest comes first.</summary>
+    private Neighbourhood[] _heard = [];
+    private HashSet<IPAddress> _known = [];
+    private int _roundsInVain;
+
+    public PublicNeighbours Neighbours { get; set; } = neighbours;
+
+    /// <inheritdoc cref="AddressAccess.HearsOnly"/>
+    public Neighbourhood? HearsOnly { get; private set; }
+
+    /// <summary>Who has answered in each of the last rounds.</summary>
+    public Neighbourhood Steady => _heard.Length < RoundsToOffer ? Neighbourhood.Nobody : _heard.Min();
+
+    /// <summary>Whether the last round has had fewer answers than an earlier one.</summary>
+    public bool HasLostSome => _heard.FirstOrDefault() < Among(_known.Contains);
+
+    /// <summary>Whether it has once heard more than <see cref="HearsOnly"/>.</summary>
+    public bool HasHeardMore => HearsOnly < Among(_known.Contains);
+
+    /// <summary>A gateway that has answered in the last round; null if none has.</summary>
+    public IPAddress? Gateway { get; private set; }
+
+    /// <summary>Returns the questions of the next round.</summary>
+    public NeighbourQuestion[] Ask()
+    {
+        _roundsInVain = _known.Count == 0 ? _roundsInVain + 1 : 0;
+        if (_roundsInVain > RoundsToBackOff && _roundsInVain % RoundsPerQuestion != 0)
+            return [];
+        IPAddress[] targets = Neighbours.Gateways.Contains(Gateway!) ? [Gateway!] : [.. Neighbours.Gateways, .. Neighbours.Replicas];
+        return Array.ConvertAll(targets, QuestionFor);
+    }
+
+    public void Take(IReadOnlySet<NeighbourQuestion> answered)
+    {
+        Gateway = Neighbours.Gateways.FirstOrDefault(Answers);
+        _known = [.. Neighbours.Gateways.Concat(Neighbours.Replicas).Where(one => _known.Contains(one) || Answers(one))];
+        _heard = [.. _heard.Prepend(Among(Answers)).Take(RoundsToOffer)];
+        Neighbourhood possible = Among(static _ => true), best = _heard.Take(RoundsToFail).Max();
+        Neighbourhood lately = _heard.Take(RoundsToRecover).Min();
+        if (lately >= possible)
+            HearsOnly = null;
+        else if (_heard.Length >= RoundsToFail && best < possible)
+            HearsOnly = best;
+
+        bool Answers(IPAddress neighbour) => answered.Contains(QuestionFor(neighbour));
+    }
+
+    private NeighbourQuestion QuestionFor(IPAddress neighbour) => new(Neighbours.Interface, Neighbours.Own, neighbour);
+
+    private Neighbourhood Among(Func<IPAddress, bool> counts)
+    {
+        if (Neighbours.Gateways.Any(counts))
+            return Neighbourhood.Gateway;
+        return Neighbours.Replicas.Any(counts) ? Neighbourhood.Replicas : Neighbourhood.Nobody;
+    }
+}

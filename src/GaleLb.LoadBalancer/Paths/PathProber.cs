@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using GaleLb.Checks;
+using GaleLb.DataPlane.Probes;
+
+namespace GaleLb.LoadBalancer.Paths;
+
+/// <summary>Sends all probes to nodes: as the packet programs forward, or through the kernel's TCP.</summary>
+/// <param name="observer">Null if the data plane is off.</param>
+internal sealed class PathProber(IPathObserver? observer, TimeProvider time)
+{
+    /// <summary>
+    /// Includes the second SYN, which follows after a second. The first one may meet a full queue or a short pause of a healthy node.
+    /// </summary>
+    public static readonly TimeSpan ConnectTimeout = TimeSpan.FromMilliseconds(1200);
+
+    /// <inheritdoc cref="IPathObserver.SourcesFor"/>
+    public ImmutableArray<IPAddress?> SourcesFor(NodeProbe direct) => observer?.SourcesFor(direct.Node, direct.Address) ?? [];
+
+    /// <inheritdoc cref="IPathObserver.ProbeAsync"/>
+    public Task<ProbeResult> SendAsync(NodeProbe probe) => observer?.ProbeAsync(probe) ?? Task.FromResult(default(ProbeResult));
+
+    /// <summary>For paths on which <see cref="SendAsync"/> cannot see the answer.</summary>
+    public Task<ProbeAnswer> ConnectAsync(NodeProbe direct) =>
+        ConnectAsync(new IPEndPoint(direct.Address, direct.Port), Task.Delay(ConnectTimeout, time), CancellationToken.None);
+
+    public static async Task<ProbeAnswer> ConnectAsync(IPEndPoint node, Task timeout, CancellationToken stop)
+    {
+        using Socket socket = ProbeSocket.CreateUnseen(node.AddressFamily);
+        Task connecting = socket.ConnectAsync(node, stop).AsTask();
+        await Task.WhenAny(connecting, timeout);
+        // If this process was delayed, the answer may have arrived in time all the same.
+        if (!connecting.IsCompleted && !socket.Poll(0, SelectMode.SelectWrite))
+        {
+            _ = connecting.ContinueWith(
+                static aborted => aborted.Exception, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
+                TaskScheduler.Default);
+            return ProbeAnswer.Silent;
+        }
+        try
+        {
+            await connecting;
+            return ProbeAnswer.Accepted;
+        }
+        catch (SocketException error)
+        {
+            return error.SocketErrorCode == SocketError.ConnectionRefused ? ProbeAnswer.Refused : ProbeAnswer.Silent;
+        }
+    }
+}

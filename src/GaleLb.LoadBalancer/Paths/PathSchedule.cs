@@ -1,0 +1,100 @@
+using GaleLb.State;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.LoadBalancer.Paths;
+
+/// <summary>
+/// Decides which paths a round probes. A firewall that limits new connections counts probes with the clients of the same source address,
+/// so each node and the replica have a budget (docs/internals/findings.md). It reads no clock. Not thread-safe.
+/// </summary>
+internal sealed class PathSchedule
+{
+    /// <summary>The paths of one round: in turn, out of turn, and out of turn to one node.</summary>
+    public const int InTurnMax = 64, UrgentMax = 512, UrgentPerNodeMax = 16;
+
+    /// <summary>Of services and nodes, most of which may not belong together.</summary>
+    private const int PairsMax = 20_000;
+
+    /// <summary>A round may begin a little less than its interval after the last one.</summary>
+    private static readonly TimeSpan Slack = TimeSpan.FromSeconds(0.5);
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(10) - Slack, ConfirmedPeriod = TimeSpan.FromMinutes(5);
+
+    /// <summary>Longer than the 30 s that ufw limit remembers.</summary>
+    private static readonly TimeSpan BackOffMax = TimeSpan.FromSeconds(32);
+
+    /// <summary>When paths were last probed because of a doubt.</summary>
+    private Dictionary<ClientPath, TimeSpan> _doubtedAt = [];
+    private IEnumerator<string>? _nodes;
+    private TimeSpan? _begunAt;
+
+    /// <param name="needed">Paths for which a decision about addresses waits.</param>
+    /// <param name="doubted">Paths that clients, gale-node or other replicas doubt.</param>
+    /// <param name="isConfirmed">Whether clients have lately succeeded on a path.</param>
+    public List<ClientPath> Next(
+        ClusterState state, PathTable table, IEnumerable<ClientPath> needed, IEnumerable<ClientPath> doubted,
+        Func<ClientPath, bool> isConfirmed, TimeSpan now)
+    {
+        _doubtedAt = _doubtedAt.Where(path => now - path.Value < Period).ToDictionary();
+        ILookup<bool, ClientPath> isOld = table.Unusual
+            .Where(path => path.Value.IsTroubled && now - path.Value.ProbedAt >= PauseAfter(path.Value) - Slack)
+            .OrderBy(path => (path.Value.Health != PathHealth.Suspect, path.Value.ProbedAt))
+            .ToLookup(path => PauseAfter(path.Value) == BackOffMax, path => path.Key);
+        HashSet<ClientPath> doubts = [.. doubted.Where(path => !table[path].IsTroubled && !_doubtedAt.ContainsKey(path))];
+        Dictionary<string, int> sent = new(StringComparer.Ordinal);
+        List<ClientPath> chosen =
+        [
+            .. needed.Union(isOld[false]).Union(doubts).Union(isOld[true].DistinctBy(path => path.Node))
+                .Where(path => Allows(state, path) && (sent[path.Node] = sent.GetValueOrDefault(path.Node) + 1) <= UrgentPerNodeMax)
+                .Take(UrgentMax),
+        ];
+        foreach (ClientPath path in chosen.Where(doubts.Contains))
+            _doubtedAt[path] = now;
+        return [.. chosen.Union(InTurn(state, table, isConfirmed, now))];
+    }
+
+    private static bool Allows(ClusterState state, ClientPath path) =>
+        path.IsProbed(state) && state.Services[path.Service].Definition.Probes;
+
+    /// <summary>A failure is repeated after 2, 4, 8 and 12 s, and then after half of its age.</summary>
+    private static TimeSpan PauseAfter(PathRecord path)
+    {
+        if (path.IsRecovering)
+            return 2 * PathWatcher.Interval;
+        TimeSpan age = path.ProbedAt!.Value - (path.IsFaulty ? path.Since.At : path.Run!.Value.Since);
+        TimeSpan least = age < 1.5 * PathWatcher.Interval ? PathWatcher.Interval : 2 * PathWatcher.Interval;
+        return TimeSpan.FromTicks(Math.Clamp(age.Ticks / 2, least.Ticks, BackOffMax.Ticks));
+    }
+
+    /// <summary>Goes through the nodes, and takes the path to each that has waited longest.</summary>
+    private List<ClientPath> InTurn(ClusterState state, PathTable table, Func<ClientPath, bool> isConfirmed, TimeSpan now)
+    {
+        if (_nodes is null)
+        {
+            if (now - _begunAt < Period)
+                return [];
+            (_nodes, _begunAt) = (state.Nodes.Keys.GetEnumerator(), now);
+        }
+
+        List<ClientPath> paths = [];
+        for (int pairs = 0; pairs < PairsMax && paths.Count < InTurnMax; pairs += 1 + state.Services.Count)
+        {
+            if (!_nodes.MoveNext())
+            {
+                _nodes = null;
+                break;
+            }
+
+            if (state.FindNode(_nodes.Current) is { } node)
+                paths.AddRange(PathsTo(node).Where(IsDue).OrderBy(path => table[path].ProbedAt).Take(1));
+        }
+
+        return paths;
+
+        IEnumerable<ClientPath> PathsTo(NodeRecord node) =>
+            state.Services.Values.Where(service => service.Definition.Probes).SelectMany(service => ClientPath.Probed(service, node));
+
+        bool IsDue(ClientPath path) => table[path] is { IsTroubled: false } known
+            && !(now - known.ProbedAt < ConfirmedPeriod && isConfirmed(path));
+    }
+}

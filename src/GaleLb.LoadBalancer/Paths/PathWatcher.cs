@@ -1,0 +1,156 @@
+using System.Collections.Immutable;
+using GaleLb.DataPlane.Probes;
+using GaleLb.LoadBalancer.Forwarding;
+using GaleLb.LoadBalancer.Problems;
+using GaleLb.LoadBalancer.Runtime;
+using GaleLb.State;
+using GaleLb.State.Addresses;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.LoadBalancer.Paths;
+
+/// <summary>
+/// Runs the rounds that watch both sides of this replica: reads what clients have met, sends the probes that are due, and publishes what
+/// follows from them. See docs/internals/findings.md.
+/// </summary>
+/// <param name="observer">Null if the data plane is off.</param>
+internal sealed class PathWatcher(
+    Func<ClusterState> readState, Func<TableView> readTable, IPathObserver? observer, bool hasSourceNat,
+    Func<IEnumerable<NodeFault>> readFaults, TimeProvider time, ILogger<PathWatcher> log)
+    : PeriodicWork(Interval, time, log, Work.Probes)
+{
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>A node may raise its MSS, so each of so many probes asks for it again.</summary>
+    private const int ProbesPerMss = 32;
+
+    private readonly long _startedAt = time.GetTimestamp();
+    private readonly PathTable _table = new();
+    private readonly PathSchedule _schedule = new();
+    private readonly PathSamples _samples = new();
+    private readonly PathDoubts _doubts = new();
+    private readonly TrafficRecord _traffic = new();
+    private readonly TrafficDiagnosis? _diagnosis = observer is null ? null : new(observer, hasSourceNat);
+    private readonly ProbeDiagnosis _probes = new(new PathProber(observer, time), hasSourceNat);
+    private volatile Dictionary<string, PathRecord[]>? _sampled;
+
+    /// <summary>Whether addresses move, so that replicas compare which nodes they reach.</summary>
+    public bool Compares { get; init; }
+
+    /// <summary>Null if the data plane is off.</summary>
+    public PublicSide? PublicSide { get; init; }
+
+    /// <summary>Returns the fitness of the other replicas. Set before the start.</summary>
+    public Func<IEnumerable<ReplicaFitness>> OtherFitness { get; set; } = static () => [];
+
+    /// <summary>Returns the verdicts of the other replicas. Set before the start.</summary>
+    public Func<IEnumerable<PathVerdict>> OtherVerdicts { get; set; } = static () => [];
+
+    public ImmutableArray<Finding> Findings { get; private set; } = [];
+
+    public ImmutableArray<PathVerdict> Verdicts { get; private set; } = [];
+
+    /// <summary>The counts of the paths that have had clients within a minute, since they last had none for so long.</summary>
+    public ImmutableArray<(ClientPath Path, Handshakes Counts)> Handshakes { get; private set; } = [];
+
+    private TimeSpan Now => Time.GetElapsedTime(_startedAt);
+
+    /// <summary>Returns the reach of the services that have nodes; null before the first round with a table in the kernel.</summary>
+    public ImmutableSortedDictionary<string, ServiceReach>? ReadReach() => Compares
+        ? _sampled?.ToImmutableSortedDictionary(s => s.Key, s => PathPolicy.ReachOf(s.Value, Now), StringComparer.Ordinal)
+        : ReplicaFitness.Unknown.Services;
+
+    protected override async ValueTask RoundAsync(CancellationToken stop)
+    {
+        (ClusterState state, TableView view, TimeSpan now) = (readState(), readTable(), Now);
+        if (!view.InKernel)
+            return;
+        ImmutableArray<PathHandshakes> handshakes = observer?.TakeHandshakes() ?? [];
+        _table.Follow(state);
+        _traffic.Add(handshakes, state, view.Table, now);
+        foreach (ClientPath path in _table.Unusual.Keys.Where(path => _traffic.SucceededAt(path, state) == now).ToArray())
+            _table[path] = _table[path].AfterClient(now);
+        PathRound round = new(state, _table, _traffic, _samples.Of(state, view.Table), [.. OtherFitness()], now)
+        {
+            Faults = [.. readFaults().Where(fault => ClientPath.Probed(state, fault.Service, fault.Node).Any())],
+        };
+        List<ClientPath> due =
+            _schedule.Next(state, _table, PathDoubts.FindNeeded(round), _doubts.Find(round, OtherVerdicts()), round.IsConfirmed, now);
+        Task asking = PublicSide?.FollowAsync(round, view.Table, handshakes) ?? Task.CompletedTask;
+        await Task.WhenAll(ProbeAsync(due, round, view.Table), asking).WaitAsync(stop);
+        Publish(round);
+    }
+
+    private async Task ProbeAsync(List<ClientPath> due, PathRound round, ForwardingTable table)
+    {
+        ClusterState state = round.State;
+        ILookup<string, ServiceRow> rows = table.Services.ToLookup(row => row.Name, StringComparer.Ordinal);
+        ILookup<(string, string), NodeFault> unprepared =
+            round.Faults.Where(fault => fault.Kind == NodeFaultKind.Unprepared).ToLookup(fault => (fault.Service, fault.Node));
+        foreach ((ClientPath path, ProbeOutcome outcome) in due.Zip(await Task.WhenAll(due.Select(RunAsync))))
+        {
+            foreach (ClientPath repaired in outcome.HasPassed && _table[path].IsFaulty ? path.OfClients(state) : [])
+                _traffic.ForgetFailures(repaired, round.Now);
+            _table[path] = _table[path].After(outcome, _traffic.FindFailing(path, state) is not null, round.Now);
+        }
+
+        async Task<ProbeOutcome> RunAsync(ClientPath path)
+        {
+            if (rows[path.Service].FirstOrDefault(row => path.Address?.Equals(row.Address) != false) is not { } service)
+                return ProbeOutcome.Unknown;
+            (NodeRecord node, PathRecord known) = (state.Nodes[path.Node], _table[path]);
+            ProbeOutcome outcome = await _probes.RunAsync(
+                service, path.IsToSecond(state) ? node with { Place = node.SecondPlace } : node,
+                isOfGroup: state.Services[path.Service].Definition.Group.Length > 0,
+                isSample: Compares && round.SampleOf(path.Service).Contains(path),
+                known.Since.Probes % ProbesPerMss == 0 ? null : known.Outcome.Mss, hasFailed: known.Run is { Fails: true });
+            // A node that passes the probe is prepared in a way that gale-node does not know.
+            return (outcome.StopsAll || outcome.IsUnknown) && unprepared[(path.Service, path.Node)].FirstOrDefault() is { } fault
+                ? outcome with { Code = FindingCode.NodeUnprepared, Message = $"gale-node reports: {fault.Detail}" }
+                : outcome;
+        }
+    }
+
+    private void Publish(PathRound round)
+    {
+        _sampled = round.Samples.ToDictionary(s => s.Key, s => Array.ConvertAll(s.Value, path => _table[path]), StringComparer.Ordinal);
+        if (_diagnosis is null)
+            return;
+        Findings = [.. FindAll(round, _diagnosis).DistinctBy(finding => finding with { Message = "" })];
+        Verdicts =
+        [
+            .. from path in _table.Bypassed.Union(_table.Unusual.Keys)
+               let clients = _traffic.FindFailing(path, round.State)
+               let verdict = PathPolicy.Judge(path, _table[path], clients, round.HasReplacement(path), round.State)
+               where verdict is not null
+               group verdict.Value by (path.Service, path.Node) into verdicts
+               select new PathVerdict(verdicts.Key.Service, verdicts.Key.Node, PathPolicy.Worst(verdicts)),
+        ];
+        Handshakes = [.. _traffic.Nodes.Select(node => (node.Key, node.Value.Total))];
+    }
+
+    private Finding[] FindAll(PathRound round, TrafficDiagnosis diagnosis)
+    {
+        ClusterState state = round.State;
+        HashSet<ClientPath> explained = [.. _table.Unusual.Where(p => p.Value.Outcome.StopsAll).SelectMany(p => p.Key.OfClients(state))];
+        return
+        [
+            .. _table.Unusual.Where(path => path.Value.Health == PathHealth.Broken).OrderByDescending(path => path.Value.Outcome.StopsAll)
+                .Take(PathSchedule.UrgentMax).Select(p => PathPolicy.Describe(p.Key, p.Value.Outcome, _traffic.FindFailing(p.Key, state))),
+            .. diagnosis.FindUnsentDatagrams(_traffic.Addresses), .. diagnosis.FindUnsentSegments(_traffic, round.Now),
+            .. _traffic.Failing.Where(path => !explained.Contains(path.Key))
+                .Select(path => diagnosis.Describe(path.Key, path.Value, state.Services[path.Key.Service].Forwarded))
+                .OfType<Finding>().Take(PathSchedule.UrgentMax),
+            .. from fault in round.Faults
+               where fault.Kind == NodeFaultKind.WrongAnswerAddress
+               select new Finding(FindingCode.WrongAnswerAddress, $"gale-node reports: {fault.Detail}")
+               {
+                   Service = fault.Service,
+                   Node = fault.Node,
+                   IsOfCluster = true,
+               },
+            .. PublicSide?.Findings ?? [],
+        ];
+    }
+}

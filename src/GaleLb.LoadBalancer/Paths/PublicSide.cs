@@ -1,0 +1,220 @@
+using System.Collections.Immutable;
+using System.Net;
+using GaleLb.Configuration.Options;
+using GaleLb.DataPlane;
+using GaleLb.DataPlane.Probes;
+using GaleLb.LoadBalancer.Problems;
+using GaleLb.State.Addresses;
+using GaleLb.State.Forwarding;
+using GaleLb.State.Log;
+using GaleLb.State.Nodes;
+
+namespace GaleLb.LoadBalancer.Paths;
+
+/// <summary>Finds out whether the clients of each service address can reach this replica, and get its answers.</summary>
+internal sealed class PublicSide(IPublicObserver observer, AddressFailover failover, MemberId self)
+{
+    /// <summary>Service addresses from which one round asks the gateway.</summary>
+    private const int AddressQuestionsMax = 8;
+
+    private static readonly TimeSpan NeighboursPause = TimeSpan.FromSeconds(9);
+
+    /// <summary>A client that has succeeded within this time outweighs the silence of all neighbours.</summary>
+    private static readonly TimeSpan RefutesFor = TimeSpan.FromSeconds(5);
+
+    private Dictionary<(string Interface, IPAddress Own), NeighbourRecord> _links = [];
+    private Dictionary<IPAddress, PublicAddress> _addresses = [];
+    private Dictionary<ServiceId, ulong> _datagrams = [];
+    private TimeSpan? _neighboursAt;
+
+    /// <inheritdoc cref="ReplicaFitness.Addresses"/>
+    public ImmutableDictionary<IPAddress, AddressAccess> Access { get; private set; } = ReplicaFitness.Unknown.Addresses;
+
+    public ImmutableArray<Finding> Findings { get; private set; } = [];
+
+    public async Task FollowAsync(PathRound round, ForwardingTable table, ImmutableArray<PathHandshakes> handshakes)
+    {
+        _addresses = table.Services.Select(row => row.Address).OfType<IPAddress>().Distinct()
+            .ToDictionary(address => address, address => _addresses.GetValueOrDefault(address) ?? new PublicAddress());
+        NoteClients(round, table, handshakes);
+        NoteDatagrams(table, round.Now);
+        if (failover != AddressFailover.None)
+        {
+            NoteRoutes(round);
+            await AskAsync(round);
+        }
+
+        Access = _addresses.Select(a => KeyValuePair.Create(a.Key, Judge(a.Key, a.Value, round))).Where(a => a.Value != default)
+            .ToImmutableDictionary();
+        Findings = [.. _addresses.SelectMany(address => Describe(address.Key, address.Value, round)).Distinct()];
+    }
+
+    private static IEnumerable<AddressAccess> OfOthers(IPAddress address, PathRound round) =>
+        round.Others.Select(other => other.Addresses.GetValueOrDefault(address));
+
+    private void NoteClients(PathRound round, ForwardingTable table, ImmutableArray<PathHandshakes> handshakes)
+    {
+        foreach ((IPAddress address, PathHandshakes path) in handshakes.Join(
+            table.Services.Where(row => row.Address is not null), path => path.Service, row => row.Id, (path, row) => (row.Address!, path)))
+        {
+            PublicAddress known = _addresses[address];
+            if (path.Counts.Completed > 0)
+                known.SucceededAt = round.Now;
+            if (path.Node != PathHandshakes.Fenced)
+                known.ClientAt = round.Now;
+            else if (round.State.Addresses.GetValueOrDefault(IpKey.Of(address)) is { } assigned && assigned.Holder != self)
+                known.NoteStray(round.Now);
+        }
+    }
+
+    /// <summary>UDP with L2 and L3 has no handshakes, and one L4 flow can last for days.</summary>
+    private void NoteDatagrams(ForwardingTable table, TimeSpan now)
+    {
+        ServiceRow[] rows = [.. table.Services.Where(row => row is { Protocol: Protocol.Udp, Address: not null })];
+        ImmutableArray<ServiceCounter> counters = rows.Length == 0 ? [] : observer.ReadServiceCounters();
+        Dictionary<ServiceId, ulong> before = _datagrams;
+        _datagrams = counters.DistinctBy(counter => counter.Service).ToDictionary(c => c.Service, c => c.Traffic.PacketsToNode);
+        foreach (ServiceRow row in rows.Where(r => _datagrams.GetValueOrDefault(r.Id) > before.GetValueOrDefault(r.Id, ulong.MaxValue)))
+            _addresses[row.Address!].ClientAt = now;
+    }
+
+    /// <summary>A replica that has given an address away sees no more clients. So it keeps the last one until that has a route.</summary>
+    private void NoteRoutes(PathRound round)
+    {
+        foreach ((IPAddress address, PublicAddress known) in _addresses)
+        {
+            bool isKept = known.Unrouted is { Client: var client } && !observer.HasRoute(address, client);
+            if (!isKept || !OfOthers(address, round).Any(other => other.HasRoutes))
+                known.Unrouted = null;
+        }
+
+        foreach ((ClientPath path, PathTraffic traffic) in round.Traffic.Addresses)
+        {
+            if (path.Address is not { } address || traffic is not { HasFailed: true, Failed.Answered: > 0, Client: { } client })
+                continue;
+            if (_addresses.GetValueOrDefault(address) is { } known && !observer.HasRoute(address, client))
+                known.Unrouted = (client, path);
+        }
+    }
+
+    private async Task AskAsync(PathRound round)
+    {
+        FollowNeighbours(round.Now);
+        HashSet<IPAddress> held = failover == AddressFailover.Arp ? [.. observer.HeldAddresses] : [];
+        foreach ((IPAddress address, PublicAddress known) in _addresses)
+        {
+            if (!held.Contains(address))
+                known.NoteAbsence();
+            else if (OfOthers(address, round).Any(other => other.HasStrays))
+                observer.AnnounceAgain(address);
+        }
+
+        (NeighbourQuestion Question, NeighbourRecord Link)[] fromServices =
+        [
+            .. (from address in _addresses
+                where held.Contains(address.Key) && address.Value.IsQuestionDue(round.Now)
+                orderby address.Value.AskedAt
+                from link in LinksOf(address.Key)
+                where link.Gateway is { } gateway && AreNeighbours(link.Neighbours, address.Key, gateway)
+                select (new NeighbourQuestion(link.Neighbours.Interface, address.Key, link.Gateway!), link)).Take(AddressQuestionsMax),
+        ];
+        IReadOnlySet<NeighbourQuestion> answered =
+            await observer.AskAsync([.. _links.Values.SelectMany(link => link.Ask()), .. fromServices.Select(asked => asked.Question)]);
+        foreach (NeighbourRecord link in _links.Values)
+            link.Take(answered);
+        foreach ((NeighbourQuestion question, _) in fromServices.Where(asked => asked.Question.Target.Equals(asked.Link.Gateway)))
+            _addresses[question.From].NoteQuestion(answered.Contains(question), round.Now);
+
+        // Routers ignore questions from other subnets.
+        static bool AreNeighbours(PublicNeighbours link, IPAddress address, IPAddress gateway) =>
+            link.Subnets.Any(subnet => subnet.Contains(address) && (gateway.IsIPv6LinkLocal || subnet.Contains(gateway)));
+    }
+
+    private void FollowNeighbours(TimeSpan now)
+    {
+        if (now - _neighboursAt < NeighboursPause)
+            return;
+        _links = observer.ReadNeighbours().Where(link => _addresses.Keys.Any(a => a.AddressFamily == link.Own.AddressFamily))
+            .ToDictionary(link => (link.Interface, link.Own), link =>
+            {
+                NeighbourRecord known = _links.GetValueOrDefault((link.Interface, link.Own)) ?? new NeighbourRecord(link);
+                known.Neighbours = link;
+                return known;
+            });
+        _neighboursAt = now;
+    }
+
+    private NeighbourRecord[] LinksOf(IPAddress address)
+    {
+        string? name = observer.InterfaceOf(address);
+        return
+        [
+            .. _links.Values.Where(link => link.Neighbours.Own.AddressFamily == address.AddressFamily)
+                .Where(link => name is null || link.Neighbours.Interface == name),
+        ];
+    }
+
+    private AddressAccess Judge(IPAddress address, PublicAddress known, PathRound round)
+    {
+        NeighbourRecord[] links = LinksOf(address);
+        // With BGP, each replica may have another router, so that only its own past counts.
+        bool isSilent = links.All(link => link.HearsOnly is not null && (link.HasHeardMore || failover == AddressFailover.Arp));
+        AddressAccess own = new()
+        {
+            HearsOnly = isSilent && !(round.Now - known.SucceededAt < RefutesFor) ? links.Max(link => link.HearsOnly) : null,
+            Unrouted = known.Unrouted?.Client,
+            HasStrays = known.HasStrays(round.Now),
+            Idle = round.Now - known.ClientAt,
+        };
+        AddressAccess[] faults = [.. OfOthers(address, round).Where(other => other.IsImpaired)];
+        bool isSound = own.Unrouted is null && (links.Length == 0 || !links.All(link => link.HasLostSome));
+        if (faults.Length == 0 || !isSound)
+            return own;
+        IPAddress[] clients = [.. faults.Select(fault => fault.Unrouted).OfType<IPAddress>()];
+        return own with
+        {
+            Hears = links.Select(link => link.Steady).DefaultIfEmpty().Max(),
+            HasRoutes = clients.Length > 0 && clients.All(client => observer.HasRoute(address, client)),
+        };
+    }
+
+    private IEnumerable<Finding> Describe(IPAddress address, PublicAddress known, PathRound round)
+    {
+        AddressAccess access = Access.GetValueOrDefault(address);
+        bool worksElsewhere = OfOthers(address, round).Any(other => other.Hears > access.HearsOnly);
+        foreach (NeighbourRecord link in access.HearsOnly is null ? [] : LinksOf(address))
+        {
+            // Without a gateway, the other replicas may just be switched off.
+            bool mayBeAlone = link.Neighbours.Gateways.IsEmpty && !round.Others.Any(o => o.Addresses.GetValueOrDefault(address).IsImpaired);
+            if (worksElsewhere || (link.HasHeardMore && !mayBeAlone))
+                yield return DescribeSilence(link) with { Subject = link.Neighbours.Interface };
+        }
+
+        if (known.Unrouted is var (client, path))
+            yield return TrafficDiagnosis.DescribeUnsent(path, $"this machine has no route to {client}");
+        if (known.IsFiltered)
+        {
+            yield return new(
+                FindingCode.AddressFiltered,
+                "the gateway answers this replica's own address, but not the service address; allow that address in the port security "
+                + "or anti-spoofing filter of the switch or hypervisor, and remove static neighbour entries for it")
+            { Subject = $"{address}" };
+        }
+
+        if (access.HasStrays)
+        {
+            yield return new(
+                FindingCode.RouterStale,
+                $"new clients still arrive at replica {self}, which no longer holds the address, although the holder announces it again; "
+                + "clear the router's neighbour entry for it, and let the router accept gratuitous ARP")
+            { Subject = $"{address}", IsOfCluster = true };
+        }
+    }
+
+    private static Finding DescribeSilence(NeighbourRecord link) => new(
+        FindingCode.PublicSideSilent,
+        link.HearsOnly == Neighbourhood.Nobody
+            ? $"no gateway or replica answers {link.Neighbours.Own}; check the cable, and the VLAN and port security of the switch port"
+            : $"other replicas answer {link.Neighbours.Own}, but no gateway does ({string.Join(", ", link.Neighbours.Gateways)}); "
+                + "check the router, and the VLANs on the way to it");
+}

@@ -1,0 +1,211 @@
+using GaleLb.Configuration.Options;
+using GaleLb.LoadBalancer.Paths;
+using GaleLb.State.Addresses;
+using static GaleLb.DataPlane.Probes.ProbeAnswer;
+using static GaleLb.LoadBalancer.Tests.Paths.WatchedPaths;
+
+namespace GaleLb.LoadBalancer.Tests.Paths;
+
+/// <summary>A holder and a standby watch their paths, and get each other's reports a round later.</summary>
+public sealed class ComparisonTests : IAsyncLifetime
+{
+    private WatchedPaths Holder { get; set; } = new(nodes: 20, failover: AddressFailover.Arp) { HeldAddresses = [Address] };
+
+    private WatchedPaths Standby { get; } = new(nodes: 20, failover: AddressFailover.Arp);
+
+    private bool Moves => Standby.Fitness.Replaces(Holder.Fitness, ["web"], Address);
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Holder.DisposeAsync();
+        await Standby.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData("nodes", 10, "node_unreached")]
+    [InlineData("source", 16, "source_blocked")]
+    [InlineData("vlan", 10, "public_side_silent")]
+    [InlineData("gateway", 10, "public_side_silent")]
+    [InlineData("route", 6, "no_route_to_client")]
+    public async Task Address_OfAHolderWithAFault_StaysAwayUntilItsRepair(string fault, int seconds, string code)
+    {
+        await RunAsync(12);
+
+        Break(Holder, fault);
+        Holder.Clients = _ => Repeating with { Answered = fault == "route" ? 4 : 0 };
+        await RunAsync(seconds);
+        Moves.Should().BeTrue();
+        Standby.Fitness.ReplacesSourceOf(Holder.Fitness).Should().Be(fault == "nodes", "a blocked source is needed for the probes");
+
+        Holder.Clients = _ => default;
+        (await RunAsync(120)).Should().Equal(true);
+        Holder.Fitness.IsImpaired.Should().BeTrue();
+        Standby.Fitness.StillReplaces(Holder.Fitness, ["web"], Address).Should().BeTrue();
+        Holder.Monitor.Findings.Select(finding => finding.Code).Distinct().Should().Equal(code);
+        Standby.Found.Should().BeEmpty();
+
+        Break(Holder, "nothing");
+        await RunAsync(40);
+        Standby.Fitness.StillReplaces(Holder.Fitness, ["web"], Address).Should().BeFalse();
+        Holder.Found.Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData("nodes")]
+    [InlineData("source")]
+    [InlineData("vlan")]
+    [InlineData("gateway")]
+    [InlineData("route")]
+    public async Task Address_WhenAllFailAndRecoverAlike_NeverMoves(string fault)
+    {
+        await RunAsync(12);
+        for (int seconds = 60; seconds < 100; seconds += 6)
+        {
+            Break(Holder, fault);
+            Break(Standby, fault);
+            Holder.Clients = _ => Repeating with { Answered = 4 };
+            (await RunAsync(seconds)).Should().Equal(false);
+            Holder.Found.Should().NotBeEmpty();
+
+            Break(Holder, "nothing");
+            Break(Standby, "nothing");
+            Holder.Clients = _ => default;
+            (await RunAsync(seconds)).Should().Equal(false);
+        }
+    }
+
+    [Fact]
+    public async Task Address_WhoseClientsFailWhileProbesPass_Stays()
+    {
+        (Holder.Clients, Standby.Clients) = (_ => Repeating, _ => Succeeding);
+
+        (await RunAsync(60)).Should().Equal(false);
+    }
+
+    [Theory]
+    [InlineData("nodes")]
+    [InlineData("vlan")]
+    public async Task Address_WhoseClientsSucceedWhileProbesFail_Stays(string fault)
+    {
+        Holder.Clients = _ => Succeeding;
+        Break(Holder, fault);
+
+        (await RunAsync(60)).Should().Equal(false);
+        Holder.Found.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Holder_WithoutItsSourceAddress_FindsThatItHasRecovered()
+    {
+        Break(Holder, "nodes");
+        await RunAsync(20);
+        Holder.Sources = [];
+        await RunAsync(60);
+        Holder.Fitness.Services["web"].Should().Match<ServiceReach>(reach => reach.IsUnreached && reach.Probed == 8);
+
+        Break(Holder, "nothing");
+        await RunAsync(40);
+
+        Standby.Fitness.ReplacesSourceOf(Holder.Fitness, hasReplaced: true).Should().BeFalse();
+    }
+
+    [Theory]
+    [InlineData(AddressFailover.Arp, false, false)]
+    [InlineData(AddressFailover.Arp, true, true)]
+    [InlineData(AddressFailover.Bgp, true, false)]
+    public async Task PublicSide_ThatNeverAnswered_CountsOnlyIfItAnswersAnother(AddressFailover failover, bool elsewhere, bool counts)
+    {
+        await Holder.DisposeAsync();
+        Holder = new(failover: failover) { Hears = _ => false };
+        Standby.Hears = _ => elsewhere;
+
+        await RunAsync(100);
+
+        (Moves, Holder.Found.Any(), Standby.Found.Any()).Should().Be((counts, counts, false));
+    }
+
+    [Fact]
+    public async Task PublicSide_WithoutAGatewayAndOtherReplicas_IsNoFault()
+    {
+        Holder.Gateways = [];
+        await Holder.RunAsync();
+
+        Break(Holder, "vlan");
+
+        (await Holder.RunAsync()).Should().BeEmpty();
+    }
+
+    [Theory]
+    [InlineData(false, "address_filtered")]
+    [InlineData(true, null)]
+    public async Task Gateway_ThatIgnoresTheServiceAddress_IsNamedUnlessClientsHaveSucceeded(bool succeed, string? found)
+    {
+        (Holder.Hears, Holder.Clients) = (question => !question.From.Equals(Address), _ => succeed ? Succeeding : default);
+        await RunAsync(20);
+        Holder.Clients = _ => default;
+
+        (await RunAsync(60)).Should().Equal(false);
+        Holder.Found.SingleOrDefault().Should().Be(found);
+        Holder.HeldAddresses = [];
+        (await Holder.RunAsync()).Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Clients_ThatKeepArrivingAtAFormerHolder_AreNamedAndMakeTheHolderAnnounce()
+    {
+        Standby.Strays = 1;
+        await RunAsync(4);
+        (Standby.Found.Any(), Holder.Announcements).Should().Be((false, 0));
+
+        await RunAsync(6);
+        (Standby.Found.Single(), Holder.Announcements).Should().Be(("router_stale", 2));
+        Standby.Fitness.Addresses[Address].Idle.Should().BeNull();
+
+        Standby.Strays = 0;
+        await RunAsync(16);
+        Standby.Found.Should().BeEmpty();
+    }
+
+    [Fact]
+    public async Task Path_ThatClientsConfirm_IsProbedWhenAnotherReplicaSuspectsIt()
+    {
+        Holder.Clients = _ => Succeeding;
+        await RunAsync(2);
+
+        Holder.Answers = Standby.Answers = probe => probe is { Node.Value: 1, PaddedForMss: 1460 } ? Silent : Accepted;
+        await RunAsync(20);
+
+        Holder.Found.Should().Equal("mtu_too_small n1");
+    }
+
+    private static void Break(WatchedPaths replica, string fault)
+    {
+        replica.Answers = probe => fault == "nodes" || (fault == "source" && probe.Source is not null) ? Silent : Accepted;
+        replica.Hears = question => fault != "vlan" && (fault != "gateway" || question.Target.Equals(Peer));
+        replica.Obstacle = fault == "route" ? "no route" : null;
+    }
+
+    /// <summary>Returns whether the address would move in either direction, for all rounds.</summary>
+    private async Task<HashSet<bool>> RunAsync(int seconds)
+    {
+        HashSet<bool> moves = [];
+        for (int passed = 0; passed < seconds; passed += 2)
+        {
+            await Holder.RunAsync(2);
+            await Standby.RunAsync(2);
+            Tell(Holder, Standby);
+            Tell(Standby, Holder);
+            moves.Add(Moves || Holder.Fitness.Replaces(Standby.Fitness, ["web"], Address));
+        }
+
+        return moves;
+
+        static void Tell(WatchedPaths from, WatchedPaths to)
+        {
+            (ReplicaFitness fitness, PathVerdict[] verdicts) = (from.Fitness, [.. from.Monitor.Verdicts]);
+            (to.Monitor.OtherFitness, to.Monitor.OtherVerdicts) = (() => [fitness], () => verdicts);
+        }
+    }
+}
