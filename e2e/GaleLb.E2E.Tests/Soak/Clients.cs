@@ -16,10 +16,14 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
 
     private readonly List<WatchedConnection> _held = [];
     private readonly ConcurrentQueue<WatchedConnection> _ended = [];
+    private readonly ConcurrentDictionary<int, DateTime> _failingSince = [];
     private int _opened;
 
     /// <summary>Enough for one lost packet.</summary>
     private TimeSpan Patience => isPatient ? Eventually.Patience : TimeSpan.FromSeconds(1.8);
+
+    /// <summary>Whether all new connections of a service have been failing for so long.</summary>
+    public bool HaveFailedFor(TimeSpan time) => _failingSince.Values.Any(since => DateTime.UtcNow - since > time);
 
     /// <summary>Uses the services during an event. Every second open connection is idle until its end.</summary>
     public async Task UseDuringAsync(Task step)
@@ -122,6 +126,9 @@ internal sealed class Clients(Site site, Oracle oracle, bool isPatient) : IDispo
     {
         using var connection = Create(service);
         await connection.AskAsync(Patience);
+        _ = connection.Failure is null
+            ? _failingSince.TryRemove(service.Number, out _)
+            : _failingSince.TryAdd(service.Number, DateTime.UtcNow);
         _ended.Enqueue(connection);
         return connection;
     }

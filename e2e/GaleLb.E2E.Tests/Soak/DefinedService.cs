@@ -98,6 +98,7 @@ internal sealed record DefinedService(int Number, IPAddress Address, ImmutableAr
         var keys = new Keys(Keys.Values.RemoveRange(Keys.Values.Keys.Where(key => key.Contains('.')))).With(DrawCheck(random))
             .Draw(random, "allow", "['10.98.0.0/16', 'fd98::/16']")
             .Draw(random, "idle_timeout", [IsDirect ? null : "'1h'"])
+            .Draw(random, "probes", null, null, "false")
             .Draw(random, "log_connections", null, "true");
         if (!HasWriter)
         {

@@ -99,7 +99,8 @@ internal sealed class SoakRun : IDisposable
         try
         {
             var readers = Enumerable.Range(0, keepsAllReplicas && step.HasReaders ? 64 : 0).Select(_ => ReadAsync(step));
-            await _clients.UseDuringAsync(Task.WhenAll([.. readers, CarryOutAsync(step)]));
+            var carrying = CarryOutAsync(step);
+            await _clients.UseDuringAsync(Task.WhenAll([.. readers, carrying, RequireFindingAsync(carrying)]));
         }
         catch (Exception error) when (error is TimeoutException or InvalidOperationException or HttpRequestException)
         {
@@ -122,6 +123,23 @@ internal sealed class SoakRun : IDisposable
             + $"stalls have excused {_oracle.ExcusedByStalls} so far");
         _oracle.EndOutages();
         await OpenAsync();
+    }
+
+    /// <summary>Asks each replica that runs and answers, once clients have failed for 30 s.</summary>
+    private async Task RequireFindingAsync(Task step)
+    {
+        while (!step.IsCompleted && !_clients.HaveFailedFor(TimeSpan.FromSeconds(30)))
+        {
+            await Task.WhenAny(step, Task.Delay(TimeSpan.FromSeconds(1)));
+        }
+
+        var asked = _site.Members.Where(_ => !step.IsCompleted && !_plan.IsPatient)
+            .Select(n => _site.Cluster.Api(n).ProblemsAsync()).ToList();
+        await Task.WhenAny(Task.WhenAll(asked), Task.Delay(TimeSpan.FromSeconds(3)));
+        if (asked.FindAll(answer => answer.IsCompletedSuccessfully) is [_, ..] answers && answers.TrueForAll(a => a.Result.Count == 0))
+        {
+            _broken.Enqueue("clients have failed for 30 s without a finding");
+        }
     }
 
     private int CountExpiredLeases() => _site.Members.Sum(n => _site.Cluster.Replica(n).Log.AsSpan().Count("has expired: no leader"));
@@ -182,9 +200,9 @@ internal sealed class SoakRun : IDisposable
         _site.Processes.Should().OnlyContain(process => process.IsWithinLimits);
         await _site.Cluster.WaitForSameTableAsync(_site.Balancers);
         await Eventually.HoldsAsync("the healthy cluster has no finding", async () => await _site.Cluster.Api(1).FindingsAsync() is []);
-        await Eventually.HoldsAsync("the healthy cluster reports no outage", async () =>
-            !(await _site.Cluster.Api(1).ProblemsAsync()).Exists(problem => problem.StartsWith("outage", StringComparison.Ordinal)));
         (await _site.Cluster.Api(1).ProblemsAsync()).ForEach(Tell);
+        await Eventually.HoldsAsync("the healthy cluster has only notes", async () =>
+            (await _site.Cluster.Api(1).ProblemsAsync()).TrueForAll(IsTrue));
         _clients.Dispose();
         // Where addresses move, a former holder need not see the end of a connection.
         foreach (var replica in _site.Balancers.Where(_ => _plan.SetUp.Failover == Failover.None))
@@ -194,6 +212,10 @@ internal sealed class SoakRun : IDisposable
                     .GetProperty("connections").GetArrayLength() == 0);
         }
     }
+
+    /// <summary>The risks that follow from the plan: its crashes, its small disks, and its drained or removed servers.</summary>
+    private static bool IsTrue(string problem) =>
+        problem.Split(' ', ':') is ["risk", "unclean_stop" or "disk_low" or "service_on_backup" or "nodes_absent", ..];
 
     private void Tell(string line)
     {
