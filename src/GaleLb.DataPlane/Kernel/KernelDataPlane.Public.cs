@@ -13,7 +13,8 @@ public sealed partial class KernelDataPlane : IPublicObserver
     /// <summary>Of gateways, and of replicas, on one interface and in one IP version.</summary>
     private const int NeighboursMax = 4;
 
-    private static readonly int[] AnswerWaitsMs = [20, 180, 800];
+    /// <summary>After the question, and after its repetition.</summary>
+    private static readonly int[] AnswerWaitsMs = [100, 900];
 
     private readonly Dictionary<string, (NeighbourSocket Socket, Link Link)> _neighbourSockets = new(StringComparer.Ordinal);
 
@@ -28,6 +29,9 @@ public sealed partial class KernelDataPlane : IPublicObserver
 
     public ImmutableArray<PublicNeighbours> ReadNeighbours()
     {
+        // The status says that the kernel refuses packet sockets.
+        if (_probes is null)
+            return [];
         using NetlinkSocket netlink = NetlinkSocket.OpenForChanges();
         NetworkSnapshot network = NetworkSnapshot.Read(netlink).WithoutMoving();
         ILookup<int, IPAddress> gateways = Gateways.Read().ToLookup(hop => hop.Ifindex, hop => hop.Gateway);
@@ -44,10 +48,16 @@ public sealed partial class KernelDataPlane : IPublicObserver
             .. from link in links
                from own in network.AddressesOf(link.Ifindex).Where(a => a.IsGlobal).GroupBy(a => a.Address.AddressFamily)
                let subnets = own.Select(a => new IPNetwork(a.Address, a.PrefixLength)).ToImmutableArray()
-               let routers = Some(gateways[link.Ifindex], own.Key)
+               let routers = Some(DefaultGateways(link, own.Key) is [_, ..] usual ? usual : gateways[link.Ifindex], own.Key)
                select new PublicNeighbours(
                    link.Name, own.MaxBy(a => routers.Any(a.HasInSubnet))!.Address, subnets, routers,
                    Some(replicas.Where(replica => subnets.Any(subnet => subnet.Contains(replica))), own.Key)),
+        ];
+
+        IPAddress[] DefaultGateways(Link link, AddressFamily family) =>
+        [
+            .. _clientRoutes.Find(service: null, IPublicObserver.Elsewhere(family)).Where(hop => hop.Link.Ifindex == link.Ifindex)
+                .Select(hop => hop.Gateway).OfType<IPAddress>(),
         ];
 
         // All replicas choose the same ones.
@@ -58,23 +68,27 @@ public sealed partial class KernelDataPlane : IPublicObserver
     public async Task<IReadOnlySet<NeighbourQuestion>> AskAsync(IReadOnlyCollection<NeighbourQuestion> questions)
     {
         _ = ReadAnswers(); // These are older than the questions.
-        lock (_observing)
-        {
-            foreach (NeighbourQuestion question in questions.Where(q => !_disposed && _moving?.MayClaim(q.From) != false))
-            {
-                (NeighbourSocket socket, Link link) = _neighbourSockets[question.Interface];
-                socket.Sender.Offer(Announcement.Question(question.Target, question.From, link.Mac));
-            }
-        }
-
         HashSet<NeighbourQuestion> answered = [];
         foreach (int waitMs in AnswerWaitsMs.TakeWhile(_ => !answered.IsSupersetOf(questions)))
         {
+            answered.UnionWith(questions.Except(answered).ToList().FindAll(question => !TrySend(question)));
             await Task.Delay(TimeSpan.FromMilliseconds(waitMs), _time);
             answered.UnionWith(ReadAnswers());
         }
 
         return answered;
+    }
+
+    private bool TrySend(NeighbourQuestion question)
+    {
+        lock (_observing)
+        {
+            if (_disposed || _moving?.MayClaim(question.From) == false)
+                return false;
+            (NeighbourSocket socket, Link link) = _neighbourSockets[question.Interface];
+            socket.Sender.Offer(Announcement.Question(question.Target, question.From, link.Mac));
+            return true;
+        }
     }
 
     private NeighbourQuestion[] ReadAnswers()

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 
 namespace GaleLb.DataPlane.Probes;
 
@@ -19,12 +20,15 @@ public interface IPublicObserver
 {
     ImmutableArray<IPAddress> HeldAddresses { get; }
 
+    /// <summary>Returns an unused address, for which only a default route applies. It is only looked up.</summary>
+    static IPAddress Elsewhere(AddressFamily family) => IPAddress.Parse(family == AddressFamily.InterNetwork ? "192.88.99.1" : "2001:2::1");
+
     ImmutableArray<PublicNeighbours> ReadNeighbours();
 
     /// <summary>Returns the public interface on which an address moves; null if routers can bring its clients to any.</summary>
     string? InterfaceOf(IPAddress service);
 
-    /// <summary>Returns the questions that are answered within a second.</summary>
+    /// <summary>Returns the questions that are answered within a second, and those that an expired lease forbids.</summary>
     Task<IReadOnlySet<NeighbourQuestion>> AskAsync(IReadOnlyCollection<NeighbourQuestion> questions);
 
     bool HasRoute(IPAddress service, IPAddress client);

@@ -3,6 +3,7 @@ using System.Net;
 using GaleLb.Rpc.V1;
 using GaleLb.State.Addresses;
 using GaleLb.State.Log;
+using GaleLb.State.Nodes;
 using Google.Protobuf;
 using ServiceReach = GaleLb.State.Addresses.ServiceReach;
 
@@ -31,7 +32,7 @@ internal static class FitnessCodec
         {
             Networks = NetworksCodec.Read(message.PublicLinks),
             Addresses = message.Addresses.Where(a => Read(a.Address) is not null).DistinctBy(a => a.Address)
-                .ToImmutableDictionary(a => Read(a.Address)!, Read),
+                .ToImmutableSortedDictionary(a => Read(a.Address)!, Read, IpKey.Order),
         };
 
     private static Rpc.V1.ServiceReach Write(KeyValuePair<string, ServiceReach> service)

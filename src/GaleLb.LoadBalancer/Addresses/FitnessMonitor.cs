@@ -46,7 +46,7 @@ internal sealed class FitnessMonitor(
     public Func<bool, PublicNetworks?> ReadNetworks { get; init; } = static _ => null;
 
     /// <inheritdoc cref="ReplicaFitness.Addresses"/>
-    public Func<ImmutableDictionary<IPAddress, AddressAccess>?> ReadAccess { get; init; } = static () => null;
+    public Func<ImmutableSortedDictionary<IPAddress, AddressAccess>?> ReadAccess { get; init; } = static () => null;
 
     protected override ValueTask RoundAsync(CancellationToken stop)
     {

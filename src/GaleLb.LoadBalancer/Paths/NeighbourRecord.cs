@@ -25,17 +25,19 @@ internal sealed class NeighbourRecord(PublicNeighbours neighbours)
     /// <inheritdoc cref="AddressAccess.HearsOnly"/>
     public Neighbourhood? HearsOnly { get; private set; }
 
-    /// <summary>Who has answered in each of the last rounds.</summary>
-    public Neighbourhood Steady => _heard.Length < RoundsToOffer ? Neighbourhood.Nobody : _heard.Min();
+    /// <summary>Who has answered in each of the last rounds. A single miss does not end that.</summary>
+    public Neighbourhood Steady { get; private set; }
 
-    /// <summary>Whether the last round has had fewer answers than an earlier one.</summary>
-    public bool HasLostSome => _heard.FirstOrDefault() < Among(_known.Contains);
+    /// <summary>Whether the last two rounds have had fewer answers than an earlier one.</summary>
+    public bool HasLostSome => Lately < Among(_known.Contains);
 
     /// <summary>Whether it has once heard more than <see cref="HearsOnly"/>.</summary>
     public bool HasHeardMore => HearsOnly < Among(_known.Contains);
 
     /// <summary>A gateway that has answered in the last round; null if none has.</summary>
     public IPAddress? Gateway { get; private set; }
+
+    private Neighbourhood Lately => _heard.Take(RoundsToRecover).DefaultIfEmpty().Max();
 
     /// <summary>Returns the questions of the next round.</summary>
     public NeighbourQuestion[] Ask()
@@ -53,8 +55,9 @@ internal sealed class NeighbourRecord(PublicNeighbours neighbours)
         _known = [.. Neighbours.Gateways.Concat(Neighbours.Replicas).Where(one => _known.Contains(one) || Answers(one))];
         _heard = [.. _heard.Prepend(Among(Answers)).Take(RoundsToOffer)];
         Neighbourhood possible = Among(static _ => true), best = _heard.Take(RoundsToFail).Max();
-        Neighbourhood lately = _heard.Take(RoundsToRecover).Min();
-        if (lately >= possible)
+        if (Lately < Steady || (_heard.Length == RoundsToOffer && _heard.Min() > Steady))
+            Steady = _heard.Min();
+        if (_heard.Take(RoundsToRecover).Min() >= possible)
             HearsOnly = null;
         else if (_heard.Length >= RoundsToFail && best < possible)
             HearsOnly = best;

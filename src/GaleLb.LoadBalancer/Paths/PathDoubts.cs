@@ -12,6 +12,7 @@ internal sealed class PathDoubts
 
     /// <summary>When this replica last began to probe the samples of all services.</summary>
     private TimeSpan? _sweptAt;
+    private int _impaired;
 
     /// <summary>Returns the sampled paths whose last probe is older than the opposite result of another replica.</summary>
     public static IEnumerable<ClientPath> FindNeeded(PathRound round) =>
@@ -28,7 +29,10 @@ internal sealed class PathDoubts
             .ToDictionary(pair => pair, pair => _reported.GetValueOrDefault(pair, round.Now));
         // A replica that has lost one service may have lost all, and one that takes its addresses must serve all.
         bool hasNewLoss = round.Others.SelectMany(other => other.Services.Values)
-            .Concat(round.Samples.Values.Where(paths => round.Table[paths[0]].IsTroubled).Select(ReachOf)).Any(IsNewLoss);
+            .Concat(round.Samples.Values.Where(Fails).Select(ReachOf)).Any(IsNewLoss);
+        int impaired = round.Others.Count(other => other.IsImpaired);
+        hasNewLoss |= impaired > _impaired;
+        _impaired = impaired;
         if (hasNewLoss && !(round.Now - _sweptAt < SweepPause))
             _sweptAt = round.Now;
         return
@@ -42,6 +46,9 @@ internal sealed class PathDoubts
             .. round.Now - _sweptAt < SweepPause ? OlderThan(_sweptAt, round.Samples.Values.SelectMany(paths => paths)) : [],
         ];
 
+        // A path that has begun to pass does not answer yet, but it is no new loss.
+        bool Fails(ClientPath[] paths) => Array.TrueForAll(paths, path => round.Table[path].Run is { Fails: true });
+
         ServiceReach ReachOf(ClientPath[] paths) => PathPolicy.ReachOf(Array.ConvertAll(paths, path => round.Table[path]), round.Now);
 
         IEnumerable<ClientPath> PathsOf(string service, string node) => ClientPath.Probed(round.State, service, node);
@@ -50,5 +57,6 @@ internal sealed class PathDoubts
             paths.Where(path => !(round.Table[path].ProbedAt >= at));
     }
 
-    private static bool IsNewLoss(ServiceReach reach) => reach.Answering == 0 && reach.Span?.Since < SweepPause;
+    private static bool IsNewLoss(ServiceReach reach) =>
+        reach.Answering == 0 && reach.Span != ProbeSpan.Empty && reach.Span?.Since < SweepPause;
 }

@@ -59,6 +59,10 @@ internal static class PathPolicy
     public static bool IsBroken(List<PathState> votes, int members) => votes.Contains(PathState.Confirmed)
         && !votes.Contains(PathState.Refuted) && 2 * votes.Count(vote => vote is PathState.Fails or PathState.Confirmed) > members;
 
+    /// <summary>A standby has no clients that could refute its probes, so those of another replica count for it.</summary>
+    public static PathRecord WithRefutation(ClientPath path, PathRecord known, HashSet<PathVerdict> others, TimeSpan now) =>
+        known.Misses == 0 && others.Contains(new(path.Service, path.Node, PathState.Refuted)) ? known.AfterClient(now) : known;
+
     public static ServiceReach ReachOf(PathRecord[] sample, TimeSpan now)
     {
         bool allFail = sample.All(path => path.Run is { Fails: true });
@@ -76,10 +80,12 @@ internal static class PathPolicy
     /// <summary>Whether a path needs a probe, to show that this replica fares otherwise than another one at the same time.</summary>
     public static bool IsOlderThan(PathRecord known, ServiceReach other, TimeSpan now)
     {
-        TimeSpan margin = 2 * ProbeSpan.ReportDelay;
-        if (other.Span is not { } span || span.Since < margin)
+        ProbeSpan span = other.Shown;
+        if (span.Since < 2 * ProbeSpan.ReportDelay)
             return false;
-        return known.Answers != other.Answering > 0 && !(now - known.ProbedAt <= span.Since - ProbeSpan.ReportDelay);
+        // A single failing node is no reason to keep up with the constant probes of 0.2.0.
+        bool differs = known.Answers ? other.Answering == 0 : other is { Answering: > 0, Span: not null };
+        return differs && !(now - known.ProbedAt <= span.Since - ProbeSpan.ReportDelay);
     }
 
     /// <summary>A node may take a service address only for UDP, by a NAT rule. Neither gale-node nor a probe sees that.</summary>

@@ -16,7 +16,7 @@ internal sealed class PathSamples
     {
         if (table.Digest != _chosen.Digest)
             _chosen = (table.Digest, Choose(table));
-        return _chosen.Nodes
+        return _chosen.Nodes.Where(s => state.FindService(s.Key) is { Definition.Probes: true })
             .Select(s => (s.Key, Paths: s.Value.SelectMany(n => ClientPath.Probed(state, s.Key, n).Take(1)).ToArray()))
             .Where(service => service.Paths.Length > 0).ToDictionary(StringComparer.Ordinal);
     }

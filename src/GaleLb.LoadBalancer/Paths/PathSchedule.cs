@@ -22,9 +22,13 @@ internal sealed class PathSchedule
 
     /// <summary>Longer than the 30 s that ufw limit remembers.</summary>
     private static readonly TimeSpan BackOffMax = TimeSpan.FromSeconds(32);
+    private static readonly TimeSpan ReleasePause = TimeSpan.FromMinutes(30);
 
     /// <summary>When paths were last probed because of a doubt.</summary>
     private Dictionary<ClientPath, TimeSpan> _doubtedAt = [];
+
+    /// <summary>When one of the old failures of each node was last retried, and when all of them were.</summary>
+    private Dictionary<string, TimeSpan> _retriedAt = [], _releasedAt = [];
     private IEnumerator<string>? _nodes;
     private TimeSpan? _begunAt;
 
@@ -36,15 +40,15 @@ internal sealed class PathSchedule
         Func<ClientPath, bool> isConfirmed, TimeSpan now)
     {
         _doubtedAt = _doubtedAt.Where(path => now - path.Value < Period).ToDictionary();
-        ILookup<bool, ClientPath> isOld = table.Unusual
-            .Where(path => path.Value.IsTroubled && now - path.Value.ProbedAt >= PauseAfter(path.Value) - Slack)
+        ILookup<bool, ClientPath> isOld = table.Unusual.Where(path => path.Value.IsTroubled)
             .OrderBy(path => (path.Value.Health != PathHealth.Suspect, path.Value.ProbedAt))
             .ToLookup(path => PauseAfter(path.Value) == BackOffMax, path => path.Key);
         HashSet<ClientPath> doubts = [.. doubted.Where(path => !table[path].IsTroubled && !_doubtedAt.ContainsKey(path))];
         Dictionary<string, int> sent = new(StringComparer.Ordinal);
         List<ClientPath> chosen =
         [
-            .. needed.Union(isOld[false]).Union(doubts).Union(isOld[true].DistinctBy(path => path.Node))
+            .. needed.Union(isOld[false].Where(path => now - table[path].ProbedAt >= PauseAfter(table[path]) - Slack))
+                .Union(doubts).Union(Retry(isOld[true], table, now))
                 .Where(path => Allows(state, path) && (sent[path.Node] = sent.GetValueOrDefault(path.Node) + 1) <= UrgentPerNodeMax)
                 .Take(UrgentMax),
         ];
@@ -64,6 +68,28 @@ internal sealed class PathSchedule
         TimeSpan age = path.ProbedAt!.Value - (path.IsFaulty ? path.Since.At : path.Run!.Value.Since);
         TimeSpan least = age < 1.5 * PathWatcher.Interval ? PathWatcher.Interval : 2 * PathWatcher.Interval;
         return TimeSpan.FromTicks(Math.Clamp(age.Ticks / 2, least.Ticks, BackOffMax.Ticks));
+    }
+
+    /// <summary>
+    /// Retries one old failure of each node, so that a firewall's limit of all its ports can end. When that passes, the others follow at
+    /// once, but not again soon: they may be what exceeds the limit.
+    /// </summary>
+    private List<ClientPath> Retry(IEnumerable<ClientPath> old, PathTable table, TimeSpan now)
+    {
+        _retriedAt = _retriedAt.Where(node => now - node.Value < BackOffMax - Slack).ToDictionary();
+        _releasedAt = _releasedAt.Where(node => now - node.Value < ReleasePause).ToDictionary();
+        HashSet<string> recovering = [.. table.Unusual.Where(path => path.Value.IsRecovering).Select(path => path.Key.Node)];
+        List<ClientPath> due = [];
+        foreach (ClientPath path in old)
+        {
+            if (recovering.Contains(path.Node))
+                _releasedAt.TryAdd(path.Node, now);
+            bool hasWaited = now - table[path].ProbedAt >= BackOffMax - Slack;
+            if (table[path].ProbedAt < _releasedAt.GetValueOrDefault(path.Node) || (hasWaited && _retriedAt.TryAdd(path.Node, now)))
+                due.Add(path);
+        }
+
+        return due;
     }
 
     /// <summary>Goes through the nodes, and takes the path to each that has waited longest.</summary>

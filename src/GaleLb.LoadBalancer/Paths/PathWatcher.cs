@@ -22,7 +22,7 @@ internal sealed class PathWatcher(
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    /// <summary>A node may raise its MSS, so each of so many probes asks for it again.</summary>
+    /// <summary>A node may raise its MSS, so each of so many probes is as large as possible again.</summary>
     private const int ProbesPerMss = 32;
 
     private readonly long _startedAt = time.GetTimestamp();
@@ -78,8 +78,11 @@ internal sealed class PathWatcher(
         List<ClientPath> due =
             _schedule.Next(state, _table, PathDoubts.FindNeeded(round), _doubts.Find(round, OtherVerdicts()), round.IsConfirmed, now);
         Task asking = PublicSide?.FollowAsync(round, view.Table, handshakes) ?? Task.CompletedTask;
-        await Task.WhenAll(ProbeAsync(due, round, view.Table), asking).WaitAsync(stop);
+        Task both = Task.WhenAll(ProbeAsync(due, round, view.Table), asking);
+        // An error on one side must not hide the results of the other.
+        await Task.WhenAny(both).WaitAsync(stop);
         Publish(round);
+        await both;
     }
 
     private async Task ProbeAsync(List<ClientPath> due, PathRound round, ForwardingTable table)
@@ -104,7 +107,7 @@ internal sealed class PathWatcher(
                 service, path.IsToSecond(state) ? node with { Place = node.SecondPlace } : node,
                 isOfGroup: state.Services[path.Service].Definition.Group.Length > 0,
                 isSample: Compares && round.SampleOf(path.Service).Contains(path),
-                known.Since.Probes % ProbesPerMss == 0 ? null : known.Outcome.Mss, hasFailed: known.Run is { Fails: true });
+                PaddingFor(known), wasDown: known.Run is { Fails: true });
             // A node that passes the probe is prepared in a way that gale-node does not know.
             return (outcome.StopsAll || outcome.IsUnknown) && unprepared[(path.Service, path.Node)].FirstOrDefault() is { } fault
                 ? outcome with { Code = FindingCode.NodeUnprepared, Message = $"gale-node reports: {fault.Detail}" }
@@ -112,9 +115,18 @@ internal sealed class PathWatcher(
         }
     }
 
+    private static ushort? PaddingFor(PathRecord known)
+    {
+        if (known.Outcome.Code is not null || known.Run is { Fails: true })
+            return null;
+        return known.Since.Probes % ProbesPerMss == 0 ? ushort.MaxValue : known.Outcome.Mss ?? ushort.MaxValue;
+    }
+
     private void Publish(PathRound round)
     {
-        _sampled = round.Samples.ToDictionary(s => s.Key, s => Array.ConvertAll(s.Value, path => _table[path]), StringComparer.Ordinal);
+        HashSet<PathVerdict> others = [.. OtherVerdicts()];
+        _sampled = round.Samples.ToDictionary(
+            s => s.Key, s => Array.ConvertAll(s.Value, path => PathPolicy.WithRefutation(path, _table[path], others, round.Now)));
         if (_diagnosis is null)
             return;
         Findings = [.. FindAll(round, _diagnosis).DistinctBy(finding => finding with { Message = "" })];

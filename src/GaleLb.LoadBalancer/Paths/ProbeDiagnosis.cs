@@ -14,16 +14,17 @@ internal sealed class ProbeDiagnosis(PathProber prober, bool hasSourceNat)
 
     /// <param name="isOfGroup">The service is a controller's.</param>
     /// <param name="isSample">Replicas compare whether they reach this node, so that it needs a probe in any case.</param>
-    /// <param name="mss">See <see cref="ProbeOutcome.Mss"/>. If it is known, a path that works needs only one SYN.</param>
+    /// <param name="mss">If a SYN with this padding passes, it is the only one. Null to begin with a small SYN.</param>
+    /// <param name="wasDown">The last probes have failed, so that both kinds are sent at once, and no large one.</param>
     public async Task<ProbeOutcome> RunAsync(
-        ServiceRow service, NodeRecord node, bool isOfGroup, bool isSample, ushort? mss, bool hasFailed)
+        ServiceRow service, NodeRecord node, bool isOfGroup, bool isSample, ushort? mss, bool wasDown)
     {
         NodePlace place = node.Place!;
         NodeRow row = new(place.Index, place.Generation, node.Name, place.Address, node.ForwardedPort, NodeFlows.Keep);
         NodeProbe direct = new(row.Index, row.Address, service.PortAt(row, service.Port));
         ImmutableArray<NodeProbe> probes = ProbesOf(service, direct, isOfGroup);
-        bool isUdp = service.Protocol == Protocol.Udp;
-        if (mss is { } known && !probes.IsEmpty)
+        bool isUdp = service.Protocol == Protocol.Udp, hasFailed = wasDown;
+        if (mss is { } known && !isUdp && !probes.IsEmpty)
         {
             if ((await Task.WhenAll(probes.Select(probe => prober.SendAsync(probe with { PaddedForMss = known })))).All(Passes))
                 return ProbeOutcome.Passed with { Mss = known };
@@ -36,7 +37,7 @@ internal sealed class ProbeDiagnosis(PathProber prober, bool hasSourceNat)
             return isSample ? await WithReachAsync(ProbeOutcome.Unknown) : ProbeOutcome.Unknown;
         int failed = Array.FindIndex(results, result => !Passes(result));
         if (failed < 0)
-            return await ProbeMtuAsync(probes[0], isUdp ? default : results[0].Mss);
+            return await ProbeMtuAsync(probes[0], isUdp || wasDown ? default : results[0].Mss);
         comparing = probes[failed] == direct ? Task.FromResult(results[failed]) : comparing ?? prober.SendAsync(direct);
         ProbeAnswer compared = (await comparing).Answer;
         if (results[failed].Answer == ProbeAnswer.Silent && MayDropOnlyProbes(service, compared))
@@ -82,7 +83,9 @@ internal sealed class ProbeDiagnosis(PathProber prober, bool hasSourceNat)
 
     private async Task<ProbeOutcome> ProbeMtuAsync(NodeProbe probe, ushort mss)
     {
-        if (mss == 0 || await prober.SendAsync(probe with { PaddedForMss = mss }) is not { Answer: ProbeAnswer.Silent } large)
+        if (mss == 0)
+            return ProbeOutcome.Passed;
+        if (await prober.SendAsync(probe with { PaddedForMss = mss }) is not { Answer: ProbeAnswer.Silent } large)
             return ProbeOutcome.Passed with { Mss = mss };
         // The size must be the cause, not the padding or a limit of SYNs.
         if (!(await prober.SendAsync(probe with { PaddedForMss = SmallMss })).IsAnswered)

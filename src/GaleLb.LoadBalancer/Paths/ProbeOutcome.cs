@@ -15,7 +15,7 @@ internal sealed record ProbeOutcome(string? Code, string Message = "")
     /// <summary>Whether the node answers on the clients' path, or at least on that of checks; null if that is unknown.</summary>
     public bool? ReachesNode { get; init; }
 
-    /// <summary>The MSS for which a padded SYN has passed; 0 if the path is not measured that way, and null if it has not passed.</summary>
+    /// <summary>The MSS for which a padded SYN has passed; 0 if the path drops all padding, and null if none has passed.</summary>
     public ushort? Mss { get; init; }
 
     /// <summary>Whether no handshake can succeed if the probes are right.</summary>

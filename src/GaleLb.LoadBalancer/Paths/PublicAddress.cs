@@ -19,6 +19,9 @@ internal sealed class PublicAddress
 
     public TimeSpan? SucceededAt { get; set; }
 
+    /// <summary>When another replica last reported a route to <see cref="Unrouted"/>.</summary>
+    public TimeSpan? RoutedElsewhereAt { get; set; }
+
     public TimeSpan? AskedAt { get; private set; }
 
     /// <summary>A client without a route, and the service that it has asked for; null if there is none.</summary>

@@ -28,7 +28,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
     private TimeSpan? _neighboursAt;
 
     /// <inheritdoc cref="ReplicaFitness.Addresses"/>
-    public ImmutableDictionary<IPAddress, AddressAccess> Access { get; private set; } = ReplicaFitness.Unknown.Addresses;
+    public ImmutableSortedDictionary<IPAddress, AddressAccess> Access { get; private set; } = ReplicaFitness.Unknown.Addresses;
 
     public ImmutableArray<Finding> Findings { get; private set; } = [];
 
@@ -45,7 +45,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         }
 
         Access = _addresses.Select(a => KeyValuePair.Create(a.Key, Judge(a.Key, a.Value, round))).Where(a => a.Value != default)
-            .ToImmutableDictionary();
+            .ToImmutableSortedDictionary(IpKey.Order);
         Findings = [.. _addresses.SelectMany(address => Describe(address.Key, address.Value, round)).Distinct()];
     }
 
@@ -75,7 +75,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         Dictionary<ServiceId, ulong> before = _datagrams;
         _datagrams = counters.DistinctBy(counter => counter.Service).ToDictionary(c => c.Service, c => c.Traffic.PacketsToNode);
         foreach (ServiceRow row in rows.Where(r => _datagrams.GetValueOrDefault(r.Id) > before.GetValueOrDefault(r.Id, ulong.MaxValue)))
-            _addresses[row.Address!].ClientAt = now;
+            _addresses[row.Address!].ClientAt = _addresses[row.Address!].SucceededAt = now;
     }
 
     /// <summary>A replica that has given an address away sees no more clients. So it keeps the last one until that has a route.</summary>
@@ -84,15 +84,22 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         foreach ((IPAddress address, PublicAddress known) in _addresses)
         {
             bool isKept = known.Unrouted is { Client: var client } && !observer.HasRoute(address, client);
-            if (!isKept || !OfOthers(address, round).Any(other => other.HasRoutes))
+            if (OfOthers(address, round).Any(other => other.HasRoutes))
+                known.RoutedElsewhereAt = round.Now;
+            if (!isKept || !(round.Now - known.RoutedElsewhereAt < NeighboursPause))
                 known.Unrouted = null;
         }
 
         foreach ((ClientPath path, PathTraffic traffic) in round.Traffic.Addresses)
         {
-            if (path.Address is not { } address || traffic is not { HasFailed: true, Failed.Answered: > 0, Client: { } client })
+            bool needsAnswers =
+                traffic.IsUdp ? round.Now - traffic.SucceededAt < RefutesFor : traffic is { HasFailed: true, Failed.Answered: > 0 };
+            if (!needsAnswers || path.Address is not { } address || traffic.Client is not { } client)
                 continue;
-            if (_addresses.GetValueOrDefault(address) is { } known && !observer.HasRoute(address, client))
+            // Beside a default route, a client has none only on purpose.
+            bool hasRoute =
+                observer.HasRoute(address, IPublicObserver.Elsewhere(address.AddressFamily)) || observer.HasRoute(address, client);
+            if (!hasRoute && _addresses.GetValueOrDefault(address) is { } known)
                 known.Unrouted = (client, path);
         }
     }
@@ -171,10 +178,11 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         if (faults.Length == 0 || !isSound)
             return own;
         IPAddress[] clients = [.. faults.Select(fault => fault.Unrouted).OfType<IPAddress>()];
+        bool hearsEnough = own.HearsOnly is null || faults.All(fault => fault.HearsOnly <= own.HearsOnly);
         return own with
         {
             Hears = links.Select(link => link.Steady).DefaultIfEmpty().Max(),
-            HasRoutes = clients.Length > 0 && clients.All(client => observer.HasRoute(address, client)),
+            HasRoutes = hearsEnough && clients.Length > 0 && clients.All(client => observer.HasRoute(address, client)),
         };
     }
 
@@ -190,7 +198,7 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
                 yield return DescribeSilence(link) with { Subject = link.Neighbours.Interface };
         }
 
-        if (known.Unrouted is var (client, path))
+        if (known.Unrouted is var (client, path) && round.Now - known.RoutedElsewhereAt < NeighboursPause)
             yield return TrafficDiagnosis.DescribeUnsent(path, $"this machine has no route to {client}");
         if (known.IsFiltered)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using GaleLb.State.Log;
+using GaleLb.State.Nodes;
 
 namespace GaleLb.State.Addresses;
 
@@ -16,11 +17,17 @@ public readonly record struct ServiceReach(int Probed, int Answering, bool IsUnr
     /// <summary>When probes have shown this; null for 0.2.0, which probes all the time.</summary>
     public ProbeSpan? Span { get; init; }
 
+    public ProbeSpan Shown => Span ?? ProbeSpan.ThreeRounds;
+
     public bool IsLost => IsUnreached || IsBlocked;
 
     /// <summary>Whether probes of this replica have passed while those of another one were failing.</summary>
-    public bool Outdoes(ServiceReach other) => other.IsLost && Answering > 0
-        && (Span ?? ProbeSpan.Always).Overlaps(other.Span ?? ProbeSpan.Always);
+    public bool Outdoes(ServiceReach other)
+    {
+        // 0.2.0 does not probe the clients' path for this.
+        bool isLost = Span is null ? other.IsUnreached : other.IsLost;
+        return isLost && Answering > 0 && Shown.Overlaps(other.Shown);
+    }
 }
 
 /// <summary>How long ago the first and the last of some probes with the same result were sent.</summary>
@@ -29,7 +36,7 @@ public readonly record struct ProbeSpan(TimeSpan Since, TimeSpan Last)
     /// <summary>The ages in the report of another replica can be too small by this time.</summary>
     public static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(2);
 
-    public static readonly ProbeSpan Empty = new(TimeSpan.Zero, TimeSpan.Zero), Always = new(TimeSpan.MaxValue, TimeSpan.Zero);
+    public static readonly ProbeSpan Empty = new(TimeSpan.Zero, TimeSpan.Zero), ThreeRounds = new(TimeSpan.FromSeconds(6), TimeSpan.Zero);
 
     public bool Overlaps(ProbeSpan other) => Last + ReportDelay <= other.Since && other.Last + ReportDelay <= Since;
 }
@@ -54,7 +61,8 @@ public sealed record ReplicaFitness(
     public PublicNetworks? Networks { get; init; }
 
     /// <summary>The service addresses about which it has something to say.</summary>
-    public ImmutableDictionary<IPAddress, AddressAccess> Addresses { get; init; } = ImmutableDictionary<IPAddress, AddressAccess>.Empty;
+    public ImmutableSortedDictionary<IPAddress, AddressAccess> Addresses { get; init; } =
+        ImmutableSortedDictionary.Create<IPAddress, AddressAccess>(IpKey.Order);
 
     /// <summary>Whether it has a fault for which an address may leave it.</summary>
     public bool IsImpaired => IsOutdated || Services.Values.Any(s => s.IsLost) || Addresses.Values.Any(address => address.IsImpaired);

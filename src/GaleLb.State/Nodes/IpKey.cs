@@ -7,6 +7,8 @@ namespace GaleLb.State.Nodes;
 /// <summary>An IP address as an ordered value: IPv4 before IPv6, then by its bits.</summary>
 public readonly record struct IpKey(bool V6, UInt128 Bits) : IComparable<IpKey>
 {
+    public static IComparer<IPAddress> Order { get; } = Comparer<IPAddress>.Create(static (a, b) => Of(a).CompareTo(Of(b)));
+
     public static IpKey Of(IPAddress address)
     {
         Span<byte> bytes = stackalloc byte[16];

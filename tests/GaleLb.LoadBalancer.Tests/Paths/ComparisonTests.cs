@@ -174,10 +174,54 @@ public sealed class ComparisonTests : IAsyncLifetime
         Holder.Clients = _ => Succeeding;
         await RunAsync(2);
 
-        Holder.Answers = Standby.Answers = probe => probe is { Node.Value: 1, PaddedForMss: 1460 } ? Silent : Accepted;
+        Holder.Answers = Standby.Answers = probe => probe is { Node.Value: 1, PaddedForMss: >= 1460 } ? Silent : Accepted;
         await RunAsync(20);
 
         Holder.Found.Should().Equal("mtu_too_small n1");
+    }
+
+    [Theory]
+    [InlineData("vlan")]
+    [InlineData("route")]
+    public async Task Address_WhoseNewHolderMissesOneAnswer_DoesNotReturn(string fault)
+    {
+        Break(Holder, fault);
+        Holder.Clients = _ => Repeating with { Answered = 4 };
+        await RunAsync(20);
+        Holder.Clients = _ => default;
+        await RunAsync(60);
+
+        Break(Standby, "vlan");
+        (await RunAsync(2)).Should().Equal(true);
+        Break(Standby, "nothing");
+        (await RunAsync(20)).Should().Equal(true);
+    }
+
+    [Fact]
+    public async Task Standby_WhoseProbesTheHoldersClientsRefute_CanTakeOver()
+    {
+        Break(Holder, "source");
+        Break(Standby, "source");
+        Holder.Clients = _ => Succeeding;
+        await RunAsync(60);
+
+        Standby.Fitness.Replaces(Holder.Fitness with { IsOutdated = true }, ["web"], Address).Should().BeTrue();
+    }
+
+    [Theory]
+    [InlineData("nodes", false)]
+    [InlineData("nothing", true)]
+    public async Task Holder_OfTheLastRelease_IsReplacedOnlyAfterANewProbe(string fault, bool moves)
+    {
+        await Standby.RunAsync(18);
+        ReplicaFitness old = Standby.Fitness with { Services = Standby.Fitness.Services.SetItem("web", new(8, 0, IsUnreached: true)) };
+        Standby.Fitness.Replaces(old, ["web"]).Should().BeFalse();
+
+        Break(Standby, fault);
+        Standby.Monitor.OtherFitness = () => [old];
+        await Standby.RunAsync(2);
+
+        Standby.Fitness.Replaces(old, ["web"]).Should().Be(moves);
     }
 
     private static void Break(WatchedPaths replica, string fault)

@@ -59,9 +59,32 @@ public sealed class ProbeBudgetTests
         await using WatchedPaths paths = new(nodes: 1) { Answers = _ => Silent };
         await paths.RunAsync();
 
-        paths.Answers = probe => probe.PaddedForMss == 1460 ? Silent : Accepted;
+        paths.Answers = probe => probe.PaddedForMss >= 1460 ? Silent : Accepted;
 
         (await paths.RunAsync(8)).Should().NotContain("mtu_too_small n1");
         (await paths.RunAsync()).Should().Contain("mtu_too_small n1");
+    }
+
+    /// <summary>As ufw limit does, the node rejects the sixth SYN of an address within 30 s, and counts rejected ones too.</summary>
+    [Fact]
+    public async Task Node_WithOneLimitForSixServices_IsNotLockedByProbesAndGetsOutOfALock()
+    {
+        await using WatchedPaths paths = new(nodes: 1, failover: AddressFailover.Arp, services: 6);
+        List<TimeSpan> syns = [];
+        int Recent() => syns.Count(at => paths.Now - at < TimeSpan.FromSeconds(30));
+        paths.Answers = probe =>
+        {
+            bool isRejected = probe.Source is not null && Recent() >= 5;
+            syns.AddRange(Enumerable.Repeat(paths.Now, probe.Source is null ? 0 : isRejected ? 2 : 1));
+            return isRejected ? Silent : Accepted;
+        };
+        (await paths.RunAsync(120)).Should().BeEmpty();
+        syns.Should().HaveCount(12);
+
+        syns.AddRange(Enumerable.Repeat(paths.Now, 6));
+        (await paths.RunAsync(900)).Should().NotBeEmpty();
+
+        (await paths.RunAsync(120)).Should().BeEmpty("SYNs came at {0}", string.Join(' ', syns.Select(at => (int)at.TotalSeconds)));
+        Recent().Should().Be(3);
     }
 }

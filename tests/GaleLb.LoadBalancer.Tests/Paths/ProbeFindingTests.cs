@@ -142,7 +142,7 @@ public sealed class ProbeFindingTests
         {
             Clients = _ => Succeeding,
             Sources = [IPAddress.Parse("10.9.0.52"), Source],
-            Answers = probe => probe.PaddedForMss == 1460 || Source.Equals(probe.Source) ? Silent : Accepted,
+            Answers = probe => probe.PaddedForMss >= 1460 || Source.Equals(probe.Source) ? Silent : Accepted,
         };
 
         (await paths.RunAsync()).Should().Equal(expected);
@@ -179,7 +179,7 @@ public sealed class ProbeFindingTests
     }
 
     [Theory]
-    [InlineData(Protocol.Tcp, false, 6)]
+    [InlineData(Protocol.Tcp, false, 3)]
     [InlineData(Protocol.Tcp, true, 0)]
     [InlineData(Protocol.Udp, false, 0)]
     public async Task Round_L2ServiceOfAGroup_SendsNoProbeThatKubeProxyDrops(Protocol protocol, bool hasAllow, int sent)
@@ -264,11 +264,11 @@ public sealed class ProbeFindingTests
         const int Last = PathSchedule.UrgentMax + 10;
         await using WatchedPaths paths = new(nodes: Last)
         {
-            Answers = probe => probe.PaddedForMss == 1460 && probe.Node.Value != Last ? Silent : Accepted,
+            Answers = probe => probe.PaddedForMss >= 1460 && probe.Node.Value != Last ? Silent : Accepted,
         };
         await paths.RunAsync();
 
-        paths.Answers = probe => probe.PaddedForMss == 1460 || probe.Node.Value == Last ? Silent : Accepted;
+        paths.Answers = probe => probe.PaddedForMss >= 1460 || probe.Node.Value == Last ? Silent : Accepted;
 
         (await paths.RunAsync()).Should().Contain($"node_unreached n{Last}");
     }
@@ -283,7 +283,7 @@ public sealed class ProbeFindingTests
         {
             paths.Sent.Clear();
             await paths.RunAsync(2);
-            paths.Sent.Count.Should().BeLessThanOrEqualTo(2 * (PathSchedule.InTurnMax + PathSchedule.UrgentMax));
+            paths.Sent.Count.Should().BeLessThanOrEqualTo((3 * PathSchedule.InTurnMax) + (2 * PathSchedule.UrgentMax));
             probed.UnionWith(paths.Sent.Select(probe => probe.Node));
         }
 

@@ -31,7 +31,7 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
 
     public WatchedPaths(
         ForwardingMode mode = ForwardingMode.L4, Func<ServiceDefinition, ServiceDefinition>? change = null, int nodes = 3,
-        bool hasSourceNat = true, AddressFailover failover = AddressFailover.None)
+        bool hasSourceNat = true, AddressFailover failover = AddressFailover.None, int services = 1)
     {
         ServiceDefinition web = new("web", [Address], 80, Protocol.Tcp, mode, HashPolicy.FiveTuple, 8080);
         web = change?.Invoke(web) ?? web;
@@ -42,13 +42,15 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
         };
         NodeRow[] rows = [.. Enumerable.Range(1, nodes).Select(n => new NodeRow(
             new NodeIndex((ushort)n), new Generation(1), $"n{n}", IPAddress.Parse($"10.0.{n / 256}.{n % 256}"), 0, NodeFlows.Keep))];
+        IEnumerable<ServiceRow> all =
+            Enumerable.Range(2, services - 1).Select(n => row with { Id = new((ushort)n), Name = $"web{n}" }).Prepend(row);
         RingRow ring = new(new RingId(1), [.. rows.Select(node => node.Index)]);
-        _table = new ForwardingTable(LogIndex.Zero, [row], [ring], [.. rows]) { Digest = "" };
+        _table = new ForwardingTable(LogIndex.Zero, [.. all], [ring], [.. rows]) { Digest = "" };
         ServiceRecord service = new() { Definition = web, Endpoints = [new ServiceEndpoint(row.Id, Address)], LastChange = LogIndex.Zero };
         _state = ClusterState.Empty with
         {
             Addresses = ClusterState.Empty.Addresses.Add(IpKey.Of(Address), new(Address, default, new(2), default, default, default)),
-            Services = ClusterState.Empty.Services.Add("web", service),
+            Services = all.ToImmutableSortedDictionary(one => one.Name, one => service with { Definition = web with { Name = one.Name } }),
             Nodes = rows.ToImmutableSortedDictionary(node => node.Name, node => new NodeRecord
             {
                 Name = node.Name,
@@ -84,6 +86,8 @@ internal sealed class WatchedPaths : IPathObserver, IPublicObserver, IAsyncDispo
     public int OtherPackets { get; set; } = 10;
 
     public IPAddress Client { get; set; } = IPAddress.Loopback;
+
+    public TimeSpan Now => _time.GetElapsedTime(0);
 
     public int Strays { get; set; }
 
