@@ -25,7 +25,7 @@ public sealed class RestoredImageTests
 
         await cluster.Api(1).WaitForProblemAsync("risk changes_lost");
         await cluster.WaitForReadyAsync();
-        await cluster.WaitForSameTableAsync();
+        await cluster.WaitForSameTableAsync(1, 2, 3);
         (await cluster.Api(3).GetTextAsync("/api/v1/blocks")).Should().ContainAll("192.0.2.1", "192.0.2.3").And.NotContain("192.0.2.2");
         var message = (await cluster.Api(3).GetAsync("/api/v1/status")).GetProperty("health").GetProperty("findings").EnumerateArray()
             .Single(finding => finding.GetProperty("code").GetString() == "changes_lost").GetProperty("message").GetString()!;

@@ -82,8 +82,9 @@ public sealed class ReadOutputTests
         (await LinesAsync(command, path, """{"service":"web"}""")).Should().Equal(line);
 
     [Theory]
-    [InlineData("addresses", """{"address":"A","holder":"a1","reason":"moved","epoch":7,"services":["x","y"]}""", "A a1 - moved 7 x, y")]
-    [InlineData("addresses", """{"address":"A","next":"b2","source_of":"a1"}""", "A - - moving to b2 - source of a1")]
+    [InlineData("addresses", """{"address":"A","holder":"a1","reason":"moved","epoch":7,"services":["x","y"]}""", "A a1 - moved 7 - x, y")]
+    [InlineData("addresses", """{"address":"A","holder":"a1","last_client_ago_ms":5,"services":["x"]}""", "A a1 - - - 5ms ago x")]
+    [InlineData("addresses", """{"address":"A","next":"b2","source_of":"a1"}""", "A - - moving to b2 - - source of a1")]
     [InlineData("blacklist", """{"id":"7","node":"a","ms_left":5}""", "a 5ms - -")]
     [InlineData("blacklist", """{"id":"a","ms_left":5}""", "a 5ms - -")]
     [InlineData("groups", """{"name":"shop","index":4,"nodes":["a"],"services":["x","y"]}""", "shop 4 1 x, y")]
