@@ -261,6 +261,8 @@ internal sealed class Applier : IDisposable
             _entriesSinceSnapshot++;
             _bytesSinceSnapshot += entry.Payload.Length;
             Volatile.Write(ref _applied, entry.Index.Value);
+            // The watchdog must not end a replica that replays large entries: it would begin with them again.
+            Volatile.Write(ref _turns, _turns + 1);
             Complete(entry, answer);
         }
 

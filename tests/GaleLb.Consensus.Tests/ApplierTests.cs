@@ -73,14 +73,29 @@ public sealed class ApplierTests : IDisposable
         (await _test.NextMessageAsync()).Should().Be("A snapshot could not be saved: refused");
     }
 
+    [Fact]
+    public async Task Turns_WhileTheLogIsReplayed_IncreaseWithEachEntry()
+    {
+        await AppendAsync();
+        List<long> turns = [];
+        Applier? running = null;
+        using Applier applier = running = Start(machine: new() { Applying = _ => turns.Add(running!.Turns) });
+
+        applier.Commit(Second.Index);
+        await applier.AppliedAsync(Second.Index, CancellationToken.None).WaitAsync(TestCluster.Patience);
+
+        turns[1].Should().BeGreaterThan(turns[0]);
+    }
+
     private static Snapshot SnapshotOf(Entry entry) => new(new SnapshotMetadata(entry.Index, entry.Term, Membership.Empty), entry.Payload);
 
     private Task AppendAsync() => _test.Log.AppendAsync([First, Second], LogIndex.Zero).WaitAsync(TestCluster.Patience);
 
-    private Applier Start(long snapshotBytes = 1000)
+    private Applier Start(long snapshotBytes = 1000, RecordingMachine? machine = null)
     {
         ReplicaOptions options = MemoryLog.Options with { Snapshots = new SnapshotPolicy { BytesMax = snapshotBytes } };
-        Applier applier = new(_test.Log, _machine, options, new AwaitableObserver(), new VacantMembers(), _test.Time, _test.Report);
+        Applier applier = new(
+            _test.Log, machine ?? _machine, options, new AwaitableObserver(), new VacantMembers(), _test.Time, _test.Report);
         applier.Start();
         return applier;
     }
