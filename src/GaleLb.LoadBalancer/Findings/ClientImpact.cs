@@ -16,13 +16,19 @@ internal sealed class ClientImpact(ClusterState state, MemberId self, bool forwa
     private bool HitsClients(Finding finding)
     {
         if (state.FindService(finding.Service) is not { } service)
-            return finding.IsOfCluster || state.Services.Values.Any(GetsClients);
+            return finding.IsOfCluster || state.Services.Values.Any(one => GetsClients(one, finding));
         bool isUnused = state.FindNode(finding.Node) is { } node && !service.HasInRing(node);
-        return !isUnused && (finding.IsOfCluster || GetsClients(service));
+        return !isUnused && (finding.IsOfCluster || GetsClients(service, finding));
     }
 
     /// <summary>Without failover, and at its own address, only a drain says that no clients are sent to a replica.</summary>
-    private bool GetsClients(ServiceRecord service) => served is null || service.Definition.Addresses.IsEmpty
-        ? forwards && !state.DrainedMembers.Contains(self)
-        : service.Definition.Addresses.Any(served.Contains);
+    private bool GetsClients(ServiceRecord service, Finding finding)
+    {
+        if (served is null || service.Definition.Addresses.IsEmpty)
+            return forwards && !state.DrainedMembers.Contains(self);
+        // The addresses of one service can have different holders.
+        return service.Definition.Addresses.FirstOrDefault(address => address.ToString() == finding.Subject) is { } named
+            ? served.Contains(named)
+            : service.Definition.Addresses.Any(served.Contains);
+    }
 }

@@ -22,6 +22,9 @@ internal sealed class PublicAddress
     /// <summary>When another replica last reported a route to <see cref="Unrouted"/>.</summary>
     public TimeSpan? RoutedElsewhereAt { get; set; }
 
+    /// <summary>Whether answers have had a default route, at first or while clients succeeded; null before the first look.</summary>
+    public bool? HadDefaultRoute { get; set; }
+
     public TimeSpan? AskedAt { get; private set; }
 
     /// <summary>A client without a route, and the service that it has asked for; null if there is none.</summary>

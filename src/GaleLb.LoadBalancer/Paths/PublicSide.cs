@@ -17,6 +17,9 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
     /// <summary>Service addresses from which one round asks the gateway.</summary>
     private const int AddressQuestionsMax = 8;
 
+    /// <summary>Handshakes in a row that nodes have answered in vain, after which a lost default route counts.</summary>
+    private const int UnfinishedMin = 5;
+
     private static readonly TimeSpan NeighboursPause = TimeSpan.FromSeconds(9);
 
     /// <summary>A client that has succeeded within this time outweighs the silence of all neighbours.</summary>
@@ -83,6 +86,8 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
     {
         foreach ((IPAddress address, PublicAddress known) in _addresses)
         {
+            if (known.SucceededAt == round.Now || known.HadDefaultRoute is null)
+                known.HadDefaultRoute = known.HadDefaultRoute == true || HasDefaultRoute(address);
             bool isKept = known.Unrouted is { Client: var client } && !observer.HasRoute(address, client);
             if (OfOthers(address, round).Any(other => other.HasRoutes))
                 known.RoutedElsewhereAt = round.Now;
@@ -92,17 +97,26 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
 
         foreach ((ClientPath path, PathTraffic traffic) in round.Traffic.Addresses)
         {
-            bool needsAnswers =
-                traffic.IsUdp ? round.Now - traffic.SucceededAt < RefutesFor : traffic is { HasFailed: true, Failed.Answered: > 0 };
-            if (!needsAnswers || path.Address is not { } address || traffic.Client is not { } client)
-                continue;
-            // Beside a default route, a client has none only on purpose.
-            bool hasRoute =
-                observer.HasRoute(address, IPublicObserver.Elsewhere(address.AddressFamily)) || observer.HasRoute(address, client);
-            if (!hasRoute && _addresses.GetValueOrDefault(address) is { } known)
-                known.Unrouted = (client, path);
+            if (path.Address is { } address && _addresses.ContainsKey(address) && FindUnrouted(address, traffic, round.Now) is { } client)
+                _addresses[address].Unrouted = (client, path);
         }
     }
+
+    private IPAddress? FindUnrouted(IPAddress address, PathTraffic traffic, TimeSpan now)
+    {
+        bool hasSucceeded = now - traffic.SucceededAt < RefutesFor;
+        bool needsAnswers = traffic.IsUdp ? hasSucceeded : traffic is { HasFailed: true, Failed.Answered: > 0 };
+        // Clients that give up within a second repeat no SYN, so that none of them is known.
+        bool mayHaveLostRoute = !hasSucceeded && traffic.Failed.Answered >= UnfinishedMin && _addresses[address].HadDefaultRoute == true;
+        // Beside a default route, a client has none only on purpose.
+        if (!(needsAnswers || mayHaveLostRoute) || HasDefaultRoute(address))
+            return null;
+        if (needsAnswers && traffic.Client is { } client)
+            return observer.HasRoute(address, client) ? null : client;
+        return mayHaveLostRoute ? IPublicObserver.Elsewhere(address.AddressFamily) : null;
+    }
+
+    private bool HasDefaultRoute(IPAddress address) => observer.HasRoute(address, IPublicObserver.Elsewhere(address.AddressFamily));
 
     private async Task AskAsync(PathRound round)
     {
@@ -199,7 +213,11 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
         }
 
         if (known.Unrouted is var (client, path) && round.Now - known.RoutedElsewhereAt < NeighboursPause)
-            yield return TrafficDiagnosis.DescribeUnsent(path, $"this machine has no route to {client}");
+        {
+            string route = client.Equals(IPublicObserver.Elsewhere(client.AddressFamily)) ? "default route" : $"route to {client}";
+            yield return TrafficDiagnosis.DescribeUnsent(path, $"this machine has no {route}");
+        }
+
         if (known.IsFiltered)
         {
             yield return new(

@@ -141,6 +141,18 @@ public sealed class HealthTests : IAsyncLifetime
         new ClientImpact(_api.State, SoleReplica.Id, forwards: false, served: null).Weigh(finding).Severity.Should().Be(Severity.Risk);
     }
 
+    [Theory]
+    [InlineData("192.0.2.1", true)]
+    [InlineData("192.0.2.2", false)]
+    public async Task Outage_OfOneAddressOfAService_IsARiskUnlessTheReplicaHoldsThatOne(string address, bool staysOutage)
+    {
+        (await _api.SendAsync("POST", "services", """{"name":"two","port":82,"addresses":["192.0.2.1","192.0.2.2"]}""")).Being(200);
+        ClientImpact impact = new(_api.State, SoleReplica.Id, forwards: true, Served(holds: true));
+
+        impact.Weigh(new(FindingCode.NoRouteToClient, "") { Service = "two", Subject = address }).Severity
+            .Should().Be(staysOutage ? Severity.Outage : Severity.Risk);
+    }
+
     [Fact]
     public async Task Reference_AsCommitted_HasAllKinds()
     {

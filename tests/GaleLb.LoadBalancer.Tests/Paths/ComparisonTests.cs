@@ -76,6 +76,23 @@ public sealed class ComparisonTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData("nothing", "route", true)]
+    [InlineData("route", "route", false)]
+    [InlineData("nothing", "nothing", false)]
+    public async Task Address_WhoseClientsRepeatNoSyn_LeavesOnlyAHolderThatHasLostItsDefaultRoute(string before, string after, bool moves)
+    {
+        Break(Holder, before);
+        await RunAsync(12);
+
+        Break(Holder, after);
+        Holder.Clients = _ => Repeating with { Answered = 4, Repeated = 0 };
+        await RunAsync(8);
+
+        Moves.Should().Be(moves);
+        Holder.Monitor.Findings.Any(finding => finding.Message.Contains("no default route", StringComparison.Ordinal)).Should().Be(moves);
+    }
+
     [Fact]
     public async Task Address_WhoseClientsFailWhileProbesPass_Stays()
     {
