@@ -26,9 +26,8 @@ internal sealed class ClientImpact(ClusterState state, MemberId self, bool forwa
     {
         if (served is null || service.Definition.Addresses.IsEmpty)
             return forwards && !state.DrainedMembers.Contains(self);
-        // The addresses of one service can have different holders.
-        return service.Definition.Addresses.FirstOrDefault(address => address.ToString() == finding.Subject) is { } named
-            ? served.Contains(named)
-            : service.Definition.Addresses.Any(served.Contains);
+        // The addresses of one service can have different holders. On the path to a node, one address may stand for several.
+        IPAddress? named = service.Definition.Addresses.FirstOrDefault(address => address.ToString() == finding.Subject);
+        return named is not null && finding.Node.Length == 0 ? served.Contains(named) : service.Definition.Addresses.Any(served.Contains);
     }
 }

@@ -151,6 +151,8 @@ public sealed class HealthTests : IAsyncLifetime
 
         impact.Weigh(new(FindingCode.NoRouteToClient, "") { Service = "two", Subject = address }).Severity
             .Should().Be(staysOutage ? Severity.Outage : Severity.Risk);
+        impact.Weigh(new(FindingCode.SourceBlocked, "") { Service = "two", Node = "node-1", Subject = address }).Severity
+            .Should().Be(Severity.Outage);
     }
 
     [Fact]

@@ -82,7 +82,7 @@ public sealed class ProbeBudgetTests
         syns.Should().HaveCount(12);
 
         syns.AddRange(Enumerable.Repeat(paths.Now, 6));
-        (await paths.RunAsync(900)).Should().NotBeEmpty();
+        (await paths.RunAsync(600)).Should().NotBeEmpty();
 
         (await paths.RunAsync(120)).Should().BeEmpty("SYNs came at {0}", string.Join(' ', syns.Select(at => (int)at.TotalSeconds)));
         Recent().Should().Be(3);
