@@ -97,17 +97,19 @@ internal sealed class PublicSide(IPublicObserver observer, AddressFailover failo
 
         foreach ((ClientPath path, PathTraffic traffic) in round.Traffic.Addresses)
         {
-            if (path.Address is { } address && _addresses.ContainsKey(address) && FindUnrouted(address, traffic, round.Now) is { } client)
-                _addresses[address].Unrouted = (client, path);
+            if (path.Address is not { } address || _addresses.GetValueOrDefault(address) is not { } known)
+                continue;
+            if (FindUnrouted(address, known, traffic, round.Now) is { } client)
+                known.Unrouted = (client, path);
         }
     }
 
-    private IPAddress? FindUnrouted(IPAddress address, PathTraffic traffic, TimeSpan now)
+    private IPAddress? FindUnrouted(IPAddress address, PublicAddress known, PathTraffic traffic, TimeSpan now)
     {
         bool hasSucceeded = now - traffic.SucceededAt < RefutesFor;
         bool needsAnswers = traffic.IsUdp ? hasSucceeded : traffic is { HasFailed: true, Failed.Answered: > 0 };
         // Clients that give up within a second repeat no SYN, so that none of them is known.
-        bool mayHaveLostRoute = !hasSucceeded && traffic.Failed.Answered >= UnfinishedMin && _addresses[address].HadDefaultRoute == true;
+        bool mayHaveLostRoute = !hasSucceeded && traffic.Failed.Answered >= UnfinishedMin && known.HadDefaultRoute == true;
         // Beside a default route, a client has none only on purpose.
         if (!(needsAnswers || mayHaveLostRoute) || HasDefaultRoute(address))
             return null;
