@@ -50,7 +50,7 @@ static __always_inline enum known_room known_room(__u64 known)
 	}
 }
 
-/* Returns a node in the format of a word, or 0 if it does not accept the packet in flow_openings. */
+/* Returns a node in the format of a word, or 0 if it does not accept the packet in opening. */
 static __always_inline __u32 known_mark_inline(struct flow_opening *opening, int node_index)
 {
 	struct gale_node *node = node_index < 0 ? NULL : node_lookup(node_index);
@@ -186,7 +186,7 @@ __attribute__((noinline)) int known_note_unknown_end(__u64 hash)
 
 /*
  * Continues a flow of another replica, and returns its node. Returns -1 if there is no copy, or its node takes no packets. way and room
- * say where the flow's word can be written. Packet and service are in flow_openings.
+ * say where the flow's word can be written. Packet and service are in opening.
  */
 __attribute__((noinline)) int flow_node_copied(__u64 hash, __u32 way, __u32 room)
 {
@@ -232,7 +232,7 @@ static __always_inline int known_is_news(__u64 known, __u64 word)
 	return (word & KNOWN_STATE) == KNOWN_SETTLED || (known & (KNOWN_STATE | KNOWN_SPOKE)) != (KNOWN_HALF_OPEN | KNOWN_SPOKE);
 }
 
-/* Like flow_node, for packets that may change the stored state. hash is that of the flow. Packet and service are in flow_openings. */
+/* Like flow_node, for packets that may change the stored state. hash is that of the flow. Packet and service are in opening. */
 __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 {
 	__u32 first = hash >> 16, way = first, state, mark;

@@ -77,7 +77,7 @@ static __always_inline int is_from_service(const struct packet *packet)
 	return packet->key.protocol == IPPROTO_UDP && service_find(&packet->key.source, packet->key.source_port, IPPROTO_UDP);
 }
 
-/* Creates a flow for the client's first packet in flow_openings. 0 with flow filled in, or the reason why not. */
+/* Creates a flow for the client's first packet in opening. 0 with flow filled in, or the reason why not. */
 static __always_inline int flow_create(struct flow_opening *opening, struct packet *packet, struct gale_service *service,
 				       struct gale_flow *flow)
 {
@@ -193,7 +193,7 @@ static __always_inline int port_has_changed(const struct packet *packet, const s
 }
 
 /*
- * Whether the repeated SYN in flow_openings, which no node has answered, leaves its node: it follows the current ring, or goes to a node
+ * Whether the repeated SYN in opening, which no node has answered, leaves its node: it follows the current ring, or goes to a node
  * that answers.
  * Reads opening->packet, service and flow. Writes opening->node_index and moves, unless the SYN stays or follows the ring.
  */
@@ -306,7 +306,7 @@ static __noinline int flow_continue(struct packet *packet, struct gale_service *
 }
 
 /*
- * Applies the policy of its service to the packet in flow_openings, which is to open a flow. 0, or the reason to refuse it.
+ * Applies the policy of its service to the packet in opening, which is to open a flow. 0, or the reason to refuse it.
  * Reads opening->packet, service and moves, and args->key. With least_connections, writes opening->node_index and moves.
  */
 __attribute__((noinline)) int flow_apply_policy(void)
@@ -333,7 +333,7 @@ __attribute__((noinline)) int flow_apply_policy(void)
 }
 
 /*
- * Returns another node for the flow in flow_openings, whose own is full, has no free port or does not answer ARP, or -1.
+ * Returns another node for the flow in opening, whose own is full, has no free port or does not answer ARP, or -1.
  * Reads opening->packet, service and flow.
  */
 __attribute__((noinline)) int flow_choose_again(__u32 reason)

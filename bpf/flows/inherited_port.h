@@ -27,7 +27,7 @@ static __always_inline void inherited_port_is_known(const struct packet *packet,
 }
 
 /*
- * Handles the client's packet in flow_openings, after such an answer. Returns whether it needs a new flow with another port.
+ * Handles the client's packet in opening, after such an answer. Returns whether it needs a new flow with another port.
  * Reads opening->packet and flow. May change or delete the flow at args->slot.
  */
 __attribute__((noinline)) int inherited_port_is_left(void)

@@ -20,7 +20,7 @@ enum {
 
 _Static_assert(GALE_NODES_MAX == 1 << RANK_TRY && LEAST_TRIES_MAX == 1 << (RANK_LOAD - RANK_TRY), "the parts of a rank fit");
 
-/* Returns the rank of a node for the packet in flow_openings. Inline, because its call chain has the most frames. */
+/* Returns the rank of a node for the packet in opening. Inline, because its call chain has the most frames. */
 static __always_inline __u64 least_rank(__u32 node_index, __u32 weight, __u32 first_id)
 {
 	struct gale_tally_passes *passes = tally_passes_lookup();
@@ -67,7 +67,7 @@ __attribute__((noinline)) __u64 least_try(__u32 service_id, __u32 hash, __u32 at
 	return member ? least_rank(member->node_index, member->weight, policy->first_id) | attempt << RANK_TRY : RANK_NONE;
 }
 
-/* Returns the node for the packet in flow_openings, or -1 if none has room. Without branches, like set_oldest. */
+/* Returns the node for the packet in opening, or -1 if none has room. Without branches, like set_oldest. */
 __attribute__((noinline)) int least_choose(__u32 service_id, __u32 hash)
 {
 	struct gale_service_policy *policy = policy_lookup(service_id);

@@ -244,7 +244,7 @@ static __always_inline int syn_successor(const struct packet *packet, const stru
  * connections. If a living node's answer was lost, the repeated SYN must reach the same node, which repeats its answer too: with half a
  * connection to each of two nodes, the client would be reset. So the SYN goes elsewhere only if the node has answered none of several
  * clients, or does not answer ARP. current is the node in the ring. known_node got the flow's last SYN, or is NODE_UNKNOWN. The service
- * is in flow_openings.
+ * is in opening.
  */
 __attribute__((noinline)) int syn_node(__u32 ring_number, __u32 family, __u32 hash, __u32 known_node, __u32 current)
 {

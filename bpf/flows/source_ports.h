@@ -141,7 +141,7 @@ static __always_inline int is_source_address(const struct gale_config *settings,
 }
 
 /*
- * Whether new flows may get the destination of the requested key in flow_arguments, so that the host does not use it.
+ * Whether new flows may get the destination of the requested key in args, so that the host does not use it.
  * Reads args->key, and writes nothing.
  */
 __attribute__((noinline)) int is_nat_destination_global(void)

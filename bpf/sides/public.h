@@ -191,7 +191,7 @@ static __noinline int public_l4_proxy(struct public_md *ctx, struct packet *pack
 }
 
 /*
- * Finds or opens the flow of a client's packet for a service with NAT. 0 with the flow in flow_arguments, or -1 with the packet's verdict.
+ * Finds or opens the flow of a client's packet for a service with NAT. 0 with the flow in args, or -1 with the packet's verdict.
  */
 static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *packet, struct gale_service *service,
 					  struct flow_args *args, int *verdict)
@@ -273,7 +273,7 @@ static __always_inline int has_open_flow(struct public_md *ctx, struct packet *p
 	return 1;
 }
 
-/* Forwards a client's packet by the flow in flow_arguments. l3 and l4 point to its headers. */
+/* Forwards a client's packet by the flow in args. l3 and l4 point to its headers. */
 static __always_inline int public_l4(struct public_md *ctx, struct packet *packet, struct flow_args *args, void *l3, void *l4)
 {
 	struct gale_flow *flow = &args->found;
