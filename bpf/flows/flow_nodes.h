@@ -10,7 +10,6 @@
 #ifndef GALELB_FLOW_NODES_H
 #define GALELB_FLOW_NODES_H
 
-#include "flows/flow_open.h"
 #include "maps/node_copies.h"
 #include "packets/host.h"
 #include "services/ring.h"

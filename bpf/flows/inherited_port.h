@@ -7,6 +7,7 @@
 #ifndef GALELB_INHERITED_PORT_H
 #define GALELB_INHERITED_PORT_H
 
+#include "flows/handshakes.h"
 #include "flows/silence.h"
 
 enum { IGNORES_RESETS_MS = 600000 }; /* then the node gets another chance */

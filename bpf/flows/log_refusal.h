@@ -3,7 +3,6 @@
 #ifndef GALELB_LOG_REFUSAL_H
 #define GALELB_LOG_REFUSAL_H
 
-#include "flows/flow_open.h"
 #include "flows/log.h"
 #include "packets/hook.h"
 #include "packets/parsed.h"

@@ -15,7 +15,6 @@
 #include "packets/packet.h"
 #include "services/ring.h"
 #include "services/service.h"
-#include "flows/source.h"
 #include "packets/trace.h"
 
 enum {

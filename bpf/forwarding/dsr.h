@@ -9,13 +9,13 @@
 
 #include "forwarding/encap.h"
 #include "flows/flow_nodes.h"
-#include "flows/flow_open.h"
 #include "flows/log_direct.h"
 #include "forwarding/loop.h"
 #include "forwarding/local_node.h"
 #include "forwarding/refuse.h"
 #include "forwarding/rewrite.h"
 #include "forwarding/tunnel_fragments.h"
+#include "services/choice.h"
 
 /* Like ring_choose, but it skips the nodes that L2 cannot reach. So replicas that skip the same nodes choose the same one. */
 __attribute__((noinline)) int ring_choose_l2(__u32 ring_number, __u32 hash)

@@ -9,7 +9,6 @@
 #include "services/node.h"
 #include "packets/reset.h"
 #include "flows/log_refusal.h"
-#include "flows/source.h"
 #include "packets/stats.h"
 
 /* Returns the configured policy for a reason: enum gale_refusal. */

@@ -9,7 +9,6 @@
 #ifndef GALELB_TUNNEL_FRAGMENTS_H
 #define GALELB_TUNNEL_FRAGMENTS_H
 
-#include "flows/flow_open.h"
 #include "forwarding/encap.h"
 #include "forwarding/local_node.h"
 #include "forwarding/loop.h"

@@ -113,6 +113,17 @@ static __always_inline __u32 proxy_length(const struct gale_flow_key *key)
 	return address_is_ipv4(&key->source) ? PROXY_LENGTH_IPV4 : PROXY_LENGTH_IPV6;
 }
 
+static __always_inline int is_syn(const struct packet *packet)
+{
+	return (packet->tcp_flags & (TCP_SYN | TCP_ACK | TCP_FIN | TCP_RST)) == TCP_SYN;
+}
+
+/* Later fragments open no flow. The first one did, or was dropped. */
+static __always_inline int is_opening(const struct packet *packet)
+{
+	return packet->key.protocol == IPPROTO_UDP ? !(packet->traits & PACKET_FRAGMENT_LATER) : is_syn(packet);
+}
+
 static __always_inline __be16 packet_ethertype(const struct packet *packet)
 {
 	return packet->traits & PACKET_IPV6 ? bpf_htons(ETH_P_IPV6) : bpf_htons(ETH_P_IP);

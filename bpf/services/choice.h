@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+/* The node that the ring gives a new flow with NAT. */
+#ifndef GALELB_CHOICE_H
+#define GALELB_CHOICE_H
+
+#include "services/node.h"
+#include "services/ring.h"
+
+enum { FAMILY_TRIES_MAX = 64 }; /* if one node in ten suits the packet, one new flow in a thousand finds none */
+
+/*
+ * Returns the node in the ring for a hash, or -1. NAT does not translate between IPv4 and IPv6. If a service has nodes of both, the search
+ * skips nodes of the other version.
+ */
+__attribute__((noinline)) int ring_choose(__u32 ring_number, __u32 hash, __u32 ipv6)
+{
+	struct gale_node *node;
+	int node_index = -1;
+
+#pragma clang loop unroll(disable)
+	for (int attempt = 0; attempt < FAMILY_TRIES_MAX; attempt++) {
+		node_index = ring_lookup(ring_number, ring_slot(hash));
+		node = node_index < 0 ? NULL : node_lookup(node_index);
+		if (likely(!node || address_is_ipv4(&node->address) == !ipv6))
+			break;
+		hash = hash_word(hash, attempt) >> 32;
+	}
+	return node_index;
+}
+
+/* Returns the node in the ring for a packet, or -1. */
+static __always_inline int choose_node(const struct packet *packet, const struct gale_service *service, const struct gale_config *settings)
+{
+	return ring_choose(service->ring, hash_flow(&packet->key, service->hash, settings->hash_seed), packet->traits & PACKET_IPV6);
+}
+
+/* Whether the ring no longer gives a client's packet to a node. With least_connections, each node of the ring may have it. */
+static __always_inline int ring_has_moved(const struct packet *packet, const struct gale_service *service,
+					  const struct gale_config *settings, __u32 node_index)
+{
+	if (unlikely(service->flags & GALE_SERVICE_LEAST))
+		return service->ring == GALE_RING_NONE || ring_lacks(service->ring, node_index);
+	return choose_node(packet, service, settings) != node_index;
+}
+
+#endif
