@@ -40,6 +40,7 @@ struct gale_enums {
 	enum gale_log_limit log_limit;
 	enum gale_log_cause log_cause;
 	struct gale_end_request end_request;
+	struct gale_traffic traffic;
 };
 const struct gale_enums gale_enums SEC(".rodata.enums") = {};
 

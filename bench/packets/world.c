@@ -163,6 +163,16 @@ static void fill_services(struct bpf_object *object, int ipv6)
 		}
 }
 
+static void add_counters(struct bpf_object *object, uint32_t number)
+{
+	int page = bpf_map_create(BPF_MAP_TYPE_PERCPU_ARRAY, "counter_page", sizeof(uint32_t), sizeof(struct gale_traffic),
+				  GALE_PAGE_COUNTERS, NULL);
+
+	if (page < 0)
+		fail("create a page of counters");
+	put(map_of(object, "traffic_pages"), &number, &page, "traffic_pages");
+}
+
 /* Sets the options as gale-lb does on a kernel with the coarse clock. Older objects without this option keep their zeros. */
 static void set_options(struct bpf_object *object)
 {
@@ -196,10 +206,12 @@ void open_world(struct world *world, const char *path)
 		fail("load %s", path);
 	world->public_program = bpf_program__fd(bpf_object__find_program_by_name(world->object, "gale_xdp_public"));
 	world->sweep_program = bpf_program__fd(bpf_object__find_program_by_name(world->object, "gale_sweep"));
-	world->stats = map_of(world->object, "stats");
+	world->stats = map_of(world->object, "reason_stats");
 	world->flows = memory_of(world->object, "flow_table", FLOW_SETS * sizeof(struct gale_flow_set));
 	world->ports = memory_of(world->object, "flow_ports", sizeof(uint64_t) << PORT_BITS);
 	fill_config(world->object);
+	add_counters(world->object, 0);
+	add_counters(world->object, GALE_NODES_MAX / GALE_PAGE_COUNTERS);
 	for (int ipv6 = 0; ipv6 < 2; ipv6++) {
 		fill_nodes(world->object, ipv6);
 		fill_services(world->object, ipv6);
@@ -210,10 +222,10 @@ uint64_t read_reason(const struct world *world, enum gale_reason reason)
 {
 	int cpus = libbpf_num_possible_cpus();
 	struct gale_counter counters[cpus];
-	uint32_t key = reason % GALE_STATS_MAX;
+	uint32_t key = reason;
 	uint64_t packets = 0;
 
-	if (bpf_map_lookup_elem(key == reason ? world->stats : map_of(world->object, "more_stats"), &key, counters))
+	if (bpf_map_lookup_elem(world->stats, &key, counters))
 		fail("read stats");
 	for (int cpu = 0; cpu < cpus; cpu++)
 		packets += counters[cpu].packets;

@@ -38,7 +38,7 @@ static __always_inline int slot_is_open(const struct gale_flow_slot *slot)
 /* Returns 0. */
 static __always_inline int log_count_lost(__u32 index)
 {
-	struct gale_counter *counter = bpf_map_lookup_elem(&more_stats, &index);
+	struct gale_counter *counter = bpf_map_lookup_elem(&reason_stats, &index);
 
 	if (counter)
 		counter->packets++;

@@ -9,11 +9,11 @@ enum gale_log_limit {
 	GALE_LOG_BUFFER_BYTES = 16777216,
 	GALE_LOG_DIRECT_MAX = 524288, /* L2 and L3 flows */
 	GALE_LOG_REFUSALS = 4096,     /* that are remembered, so that a repeated packet gives no second record */
-	GALE_LOG_LOST_FULL = 30,      /* index in more_stats: records without room */
-	GALE_LOG_LOST_FLOOD = 31,     /* the same for those beyond the budget of their service */
+	GALE_LOG_LOST_FULL = 62,      /* index in reason_stats: records without room */
+	GALE_LOG_LOST_FLOOD = 63,     /* the same for those beyond the budget of their service */
 };
 
-_Static_assert(GALE_REASONS <= GALE_STATS_MAX + GALE_LOG_LOST_FULL, "reasons do not need these counters");
+_Static_assert((int)GALE_REASONS <= GALE_LOG_LOST_FULL, "reasons do not need these counters");
 
 /* The event that has ended a flow. User space combines it with the flow's state and with the forwarding table. */
 enum gale_log_cause {

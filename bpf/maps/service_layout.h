@@ -69,7 +69,7 @@ struct gale_range_key {
 struct gale_service {
 	__u32 ring;	    /* index in the map rings, or GALE_RING_NONE */
 	__u32 zero[2];	    /* earlier releases had something here, and their pinned map is taken over */
-	__u16 service_id;   /* index into service_stats */
+	__u16 service_id;   /* index of its counters and its policy */
 	__be16 target_port; /* for all nodes with GALE_SERVICE_TARGET_PORT, otherwise for nodes without a port of their own */
 	__u8 forwarding;    /* enum gale_forwarding */
 	__u8 hash;	    /* enum gale_hash */

@@ -6,7 +6,7 @@
 #include "maps/flow_layout.h"
 
 /*
- * The result of a packet: the index into stats, and the label of the metrics. Each packet counts exactly one reason. RESET_SENT and
+ * The result of a packet: the index into reason_stats, and the label of the metrics. Each packet counts exactly one reason. RESET_SENT and
  * UNREACHABLE_SENT are counted in addition, if a refusal was answered, and so are PORT_REUSED_ANSWERED and PORT_REUSED_WAITING.
  */
 enum gale_reason {
@@ -64,16 +64,13 @@ enum gale_reason {
 	GALE_REASONS = 42,
 };
 
-/*
- * Value of stats (PERCPU_ARRAY by enum gale_reason), of more_stats (the same from GALE_STATS_MAX on), and of block_stats (by the index in
- * blocks).
- */
+/* Value of reason_stats (PERCPU_ARRAY by enum gale_reason), and in block_pages (by the index in blocks). */
 struct gale_counter {
 	__u64 packets;
 	__u64 bytes;
 };
 
-/* Value of node_stats (PERCPU_ARRAY by node index) and service_stats (by service id). Bytes are counted from the IP header. */
+/* Value in traffic_pages: by node index, and from GALE_NODES_MAX on by service id. Bytes are counted from the IP header. */
 struct gale_traffic {
 	__u64 connections;
 	__u64 packets_to_node;

@@ -10,13 +10,11 @@
 static __always_inline void count_reason(__u32 reason, __u64 bytes)
 {
 	struct gale_counter *counter;
-	__u32 index;
 
 	trace_reason(reason);
 	if (is_explaining())
 		return;
-	index = reason % GALE_STATS_MAX;
-	counter = reason < GALE_STATS_MAX ? bpf_map_lookup_elem(&stats, &index) : bpf_map_lookup_elem(&more_stats, &index);
+	counter = bpf_map_lookup_elem(&reason_stats, &reason);
 	if (likely(counter)) {
 		counter->packets++;
 		counter->bytes += bytes;
@@ -31,6 +29,16 @@ static __always_inline int public_exit(const struct packet *packet, __u32 reason
 	return verdict;
 }
 
+/* Returns a counter in traffic_pages or block_pages, or NULL if its page is missing. */
+static __always_inline void *paged_counter(void *pages, __u32 index)
+{
+	__u32 key = index / GALE_PAGE_COUNTERS;
+	void *page = bpf_map_lookup_elem(pages, &key);
+
+	key = index % GALE_PAGE_COUNTERS;
+	return likely(page) ? bpf_map_lookup_elem(page, &key) : NULL;
+}
+
 /* Counts a packet of a blocked client to a service, by its range and by its reason. */
 static __always_inline void count_blocked(__u32 index, __u64 bytes)
 {
@@ -39,7 +47,7 @@ static __always_inline void count_blocked(__u32 index, __u64 bytes)
 	count_reason(GALE_DROP_BLOCKED, bytes);
 	if (is_explaining())
 		return;
-	counter = bpf_map_lookup_elem(&block_stats, &index);
+	counter = paged_counter(&block_pages, index);
 	if (likely(counter)) {
 		counter->packets++;
 		counter->bytes += bytes;
@@ -48,24 +56,25 @@ static __always_inline void count_blocked(__u32 index, __u64 bytes)
 
 static __always_inline struct gale_traffic *traffic_of_node(__u32 node_index)
 {
-	return is_explaining() ? NULL : bpf_map_lookup_elem(&node_stats, &node_index);
+	return is_explaining() ? NULL : paged_counter(&traffic_pages, node_index);
 }
 
 static __always_inline struct gale_traffic *traffic_of_service(__u32 service_id)
 {
 	trace_service(service_id);
-	return is_explaining() ? NULL : bpf_map_lookup_elem(&service_stats, &service_id);
+	return is_explaining() ? NULL : paged_counter(&traffic_pages, GALE_NODES_MAX + service_id);
 }
 
 static __always_inline void count_to_node(__u32 service_id, __u32 node_index, __u64 packets, __u64 bytes)
 {
 	struct gale_traffic *node = traffic_of_node(node_index);
-	struct gale_traffic *service = traffic_of_service(service_id);
+	struct gale_traffic *service;
 
 	if (likely(node)) {
 		node->packets_to_node += packets;
 		node->bytes_to_node += bytes;
 	}
+	service = traffic_of_service(service_id);
 	if (likely(service)) {
 		service->packets_to_node += packets;
 		service->bytes_to_node += bytes;
@@ -75,12 +84,13 @@ static __always_inline void count_to_node(__u32 service_id, __u32 node_index, __
 static __always_inline void count_from_node(__u32 service_id, __u32 node_index, __u64 packets, __u64 bytes)
 {
 	struct gale_traffic *node = traffic_of_node(node_index);
-	struct gale_traffic *service = traffic_of_service(service_id);
+	struct gale_traffic *service;
 
 	if (likely(node)) {
 		node->packets_from_node += packets;
 		node->bytes_from_node += bytes;
 	}
+	service = traffic_of_service(service_id);
 	if (likely(service)) {
 		service->packets_from_node += packets;
 		service->bytes_from_node += bytes;
@@ -90,10 +100,11 @@ static __always_inline void count_from_node(__u32 service_id, __u32 node_index, 
 static __always_inline void count_connection(__u32 service_id, __u32 node_index)
 {
 	struct gale_traffic *node = traffic_of_node(node_index);
-	struct gale_traffic *service = traffic_of_service(service_id);
+	struct gale_traffic *service;
 
 	if (likely(node))
 		node->connections++;
+	service = traffic_of_service(service_id);
 	if (likely(service))
 		service->connections++;
 }

@@ -26,7 +26,7 @@ internal sealed class KernelRecords(
 
     private readonly Lock _gate = new();
     private readonly RecentTables _tables = new();
-    private readonly BpfMap _counters = open("more_stats");
+    private readonly BpfMap _counters = open("reason_stats");
     private readonly GaleCounter[] _perCpu = new GaleCounter[BpfObject.PossibleCpus];
     private BpfMappedArray? _state;
     private MappedRingBuffer<GaleLogRecord>? _buffer;

@@ -34,7 +34,7 @@ internal static class CounterReader
         [
             .. table.Services.Select(s =>
             {
-                TrafficCounter traffic = ReadTraffic(maps.ServiceStats, s.Id.Value);
+                TrafficCounter traffic = ReadTraffic(maps, s.Id);
                 return new ServiceCounter(
                     s.Id, s.Name, seen.Add(s.Name) && slots.FormerOf(s.Name) is { } former ? traffic.Plus(former) : traffic);
             }),
@@ -47,14 +47,18 @@ internal static class CounterReader
         // The trie finds the longest matching prefix. For a range that is an entry, that is the entry itself.
         if (!maps.Blocks.TryLookUp(GaleBlockKey.From(prefix), out uint index))
             return default;
-        (ulong packets, ulong bytes) = ReadSum(maps.BlockStats, index);
+        (ulong packets, ulong bytes) = Sum(maps.Blocked.Read(index));
         return new BlockCounter(packets, bytes);
     }
 
     public static ulong ReadPackets(KernelMaps maps, GaleReason reason) => ReadSum(maps, reason).Packets;
 
+    public static TrafficCounter ReadTraffic(KernelMaps maps, NodeIndex node) => Sum(maps.Traffic.Read(node.Value));
+
+    public static TrafficCounter ReadTraffic(KernelMaps maps, ServiceId service) => Sum(maps.Traffic.Read(CounterSlots.Of(service)));
+
     private static TrafficCounter ReadNode(KernelMaps maps, NodeRow first, IEnumerable<NodeRow> second) =>
-        second.Aggregate(ReadTraffic(maps.NodeStats, first.Index.Value), (sum, n) => sum.Plus(ReadTraffic(maps.NodeStats, n.Index.Value)));
+        second.Aggregate(ReadTraffic(maps, first.Index), (sum, n) => sum.Plus(ReadTraffic(maps, n.Index)));
 
     private static ReasonCounter ReadReason(KernelMaps maps, GaleReason reason)
     {
@@ -62,14 +66,15 @@ internal static class CounterReader
         return new ReasonCounter(SnakeCase.Of(reason), packets, bytes);
     }
 
-    private static (ulong Packets, ulong Bytes) ReadSum(KernelMaps maps, GaleReason reason) => (uint)reason < GaleLimit.StatsMax
-        ? ReadSum(maps.Stats, (uint)reason)
-        : ReadSum(maps.MoreStats, (uint)reason - GaleLimit.StatsMax);
-
-    private static (ulong Packets, ulong Bytes) ReadSum(BpfMap map, uint index)
+    private static (ulong Packets, ulong Bytes) ReadSum(KernelMaps maps, GaleReason reason)
     {
         GaleCounter[] values = new GaleCounter[BpfObject.PossibleCpus];
-        map.TryLookUpPerCpu(index, values.AsSpan());
+        maps.Reasons.TryLookUpPerCpu((uint)reason, values.AsSpan());
+        return Sum(values);
+    }
+
+    private static (ulong Packets, ulong Bytes) Sum(GaleCounter[] values)
+    {
         ulong packets = 0, bytes = 0;
         foreach (GaleCounter value in values)
         {
@@ -80,10 +85,8 @@ internal static class CounterReader
         return (packets, bytes);
     }
 
-    public static TrafficCounter ReadTraffic(BpfMap map, uint index)
+    private static TrafficCounter Sum(GaleTraffic[] values)
     {
-        GaleTraffic[] values = new GaleTraffic[BpfObject.PossibleCpus];
-        map.TryLookUpPerCpu(index, values.AsSpan());
         GaleTraffic sum = default;
         foreach (GaleTraffic value in values)
         {

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
-using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Planning;
 using GaleLb.State.Forwarding;
 
@@ -15,10 +14,13 @@ internal sealed class CounterSlots(KernelMaps maps)
 {
     private volatile ImmutableDictionary<string, TrafficCounter> _former = ImmutableDictionary<string, TrafficCounter>.Empty;
 
+    /// <summary>The number of a service's counter. Those of the nodes come first.</summary>
+    public static uint Of(ServiceId service) => GaleLimit.NodesMax + (uint)service.Value;
+
     /// <summary>Counts of services under ids that they no longer have, since this process started.</summary>
     public TrafficCounter? FormerOf(string service) => _former.GetValueOrDefault(service);
 
-    /// <summary>Clears the counters of ids that get a new owner. Call it before a table is applied.</summary>
+    /// <summary>Adds missing counters, and clears those that get a new owner. Call it before a table is applied.</summary>
     /// <param name="before">The previous table. Null for the first table of this process, which continues the counters in the maps.</param>
     public void Prepare(ForwardingTable? before, ForwardingTable next, MapImage image)
     {
@@ -30,15 +32,20 @@ internal sealed class CounterSlots(KernelMaps maps)
                 continue;
             if (holders.TryGetValue(id, out string? holder))
                 Keep(holder, id);
-            Clear(maps.ServiceStats, id.Value);
+            maps.Traffic.Clear(Of(id));
         }
 
         HashSet<(NodeIndex, string)>? nodes = before?.Nodes.Select(n => (n.Index, n.Name)).ToHashSet();
         foreach (NodeRow node in next.Nodes)
         {
             if (image.Nodes[node.Index.Value] == default || nodes?.Contains((node.Index, node.Name)) == false)
-                Clear(maps.NodeStats, node.Index.Value);
+                maps.Traffic.Clear(node.Index.Value);
         }
+
+        maps.Traffic.Provide([.. next.Nodes.Select(node => (uint)node.Index.Value), .. next.Services.Select(service => Of(service.Id))]);
+        // The blocks of an earlier release have no pages.
+        if (before is null)
+            maps.Blocked.Provide(image.Blocks.Values.Select(index => (uint)index.Value));
     }
 
     /// <summary>Called after a table is applied. Removes the counts of deleted services.</summary>
@@ -60,10 +67,7 @@ internal sealed class CounterSlots(KernelMaps maps)
 
     private void Keep(string service, ServiceId id)
     {
-        TrafficCounter counted = CounterReader.ReadTraffic(maps.ServiceStats, id.Value);
+        TrafficCounter counted = CounterReader.ReadTraffic(maps, id);
         _former = _former.SetItem(service, _former.TryGetValue(service, out TrafficCounter? earlier) ? earlier.Plus(counted) : counted);
     }
-
-    private static void Clear(BpfMap stats, uint index) =>
-        stats.UpdateBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<uint>(in index)), new byte[stats.UserValueSize]);
 }

@@ -17,7 +17,7 @@ public sealed partial class KernelDataPlane
             rows = [.. (_table?.Nodes ?? []).Where(row => nodes.Contains(row.Key))];
             activity = [.. rows.Select(row => new NodeActivity
             {
-                Packets = CounterReader.ReadTraffic(_programs.Maps.NodeStats, row.Index.Value).PacketsToNode,
+                Packets = CounterReader.ReadTraffic(_programs.Maps, row.Index).PacketsToNode,
             })];
         }
 

@@ -34,7 +34,7 @@ public sealed partial class KernelDataPlane : IPathObserver
             [
                 .. from path in _handshakes.Take()
                    group path by path.Service into service
-                   let packets = CounterReader.ReadTraffic(_programs.Maps.ServiceStats, service.Key.Value).PacketsToNode
+                   let packets = CounterReader.ReadTraffic(_programs.Maps, service.Key).PacketsToNode
                    from path in service
                    select path with { ServicePackets = packets },
             ];

@@ -12,10 +12,8 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.DataPlane.Kernel;
 
 /// <summary>Typed access to the maps of the loaded programs. Executes plans and reads back the content of the maps.</summary>
-internal sealed class KernelMaps(BpfObject obj) : IDisposable
+internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
 {
-    private const int NotSupported = 524; // ENOTSUPP, the kernel's own
-
     /// <summary>Protects the single element of the map, of which several threads change parts. No other lock may be taken inside.</summary>
     private readonly Lock _configuring = new();
 
@@ -58,7 +56,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
     public BpfMap AllowedClients { get; } = obj.OpenMap("allowed_clients");
 
-    public BpfMap BlockStats { get; } = obj.OpenMap("block_stats");
+    public CounterPages<GaleCounter> Blocked { get; } = new(obj, pins, "block_pages");
 
     public BpfMap PublicMac { get; } = obj.OpenMap("public_mac");
 
@@ -88,13 +86,9 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
 
     public BpfMap Config { get; } = obj.OpenMap("config");
 
-    public BpfMap Stats { get; } = obj.OpenMap("stats");
+    public BpfMap Reasons { get; } = obj.OpenMap("reason_stats");
 
-    public BpfMap MoreStats { get; } = obj.OpenMap("more_stats");
-
-    public BpfMap NodeStats { get; } = obj.OpenMap("node_stats");
-
-    public BpfMap ServiceStats { get; } = obj.OpenMap("service_stats");
+    public CounterPages<GaleTraffic> Traffic { get; } = new(obj, pins, "traffic_pages");
 
     /// <summary>Whether the process that pinned these maps was stopped and left them to forward for a while.</summary>
     public static bool IsStopped(PinDirectory pins) => ReadConfig(pins) is { } config && config.Flags.HasFlag(GaleConfigFlag.Stopped);
@@ -229,7 +223,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         {
             Rings.DeleteBatch<uint>(keys);
         }
-        catch (BpfException e) when (e.Errno is NotSupported or Errno.EOPNOTSUPP)
+        catch (BpfException e) when (e.Errno is BpfMap.NotSupported or Errno.EOPNOTSUPP)
         {
             foreach (uint key in keys)
                 Rings.Delete(key);
@@ -241,8 +235,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         foreach (BpfMap map in new[]
                  {
                      Services, ServiceRanges, Rings, RingAbsent, Nodes, NextHops, NodeSilence, Flows, DatagramNodes, Sweep, Blocks,
-                         AllowedClients, BlockStats, PublicMac, ControlPorts, DeadMan, ForwardUntil, AddressLeases, Config, Stats,
-                         MoreStats, NodeStats, ServiceStats, NodeDepartures, ServicePolicies, ServiceMembers, ReplicaMacs, ReplicaAddresses,
+                         AllowedClients, PublicMac, ControlPorts, DeadMan, ForwardUntil, AddressLeases, Config, Reasons,
+                         NodeDepartures, ServicePolicies, ServiceMembers, ReplicaMacs, ReplicaAddresses,
                          Machine, OwnAddresses, KeepUntil, Handshakes, Probes, FlowNodes, ClientRoutes,
                  })
         {
@@ -252,6 +246,8 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         SourcePorts.Dispose();
         ServiceArrays.Dispose();
         Limits.Dispose();
+        Traffic.Dispose();
+        Blocked.Dispose();
     }
 
     private static NodeLimits OpenLimits(BpfObject obj)
@@ -355,6 +351,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                     AllowedClients.Delete(((RemoveAllowed)operation).Key);
                 break;
             case WriteBlock:
+                Blocked.Provide(run.ToArray().Select(o => (uint)((WriteBlock)o).Index.Value));
                 // Without batches, which kernel 5.10 does not support for this map type.
                 foreach (MapOperation operation in run)
                     Write((WriteBlock)operation);
@@ -418,7 +415,7 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
     private void Write(WriteBlock block)
     {
         uint index = (uint)block.Index.Value;
-        BlockStats.UpdateBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<uint>(in index)), new byte[BlockStats.UserValueSize]);
+        Blocked.Clear(index);
         Blocks.Update(block.Key, index);
     }
 
@@ -460,7 +457,6 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
         try
         {
             uint[] slots = new uint[run.Length];
-            int[] descriptors = new int[run.Length];
             for (int i = 0; i < run.Length; i++)
             {
                 WriteRing ring = (WriteRing)run[i];
@@ -472,19 +468,9 @@ internal sealed class KernelMaps(BpfObject obj) : IDisposable
                 slots[i] = (uint)ring.Slot.Value;
                 // Write this before the ring. It is read only after a service refers to the ring.
                 RingAbsent.Update(slots[i], GaleRingAbsent.Of(ring.Nodes.AsSpan()));
-                descriptors[i] = map.Fd.Number;
             }
 
-            try
-            {
-                Rings.UpdateBatch<uint, int>(slots, descriptors);
-            }
-            catch (BpfException e) when (e.Errno is NotSupported or Errno.EOPNOTSUPP)
-            {
-                // Before 5.19, the kernel does not support batches for maps of maps.
-                for (int i = 0; i < slots.Length; i++)
-                    Rings.UpdateInner(slots[i], inner[i]);
-            }
+            Rings.UpdateInners(slots, inner);
         }
         finally
         {

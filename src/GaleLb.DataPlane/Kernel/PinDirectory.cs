@@ -18,7 +18,10 @@ internal sealed class PinDirectory(string path)
     private const string NamespacePrefix = "namespace-";
 
     /// <summary>Maps that earlier releases pinned and that are no longer used.</summary>
-    private static readonly string[] FormerMaps = ["recent", "fragment_ids", "flows"];
+    private static readonly string[] FormerMaps =
+    [
+        "recent", "fragment_ids", "flows", "stats", "more_stats", "node_stats", "service_stats", "block_stats",
+    ];
 
     public string Root { get; } = path;
 
@@ -108,6 +111,13 @@ internal sealed class PinDirectory(string path)
         {
             // It was not set, or another process has removed it.
         }
+    }
+
+    /// <summary>If an earlier release has run since the pages of counters were pinned, their numbers may have other owners now.</summary>
+    public void RemoveStaleCounters()
+    {
+        if (Has(Path("node_stats")))
+            Array.ForEach([.. Directory.GetFiles(Root, "*_pages*"), Path("reason_stats")], Remove);
     }
 
     public void RemoveFormerMaps()

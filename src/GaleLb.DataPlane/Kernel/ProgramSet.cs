@@ -51,6 +51,7 @@ internal sealed class ProgramSet(
     {
         using BpfObject obj = Prepare(GaleObject.Open(options.PublicHook), options, explain: false, tcBehind);
         FlowMigration.RemoveLeft(pins);
+        pins.RemoveStaleCounters();
         bool movesFlows = FlowMigration.IsNeeded(pins, obj.Map(FlowTable.Buckets).MaxEntries);
         List<string> created = [];
         foreach (BpfMapDefinition map in Pinned(obj))
@@ -76,8 +77,8 @@ internal sealed class ProgramSet(
         ImmutableArray<BpfProgram> programs = kept.Load(obj, hasXdp ? [.. common, GaleObject.XdpPublic] : [.. common, .. onlyInTc]);
         ImmutableArray<BpfProgram> inTc = hasXdp ? LoadBehind() : programs[common.Length..];
         ProgramSet loaded = new(
-            new KernelMaps(obj), programs[common.Length], hasXdp ? inTc[0] : null, programs[0], programs[1], programs[2], programs[3],
-            new MachinePrograms(inTc[1], inTc[2], inTc[3]), former, movesFlows);
+            new KernelMaps(obj, pins), programs[common.Length], hasXdp ? inTc[0] : null, programs[0], programs[1], programs[2],
+            programs[3], new MachinePrograms(inTc[1], inTc[2], inTc[3]), former, movesFlows);
         kept.RemoveOthers();
         return loaded;
 

@@ -100,7 +100,7 @@ public partial record struct GaleCopying
     [FieldOffset(24)] public ulong Refused;
 }
 
-/// <summary>Value of stats (PERCPU_ARRAY by enum gale_reason), of more_stats (the same from GALE_STATS_MAX on), and of block_stats (by the index in blocks).</summary>
+/// <summary>Value of reason_stats (PERCPU_ARRAY by enum gale_reason), and in block_pages (by the index in blocks).</summary>
 [StructLayout(LayoutKind.Explicit, Size = 16)]
 public partial record struct GaleCounter
 {
@@ -536,7 +536,7 @@ public partial record struct GaleService
 {
     /// <summary>index in the map rings, or GALE_RING_NONE</summary>
     [FieldOffset(0)] public uint Ring;
-    /// <summary>index into service_stats</summary>
+    /// <summary>index of its counters and its policy</summary>
     [FieldOffset(12)] public ushort ServiceId;
     /// <summary>for all nodes with GALE_SERVICE_TARGET_PORT, otherwise for nodes without a port of their own</summary>
     [FieldOffset(14)] public Be16 TargetPort;
@@ -729,7 +729,7 @@ public partial record struct GaleTraceScratch
     [FieldOffset(120)] public ulong Lost;
 }
 
-/// <summary>Value of node_stats (PERCPU_ARRAY by node index) and service_stats (by service id). Bytes are counted from the IP header.</summary>
+/// <summary>Value in traffic_pages: by node index, and from GALE_NODES_MAX on by service id. Bytes are counted from the IP header.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 48)]
 public partial record struct GaleTraffic
 {
@@ -925,8 +925,10 @@ public static class GaleLimit
     public const int SecondOf = 16777216;
     public const int PathsMax = 32768;
     public const int ProbesMax = 16384;
-    /// <summary>reasons in the map stats; more_stats has the others</summary>
-    public const int StatsMax = 32;
+    /// <summary>counters in reason_stats</summary>
+    public const int StatsMax = 64;
+    /// <summary>in each inner map of traffic_pages and block_pages</summary>
+    public const int PageCounters = 1024;
     /// <summary>the ring number of a service without nodes</summary>
     public const int RingNone = 2147483647;
     /// <summary>matches any service or node</summary>
@@ -963,10 +965,10 @@ public static class GaleLogLimit
     public const int DirectMax = 524288;
     /// <summary>that are remembered, so that a repeated packet gives no second record</summary>
     public const int Refusals = 4096;
-    /// <summary>index in more_stats: records without room</summary>
-    public const int LostFull = 30;
+    /// <summary>index in reason_stats: records without room</summary>
+    public const int LostFull = 62;
     /// <summary>the same for those beyond the budget of their service</summary>
-    public const int LostFlood = 31;
+    public const int LostFlood = 63;
 }
 
 /// <summary>Also valid for a next hop that is not resolved.</summary>
@@ -1007,7 +1009,7 @@ public enum GalePortMark : uint
     Held = 3,
 }
 
-/// <summary>The result of a packet: the index into stats, and the label of the metrics. Each packet counts exactly one reason. RESET_SENT and UNREACHABLE_SENT are counted in addition, if a refusal was answered, and so are PORT_REUSED_ANSWERED and PORT_REUSED_WAITING.</summary>
+/// <summary>The result of a packet: the index into reason_stats, and the label of the metrics. Each packet counts exactly one reason. RESET_SENT and UNREACHABLE_SENT are counted in addition, if a refusal was answered, and so are PORT_REUSED_ANSWERED and PORT_REUSED_WAITING.</summary>
 public enum GaleReason : byte
 {
     /// <summary>no service has this address, port and protocol</summary>

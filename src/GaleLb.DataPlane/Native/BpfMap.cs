@@ -9,6 +9,9 @@ public sealed partial class BpfMap : IDisposable
     /// <summary>BPF_F_MMAPABLE of linux/bpf.h.</summary>
     public const uint Mmapable = 1u << 10;
 
+    /// <summary>ENOTSUPP, the kernel's own error number.</summary>
+    internal const int NotSupported = 524;
+
     internal BpfMap(BpfFd fd)
     {
         Fd = fd;
@@ -122,6 +125,22 @@ public sealed partial class BpfMap : IDisposable
         {
             if (held)
                 inner.Fd.DangerousRelease();
+        }
+    }
+
+    /// <summary>Puts several maps into an array of maps, if possible with one call: each call waits for all running programs.</summary>
+    public void UpdateInners(uint[] keys, IReadOnlyList<BpfMap> inners)
+    {
+        try
+        {
+            UpdateBatch<uint, int>(keys, [.. inners.Select(inner => inner.Fd.Number)]);
+            GC.KeepAlive(inners);
+        }
+        catch (BpfException e) when (e.Errno is NotSupported or Errno.EOPNOTSUPP)
+        {
+            // Before 5.19, the kernel does not support batches for maps of maps.
+            foreach ((uint key, BpfMap inner) in keys.Zip(inners))
+                UpdateInner(key, inner);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 
@@ -5,15 +6,14 @@ namespace GaleLb.Bpf.Tests.Support;
 
 public partial class PacketRig
 {
-    /// <summary>Returns all counters of the map stats that are not zero, summed over all CPUs.</summary>
+    /// <summary>Returns all counters of the map reason_stats that are not zero, summed over all CPUs.</summary>
     public Dictionary<GaleReason, GaleCounter> Counters()
     {
         Dictionary<GaleReason, GaleCounter> counters = [];
         GaleCounter[] perCpu = new GaleCounter[BpfObject.PossibleCpus];
         foreach (GaleReason reason in Enum.GetValues<GaleReason>())
         {
-            uint place = (uint)reason % GaleLimit.StatsMax;
-            _maps[place == (uint)reason ? "stats" : "more_stats"].TryLookUpPerCpu(place, perCpu.AsSpan()).Should().BeTrue();
+            _maps["reason_stats"].TryLookUpPerCpu((uint)reason, perCpu.AsSpan()).Should().BeTrue();
             GaleCounter sum = default;
             foreach (GaleCounter one in perCpu)
             {
@@ -34,7 +34,7 @@ public partial class PacketRig
         ulong packets = 0;
         for (uint place = 0; place < ArrayElements; place++)
         {
-            _maps["block_stats"].TryLookUpPerCpu(place, perCpu.AsSpan()).Should().BeTrue();
+            _maps["block_page"].TryLookUpPerCpu(place, perCpu.AsSpan()).Should().BeTrue();
             foreach (GaleCounter one in perCpu)
                 packets += one.Packets;
         }
@@ -42,21 +42,10 @@ public partial class PacketRig
         return packets;
     }
 
-    public GaleTraffic Traffic(string map, uint index)
+    /// <summary>Gives the programs the counters from <paramref name="first"/> on, as a map with this name.</summary>
+    private void AddPage<T>(string name, string directory, uint first)
     {
-        GaleTraffic[] perCpu = new GaleTraffic[BpfObject.PossibleCpus];
-        _maps[map].TryLookUpPerCpu(index, perCpu.AsSpan()).Should().BeTrue();
-        GaleTraffic sum = default;
-        foreach (GaleTraffic one in perCpu)
-        {
-            sum.Connections += one.Connections;
-            sum.PacketsToNode += one.PacketsToNode;
-            sum.BytesToNode += one.BytesToNode;
-            sum.PacketsFromNode += one.PacketsFromNode;
-            sum.BytesFromNode += one.BytesFromNode;
-            sum.Refused += one.Refused;
-        }
-
-        return sum;
+        _maps[name] = BpfMap.Create(BpfMapType.PerCpuArray, name, sizeof(uint), Unsafe.SizeOf<T>(), GaleLimit.PageCounters, flags: 0);
+        _maps[directory].UpdateInner(first / GaleLimit.PageCounters, _maps[name]);
     }
 }

@@ -66,6 +66,9 @@ public partial class PacketRig : IDisposable
         loading.Load();
         foreach (BpfMapDefinition map in loading.Maps.Where(m => !m.IsSection))
             _maps[map.Name] = loading.OpenMap(map.Name);
+        AddPage<GaleTraffic>("node_page", "traffic_pages", 0);
+        AddPage<GaleTraffic>("service_page", "traffic_pages", GaleLimit.NodesMax);
+        AddPage<GaleCounter>("block_page", "block_pages", 0);
         foreach (string name in loading.Programs)
             _programs[name] = loading.OpenProgram(name);
         _flowMemory = [.. FlowTable.Maps.Select(name => _maps[name].MapMemory())];
@@ -325,8 +328,8 @@ public partial class PacketRig : IDisposable
         foreach (BpfMappedArray memory in (BpfMappedArray[])[.. _flowMemory, _flowNodeMemory!, _datagramMemory!])
             WriteUsed(memory.Bytes, all);
         foreach (string name in _maps.Keys.Except(
-            ["rings", .. FlowTable.Maps, "flow_nodes", "datagram_nodes", "flow_locks", "traces", "trace_scratch",
-                .. GaleObject.OwnMaps]).Order(StringComparer.Ordinal))
+            ["rings", "traffic_pages", "block_pages", .. FlowTable.Maps, "flow_nodes", "datagram_nodes", "flow_locks", "traces",
+                "trace_scratch", .. GaleObject.OwnMaps]).Order(StringComparer.Ordinal))
         {
             BpfMap map = _maps[name];
             byte[] value = new byte[map.UserValueSize];
