@@ -14,7 +14,7 @@ enum { STEP_OPENING = 0x9e3779b1, STEP_OTHER = 0x85ebca6b };
 struct cell {
 	__u8 template[TEMPLATE_LONG] __attribute__((aligned(8)));
 	__u32 length;	 /* TEMPLATE_SHORT or TEMPLATE_LONG */
-	__u32 flow_mask; /* flows - 1, of a power of two up to 2^24 */
+	__u32 flow_mask; /* flows - 1, of a power of two up to 2^30 */
 	__u32 flow_step;
 	__u32 source_at;   /* the low 16 bits of the source address */
 	__u32 port_at;	   /* the source port */
@@ -22,6 +22,18 @@ struct cell {
 	__u32 l4_check_at;
 	__u32 ip_sum;
 	__u32 l4_sum;
+	__u32 is_shared; /* two CPUs with neighboring numbers run the program at once, and each has half of the flows */
+	__u32 gap_ns;	 /* not 0: a repeat does nothing until the next packet is due */
 };
+
+/* Value of answers: the addresses and ports of an IPv4 frame, which begin at ENDS_AT. */
+struct ends {
+	__be32 source;
+	__be32 destination;
+	__be16 source_port;
+	__be16 destination_port;
+};
+
+enum { ANSWERS_MAX = 65536, ENDS_AT = 26 };
 
 #endif

@@ -24,12 +24,12 @@ struct server {
 	uint8_t zero[3];
 };
 
-void open_katran(struct katran *katran, const char *path, int cpu)
+void open_katran(struct katran *katran, const char *path, int cpu, int cpus)
 {
 	struct bpf_object *object = bpf_object__open(path);
 	struct gale_address service = service_address(TO_L4, 0);
 	struct vip vip = { .port = htons(80), .protocol = IPPROTO_TCP };
-	uint32_t meta[2] = {}, zero = 0, number = cpu, key_size, value_size;
+	uint32_t meta[2] = {}, zero = 0, key_size, value_size;
 	struct bpf_program *program;
 	struct bpf_map *inner;
 	uint64_t mac = 0xf2000000000002;
@@ -43,10 +43,14 @@ void open_katran(struct katran *katran, const char *path, int cpu)
 		fail("load %s", path);
 	program = bpf_object__next_program(object, NULL);
 	katran->program = bpf_program__fd(program);
-	katran->flows = bpf_map_create(BPF_MAP_TYPE_LRU_HASH, "flows", key_size, value_size, FLOWS, NULL);
-	if (katran->flows < 0)
-		fail("create Katran's table");
-	put(map_of(object, "lru_mapping"), &number, &katran->flows, "lru_mapping");
+	for (int n = 0; n < 2; n++) {
+		uint32_t number = n ? neighbor_of(cpu) : cpu;
+
+		katran->flows[n] = bpf_map_create(BPF_MAP_TYPE_LRU_HASH, "flows", key_size, value_size, n < cpus ? FLOWS : 1, NULL);
+		if (katran->flows[n] < 0)
+			fail("create Katran's table");
+		put(map_of(object, "lru_mapping"), &number, &katran->flows[n], "lru_mapping");
+	}
 	vip.address.word[0] = service.word[3];
 	put(map_of(object, "vip_map"), &vip, meta, "vip_map");
 	put(map_of(object, "ctl_array"), &zero, &mac, "ctl_array");
@@ -62,15 +66,21 @@ void open_katran(struct katran *katran, const char *path, int cpu)
 	}
 }
 
-void empty_katran(const struct katran *katran)
+static void empty(int flows)
 {
 	uint8_t keys[2][64];
 	int at = 0;
 
 	/* The next key first: from a deleted one, the kernel would search from the beginning. */
-	for (int error = bpf_map_get_next_key(katran->flows, NULL, keys[at]); !error; at = !at) {
-		error = bpf_map_get_next_key(katran->flows, keys[at], keys[!at]);
-		bpf_map_delete_elem(katran->flows, keys[at]);
+	for (int error = bpf_map_get_next_key(flows, NULL, keys[at]); !error; at = !at) {
+		error = bpf_map_get_next_key(flows, keys[at], keys[!at]);
+		bpf_map_delete_elem(flows, keys[at]);
 	}
 	errno = 0;
+}
+
+void empty_katran(const struct katran *katran)
+{
+	empty(katran->flows[0]);
+	empty(katran->flows[1]);
 }

@@ -5,9 +5,12 @@
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
+#include <pthread.h>
 #include <stdint.h>
 #include "cell.h"
 #include "maps/layout.h"
+
+enum { VERDICT_DROP = 1, VERDICT_PASS = 2, VERDICT_TX = 3, VERDICT_REDIRECT = 4, VERDICT_TC_REDIRECT = 7 };
 
 enum packet_kind { TCP4, SYN4, UDP4, TCP6, SYN6, UDP6 };
 
@@ -58,10 +61,10 @@ void put(int map, const void *key, const void *value, const char *what);
 /* Katran's program, with a service at the address of TO_L4. */
 struct katran {
 	int program;
-	int flows; /* the table of the CPU that measures */
+	int flows[2]; /* the tables of the CPU that measures, and of its neighbor */
 };
 
-void open_katran(struct katran *katran, const char *path, int cpu);
+void open_katran(struct katran *katran, const char *path, int cpu, int cpus);
 
 void empty_katran(const struct katran *katran);
 
@@ -72,5 +75,45 @@ uint64_t read_reason(const struct world *world, enum gale_reason reason);
 void establish(const struct world *world);
 
 void forget_half_open(const struct world *world);
+
+/* Opens an object in the directory of the harness. */
+struct bpf_object *open_own(const char *name);
+
+/* Loads an object with one of its programs, and returns that. */
+int load_only(struct bpf_object *object, const char *name);
+
+/* Load a reset program with its own template, which tail-calls target. */
+int load_reset_from(struct bpf_object *object, const char *name, const struct cell *cell, int target);
+int load_reset(const struct cell *cell, int target);
+
+/* Loads the program for the packets of nodes, on the maps of a world. */
+int load_private(const struct world *world, const char *path);
+
+/* Loads a reset program that leads to that one. */
+int load_answers(const struct world *world, const char *path, const struct cell *cell);
+
+/* Run a program, and return the mean time in ns that a packet takes of its CPU. *verdict is the result of the last repeat. */
+double run(int program, int repeat, uint32_t *verdict);
+double run_on_two(int program, int repeat, uint32_t *verdict);
+
+/* A run on the neighbor of the CPU that measures. */
+struct second_run {
+	int program;
+	int repeat;
+	double ns;
+	pthread_t thread;
+};
+
+void start_second(struct second_run *second);
+
+static inline int neighbor_of(int cpu)
+{
+	return cpu ? cpu - 1 : 1;
+}
+
+void stay_on(int cpu);
+
+/* Prints how many clients connect during a flood of so many SYNs a second. */
+void measure_clients(const struct world *world, const char *path, int rate);
 
 #endif

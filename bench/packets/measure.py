@@ -68,14 +68,26 @@ def show(times, path):
         report.write_json(path, records)
 
 
+def show_clients(options):
+    builds = {label: build for label, build in (("now", options.now), ("against", options.against)) if build}
+    for _ in range(options.rounds):
+        for label, (harness, program) in rounds.in_turn(builds.items()):
+            print(f"{label:8}", end="", flush=True)
+            subprocess.run([harness, "-r", str(options.clients), program], check=True)
+
+
 def main():
     parser = argparse.ArgumentParser(prog="bench packets", usage=argparse.SUPPRESS)
     parser.add_argument("--rounds", type=rounds.count)
+    parser.add_argument("--clients", type=int)
     for name in ("--json", "--repeats", "--only", "--katran"):
         parser.add_argument(name)
     for name in ("--now", "--against"):
         parser.add_argument(name, nargs=2, metavar=("HARNESS", "OBJECT"))
     options = parser.parse_args()
+    if options.clients:
+        show_clients(options)
+        return
     common, katran = ["-n", options.repeats, "-f", options.only], ["-k", options.katran] if options.katran else []
     harnesses = [Harness("now" if options.against else "", options.now[0], *common, *katran, options.now[1])]
     if options.against:

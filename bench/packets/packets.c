@@ -2,15 +2,13 @@
 /*
  * What one packet costs, in ns, by program test-run:
  *
- *   packets [-n REPEATS] [-c CPU] [-f FILTER] [-k KATRAN] OBJECT
+ *   packets [-n REPEATS] [-c CPU] [-f FILTER] [-k KATRAN] [-r RATE] OBJECT
  *
  * OBJECT is a compiled galelb.bpf.o. The program prints a line for each cell: its number, name and flows, and the number of Katran's cell
  * with the same packets or -1. An empty line follows. Then it measures each cell whose number it reads, and prints whole ns, as the kernel
- * reports them. measure.py chooses the order, so that harnesses for different map layouts can take turns.
+ * reports them. measure.py chooses the order, so that harnesses for different map layouts can take turns. With -r, it runs clients.c.
  */
-#define _GNU_SOURCE
 #include <errno.h>
-#include <sched.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +17,7 @@
 #include "measure.h"
 
 enum { CELLS_MAX = 64, FLOWS_FEW = 1024, FLOWS_FULL = 65536, FILL_CHUNK = 16384, CHECKED = 20000, FRESH = 32768 };
-enum { VERDICT_DROP = 1, VERDICT_PASS = 2, VERDICT_TX = 3, VERDICT_REDIRECT = 4 };
+enum { LASTING = 1 << 21, FLOWS_ENDLESS = 1 << 30 };
 
 struct spec {
 	const char *name;
@@ -30,9 +28,10 @@ struct spec {
 	uint32_t flows;
 	uint32_t verdict;
 	enum gale_reason reason;
-	int is_mixed; /* packets come in another order than the flows were opened in */
-	int is_flood; /* SYNs may also be dropped, because young handshakes have all ports */
-	int is_fresh; /* half_open is emptied before each round, and FRESH repeats are taken: none finds a flow, none pushes one out */
+	int is_mixed;  /* packets come in another order than the flows were opened in */
+	int is_flood;  /* SYNs may also be dropped, because young handshakes have all ports */
+	int is_fresh;  /* half_open is emptied before each round, and FRESH repeats are taken: none finds a flow, none pushes one out */
+	int is_shared; /* two CPUs run it at once */
 };
 
 /* A table with one row per line. */
@@ -41,11 +40,15 @@ struct spec {
 	{ .name = #program, .floor = #program, .target = TO_L4, .kind = TCP4, .flows = flow_count, .verdict = answer }
 #define CELL(title, to, packets, flow_count, why, ...) \
 	{ .name = title, .target = to, .kind = packets, .flows = flow_count, .verdict = VERDICT_REDIRECT, .reason = why, __VA_ARGS__ }
+#define ANSWER(flow_count) \
+	{ .name = "l4 tcp4 answer", .kind = TCP4, .flows = flow_count, .verdict = VERDICT_TC_REDIRECT, .reason = GALE_RETURNED_L4 }
+#define SHARED(title, to, packets, flow_count, why, ...) CELL(title ", two cores", to, packets, flow_count, why, .is_shared = 1, __VA_ARGS__)
 #define STATELESS(title, to, why) \
 	CELL(title " tcp4", to, TCP4, 1, why), \
 	CELL(title " tcp4", to, TCP4, 1024, why), \
 	CELL(title " tcp4", to, TCP4, FLOWS_FULL, why), \
 	CELL(title " tcp4 new", to, SYN4, 1024, why), \
+	CELL(title " tcp4 flood", to, SYN4, 1 << 22, why, .clients = CLIENTS_NEW, .is_flood = 1), \
 	CELL(title " udp4", to, UDP4, 1024, why), \
 	CELL(title " udp4 flood", to, UDP4, 1 << 22, why), \
 	CELL(title " tcp6", to, TCP6, 1, why), \
@@ -77,8 +80,16 @@ static const struct spec specs[] = {
 	CELL("l4 tcp6 new", TO_L4, SYN6, FLOWS_FULL, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_fresh = 1),
 	CELL("l4 tcp4 flood", TO_L4, SYN4, 1 << 22, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_flood = 1),
 	CELL("l4 tcp6 flood", TO_L4, SYN6, 1 << 22, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_flood = 1),
+	CELL("l4 tcp4 lasting flood", TO_L4, SYN4, FLOWS_ENDLESS, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_flood = 1),
+	ANSWER(1024),
+	ANSWER(FLOWS_FULL),
 	STATELESS("l3", TO_L3, GALE_FORWARDED_L3),
 	STATELESS("l2", TO_L2, GALE_FORWARDED_L2),
+	SHARED("l4 tcp4 established", TO_L4, TCP4, 1024, GALE_FORWARDED_L4),
+	SHARED("l4 tcp4 new", TO_L4, SYN4, FLOWS_FULL, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_fresh = 1),
+	SHARED("l4 tcp4 lasting flood", TO_L4, SYN4, FLOWS_ENDLESS, GALE_FORWARDED_L4, .clients = CLIENTS_NEW, .is_flood = 1),
+	SHARED("l3 tcp4", TO_L3, TCP4, 1024, GALE_FORWARDED_L3),
+	SHARED("l3 tcp4 flood", TO_L3, SYN4, 1 << 22, GALE_FORWARDED_L3, .clients = CLIENTS_NEW, .is_flood = 1),
 };
 /* clang-format on */
 
@@ -93,7 +104,6 @@ struct measurement {
 };
 
 static int repeats = 50000;
-static char directory[4096];
 
 void fail(const char *format, ...)
 {
@@ -111,49 +121,6 @@ void fail(const char *format, ...)
 static int print_warnings(enum libbpf_print_level level, const char *format, va_list arguments)
 {
 	return level == LIBBPF_WARN ? vfprintf(stderr, format, arguments) : 0;
-}
-
-static struct bpf_object *open_own(const char *name)
-{
-	char path[sizeof(directory) + 64];
-	struct bpf_object *object;
-
-	snprintf(path, sizeof(path), "%s/%s", directory, name);
-	object = bpf_object__open(path);
-	if (!object)
-		fail("open %s", path);
-	return object;
-}
-
-/* Loads a reset program with its own template, which tail-calls target. */
-static int load_reset(const struct cell *cell, int target)
-{
-	struct bpf_object *object = open_own("reset.bpf.o");
-	struct bpf_map *map, *section = NULL;
-	uint32_t zero = 0;
-
-	bpf_object__for_each_map(map, object)
-		if (strstr(bpf_map__name(map), ".rodata.cell"))
-			section = map;
-	if (!section || bpf_map__set_initial_value(section, cell, sizeof(*cell)) || bpf_object__load(object))
-		fail("load the reset program");
-	if (bpf_map_update_elem(bpf_object__find_map_fd_by_name(object, "under_test"), &zero, &target, 0))
-		fail("tail call to the program under test");
-	return bpf_program__fd(bpf_object__find_program_by_name(object, "reset_and_call"));
-}
-
-/* Runs a program and returns the mean time in ns. *verdict is the result of the last repeat. */
-static double run(int program, int repeat, uint32_t *verdict)
-{
-	uint8_t in[TEMPLATE_LONG] = {}, out[512];
-	LIBBPF_OPTS(bpf_test_run_opts, options, .data_in = in, .data_size_in = sizeof(in), .data_out = out, .data_size_out = sizeof(out),
-		    .repeat = repeat);
-
-	if (bpf_prog_test_run_opts(program, &options))
-		fail("test-run");
-	if (verdict)
-		*verdict = options.retval;
-	return options.duration;
 }
 
 /*
@@ -194,6 +161,11 @@ static uint64_t count_expected(const struct measurement *cell)
 	return read_reason(cell->world, cell->spec->reason) + (cell->spec->is_flood ? read_reason(cell->world, GALE_DROP_HANDSHAKES) : 0);
 }
 
+static double run_cell(const struct measurement *cell, int repeat, uint32_t *verdict)
+{
+	return cell->spec->is_shared ? run_on_two(cell->program, repeat, verdict) : run(cell->program, repeat, verdict);
+}
+
 /* Warms up a cell, and checks that it measures what its name says. */
 static void check(const struct measurement *cell)
 {
@@ -202,7 +174,7 @@ static void check(const struct measurement *cell)
 	uint32_t verdict;
 
 	if (cell->katran && spec->is_flood)
-		run(cell->program, spec->flows / 2, NULL); /* fills its table, so that the first rounds evict flows too */
+		run_cell(cell, LASTING, NULL); /* fills its table, so that the first rounds evict flows too */
 	run(cell->program, spec->flows < FLOWS_FULL ? CHECKED : 2 * FLOWS_FULL, &verdict);
 	if (!is_expected(cell, verdict))
 		errno = 0, fail("%s (%s): verdict %u, not %u", spec->name, cell->label, verdict, expected(cell));
@@ -246,11 +218,13 @@ static double measure(const struct measurement *cell)
 	}
 	if (spec->is_fresh)
 		count = FRESH;
+	else if (spec->flows == FLOWS_ENDLESS)
+		count = 1e9 / run_cell(cell, LASTING / 2, NULL) * (1 + spec->is_shared); /* about a second, once the ports are taken */
 	else if (spec->flows > FLOWS_FULL)
 		count = 8 * repeats; /* a flood has to replace its own flows, not only those of other cells */
 	else
-		run(cell->program, 2 * spec->flows, NULL); /* other cells have pushed these flows out of the caches */
-	ns = run(cell->program, count, &verdict);
+		run_cell(cell, 2 * spec->flows, NULL); /* other cells have pushed these flows out of the caches */
+	ns = run_cell(cell, count, &verdict);
 	/* A refused packet shortens the frame, so the following repeats would measure nothing. */
 	if (!is_expected(cell, verdict))
 		errno = 0, fail("%s (%s): verdict %u", spec->name, cell->label, verdict);
@@ -283,7 +257,14 @@ static int is_any_full(const char *filter)
 	return 0;
 }
 
-/* Adds Katran with the packets of a cell, unless it is there already. NULL for packets that are not TCP over IPv4. */
+static int has_same_packets(const struct spec *a, const struct spec *b)
+{
+	int same_order = a->is_mixed == b->is_mixed && a->is_shared == b->is_shared;
+
+	return same_order && a->kind == b->kind && a->flows == b->flows;
+}
+
+/* Adds Katran with the packets of a cell, unless it is there already. NULL for all but the TCP of clients over IPv4. */
 static struct measurement *add_katran(struct measurement *cells, int *count, const struct spec *spec, const char *path, int cpu)
 {
 	struct katran *katran;
@@ -291,15 +272,17 @@ static struct measurement *add_katran(struct measurement *cells, int *count, con
 
 	if ((spec->kind != TCP4 && spec->kind != SYN4) || spec->target > TO_L2)
 		return NULL;
+	if (spec->reason == GALE_RETURNED_L4)
+		return NULL;
 	for (int n = 0; n < *count; n++)
-		if (cells[n].katran && cells[n].spec->kind == spec->kind && cells[n].spec->flows == spec->flows &&
-		    cells[n].spec->is_mixed == spec->is_mixed)
+		if (cells[n].katran && has_same_packets(cells[n].spec, spec))
 			return &cells[n];
 	katran = calloc(1, sizeof(*katran));
 	if (!katran)
 		fail("memory");
-	open_katran(katran, path, cpu);
+	open_katran(katran, path, cpu, 1 + spec->is_shared);
 	build_cell(&cell, spec->kind, TO_L4, spec->clients, spec->flows);
+	cell.is_shared = spec->is_shared;
 	if (spec->is_mixed) {
 		int program = load_reset(&cell, katran->program);
 
@@ -315,46 +298,38 @@ static struct measurement *add_katran(struct measurement *cells, int *count, con
 	return &cells[(*count)++];
 }
 
-static void stay_on(int cpu)
-{
-	cpu_set_t set;
-
-	CPU_ZERO(&set);
-	CPU_SET(cpu, &set);
-	if (sched_setaffinity(0, sizeof(set), &set))
-		fail("stay on CPU %d", cpu);
-}
-
 int main(int argc, char **argv)
 {
 	static struct measurement cells[2 * CELLS_MAX];
 	static struct world world, full_world;
 	const char *filter = "", *katran = NULL;
 	struct bpf_object *floors;
-	int option, count = 0, cpu = sysconf(_SC_NPROCESSORS_ONLN) - 1;
+	int option, count = 0, rate = 0, cpu = sysconf(_SC_NPROCESSORS_ONLN) - 1;
 
-	while ((option = getopt(argc, argv, "n:c:f:k:")) != -1)
+	while ((option = getopt(argc, argv, "n:c:f:k:r:")) != -1)
 		switch (option) {
 		case 'n': repeats = atoi(optarg); break;
 		case 'c': cpu = atoi(optarg); break;
 		case 'f': filter = optarg; break;
 		case 'k': katran = optarg; break;
+		case 'r': rate = atoi(optarg); break;
 		default: return 2;
 		}
 	if (argc != optind + 1 || repeats < 1) {
-		fprintf(stderr, "usage: packets [-n REPEATS] [-c CPU] [-f FILTER] [-k KATRAN] OBJECT\n");
+		fprintf(stderr, "usage: packets [-n REPEATS] [-c CPU] [-f FILTER] [-k KATRAN] [-r RATE] OBJECT\n");
 		return 2;
 	}
 	libbpf_set_print(print_warnings);
 	stay_on(cpu);
-	if (readlink("/proc/self/exe", directory, sizeof(directory) - 1) < 0)
-		fail("find the directory of this program");
-	*strrchr(directory, '/') = 0;
 	floors = open_own("floor.bpf.o");
 	if (bpf_object__load(floors))
 		fail("load the floors");
 
 	open_world(&world, argv[optind]);
+	if (rate > 0) {
+		measure_clients(&world, argv[optind], rate);
+		return 0;
+	}
 	fill_flows(&world, FLOWS_FEW);
 	if (is_any_full(filter)) {
 		open_world(&full_world, argv[optind]);
@@ -369,9 +344,12 @@ int main(int argc, char **argv)
 
 		if (!spec->floor && !strstr(spec->name, filter))
 			continue;
+		if (spec->is_shared && sysconf(_SC_NPROCESSORS_ONLN) < 2)
+			continue;
 		if (katran && !spec->floor)
 			peer = add_katran(cells, &count, spec, katran, cpu);
 		build_cell(&cell, spec->kind, spec->target, spec->clients, spec->flows);
+		cell.is_shared = spec->is_shared;
 		if (spec->is_mixed)
 			cell.flow_step = STEP_OTHER;
 		target = spec->floor ? bpf_program__fd(bpf_object__find_program_by_name(floors, spec->floor)) : of->public_program;
@@ -379,7 +357,7 @@ int main(int argc, char **argv)
 		cells[count].label = spec->floor ? "floor" : argv[optind];
 		cells[count].world = spec->floor ? NULL : of;
 		cells[count].peer = peer;
-		cells[count].program = load_reset(&cell, target);
+		cells[count].program = spec->reason == GALE_RETURNED_L4 ? load_answers(of, argv[optind], &cell) : load_reset(&cell, target);
 		check(&cells[count++]);
 	}
 	serve(cells, count);

@@ -9,7 +9,17 @@
 #include "cell.h"
 
 const volatile struct cell cell SEC(".rodata.cell") = {};
-__u32 counter SEC(".data.counter") = 0;
+
+/* The counters of the two CPUs are in cache lines of their own. */
+__u64 counters[2][16] SEC(".data.counters") = {};
+__u64 due_ns SEC(".data.due") = 0;
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, ANSWERS_MAX);
+	__type(key, __u32);
+	__type(value, struct ends);
+} answers SEC(".maps");
 
 struct {
 	__uint(type, BPF_MAP_TYPE_PROG_ARRAY);
@@ -36,6 +46,42 @@ static __always_inline void write_template(void *data, __u32 length)
 		to[n] = from[n];
 }
 
+static __always_inline __u32 next_flow(void)
+{
+	__u32 lane;
+
+	if (!cell.is_shared)
+		return (counters[0][0]++ * cell.flow_step) & cell.flow_mask;
+	lane = bpf_get_smp_processor_id() & 1;
+	return ((2 * counters[lane][0]++ + lane) * cell.flow_step) & cell.flow_mask;
+}
+
+static __always_inline int is_due(void)
+{
+	__u64 now_ns = bpf_ktime_get_coarse_ns();
+
+	if (now_ns < due_ns)
+		return 0;
+	due_ns = (due_ns ? due_ns : now_ns) + cell.gap_ns;
+	return 1;
+}
+
+/* The checksums stay wrong. The program under test only updates them. */
+SEC("tc")
+int reset_answer(struct __sk_buff *skb)
+{
+	void *data = (void *)(long)skb->data;
+	__u32 flow = counters[0][0]++ & cell.flow_mask;
+	struct ends *answer = bpf_map_lookup_elem(&answers, &flow);
+
+	if (!answer || data + TEMPLATE_SHORT > (void *)(long)skb->data_end)
+		return 0;
+	write_template(data, TEMPLATE_SHORT);
+	__builtin_memcpy(data + ENDS_AT, answer, sizeof(*answer));
+	bpf_tail_call(skb, &under_test, 0);
+	return 0;
+}
+
 SEC("xdp")
 int reset_and_call(struct xdp_md *ctx)
 {
@@ -43,6 +89,8 @@ int reset_and_call(struct xdp_md *ctx)
 	long grown = end - data;
 	__u32 flow, source, port;
 
+	if (cell.gap_ns && !is_due())
+		return XDP_DROP;
 	asm volatile("" : "+r"(grown)); /* no pointer arithmetic from here on */
 	grown -= cell.length;
 	if (grown && bpf_xdp_adjust_head(ctx, (int)grown))
@@ -58,7 +106,7 @@ int reset_and_call(struct xdp_md *ctx)
 			return XDP_ABORTED;
 		write_template(data, TEMPLATE_LONG);
 	}
-	flow = (counter++ * cell.flow_step) & cell.flow_mask;
+	flow = next_flow();
 	source = flow >> FLOW_PORT_BITS;
 	port = FLOW_PORT_FIRST + (flow & ((1 << FLOW_PORT_BITS) - 1));
 	*(__be16 *)(data + cell.source_at) = bpf_htons(source);

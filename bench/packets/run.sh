@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # bench/packets/run.sh - what one packet costs in the replica's program, in ns, by program test-run. Needs root.
 #
-#   run.sh [--quick] [--json FILE] [--rounds N] [--against OBJECT|CLONE] [--only TEXT] [--katran OBJECT]
+#   run.sh [--quick] [--json FILE] [--rounds N] [--against OBJECT|CLONE] [--only TEXT] [--katran OBJECT] [--clients RATE]
 #     --quick           one round of few repeats over one cell, to see that the benchmark works: no measurement
 #     --json FILE       write the records there as well
 #     --rounds N        so many rounds over all cells (default 31)
@@ -11,6 +11,7 @@
 #     --katran OBJECT   Katran's balancer.bpf.o with the same packets in the same rounds, and the ratio to it.
 #                       Build it as it ships. With -DMAX_CONN_RATE=4000000000U, it stores every new flow, also in a flood.
 #                       The published figures are for its commit 19f08fec
+#     --clients RATE    instead of times: the share of clients that connect during a flood of RATE SYNs a second; 10 s a round
 #
 # Every cell: the real object, maps of the default sizes, flows opened by first packets. A reset program restores the frame
 # before each repeat, as the next of 1, 1,024 or 65,536 flows. "floors" is the median in units of the look-up floor (parse, one
@@ -19,7 +20,7 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p}' "$0"; }
 
-json='' rounds=31 against='' only='' repeats=50000 katran=''
+json='' rounds=31 against='' only='' repeats=50000 katran='' clients=0
 while (($#)); do
 	case $1 in
 	--quick)
@@ -32,6 +33,7 @@ while (($#)); do
 	--against) against=${2:?--against needs an object file} ;;
 	--only) only=${2:?--only needs a text} ;;
 	--katran) katran=${2:?--katran needs an object file} ;;
+	--clients) clients=${2:?--clients needs a number} ;;
 	-h | --help)
 		usage
 		exit
@@ -51,7 +53,7 @@ done
 make --silent -C "$root/bench/packets"
 echo "$(uname -r), $(sed -n 's/^model name[^:]*: //p;T;q' /proc/cpuinfo), $(nproc) CPUs, JIT $(cat /proc/sys/net/core/bpf_jit_enable)"
 harness=$root/.build/bench/packets/packets
-options=("--rounds=$rounds" "--repeats=$repeats" "--json=$json" "--only=$only" "--katran=$katran")
+options=("--rounds=$rounds" "--repeats=$repeats" "--json=$json" "--only=$only" "--katran=$katran" "--clients=$clients")
 if [[ -d $against ]]; then
 	# The other program gets the same compiler and the same packets. Its own world.c fills its maps.
 	other=$root/.build/bench/packets/against
