@@ -71,7 +71,7 @@ static void fill_config(struct bpf_object *object)
 		.flow_seed = 0x9b1c5e27,
 		.flow_port_bits = PORT_BITS,
 	};
-	struct gale_control_ports *ports = calloc(1, sizeof(*ports));
+	struct gale_small_tables *tables = memory_of(object, "small_tables_1", sizeof(*tables));
 	uint32_t zero = 0;
 
 	for (int state = 1; state < GALE_FLOW_STATES; state++)
@@ -81,11 +81,8 @@ static void fill_config(struct bpf_object *object)
 	config.source_v4[1] = node_address(-9, 0);
 	config.source_v6[1] = node_address(-9, 1);
 	put(map_of(object, "config"), &zero, &config, "config");
-	if (!ports)
-		fail("memory");
-	ports->tcp[0] = ports->udp[0] = 1ull << 22;
-	put(map_of(object, "control_ports"), &zero, ports, "control_ports");
-	free(ports);
+	tables->control_ports.tcp[0] = tables->control_ports.udp[0] = 1ull << 22;
+	tables->services_version = 1;
 }
 
 void look_for_flows_first(const struct world *world, int on)

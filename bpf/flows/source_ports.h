@@ -14,9 +14,9 @@ enum { EXCLUSIVE_PORTS = 65536 - GALE_PORT_LOWEST };
 
 static __always_inline struct gale_source_ports *source_ports_lookup(void)
 {
-	__u32 zero = 0;
+	struct gale_small_tables *tables = small_tables();
 
-	return bpf_map_lookup_elem(&source_ports, &zero);
+	return tables ? &tables->source_ports : NULL;
 }
 
 static __always_inline __u32 shared_ports(const struct gale_config *settings)

@@ -4,6 +4,7 @@
 #define GALELB_CONFIG_LAYOUT_H
 
 #include "maps/flow_layout.h"
+#include "maps/service_layout.h"
 
 /* The response to packets that no node can get. */
 enum gale_refusal {
@@ -45,7 +46,7 @@ enum gale_xdp_ahead {
 };
 
 /*
- * Value of control_ports (ARRAY of one): the ports of the host that no service can take over. Port p, in host order, is bit (p & 63) of
+ * The ports of the host that no service can take over. Port p, in host order, is bit (p & 63) of
  * word (p >> 6).
  */
 struct gale_control_ports {
@@ -53,11 +54,23 @@ struct gale_control_ports {
 	__u64 udp[GALE_PORT_WORDS];
 };
 
-/* Value of source_ports (ARRAY of one). The first source addresses in config may be exclusive: the host does not use them. */
+/* The first source addresses in config may be exclusive: the host does not use them. */
 struct gale_source_ports {
 	__u32 exclusive_v4; /* how many */
 	__u32 exclusive_v6;
 	__u64 skipped[GALE_PORT_WORDS]; /* ports of the other addresses that flows do not get; bits as in control_ports */
+};
+
+/*
+ * Value of small_tables_1 (ARRAY of one): what gale-lb writes again after each start, field by field through mapped memory. A new field
+ * takes spare bytes if 0 is its default and earlier releases may ignore it. Any other change needs the next number in the map's name.
+ */
+struct gale_small_tables {
+	__u64 services_version; /* another one after each change of services or ranges; 0 during a change. See service_of_client */
+	__u64 spare[63];
+	struct gale_control_ports control_ports;
+	struct gale_source_ports source_ports;
+	struct gale_service_ports service_ports;
 };
 
 /* dead_man: ARRAY of one __u64, CLOCK_MONOTONIC in ns: new flows are refused after it (GALE_CONFIG_DEAD_MAN). */
@@ -146,6 +159,7 @@ struct gale_options {
 
 GALE_ASSERT_SIZE(gale_control_ports, 16384);
 GALE_ASSERT_SIZE(gale_source_ports, 8200);
+GALE_ASSERT_SIZE(gale_small_tables, 33288);
 GALE_ASSERT_SIZE(gale_config, 364);
 GALE_ASSERT_SIZE(gale_options, 60);
 GALE_ASSERT_SIZE(gale_link, 12);

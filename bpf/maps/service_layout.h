@@ -189,7 +189,7 @@ struct gale_next_hop {
 	struct gale_address source_address; /* for NAT and tunnels; zero: one of the addresses in config */
 };
 
-/* Value of service_ports (ARRAY of one): a hint which ports belong to services, at any address. */
+/* A hint which ports belong to services, at any address. */
 struct gale_service_ports {
 	__u64 tcp[GALE_PORT_WORDS]; /* bits as in control_ports */
 };

@@ -29,13 +29,13 @@ static __always_inline void fragment_key(const struct packet *packet, struct fra
 static __always_inline __u32 fragment_new_id(void)
 {
 	__u32 zero = 0, id;
-	struct datagram_id *datagram = bpf_map_lookup_elem(&datagram_ids, &zero);
+	struct flow_lock *first = bpf_map_lookup_elem(&flow_locks, &zero);
 
-	if (!datagram || is_explaining())
+	if (!first || is_explaining())
 		return 0;
-	bpf_spin_lock(&datagram->lock);
-	id = ++datagram->last;
-	bpf_spin_unlock(&datagram->lock);
+	bpf_spin_lock(&first->lock);
+	id = ++first->datagram_id;
+	bpf_spin_unlock(&first->lock);
 	return id;
 }
 

@@ -386,7 +386,7 @@ static __always_inline int public_packet(struct public_md *ctx)
 	if (unlikely(!args))
 		return public_exit(packet, GALE_DROP_NO_FLOW, PUBLIC_DROP);
 	if (!has_open_flow(ctx, packet, settings, args, l3, cursor, end)) {
-		service = service_lookup(&packet->key);
+		service = service_of_client(&packet->key);
 		if (!service)
 			return unlikely(settings->flags & GALE_CONFIG_REMOVED) ? public_removed(ctx, packet)
 									       : public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);

@@ -6,7 +6,7 @@ using GaleLb.State.Forwarding;
 
 namespace GaleLb.DataPlane.Kernel;
 
-/// <summary>Creates the values of the maps config and control_ports from the options. Pure.</summary>
+/// <summary>Creates the value of the map config and the control ports from the options. Pure.</summary>
 public static class ConfigValue
 {
     /// <param name="publicLinks">The interfaces of the clients.</param>

@@ -164,8 +164,8 @@ public sealed partial class KernelDataPlane : IDataPlane
         config.FlowSets = maps.Flows.Info.MaxEntries;
         config.FlowPortBits = FlowTable.PortBitsFor(config.FlowSets);
         config.FlowSeed = _programs.Former is null ? (uint)RandomNumberGenerator.GetInt32(int.MaxValue) : former.FlowSeed;
-        maps.ControlPorts.Update(0u, ConfigValue.ControlPorts(options));
-        maps.SourcePorts.Update(0u, _sourcePorts.ToMapValue());
+        maps.Small.Value.ControlPorts = ConfigValue.ControlPorts(options);
+        maps.Small.Value.SourcePorts = _sourcePorts.ToMapValue();
         // Do not extend the existing deadline of dead_man: a process that restarts again and again must not count as working.
         if (!former.Flags.HasFlag(GaleConfigFlag.DeadMan))
             ConfirmControl();
@@ -431,16 +431,16 @@ public sealed partial class KernelDataPlane : IDataPlane
     {
         if (_programs.Former is not { } config)
             return;
-        maps.ControlPorts.TryLookUp(0u, out GaleControlPorts ports);
-        maps.SourcePorts.TryLookUp(0u, out GaleSourcePorts sourcePorts);
+        GaleControlPorts ports = maps.Small.Value.ControlPorts;
+        GaleSourcePorts sourcePorts = maps.Small.Value.SourcePorts;
         maps.DeadMan.TryLookUp(0u, out ulong deadline);
         maps.PublicMac.TryLookUp(0u, out ulong mac);
         maps.Machine.TryLookUp(0u, out GaleMachine machine);
         rollback.OnFailure(() =>
         {
             maps.Config.Update(0u, config);
-            maps.ControlPorts.Update(0u, ports);
-            maps.SourcePorts.Update(0u, sourcePorts);
+            maps.Small.Value.ControlPorts = ports;
+            maps.Small.Value.SourcePorts = sourcePorts;
             maps.DeadMan.Update(0u, deadline);
             maps.PublicMac.Update(0u, mac);
             maps.Machine.Update(0u, machine);

@@ -70,9 +70,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
 
     public BpfMap ReplicaAddresses { get; } = obj.OpenMap("replica_addresses");
 
-    public BpfMap ControlPorts { get; } = obj.OpenMap("control_ports");
-
-    public BpfMap SourcePorts { get; } = obj.OpenMap("source_ports");
+    public SmallTables Small { get; } = new(obj);
 
     public ServiceArrays ServiceArrays { get; } = new(obj);
 
@@ -129,6 +127,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
     /// <summary>Executes the steps in order, with consecutive steps of the same kind in one call, and records them in the image.</summary>
     public void Execute(ImmutableArray<MapOperation> plan, MapImage image, long nowMs)
     {
+        Small.ForbidCopiesOfServices();
         for (int at = 0; at < plan.Length;)
         {
             int end = at + 1;
@@ -140,6 +139,8 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
                 image.Record(operation, nowMs);
             at = end;
         }
+
+        Small.AllowCopiesOfServices();
     }
 
     /// <summary>
@@ -235,7 +236,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
         foreach (BpfMap map in new[]
                  {
                      Services, ServiceRanges, Rings, RingAbsent, Nodes, NextHops, NodeSilence, Flows, DatagramNodes, Sweep, Blocks,
-                         AllowedClients, PublicMac, ControlPorts, DeadMan, ForwardUntil, AddressLeases, Config, Reasons,
+                         AllowedClients, PublicMac, DeadMan, ForwardUntil, AddressLeases, Config, Reasons,
                          NodeDepartures, ServicePolicies, ServiceMembers, ReplicaMacs, ReplicaAddresses,
                          Machine, OwnAddresses, KeepUntil, Handshakes, Probes, FlowNodes, ClientRoutes,
                  })
@@ -243,7 +244,7 @@ internal sealed class KernelMaps(BpfObject obj, PinDirectory pins) : IDisposable
             map.Dispose();
         }
 
-        SourcePorts.Dispose();
+        Small.Dispose();
         ServiceArrays.Dispose();
         Limits.Dispose();
         Traffic.Dispose();

@@ -20,7 +20,8 @@ internal sealed class PinDirectory(string path)
     /// <summary>Maps that earlier releases pinned and that are no longer used.</summary>
     private static readonly string[] FormerMaps =
     [
-        "recent", "fragment_ids", "flows", "stats", "more_stats", "node_stats", "service_stats", "block_stats",
+        "recent", "fragment_ids", "flows", "stats", "more_stats", "node_stats", "service_stats", "block_stats", "datagram_ids",
+        "control_ports", "source_ports", "service_ports",
     ];
 
     public string Root { get; } = path;

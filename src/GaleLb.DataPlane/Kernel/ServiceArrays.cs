@@ -7,19 +7,19 @@ using GaleLb.State.Forwarding;
 namespace GaleLb.DataPlane.Kernel;
 
 /// <summary>
-/// What the programs know of services without looking them up: the maps idle_timeouts and service_ports. The order in which they change
+/// What the programs know of services without looking them up: their idle timeouts and their ports. The order in which they change
 /// does not matter, so they are not part of a plan. Not thread-safe.
 /// </summary>
 internal sealed class ServiceArrays : IDisposable
 {
     private readonly BpfMappedArray _timeouts;
-    private readonly BpfMap _ports;
+    private readonly SmallTables _small;
 
     public ServiceArrays(BpfObject obj)
     {
         using BpfMap timeouts = obj.OpenMap("idle_timeouts");
         _timeouts = timeouts.MapMemory();
-        _ports = obj.OpenMap("service_ports");
+        _small = new SmallTables(obj);
     }
 
     /// <summary>Returns how many timeouts have changed.</summary>
@@ -33,7 +33,7 @@ internal sealed class ServiceArrays : IDisposable
                 ports.Tcp.Add((ushort)port);
         }
 
-        _ports.Update(0u, ports);
+        _small.Value.ServicePorts = ports;
         uint[] wanted = new uint[_timeouts.Count];
         foreach (ServiceRow service in services)
             wanted[service.Id.Value] = (uint)service.IdleTimeoutMs;
@@ -53,6 +53,6 @@ internal sealed class ServiceArrays : IDisposable
     public void Dispose()
     {
         _timeouts.Dispose();
-        _ports.Dispose();
+        _small.Dispose();
     }
 }

@@ -66,7 +66,7 @@ public partial struct GaleConfig
     [FieldOffset(348)] public GaleAddress TunnelSourceV6;
 }
 
-/// <summary>Value of control_ports (ARRAY of one): the ports of the host that no service can take over. Port p, in host order, is bit (p &amp; 63) of word (p &gt;&gt; 6).</summary>
+/// <summary>The ports of the host that no service can take over. Port p, in host order, is bit (p &amp; 63) of word (p &gt;&gt; 6).</summary>
 [StructLayout(LayoutKind.Explicit, Size = 16384)]
 public partial struct GaleControlPorts
 {
@@ -574,7 +574,7 @@ public partial record struct GaleServicePolicy
     [FieldOffset(12)] public GaleServiceFlag Flags;
 }
 
-/// <summary>Value of service_ports (ARRAY of one): a hint which ports belong to services, at any address.</summary>
+/// <summary>A hint which ports belong to services, at any address.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 8192)]
 public partial struct GaleServicePorts
 {
@@ -604,7 +604,19 @@ public partial record struct GaleSilence
     [FieldOffset(28)] public uint ExhaustedMs;
 }
 
-/// <summary>Value of source_ports (ARRAY of one). The first source addresses in config may be exclusive: the host does not use them.</summary>
+/// <summary>Value of small_tables_1 (ARRAY of one): what gale-lb writes again after each start, field by field through mapped memory. A new field takes spare bytes if 0 is its default and earlier releases may ignore it. Any other change needs the next number in the map's name.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 33288)]
+public partial struct GaleSmallTables
+{
+    /// <summary>another one after each change of services or ranges; 0 during a change. See service_of_client</summary>
+    [FieldOffset(0)] public ulong ServicesVersion;
+    [FieldOffset(8)] public InlineArray63<ulong> Spare;
+    [FieldOffset(512)] public GaleControlPorts ControlPorts;
+    [FieldOffset(16896)] public GaleSourcePorts SourcePorts;
+    [FieldOffset(25096)] public GaleServicePorts ServicePorts;
+}
+
+/// <summary>The first source addresses in config may be exclusive: the host does not use them.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 8200)]
 public partial struct GaleSourcePorts
 {
@@ -1179,6 +1191,12 @@ public struct InlineArray30<T>
 
 [InlineArray(32)]
 public struct InlineArray32<T>
+{
+    private T _first;
+}
+
+[InlineArray(63)]
+public struct InlineArray63<T>
 {
     private T _first;
 }

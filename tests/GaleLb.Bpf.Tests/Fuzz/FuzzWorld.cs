@@ -69,7 +69,7 @@ internal sealed class FuzzWorld
         foreach (ushort port in (ushort[])[ControlPort, PortCollides])
             control.Tcp.Add(port);
         control.Udp.Add(PortCollides);
-        rig.Map("control_ports").Update(0u, control);
+        rig.PutControlPorts(control);
         (_areSourcesExclusive, _areVipsTheHosts) = (seed % 3 == 0, seed % 5 > 1);
         GaleSourcePorts sourcePorts = _areSourcesExclusive ? new() { ExclusiveV4 = 1, ExclusiveV6 = 1 } : default;
         for (int port = 0; port <= ushort.MaxValue; port += ListenerEvery)

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using GaleLb.DataPlane;
 using GaleLb.DataPlane.Copies;
 using GaleLb.DataPlane.Flows;
+using GaleLb.DataPlane.Kernel;
 using GaleLb.DataPlane.Layout;
 using GaleLb.DataPlane.Native;
 using GaleLb.State.Forwarding;
@@ -39,6 +40,7 @@ public partial class PacketRig : IDisposable
     private readonly BpfMappedArray? _nodePorts;
     private readonly BpfMappedArray? _droppedSyns;
     private readonly FlowTable? _table;
+    private readonly SmallTables? _small;
     private long _ranAt = long.MaxValue - ClockGrainMs;
     private bool _ignoresWaits;
 
@@ -78,6 +80,7 @@ public partial class PacketRig : IDisposable
         _silenceMemory = _maps["node_silence"].MapMemory();
         _nodePorts = _maps["node_ports"].MapMemory();
         _droppedSyns = _maps["dropped_syns"].MapMemory();
+        _small = new SmallTables(loading);
         _table = new FlowTable(name => _maps[name].MapMemory(), FlowSeed);
     }
 
@@ -107,7 +110,13 @@ public partial class PacketRig : IDisposable
     public static PacketRig LoadTraced(bool explain = false, uint flowSets = FlowSets, PublicHook hook = PublicHook.Xdp) =>
         new(() => GaleObject.OpenTraced(hook), new GaleOptions { Explain = explain ? 1u : 0u }, flowSets, hook);
 
-    public BpfMap Map(string name) => _maps[name];
+    /// <summary>The programs notice a change of services only if it is made between this call and the next packet.</summary>
+    public BpfMap Map(string name)
+    {
+        if (name is "services" or "service_ranges" or "config")
+            _small!.AllowCopiesOfServices();
+        return _maps[name];
+    }
 
     public BpfProgram Program(string name) => _programs[name];
 
@@ -127,6 +136,7 @@ public partial class PacketRig : IDisposable
         _silenceMemory!.Bytes.Clear();
         _nodePorts!.Bytes.Clear();
         _droppedSyns!.Bytes.Clear();
+        _small!.Value = default;
         _maps["cpu_memories"].UpdateBytes(new byte[sizeof(uint)], new byte[_maps["cpu_memories"].UserValueSize]);
         foreach ((string name, string key) in _touched)
             _maps[name].UpdateBytes(Convert.FromHexString(key), new byte[_maps[name].UserValueSize]);
@@ -223,11 +233,9 @@ public partial class PacketRig : IDisposable
         _touched.Add(("config", "00000000"));
     }
 
-    public void PutSourcePorts(in GaleSourcePorts ports)
-    {
-        _maps["source_ports"].Update(0u, ports);
-        _touched.Add(("source_ports", "00000000"));
-    }
+    public void PutSourcePorts(in GaleSourcePorts ports) => _small!.Value.SourcePorts = ports;
+
+    public void PutControlPorts(in GaleControlPorts ports) => _small!.Value.ControlPorts = ports;
 
     /// <summary>Tells the programs whether they may look for open flows before services, as the planner does.</summary>
     private void LookForFlowsFirst()
@@ -348,6 +356,7 @@ public partial class PacketRig : IDisposable
     public void Dispose()
     {
         _table?.Dispose();
+        _small?.Dispose();
         foreach (BpfMappedArray memory in _flowMemory)
             memory.Dispose();
         _proxyChecks?.Dispose();
@@ -378,12 +387,17 @@ public partial class PacketRig : IDisposable
                 bits.Tcp.Add(port);
             foreach (ushort port in ports.Udp)
                 bits.Udp.Add(port);
-            _maps["control_ports"].Update(0u, bits);
-            _touched.Add(("control_ports", "00000000"));
+            PutControlPorts(bits);
             return;
         }
 
-        BpfMap map = _maps[content.Map!];
+        if (content.Map == "source_ports")
+        {
+            PutSourcePorts(MemoryMarshal.Read<GaleSourcePorts>(Convert.FromHexString(content.Value!)));
+            return;
+        }
+
+        BpfMap map = Map(content.Map!);
         byte[] key = Convert.FromHexString(content.Key!);
         if (content.Delete)
         {

@@ -1,0 +1,27 @@
+using System.Runtime.InteropServices;
+using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Native;
+
+namespace GaleLb.DataPlane.Kernel;
+
+/// <summary>The memory of <see cref="GaleSmallTables"/>. Each field has one writer. Must not be used during its disposal.</summary>
+internal sealed class SmallTables : IDisposable
+{
+    private readonly BpfMappedArray _memory;
+
+    public SmallTables(BpfObject obj)
+    {
+        using BpfMap map = obj.OpenMap("small_tables_1");
+        _memory = map.MapMemory();
+    }
+
+    public ref GaleSmallTables Value => ref MemoryMarshal.AsRef<GaleSmallTables>(_memory.Bytes);
+
+    /// <summary>Makes the programs look up the service of each packet. Call it before services or ranges change.</summary>
+    public void ForbidCopiesOfServices() => Interlocked.Exchange(ref Value.ServicesVersion, 0);
+
+    /// <summary>The version is random, because the programs may have copies from the time of an earlier process.</summary>
+    public void AllowCopiesOfServices() => Volatile.Write(ref Value.ServicesVersion, (ulong)Random.Shared.NextInt64());
+
+    public void Dispose() => _memory.Dispose();
+}
