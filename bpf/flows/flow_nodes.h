@@ -96,7 +96,7 @@ static __always_inline void known_note_answer(struct packet *packet, const struc
 		if (had_syn)
 			count_handshake(service->service_id, known & KNOWN_NODE, STEP_REPEATED);
 		if (!had_syn || (known & KNOWN_NODE) != current)
-			count_handshake(service->service_id, current, STEP_BEGUN);
+			count_syn(service->service_id, current);
 	} else if (state == KNOWN_SETTLED && was_half_open && packet->tcp_flags & TCP_ACK) {
 		silence_end(current, service->service_id);
 		if (had_syn)
@@ -269,7 +269,8 @@ __attribute__((noinline)) int flow_node_changing(__u64 hash, int current)
 	} else if (state == KNOWN_HALF_OPEN && !(packet->traits & PACKET_QUOTED) && current >= 0) {
 		__u32 family = service->forwarding == GALE_FORWARD_L2 ? FAMILY_L2 : FAMILY_ANY;
 
-		current = syn_node(service->ring, family, hash >> 32, known ? (__u32)known & KNOWN_NODE : NODE_UNKNOWN, current);
+		if (known || !next_hop_lookup(current))
+			current = syn_node(service->ring, family, hash >> 32, known ? (__u32)known & KNOWN_NODE : NODE_UNKNOWN, current);
 	} else if (state != KNOWN_HALF_OPEN && copy_may_exist(copy_set_index(packet, hash), hash >> 32)) {
 		int copied = flow_node_copied(hash, way, room);
 

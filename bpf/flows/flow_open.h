@@ -85,42 +85,87 @@ static __always_inline void flow_note_created(const struct packet *packet, const
 	}
 }
 
-/*
- * Chooses the node for a SYN, and returns whether the SYN may have a flow already. Most SYNs open one. So this fetches the cache lines that
- * they will need, and the processor waits for all of them and for the ring at the same time.
- * Reads args->key and is_crowded. Writes opening->node_index.
- */
-__attribute__((noinline)) int syn_prepare(__u32 ring_number, __u32 hash_kind, __u32 ipv6)
+enum syn_outlook {
+	SYN_HAS_NO_FLOW = 0,
+	SYN_MAY_HAVE_FLOW = 1,
+	SYN_IS_CROWDED_OUT = 2, /* it has no flow, and flow_open would drop it as syn_meets_crowd does */
+};
+
+/* Whether a first SYN has just found no port at the node in opening, and nothing would give this one to another node or refuse it. */
+static __always_inline int node_is_crowded(const struct flow_opening *opening, const struct gale_config *settings, __be16 port)
 {
-	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
-	struct flow_opening *opening = flow_opening();
+	struct gale_node_ports *ports = node_ports_lookup(opening->node_index);
+	struct gale_node *node = node_lookup(opening->node_index);
+
+	if (opening->service.flags & (GALE_SERVICE_LEAST | GALE_SERVICE_CLIENT_LIMITS) || limits_are_counted(settings))
+		return 0;
+	if (!ports || !node || ports->crowded_port != service_port_at(&opening->service, node, port))
+		return 0;
+	return ms_since(ports->crowded_ms, clock_ms()) < CROWDED_MS;
+}
+
+/* Fetches the cache lines, beside the tags, that a new flow will need. */
+static __always_inline void prefetch_for_flow(struct gale_flow_set *set, const struct flow_position *position)
+{
+	struct flow_lock *lock = flow_lock(position->set);
+
+	prefetch(set->rank);
+	prefetch(slot_at(set, position->preferred));
+	prefetch(slot_at(set, position->preferred ^ 1));
+	if (lock)
+		prefetch(lock->zero);
+}
+
+/*
+ * Chooses the node for a SYN, and returns its enum syn_outlook. It fetches what the SYN will need if it fares like the last one, so that
+ * the processor waits for all of that and for the ring at the same time.
+ * Reads args->key, is_crowded and was_crowded_out, and opening->service. Writes opening->node_index and args->was_crowded_out.
+ */
+__attribute__((noinline)) int syn_prepare(__u32 ipv6)
+{
+	struct cpu_memory *memory = cpu_memory();
 	struct gale_config *settings = config_lookup();
 	struct flow_position position;
+	struct flow_opening *opening;
 	struct gale_flow_set *set;
-	struct flow_lock *lock;
-	__u16 *dropped = NULL;
+	struct flow_args *args;
+	__u16 *dropped = NULL, mark = 0;
 	__u32 hash;
 
-	if (!args || !opening || !settings)
-		return 1;
+	if (!memory || !settings)
+		return SYN_MAY_HAVE_FLOW;
+	args = &memory->args[FLOW_ARGS_PACKET];
+	opening = &memory->opening;
 	flow_position(settings, &args->key, &position);
-	hash = hash_flow(&args->key, hash_kind, settings->hash_seed);
+	hash = hash_flow(&args->key, opening->service.hash, settings->hash_seed);
 	barrier_var(hash); /* Computed here, so that the load from the ring closely follows the others. */
 	set = bpf_map_lookup_elem(&flow_table, &position.set);
-	lock = flow_lock(position.set);
-	if (!set || !lock)
-		return 1;
+	if (!set)
+		return SYN_MAY_HAVE_FLOW;
 	if (args->is_crowded)
-		dropped = dropped_syn_mark(dropped_syn_hash(settings, &args->key));
+		dropped = dropped_syn_place(settings, &args->key, &mark);
 	prefetch(set->tag);
-	prefetch(set->rank);
-	prefetch(slot_at(set, position.preferred));
-	prefetch(slot_at(set, position.preferred ^ 1));
-	prefetch(lock->zero);
 	if (dropped)
 		prefetch(dropped);
-	opening->node_index = ring_choose(ring_number, hash, ipv6);
-	return tags_equal(set, position.pattern) != 0;
+	if (!args->was_crowded_out)
+		prefetch_for_flow(set, &position);
+	opening->node_index = ring_choose_inline(opening->service.ring, hash, ipv6);
+	args->was_crowded_out = dropped && node_is_crowded(opening, settings, args->key.destination_port);
+	if (tags_equal(set, position.pattern))
+		return SYN_MAY_HAVE_FLOW;
+	if (!dropped || !args->was_crowded_out || *dropped == mark)
+		return SYN_HAS_NO_FLOW;
+	*dropped = mark;
+	return SYN_IS_CROWDED_OUT;
+}
+
+static __always_inline int syn_outlook(const struct packet *packet, const struct gale_service *service)
+{
+	struct flow_opening *opening = flow_opening();
+
+	if (opening)
+		opening->service = *service;
+	return syn_prepare(packet->traits & PACKET_IPV6);
 }
 
 /* Makes flow_create take this node, instead of the one in the ring. moves: how many nodes have not answered. */

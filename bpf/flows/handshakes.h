@@ -33,16 +33,14 @@ static __always_inline struct gale_node_ports *node_ports_lookup(__u32 node_inde
 	return bpf_map_lookup_elem(&node_ports, &node_index);
 }
 
-static __always_inline __u64 dropped_syn_hash(const struct gale_config *settings, const struct gale_flow_key *key)
+/* Returns the place of a SYN in dropped_syns, and the mark that it has there once it was dropped. */
+static __always_inline __u16 *dropped_syn_place(const struct gale_config *settings, const struct gale_flow_key *key, __u16 *mark)
 {
-	return flow_hash(key, ~settings->flow_seed, ((const __u64 *)key)[4]);
-}
-
-static __always_inline __u16 *dropped_syn_mark(__u64 hash)
-{
+	__u64 hash = flow_hash(key, ~settings->flow_seed, ((const __u64 *)key)[4]);
 	__u32 number = (hash >> 32) % DROPPED_SYN_SETS;
 	struct dropped_syn_set *set = bpf_map_lookup_elem(&dropped_syns, &number);
 
+	*mark = hash | 1;
 	return set ? mark_at(set->mark, hash >> 16) : NULL;
 }
 
@@ -52,15 +50,12 @@ __attribute__((noinline)) int syn_was_dropped(__u32 is_dropped)
 	struct flow_args *args = flow_args(FLOW_ARGS_PACKET);
 	struct gale_config *settings = config_lookup();
 	__u16 *stored, mark;
-	__u64 hash;
 
 	if (!args || !settings)
 		return 0;
-	hash = dropped_syn_hash(settings, &args->key);
-	stored = dropped_syn_mark(hash);
+	stored = dropped_syn_place(settings, &args->key, &mark);
 	if (!stored)
 		return 0;
-	mark = hash | 1;
 	if (is_dropped)
 		*stored = mark;
 	return *stored == mark;

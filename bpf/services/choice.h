@@ -28,6 +28,15 @@ __attribute__((noinline)) int ring_choose(__u32 ring_number, __u32 hash, __u32 i
 	return node_index;
 }
 
+/* Like ring_choose, but mostly without a call. */
+static __always_inline int ring_choose_inline(__u32 ring_number, __u32 hash, __u32 ipv6)
+{
+	int node_index = ring_lookup(ring_number, ring_slot(hash));
+	struct gale_node *node = node_index < 0 ? NULL : node_lookup(node_index);
+
+	return likely(node && address_is_ipv4(&node->address) == !ipv6) ? node_index : ring_choose(ring_number, hash, ipv6);
+}
+
 /* Returns the node in the ring for a packet, or -1. */
 static __always_inline int choose_node(const struct packet *packet, const struct gale_service *service, const struct gale_config *settings)
 {

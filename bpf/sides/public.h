@@ -197,11 +197,12 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 					  struct flow_args *args, int *verdict)
 {
 	struct gale_flow *flow = &args->found;
-	int slot = -1, confirmed, refused, reason = 0;
+	int slot = -1, outlook, confirmed, refused, reason = 0;
 	struct gale_node *node;
 
 	args->key = packet->key;
-	if (likely(!is_syn(packet)) || syn_prepare(service->ring, service->hash, packet->traits & PACKET_IPV6))
+	outlook = likely(!is_syn(packet)) ? SYN_MAY_HAVE_FLOW : syn_outlook(packet, service);
+	if (outlook == SYN_MAY_HAVE_FLOW)
 		slot = flow_find_global(FLOW_ARGS_PACKET);
 	if (unlikely(slot < 0) && is_for_others(ctx, packet, service)) {
 		*verdict = public_exit(packet, GALE_PASS_NOT_OURS, PUBLIC_PASS);
@@ -209,6 +210,12 @@ static __always_inline int public_l4_flow(struct public_md *ctx, struct packet *
 	}
 	if (unlikely(packet->ttl <= 1)) {
 		*verdict = refuse(ctx, packet, GALE_DROP_TTL);
+		return -1;
+	}
+	if (unlikely(outlook == SYN_IS_CROWDED_OUT)) {
+		count_refused(service->service_id);
+		log_refusal(ctx, service, GALE_DROP_HANDSHAKES);
+		*verdict = public_exit(packet, GALE_DROP_HANDSHAKES, PUBLIC_DROP);
 		return -1;
 	}
 	confirmed = slot >= 0 && !flow_is_half_open(flow);
