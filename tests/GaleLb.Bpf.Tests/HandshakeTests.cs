@@ -85,6 +85,69 @@ public sealed class HandshakeTests(PacketRig rig) : IClassFixture<PacketRig>
         talk.Establish(1);
     }
 
+    [RootFact]
+    public void CrowdedNode_FirstSyns_AreDroppedButRepeatedOnesAndKnownOnesPass()
+    {
+        ParsedFrame begun = Crowd();
+        ulong before = rig.Counters()[GaleReason.DropHandshakes].Packets;
+
+        _talk.FromClient(1, Syn).Should().BeNull();
+
+        rig.Counters()[GaleReason.DropHandshakes].Packets.Should().Be(before + 1);
+        _talk.Establish(1);
+        _talk.Begin(0).Source.Should().Be(begun.Source);
+    }
+
+    [RootFact]
+    public void CrowdedNode_AMomentLater_TakesFirstSynsAgain()
+    {
+        Crowd();
+
+        NoteCrowd(inMs: -100, port: 8080);
+
+        _talk.Establish(1);
+    }
+
+    [RootFact]
+    public void CrowdedNode_AtAnotherPort_TakesFirstSyns()
+    {
+        Crowd();
+
+        NoteCrowd(inMs: 50_000, port: 81);
+
+        _talk.Establish(1);
+    }
+
+    [RootFact]
+    public void CrowdedNode_InTheRingOfLeastConnections_KeepsNoClientFromAnotherNode()
+    {
+        Crowd();
+        GaleServiceKey key = new() { Address = GaleAddress.From(World.VipFour.Address), Port = new(80), Protocol = Tcp };
+        rig.Map("services").Update(key, new GaleService { ServiceId = 1, TargetPort = new(8080), Flags = GaleServiceFlag.Least });
+        rig.Map("service_policies").Update(1u, new GaleServicePolicy { Flags = GaleServiceFlag.Least, FirstId = 1, Members = 1 });
+        rig.Map("service_members").Update(1u << 16, new GaleMember { NodeIndex = 1, Weight = 1 });
+
+        _talk.Begin(1).Destination.Address.Should().Be(World.NodeFour(1));
+    }
+
+    /// <summary>Client 0 begins a handshake. Then its node is crowded, and the processor has dropped SYNs for that.</summary>
+    private ParsedFrame Crowd()
+    {
+        World.SetUp(rig, 2, slot => (ushort)(slot == 0 ? 1 : 0));
+        ParsedFrame begun = _talk.Begin(0);
+        NoteCrowd(inMs: 50_000, port: 8080);
+        Flood(_talk, 20).Should().Be(0);
+        return begun;
+    }
+
+    /// <summary>The programs take a time of the next minute for the present.</summary>
+    private void NoteCrowd(int inMs, ushort port)
+    {
+        long now = Environment.TickCount64;
+        rig.Map("node_ports").Update(
+            0u, new GaleNodePorts { CrowdedMs = (uint)(now + inMs), OverrunMs = (uint)(now - 1_000), CrowdedPort = new(port) });
+    }
+
     private static void SetUp(PacketRig rig, int ports)
     {
         World.SetUp(rig, 1, _ => 0, ports: ports);

@@ -93,6 +93,8 @@ public partial class PacketRig : IDisposable
     /// <summary>The memory of the map node_silence.</summary>
     internal BpfMappedArray SilenceMemory => _silenceMemory!;
 
+    internal SmallTables Small => _small!;
+
     /// <summary>The flow table that the programs use.</summary>
     internal FlowTable Table => _table!;
 
@@ -114,7 +116,7 @@ public partial class PacketRig : IDisposable
     public BpfMap Map(string name)
     {
         if (name is "services" or "service_ranges" or "config")
-            _small!.AllowCopiesOfServices();
+            Small.AllowCopiesOfServices();
         return _maps[name];
     }
 
@@ -136,7 +138,7 @@ public partial class PacketRig : IDisposable
         _silenceMemory!.Bytes.Clear();
         _nodePorts!.Bytes.Clear();
         _droppedSyns!.Bytes.Clear();
-        _small!.Value = default;
+        Small.Value = default;
         _maps["cpu_memories"].UpdateBytes(new byte[sizeof(uint)], new byte[_maps["cpu_memories"].UserValueSize]);
         foreach ((string name, string key) in _touched)
             _maps[name].UpdateBytes(Convert.FromHexString(key), new byte[_maps[name].UserValueSize]);
@@ -233,9 +235,9 @@ public partial class PacketRig : IDisposable
         _touched.Add(("config", "00000000"));
     }
 
-    public void PutSourcePorts(in GaleSourcePorts ports) => _small!.Value.SourcePorts = ports;
+    public void PutSourcePorts(in GaleSourcePorts ports) => Small.Value.SourcePorts = ports;
 
-    public void PutControlPorts(in GaleControlPorts ports) => _small!.Value.ControlPorts = ports;
+    public void PutControlPorts(in GaleControlPorts ports) => Small.Value.ControlPorts = ports;
 
     /// <summary>Tells the programs whether they may look for open flows before services, as the planner does.</summary>
     private void LookForFlowsFirst()

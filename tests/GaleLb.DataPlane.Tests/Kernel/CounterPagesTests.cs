@@ -1,0 +1,106 @@
+using System.Net;
+using GaleLb.DataPlane.Kernel;
+using GaleLb.DataPlane.Layout;
+using GaleLb.DataPlane.Native;
+using GaleLb.DataPlane.Tests.Support;
+using GaleLb.State.Blocks;
+using GaleLb.State.Forwarding;
+
+namespace GaleLb.DataPlane.Tests.Kernel;
+
+/// <summary>Counters that take memory by use.</summary>
+public sealed class CounterPagesTests
+{
+    private const ushort LastNode = GaleLimit.NodesMax - 1, LastService = GaleLimit.ServicesMax - 1;
+
+    private static readonly ClientPrefix Client = new(IPAddress.Parse("10.71.0.0"), 24);
+
+    private static readonly ForwardingTable Highest = Tables.Of(
+        1, [Tables.Service(LastService, null, Lab.ServicePort, 5)], [Tables.Ring(5, LastNode)],
+        [Tables.TwoNodes().Nodes[0] with { Index = new NodeIndex(LastNode) }]);
+
+    [RootFact]
+    public void HighestNumbers_TakeOnePageEach_AndCountOnAfterARestart()
+    {
+        using Lab lab = new();
+        lab.StartServers();
+        using (Start(lab, Highest))
+            lab.Connect(Lab.VipOne, 3);
+
+        using KernelDataPlane plane = Start(lab, Highest);
+        lab.Connect(Lab.VipOne, 2);
+
+        Connections(plane).Should().Be((5, 5));
+        Pages(lab).Should().BeEquivalentTo("traffic_pages-15", "traffic_pages-19");
+    }
+
+    [RootFact]
+    public void Block_BeyondTheFirstPage_IsCounted()
+    {
+        using Lab lab = new();
+        ClientPrefix[] others =
+            [.. Enumerable.Range(0, GaleLimit.PageCounters).Select(n => new ClientPrefix(new([9, 9, (byte)(n >> 8), (byte)n]), 32))];
+        using KernelDataPlane plane = Start(lab, Highest with { Blocks = [.. others] });
+
+        lab.Balancer.Do(() => plane.Apply(Highest with { Blocks = [.. others, Client] }));
+
+        WaitForBlocked(lab, plane);
+        others.Select(plane.ReadBlock).Should().OnlyContain(counter => counter.Packets == 0);
+        Pages(lab).Should().Contain("block_pages-1");
+    }
+
+    [RootFact]
+    public void Start_AfterAnEarlierRelease_CountsItsTableFromZeroAndFreesItsCounters()
+    {
+        using Lab lab = new();
+        lab.StartServers();
+        ForwardingTable blocking = Highest with { Blocks = [Client] };
+        using (KernelDataPlane first = Start(lab, Highest))
+        {
+            lab.Connect(Lab.VipOne, 3);
+            lab.Balancer.Do(() => first.Apply(blocking));
+        }
+
+        using (BpfMap released = BpfMap.Create(BpfMapType.PerCpuArray, "node_stats", sizeof(uint), 48, 1, flags: 0))
+            released.Pin($"{lab.PinDirectory}/node_stats");
+
+        using KernelDataPlane plane = Start(lab, blocking);
+
+        Connections(plane).Should().Be((0, 0));
+        WaitForBlocked(lab, plane);
+        File.Exists($"{lab.PinDirectory}/node_stats").Should().BeFalse();
+    }
+
+    [RootFact]
+    public void Page_PinnedButUnknownToThePrograms_IsReplaced()
+    {
+        using Lab lab = new();
+        lab.StartServers();
+        Start(lab, Highest).Dispose();
+        using (BpfMap directory = BpfMap.OpenPinned($"{lab.PinDirectory}/traffic_pages"))
+            directory.Delete(15u).Should().BeTrue();
+
+        using KernelDataPlane plane = Start(lab, Highest);
+        lab.Connect(Lab.VipOne, 2);
+
+        Connections(plane).Should().Be((2, 2));
+    }
+
+    private static KernelDataPlane Start(Lab lab, ForwardingTable table)
+    {
+        KernelDataPlane plane = lab.StartDataPlane();
+        lab.Balancer.Do(() => plane.Apply(table));
+        return plane;
+    }
+
+    private static void WaitForBlocked(Lab lab, KernelDataPlane plane)
+    {
+        using IDisposable client = lab.Begin(1)[0];
+        Wait.Until(() => plane.ReadBlock(Client).Packets > 0, "a counted packet of the blocked client");
+    }
+
+    private static (ulong Node, ulong Service) Connections(KernelDataPlane plane) =>
+        (plane.ReadCounters().Nodes.Single().Traffic.Connections, plane.ReadServiceCounters().Single().Traffic.Connections);
+
+    private static IEnumerable<string?> Pages(Lab lab) => Directory.GetFiles(lab.PinDirectory, "*_pages-*").Select(Path.GetFileName);
+}
